@@ -329,13 +329,17 @@ void Broker::run_change(std::shared_ptr<Change> change) {
       [this, change](size_t i) {
         if (i < change->to_remove.size()) {
           const Status removed = change->to_remove[i]->remove(change->tombstones[i]);
-          if (!removed.ok()) trace_.error("{}", removed.error().message);
+          if (removed.ok()) return;
+          host_.note_left_behind();
+          trace_.error("{}", removed.error().message);
           return;
         }
         const PartitionHost::Stray& stray = change->strays[i - change->to_remove.size()];
         Status renamed = env_.disk->rename(stray.path, stray.tombstone);
         if (renamed.ok()) renamed = env_.disk->sync_directory(io::parent_path(stray.path));
-        if (!renamed.ok()) trace_.error("{}: {}", stray.path, renamed.error().message);
+        if (renamed.ok()) return;
+        host_.note_left_behind();
+        trace_.error("{}: {}", stray.path, renamed.error().message);
       },
       [this, change] { open_and_lead(change); });
 }

@@ -598,30 +598,32 @@ Status PartitionHost::complete(OpenPlan& plan) {
   return states_[plan.directory]->usable();
 }
 
+// Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic id.
+Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
+  trace_.warn("{} {}; renamed to {}.<id>.stray", path,
+              damaged ? "is damaged" : "belongs to another topic of that name", path);
+  const Status renamed = disk_.rename(path, path + "." + random_.uuid().to_string() + ".stray");
+  // A partition that was never written to has no directory yet.
+  if (!renamed && renamed.code() != ErrorCode::not_found) {
+    left_behind_.store(true, std::memory_order_relaxed);
+    return renamed.error();
+  }
+  // The new log may be in another directory: a crash must not leave both.
+  return disk_.sync_directory(io::parent_path(path));
+}
+
 Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (plan.anew) {
     trace_.warn("{}: what is here is damaged and others have it: it is copied anew", plan.spec.name.text());
     for (const auto& journal : journals_)
       if (journal) TRY(journal->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
   }
-  std::vector<std::string> in_the_way = plan.stale;
-  // The directory of an older topic whose removal failed, or one that could not be renamed before.
-  if (plan.create) {
+  for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
+  if (plan.create && left_behind_.load(std::memory_order_relaxed)) {
     const auto there = log::read_partition_metadata(disk_, plan.path);
     const bool torn = there.code() == ErrorCode::parse_error;
     if (torn || (there.ok() && *there && (*there)->topic_id != plan.spec.topic_id))
-      in_the_way.push_back(plan.path);
-  }
-  for (const std::string& stale : in_the_way) {
-    // Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic
-    // id.
-    trace_.warn("{} {}; renamed to {}.<id>.stray", stale,
-                plan.anew ? "is damaged" : "belongs to another topic of that name", stale);
-    // A partition that was never written to has no directory yet.
-    const Status renamed = disk_.rename(stale, stale + "." + random_.uuid().to_string() + ".stray");
-    if (!renamed && renamed.code() != ErrorCode::not_found) return renamed.error();
-    // The new log may be in another directory: a crash must not leave both.
-    TRY(disk_.sync_directory(io::parent_path(stale)));
+      TRY(put_aside(plan.path, plan.anew));
   }
   if (plan.create && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from

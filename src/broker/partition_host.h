@@ -122,6 +122,9 @@ class PartitionHost {
   void forget_manifests();
   /// Call it when open() failed for a new partition, so that the next plan() starts from the beginning.
   void abandon(const OpenPlan& plan);
+  /// Call it when the directory of a removed partition could not be renamed: open() then looks whether one is
+  /// in the way of a new partition. From any thread.
+  void note_left_behind() { left_behind_.store(true, std::memory_order_relaxed); }
   /// The path to which the directory of a deleted partition is renamed.
   std::string tombstone(const partition::Partition& partition);
   void forget(const partition::Partition& partition);
@@ -243,6 +246,7 @@ class PartitionHost {
                           OpenPlan& plan);
   bool has_no_record(const std::string& path) const;
   void give_up(const log::TopicPartition& key, OpenPlan& plan, const Uuid& topic_id);
+  Status put_aside(const std::string& path, bool damaged) const;
   std::string missing_directories() const;
   bool has_directory(const Uuid& id) const;
 
@@ -254,6 +258,7 @@ class PartitionHost {
   io::Random& random_;
   io::Loop* loop_ = nullptr;
   std::shared_ptr<const partition::Standing> standing_;
+  mutable std::atomic<bool> left_behind_ = false;
   const std::shared_ptr<std::atomic<bool>> closed_compacted_ = std::make_shared<std::atomic<bool>>(false);
   Trace trace_;
   std::function<void(const std::string&, const Error&)> on_storage_failure_;

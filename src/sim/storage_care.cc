@@ -146,7 +146,9 @@ void StorageSim::recreate_topic(Slot& chosen) {
         tombstone = host_->tombstone(*old);
         host_->forget(*old);
         const Status removed = old->remove(tombstone);
-        if (!removed.ok()) say("  {}", removed.error().message);
+        if (removed.ok()) return;
+        host_->note_left_behind();
+        say("  {}", removed.error().message);
       });
       disk_.run(loop_, [this, tombstone] { (void)disk_.remove_tree(tombstone); }, [] {});
       if (disk_.power_is_out()) return;

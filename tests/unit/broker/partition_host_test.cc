@@ -271,6 +271,7 @@ TEST_CASE("a topic that could not be removed does not stand in the way of the ne
     return op == test::DiskOp::rename ? ErrorCode::no_space : ErrorCode::none;
   };
   REQUIRE(old->remove(tombstone).code() == ErrorCode::no_space);
+  r.host->note_left_behind();
   r.topic = r.random.uuid();
   CHECK(r.place(0).code() == ErrorCode::no_space);
   r.files.fault = nullptr;
