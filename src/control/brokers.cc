@@ -168,12 +168,11 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
       } else {
         change.without(request.id);
         if (!has_directory(p, request.id, known, request.log_dirs)) {
-          if (is_last_copy(p, request.id)) {
-            if (auto record = change.build()) draft.add(std::move(*record));
-            return;
+          if (!is_last_copy(p, request.id)) {
+            change.distrust(request.id);
+            change.set_directory(request.id,
+                                 request.log_dirs.size() == 1 ? request.log_dirs.front() : Uuid{});
           }
-          change.distrust(request.id);
-          change.set_directory(request.id, request.log_dirs.size() == 1 ? request.log_dirs.front() : Uuid{});
         } else if (damaged.contains(key)) {
           change.distrust(request.id);
         } else if (!clean && (unsynced.contains(key) || !rules.of(topic).fsync)) {

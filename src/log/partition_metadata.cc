@@ -44,6 +44,7 @@ Result<PartitionMetadata> parse_partition_metadata(std::string_view text) {
 }
 
 bool is_flipped(const Uuid& read, const Uuid& topic_id) {
+  if (read == topic_id) return false;  // nearly always
   const std::string a = read.to_string();
   const std::string b = topic_id.to_string();
   int bits = 0;
