@@ -20,6 +20,7 @@ import argparse
 import os
 import pathlib
 import random
+import select
 import shutil
 import subprocess
 import sys
@@ -147,18 +148,22 @@ def passing(checks, folder, library):
     with Connection(broker.port) as c:
         create_topic(c, "t", 2)
         eventually(lambda: acked.produce("t", 0)[0] == 0 and acked.produce("t", 1)[0] == 0)
-        for name, rule in (("no space", f"write {home}/a/t-0 3 5 error {ENOSPC}"), ("short write", f"write {home}/a/t-0 2 1 short 37"),
+        segment = f"{home}/a/t-0/{0:020}.log"  # not the directory: a checkpoint may write the indexes at any time
+        for name, rule in (("no space", f"write {segment} 3 5 error {ENOSPC}"), ("short write", f"write {segment} 2 1 short 37"),
                            ("no space for any file", f"write {home}/a/ 1 20 error {ENOSPC}"),
                            ("no space for new files", f"open {home}/a/t-0 1 6 error {ENOSPC}")):
             # No refusal of the rule before: the broker looks at the room once a second.
             eventually(lambda: all(acked.produce("t", 0)[0] == 0 for _ in range(5)), 10)
             broker.rule(rule)
             codes = [acked.produce("t", 0, 3000)[0] for _ in range(60)]
-            # What was written in part is in doubt: power may fail before its cut is on the disk.
-            refusal = REQUEST_TIMED_OUT if name == "short write" else STORAGE_ERROR
-            checks.that(f"{name}: refused or taken, nothing else", set(codes) <= {0, refusal}, set(codes))
+            # The result of a partial write is unknown (7): power may fail before its removal is on the disk. Until then
+            # further batches are refused without being written (56).
+            refusals = [code for code in codes if code != 0]
+            first = REQUEST_TIMED_OUT if name == "short write" else STORAGE_ERROR
+            checks.that(f"{name}: refused or taken, nothing else",
+                        set(refusals[:1]) <= {first} and set(refusals[1:]) <= {STORAGE_ERROR}, refusals)
             if not name.endswith("files"):
-                checks.that(f"{name}: some were refused", refusal in codes, set(codes))
+                checks.that(f"{name}: some were refused", refusals)
             broker.rule()
             checks.that(f"{name}: taken again", eventually(lambda: acked.produce("t", 0)[0] == 0, 10))
             checks.equal(f"{name}: health", broker.get("/health")[0], 200)
@@ -178,16 +183,16 @@ def passing(checks, folder, library):
                      r.array(lambda: (r.text(), r.i16(), r.text()))[0][1], 0)
         checks.equal("and more", eventually(lambda: create_topic(c, "more")[0] in (0, 36), 5), True)
         # Slow: what does not wait for the disk does not wait.
-        broker.rule(f"sync {home}/a/t-0 1 1000000 slow 400")
+        broker.rule(f"sync {home}/a/t-0 1 1000000 slow 1500")
         began = time.monotonic()
         slow = Connection(broker.port)
         slow.send_produce("t", batch([b"slow"]), 0)
         for _ in range(50):
             metadata(c, "t")
-        checks.that("slow fsync: metadata is answered meanwhile", time.monotonic() - began < 0.3, time.monotonic() - began)
+        checks.that("slow fsync: metadata is answered meanwhile", not select.select([slow.socket], [], [], 0)[0])
         slow.receive()
         took = time.monotonic() - began
-        checks.that(f"slow fsync: the acknowledgement waited {took * 1000:.0f} ms for it", took >= 0.4)
+        checks.that(f"slow fsync: the acknowledgement waited {took * 1000:.0f} ms for it", took >= 1.5)
         slow.socket.close()
         broker.rule()
     broker.kill()
