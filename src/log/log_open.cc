@@ -538,9 +538,9 @@ Status LogOpener::check_ends() {
     // Also a segment that ends exactly there: it may have been truncated to that end.
     segment->dirty = !params_.clean_shutdown && segment->next_offset() >= known_durable();
   }
-  if (begins_late && !params_.clean_shutdown) {
-    // A follower was about to restart at a lower offset, and nothing from after the restart was synced. The
-    // records that are here now would follow a hole.
+  if (begins_late && !params_.clean_shutdown && log_.size_bytes_ == 0) {
+    // A follower was about to restart at a lower offset. A log with records stays as it is, because a commit
+    // file that has lost its end looks the same; a follower's leader makes it restart again.
     TRY(log_.truncate_fully_and_start_at(params_.log_start_offset, params_.now));
   } else if (log_.log_start_offset_ > end) {
     // Records up to the log start were deleted, and the tail that reached it was lost: nothing is left.

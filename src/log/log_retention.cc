@@ -248,8 +248,9 @@ Status Log::truncate_to(Offset offset, Now now) {
   if (offset < segments_.front()->base_offset()) return truncate_fully_and_start_at(offset, now);
   const auto cut = [&]() -> Status {
     TRY(cancel_swap());
-    // From the end, so that a crash in between leaves a log without holes.
-    while (segments_.size() > 1 && active().base_offset() >= offset) {
+    // From the end, so that a crash in between leaves a log without holes. A segment that begins at `offset`
+    // is only emptied: if a segment before it was lost, appending to an earlier one would hide that loss.
+    while (active().base_offset() > offset) {
       TRY(retire(active(), now));
       segments_.pop_back();
     }

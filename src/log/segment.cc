@@ -407,23 +407,28 @@ Result<std::optional<Place>> Segment::locate(Offset offset, Bytes& scratch, int3
         return Error(ErrorCode::corrupt,
                      fmt::format("{}: offset out of order at position {}", file_->path(), *misplaced));
       }
-      if (!*more) return std::optional<Place>();
-      if (!found) {
+      if (*more && !found) {
         before = scanner.position();
         continue;
       }
-      const Place place{scanner.position(), scanner.header().base_offset};
-      // No batch contains `offset`. Compaction leaves such gaps, but so does a damaged length of the batch before.
-      if (place.offset > offset && before && mode == ReadMode::may_block) {
-        BatchScanner last(*file_, *before, place.position, scratch);
+      std::optional<Place> place;
+      if (found) place = Place{scanner.position(), scanner.header().base_offset};
+      // No batch contains `offset`. Compaction leaves such gaps, but so does a damaged last offset delta in
+      // the batch before.
+      if (before && offset < (place ? place->offset : next_offset_)) {
+        BatchScanner last(*file_, *before, size_bytes_, scratch, 8192, mode);
         TRY_ASSIGN(const bool there, last.next());
         TRY_ASSIGN(const bool matches, there ? last.crc_matches() : Result<bool>(false));
+        if (last.would_block()) {
+          would_block = true;
+          return std::optional<Place>();
+        }
         if (!matches) {
           return Error(ErrorCode::corrupt,
                        fmt::format("{}: checksum does not match at position {}", file_->path(), *before));
         }
       }
-      return std::optional<Place>(place);
+      return place;
     }
     if (!rebuild || last_try) break;
     if (mode == ReadMode::cached_only) {

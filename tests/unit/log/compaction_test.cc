@@ -444,6 +444,20 @@ TEST_CASE("a batch whose header lost its number of records is not passed over as
   CHECK(read->base_offset == Offset(0));
 }
 
+TEST_CASE("a damaged last offset delta is not taken for a gap that compaction left") {
+  const ReadMode mode = GENERATE(ReadMode::may_block, ReadMode::cached_only);
+  const bool last_of_segment = GENERATE(false, true);
+  CompactionFixture f;
+  f.open();
+  f.append_keyed({{"a", "1"}, {"b", "2"}});
+  if (!last_of_segment) f.append_keyed({{"c", "3"}});
+  f.settle();
+  f.append_keyed({{"d", "4"}});
+  f.disk.flip_bit(f.path(Offset(0), FileKind::log), 26, 0);  // the batch now seems to end with offset 0
+  CHECK(f.log->read_records(Offset(1), 1000, f.log->log_end_offset(), true, mode).code() ==
+        ErrorCode::corrupt);
+}
+
 TEST_CASE("segments join after compaction, whatever the policy becomes") {
   CompactionFixture f;
   f.open();

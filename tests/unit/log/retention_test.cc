@@ -66,6 +66,30 @@ TEST_CASE("a log that begins beyond its recorded start misses data; one that beg
   CHECK(f.try_open(p).ok());
 }
 
+TEST_CASE("a commit file that has lost its newest entries costs no records") {
+  Fixture f;
+  f.config.retention_ms = 1000;
+  fill(f, 35);
+  REQUIRE(f.log->delete_old_segments(at_ms(2000), Offset(35)).ok());
+  REQUIRE(f.log->log_start_offset() == Offset(10));
+  f.log.reset();
+  OpenParams p = f.params();
+  p.log_start_exact = true;  // log start and durable end are 0, as when the log was new
+  f.open(p);
+  CHECK(f.log->log_start_offset() == Offset(10));
+  CHECK(f.log->log_end_offset() == Offset(35));
+}
+
+TEST_CASE("truncation does not hide a lost segment") {
+  Fixture f;
+  fill(f, 35);
+  REQUIRE(f.disk.remove(f.path(Offset(10), FileKind::log)).ok());
+  f.reopen_clean();
+  REQUIRE(f.log->truncate_to(Offset(20), at_ms(0)).ok());
+  CHECK(f.append(BatchSpec{}, 0, LeaderEpoch(3)).base_offset == Offset(20));
+  CHECK(f.log->read(Offset(15), 1000, Offset(21), true).code() == ErrorCode::corrupt);
+}
+
 TEST_CASE("where the log begins a snapshot of the producers stays, also if none was written there") {
   Fixture f;
   f.config.segment_bytes = 10 * static_cast<int32_t>(batch({}).size());
