@@ -9,6 +9,7 @@ namespace millrace::sim {
 namespace {
 
 constexpr int64_t kAnswerMs = 4'000;
+constexpr uint64_t kLostAnswersPercent = 3;
 
 }  // namespace
 
@@ -117,6 +118,15 @@ void SimPipeline::settle(Batch& batch, ErrorCode answer) {
 
 void SimPipeline::all_answered() {
   const std::string place = fmt::format("{}-{}", batches_.front()->topic, batches_.front()->partition);
+  // Compaction, DeleteRecords and damage remove batches, so that a broker cannot recognise them any more.
+  const bool all_kept = !world_.compacted.contains(batches_.front()->topic) &&
+                        !world_.knobs.deletes_records && !world_.knobs.faults.rot;
+  // As if the answers had been lost: all batches are sent again seconds later, perhaps to a broker that has
+  // begun a new segment and restarted since.
+  if (all_kept && batches_.front()->attempts == 1 && dice_.percent(kLostAnswersPercent)) {
+    for (const auto& b : batches_) b->doubtful = true;
+    return later(dice_.between(1'000, 10'000), [this] { send_all(); });
+  }
   // An acknowledgement also proves that all batches before it are stored.
   auto rest = batches_.end();
   while (rest != batches_.begin() && !(*std::prev(rest))->acknowledged()) --rest;
@@ -126,6 +136,11 @@ void SimPipeline::all_answered() {
         return world_.fail(
             fmt::format("sequence: {} was told {} for a batch to {}, and the one behind it was taken", name_,
                         error_name((*b)->answer), place));
+      }
+      if (all_kept && (*b)->answer == ErrorCode::out_of_order_sequence_number) {
+        return world_.fail(fmt::format(
+            "sequence: {} repeated one of its last five batches to {}, and the broker did not recognise it",
+            name_, place));
       }
       world_.meet(rare("acknowledged-by-next"));
     }
