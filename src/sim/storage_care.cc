@@ -127,7 +127,7 @@ void StorageSim::recreate_topic(Slot& chosen) {
     slot.leader_epoch = 0;
     slot.model.reset(0);
     take_config(slot, config);
-    slot.follows = slot.restarting = false;
+    slot.follows = slot.restarting = slot.torn_indexes = false;
     slot.committed = 0;
     slot.cutting_to = slot.nameless_from = INT64_MAX;
     slot.compaction = nullptr;
@@ -311,6 +311,7 @@ void StorageSim::verify_live(Slot& slot) {
   for (const log::Finding& f : verdict->findings.list) {
     // The file may be outdated until the next checkpoint; a start corrects it.
     if (f.path.ends_with(log::kEpochCheckpointName)) continue;
+    if (slot.torn_indexes && f.path.ends_with("index")) continue;
     if (f.severity == log::Severity::damage) fail("{}: while it serves: {}", slot.name(), log::text_of(f));
   }
   if (usage.segments > 0 && verdict->end.v != usage.offsets.log_end.v) {

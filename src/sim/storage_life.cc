@@ -131,6 +131,9 @@ void StorageSim::clean_stop() {
     fenced = fenced || slot->failed;
     slot->ref = nullptr;
   }
+  // A directory that is offline was not closed: its manifest is that of an earlier stop.
+  const bool all_closed = std::none_of(
+      roots_.begin(), roots_.end(), [&](const std::string& root) { return host_->state_of(root)->failed(); });
   host_ = nullptr;
   waits_.clear();
   disk_.clear_faults();
@@ -140,7 +143,7 @@ void StorageSim::clean_stop() {
       PartitionModel& model = slots_[i]->model;
       if (was_open[i] && !model.damaged) model.promise(model.end());
     }
-    if (dice_.percent(30)) verify_offline(was_open);
+    if (dice_.percent(30) && all_closed) verify_offline(was_open);
   }
   const bool power_off = dice_.percent(50);
   if (power_off) {
@@ -179,7 +182,9 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
     // What a power failure left of a partition that could not be opened since is still there.
     const bool all_open = std::find(was_open.begin(), was_open.end(), false) == was_open.end();
     if (directory->findings.damages > 0 && !tampered_ && !small_files_damaged_ && all_open) {
-      fail("after a clean stop: {}", log::text_of(directory->findings.list.front()));
+      for (const log::Finding& f : directory->findings.list) {
+        if (f.severity == log::Severity::damage) fail("after a clean stop: {}", log::text_of(f));
+      }
       return;
     }
     for (const log::PartitionDirectory& p : directory->partitions) {
@@ -203,7 +208,8 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
         if (file.ends_with(log::kSnapshotSuffix)) newest = std::max(newest, file);
       }
       for (const log::Finding& f : verdict->findings.list) {
-        const bool unused = f.path.ends_with(log::kSnapshotSuffix) && f.path != newest;
+        const bool unused = (f.path.ends_with(log::kSnapshotSuffix) && f.path != newest) ||
+                            ((*slot)->torn_indexes && f.path.ends_with("index"));
         if (f.severity == log::Severity::damage && !unused) fail("after a clean stop: {}", log::text_of(f));
       }
       if (!ok()) return;
@@ -387,6 +393,8 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
     }
   }
   slot.ref = std::move(*opened);
+  if (slot.cut_unseen && device_of(slot.path).no_space[static_cast<size_t>(Call::write)] > 0)
+    slot.torn_indexes = true;
   if (plan->create && slot.model.promised > slot.model.log_start && slot.model.promised > 0 &&
       plan->log_start.v < slot.model.promised) {
     fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);

@@ -71,6 +71,8 @@ struct Slot {
   std::vector<Producer> producers;
   bool failed = false;      // its data directory has failed
   bool cut_unseen = false;  // power was cut, and the partition has not been opened since
+  // Recovered on a full disk: torn index files may have stayed. The log rebuilds them when it needs them.
+  bool torn_indexes = false;
   int64_t high_watermark = 0;
   bool follows = false;
   bool told_leader = false;           // follow() was called since the start
