@@ -162,8 +162,8 @@ void SimCommitter::read(const std::string& group) {
             }
           }
         }
-        world_.recorder.finish(operation, items.empty() ? check::Outcome::info : check::Outcome::ok,
-                               std::move(items));
+        const check::Outcome outcome = items.empty() ? check::Outcome::info : check::Outcome::ok;
+        world_.recorder.finish(operation, outcome, std::move(items));
         next();
       });
 }
