@@ -19,6 +19,14 @@ foreach(room base io wire raft link record log meta control group txn replica pa
   endif()
 endforeach()
 
+if(MILLRACE_SANITIZE)
+  # Instrumented code is slow to optimize, and the tests spend little of their time in these large targets.
+  foreach(target millrace_broker millrace_client millrace_cli millrace_server millrace_server_config millrace_wire
+                 millrace_proto millrace)
+    millrace_unoptimized(${target})
+  endforeach()
+endif()
+
 if(MILLRACE_TESTS)
   enable_testing()
   add_subdirectory(tests)

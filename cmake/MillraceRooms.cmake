@@ -1,3 +1,9 @@
+# millrace_unoptimized(TARGET)
+# For code that takes longer to optimize than it ever runs: tests and build tools.
+function(millrace_unoptimized target)
+  target_compile_options(${target} PRIVATE -O0 -U_FORTIFY_SOURCE)
+endfunction()
+
 # millrace_room(NAME DEPS room... [LIBS target...] [SOURCES extra...])
 # One static library per room. Sources are the room's own *.cc (main files and tools excluded);
 # the link order is the ladder of scripts/layers.txt.

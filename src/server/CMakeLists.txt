@@ -5,6 +5,7 @@ target_link_libraries(millrace_server_config PUBLIC millrace_base millrace_meta 
 target_include_directories(millrace_server_config PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 add_executable(millrace_options_dump options_main.cc)
 target_link_libraries(millrace_options_dump PRIVATE millrace_server_config millrace_warnings)
+millrace_unoptimized(millrace_options_dump)
 
 set(server_deps)
 foreach(room base io wire link record log raft meta control group txn replica partition ledger broker net client check)

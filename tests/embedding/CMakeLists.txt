@@ -2,6 +2,7 @@
 # nothing but what is installed.
 add_executable(test_cluster failover_test.cc)
 target_link_libraries(test_cluster PRIVATE millrace_embedded millrace_cli catch_main millrace_warnings)
+millrace_unoptimized(test_cluster)
 add_test(NAME cluster.embedding COMMAND test_cluster)
 set_tests_properties(cluster.embedding PROPERTIES LABELS cluster TIMEOUT 300)
 
