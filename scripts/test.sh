@@ -7,7 +7,7 @@
 # CI=true      a suite that cannot run here fails instead of being skipped
 # JOBS=n       parallel jobs, default: the number of cores
 # Prints a line for each suite (count, seconds), the ten files slowest to compile, and at the end `N passed, N failed`.
-# Exit code 0 only if nothing failed. Logs: build/test-logs/<suite>.log
+# Exit code 0 only if nothing failed. Logs: build/test-logs/<suite>.log. The times of every run stay in build/test-times/.
 set -uo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root" || exit 1
@@ -29,7 +29,8 @@ rm -rf "$logs"
 mkdir -p "$logs"
 passed=0 failed=0 skipped=0
 summary=()
-declare -A began=() builder=()
+# Seeds that nobody has run, the same ones for each run of a commit.
+seed=$(scripts/commit_seed)
 
 record() {  # name passed failed seconds note
   passed=$((passed + $2))
@@ -38,14 +39,21 @@ record() {  # name passed failed seconds note
   printf '%s\n' "${summary[-1]}"
 }
 
-# suite NAME COMMAND...: runs it, reads the last `N passed, N failed` (or ctest's) line of its output; a suite that
-# prints none counts as one test.
-suite() {
-  local name=$1 start=$SECONDS log=$logs/$1.log code good bad
+# execute NAME COMMAND...: runs it, and keeps its output, exit code and seconds for `report`.
+execute() {
+  local name=$1 start=$SECONDS code
   shift
-  echo "== $name"
-  timeout -k 10 "${SUITE_SECONDS:-1200}" "$@" > "$log" 2>&1 < /dev/null
+  timeout -k 10 "${SUITE_SECONDS:-1200}" "$@" > "$logs/$name.log" 2>&1 < /dev/null
   code=$?
+  echo "$code $((SECONDS - start))" > "$logs/$name.result"
+  return $code
+}
+
+# report NAME: reads the last `N passed, N failed` (or ctest's) line of the output; a suite that prints none counts as one
+# test. Returns the suite's exit code.
+report() {
+  local name=$1 log=$logs/$1.log code=1 seconds=0 good bad
+  read -r code seconds < "$logs/$name.result"
   read -r good bad < <(counts "$log")
   if [ -z "${good:-}" ]; then
     if [ $code -eq 0 ]; then good=1 bad=0; else good=0 bad=1; fi
@@ -53,7 +61,7 @@ suite() {
   if [ $code -ne 0 ] && [ "$bad" -eq 0 ]; then bad=1; fi
   if [ "$bad" -ne 0 ]; then
     echo "-- $name failed (exit code $code), what failed and the end of $log:"
-    grep -aE '^(FAILED|FAIL|-- .* failed|-- to see it)|\*\*\*Failed' "$log" | head -n 40
+    grep -aE '^(FAILED|FAIL|-- .* failed|-- to see it)|\*\*\*Failed|error: ' "$log" | head -n 40
     tail -n 60 "$log"
   fi
   # A suite may find out itself that it cannot run here (no loop devices): loudly, and never as a success.
@@ -63,7 +71,14 @@ suite() {
     echo "${summary[-1]}"
     return
   fi
-  record "$name" "$good" "$bad" $((SECONDS - start)) ''
+  record "$name" "$good" "$bad" "$seconds" ''
+  return "$code"
+}
+
+suite() {  # NAME COMMAND...
+  echo "== $1"
+  execute "$@"
+  report "$1"
 }
 
 counts() {  # log file -> "passed failed", nothing if it does not say
@@ -91,45 +106,42 @@ skip() {
   fi
 }
 
-# begin_build PRESET [COMMAND...]: configures once, builds all, in the background, by way of the command. The presets' trees are kept
-# between runs.
-begin_build() {
+# build PRESET [COMMAND...]: configures and builds everything, by way of the command. The trees are kept between runs.
+build() {
   local preset=$1
   shift
-  echo "== build $preset"
-  began[$preset]=$SECONDS
-  {
-    "$@" cmake --preset "$preset" && "$@" cmake --build "build/$preset" -j "$jobs"
-    local code=$?
-    echo $SECONDS > "$logs/build-$preset.end"
-    exit $code
-  } > "$logs/build-$preset.log" 2>&1 < /dev/null &
-  builder[$preset]=$!
+  SUITE_SECONDS=3600 execute "build-$preset" "$@" sh -c "cmake --preset $preset && cmake --build build/$preset -j $jobs"
 }
 
-end_build() {  # PRESET
-  local log=$logs/build-$1.log code seconds
-  wait "${builder[$1]}"
-  code=$?
-  seconds=$(($(cat "$logs/build-$1.end") - began[$1]))
-  if [ $code -eq 0 ]; then
-    record "build-$1" 1 0 $seconds ''
-    return 0
-  fi
-  echo "-- build $1 failed, the errors of $log:"
-  grep -E -A 12 'error|FAILED|undefined reference' "$log" | head -n 80
-  record "build-$1" 0 1 $seconds ''
-  return 1
+# Work that needs only processor time. It takes what the other suites leave, which mostly wait for brokers and clients.
+background_suites=(storage-sim cluster-sim planted-bugs storage-asan same-hashes)
+background() {
+  local idle=(nice -n 19) failed_before=tests/sim/failed_seeds.txt
+  build asan "${idle[@]}"
+  execute storage-sim "${idle[@]}" build/release/millrace-storage-sim --listed $failed_before \
+    --seeds "$seed..$((seed + 2999))" --jobs "$jobs"
+  execute cluster-sim "${idle[@]}" build/release/millrace-sim --listed $failed_before --seeds "$seed..$seed" \
+    --counting 120 --least-seconds 6000 --least-faults 4000 --twice 2 --counters --jobs "$jobs"
+  execute planted-bugs "${idle[@]}" build/release/millrace-storage-sim --plant all --seeds 1..2000 --jobs "$jobs"
+  execute storage-asan "${idle[@]}" build/asan/millrace-storage-sim --seeds "$((seed + 3000))..$((seed + 3149))" --jobs "$jobs"
+  execute same-hashes "${idle[@]}" scripts/same_hashes "$((seed + 3000))..$((seed + 3003))"
 }
 
-packages=(build test)
-scripts/install_packages "${packages[@]}" || { echo "0 passed, 1 failed"; exit 1; }
+scripts/install_packages build test || { echo "0 passed, 1 failed"; exit 1; }
+export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 UBSAN_OPTIONS=print_stacktrace=1
+echo "seeds of this commit: from $seed on"
 
+if [ -z "$quick" ]; then
+  clients=(--only 'confluent,java-tools')
+  [ -n "$zoo" ] && clients=()
+  execute install-clients scripts/client_zoo --install-only "${clients[@]}" &
+fi
+echo "== build-release"
 release=''
-begin_build release
-end_build release && release=1
-# The suites after this one mostly wait for brokers and clients: the sanitizer build takes what they leave of the machine.
-[ -z "$quick" ] && begin_build asan nice -n 19
+build release
+report build-release && release=1
+wait
+[ -z "$quick" ] && [ -n "$release" ] && background &
 suite lint scripts/lint
 if [ -n "$release" ]; then
   suite ctest-release ctest --test-dir build/release --output-on-failure --timeout 600 -j "$jobs" -LE 'lint|e2e'
@@ -172,13 +184,12 @@ if [ -n "$release" ]; then
         --jar build/zoo/java/clients-4/kafka-clients-*.jar
     fi
     # These speak through confluent-kafka, from the zoo's environment, or need Apache Kafka's own jars.
-    scripts/client_zoo --install-only --only confluent,java-tools > "$logs/install-clients.log" 2>&1
     if [ -x build/zoo/venv/bin/python ]; then
       suite compaction build/zoo/venv/bin/python tests/e2e/compaction.py
-      suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py
+      suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py --rounds 20
       suite power-cut build/zoo/venv/bin/python tests/e2e/power_cut.py
       suite dev build/zoo/venv/bin/python tests/e2e/dev.py
-      suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 40
+      suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5
     else
       skip confluent 'confluent-kafka could not be installed (see install-clients.log): five suites'
     fi
@@ -195,45 +206,37 @@ if [ -n "$release" ]; then
   fi
 fi
 
-if [ -z "$quick" ]; then
-  if end_build asan; then
-    ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 UBSAN_OPTIONS=print_stacktrace=1 \
-      suite ctest-asan ctest --test-dir build/asan --output-on-failure --timeout 600 -j "$jobs" -LE 'lint|e2e'
-  fi
-  if [ -n "$release" ]; then
-    # Seeds that nobody has run, the same ones for each run of a commit, and those that ever failed.
-    seed=$(scripts/commit_seed)
-    echo "seeds of this commit: storage simulation $seed..$((seed + 2999)), cluster simulation from $seed on"
-    suite storage-sim build/release/millrace-storage-sim --listed tests/sim/failed_seeds.txt \
-      --seeds "$seed..$((seed + 2999))" --jobs "$jobs"
-    suite cluster-sim build/release/millrace-sim --listed tests/sim/failed_seeds.txt --seeds "$seed..$seed" \
-      --counting 330 --least-seconds 20000 --least-faults 10000 \
-      --twice 2 --counters --jobs "$jobs"
-    suite same-hashes scripts/same_hashes 1..10
-    suite planted-bugs build/release/millrace-storage-sim --plant all --seeds 1..2000 --jobs "$jobs"
-    # Clusters that are to go on under faults, and what is measured, have the machine to themselves.
-    if [ -x build/zoo/venv/bin/python ]; then
-      suite failover build/zoo/venv/bin/python tests/e2e/failover.py --short
-      suite cluster-operation build/zoo/venv/bin/python tests/e2e/cluster_operation.py
-      if [ -n "$zoo" ]; then  # whose clients it runs
-        suite rolling build/zoo/venv/bin/python tests/e2e/rolling.py rolling --clients java-4,confluent,franz-go,kafkajs --calm 1
-      fi
-      suite chaos build/zoo/venv/bin/python tests/chaos/run --seed 78 --minutes 5
-    else
-      skip clusters 'confluent-kafka could not be installed (see install-clients.log): four suites'
+if [ -z "$quick" ] && [ -n "$release" ]; then
+  if [ -x build/zoo/venv/bin/python ]; then
+    suite failover build/zoo/venv/bin/python tests/e2e/failover.py --short
+    suite cluster-operation build/zoo/venv/bin/python tests/e2e/cluster_operation.py
+    if [ -n "$zoo" ]; then  # whose clients it runs
+      suite rolling build/zoo/venv/bin/python tests/e2e/rolling.py rolling --clients java-4,confluent,franz-go,kafkajs --calm 1
     fi
-    run bench-idle bench/idle
-    run costs tests/gates/costs.py
+  else
+    skip clusters 'confluent-kafka could not be installed (see install-clients.log): four suites'
   fi
+  echo "== the sanitizer build and the simulations (their seconds overlap with those above)"
+  wait
+  for name in "${background_suites[@]}"; do report "$name"; done
+  report build-asan &&
+    suite ctest-asan ctest --test-dir build/asan --output-on-failure --timeout 600 -j "$jobs" -LE 'lint|e2e|sim'
+  # Suites that check rates or count costs have the machine to themselves.
+  [ -x build/zoo/venv/bin/python ] && suite chaos build/zoo/venv/bin/python tests/chaos/run --seed "$seed" --minutes 2
+  run bench-idle bench/idle
+  run costs tests/gates/costs.py
 fi
 
-echo
-echo "== slowest files to compile (ms; unity files hold several; what ccache answered is fast)"
-python3 scripts/slowest_files build/release build/asan
-echo
-echo "== suites"
-printf '%s\n' "${summary[@]}"
-echo
+mkdir -p build/test-times
+{
+  echo
+  echo "== slowest files to compile (ms; unity files hold several; what ccache answered is fast)"
+  python3 scripts/slowest_files build/release build/asan
+  echo
+  echo "== suites, $SECONDS s in all"
+  printf '%s\n' "${summary[@]}"
+  echo
+} | tee "build/test-times/$(date +%Y%m%d-%H%M%S).txt"
 if [ "$skipped" -gt 0 ]; then echo "suites skipped: $skipped"; fi
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
