@@ -1,9 +1,9 @@
-# libFuzzer targets (clang only): cmake --preset fuzz, then build/fuzz/fuzz_request CORPUS_DIR
+# libFuzzer targets (clang only): scripts/fuzz builds and runs them.
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "MILLRACE_FUZZ needs clang")
 endif()
 # What is fuzzed has to report its branches.
-foreach(room base wire wire_cases)
+foreach(room base wire wire_cases record)
   target_compile_options(millrace_${room} PRIVATE -fsanitize=fuzzer-no-link)
 endforeach()
 function(millrace_fuzz name)
