@@ -30,11 +30,6 @@ bool passes(const std::vector<std::string>& filter, std::string_view what) {
 
 }  // namespace
 
-bool GroupShard::is_subscribed(const std::string& group_id, const std::string& topic) const {
-  const ClassicGroup* group = live(group_id);
-  return group != nullptr && group->is_subscribed(topic);
-}
-
 void GroupShard::handle(Token token, const DescribeGroupsRequest& request, const ClientContext& client,
                         Now now, Output& out) {
   (void)now;
@@ -50,29 +45,7 @@ void GroupShard::handle(Token token, const DescribeGroupsRequest& request, const
       }
       continue;
     }
-    const ClassicGroup* group = live(group_id);
-    const GroupMetadata* record = record_of(group_id);
-    described.group_state = std::string(state_name(state_of(group_id)));
-    if (group != nullptr && group->protocol_type) {
-      described.protocol_type = *group->protocol_type;
-    } else if (record != nullptr) {
-      described.protocol_type = record->protocol_type;
-    }
-    if (group == nullptr) continue;
-    const bool stable = group->state == GroupState::stable;
-    if (stable) described.protocol_data = *group->protocol;
-    for (const auto& [member_id, member] : group->members()) {
-      auto& m = described.members.emplace_back();
-      m.member_id = member_id;
-      m.group_instance_id = member.group_instance_id;
-      m.client_id = member.client_id;
-      m.client_host = member.client_host;
-      if (!stable) continue;
-      const auto stored = record->members.find(member_id);
-      ASSERT(stored != record->members.end());
-      m.member_metadata = stored->second.subscription;
-      m.member_assignment = stored->second.assignment;
-    }
+    classic_.describe(group_id, described);
   }
   out.reply(token, std::move(response));
 }
@@ -84,17 +57,13 @@ void GroupShard::handle(Token token, const ListGroupsRequest& request, const Cli
   ListGroupsResponse response;
   if (passes(request.types_filter, kClassicType)) {
     for (auto id = next_group(std::nullopt); id; id = next_group(id)) {
-      const std::string_view state = state_name(state_of(*id));
+      const std::string_view state = state_name(classic_.state_of(*id));
       if (!passes(request.states_filter, state)) continue;
       auto& listed = response.groups.emplace_back();
       listed.group_id = *id;
       listed.group_state = std::string(state);
       listed.group_type = std::string(kClassicType);
-      if (const ClassicGroup* group = live(*id); group != nullptr && group->protocol_type) {
-        listed.protocol_type = *group->protocol_type;
-      } else if (const GroupMetadata* record = record_of(*id)) {
-        listed.protocol_type = record->protocol_type;
-      }
+      listed.protocol_type = classic_.protocol_type_of(*id);
     }
   }
   out.reply(token, std::move(response));
@@ -102,8 +71,8 @@ void GroupShard::handle(Token token, const ListGroupsRequest& request, const Cli
 
 ErrorCode GroupShard::delete_group(const std::string& group_id, Output& out) {
   if (!exists(group_id)) return ErrorCode::group_id_not_found;
-  if (state_of(group_id) != GroupState::empty) return ErrorCode::non_empty_group;
-  const OffsetStore::Topics* topics = offsets_.topics_of(group_id);
+  if (classic_.state_of(group_id) != GroupState::empty) return ErrorCode::non_empty_group;
+  const OffsetStore::Topics* topics = store_.offsets().topics_of(group_id);
   if (topics != nullptr && !planted(Plant::keep_offsets_of_group)) {
     for (const auto& [topic, partitions] : *topics) {
       for (const auto& [partition, offset] : partitions) {
@@ -111,16 +80,12 @@ ErrorCode GroupShard::delete_group(const std::string& group_id, Output& out) {
       }
     }
   }
-  for (const OffsetKey& key : offsets_.pending_only(group_id)) {
+  for (const OffsetKey& key : store_.offsets().pending_only(group_id)) {
     out.records.push_back({encode_key(key), std::nullopt});
   }
-  if (record_of(group_id) != nullptr) out.records.push_back({encode_key(GroupKey{group_id}), std::nullopt});
-  const auto it = groups_.find(group_id);
-  if (it != groups_.end()) {
-    // Drops unused member ids: their clients will get UNKNOWN_MEMBER_ID (25) and join again.
-    it->second.pending().clear();
-    settle(group_id);
-  }
+  if (store_.record_of(group_id) != nullptr)
+    out.records.push_back({encode_key(GroupKey{group_id}), std::nullopt});
+  classic_.on_deleted(group_id);
   return ErrorCode::none;
 }
 
@@ -151,7 +116,7 @@ void GroupShard::handle(Token token, const OffsetDeleteRequest& request, const C
     out.reply(token, std::move(response));
   };
   if (!exists(request.group_id)) return refuse(ErrorCode::group_id_not_found);
-  const ClassicGroup* group = live(request.group_id);
+  const ClassicGroup* group = classic_.live(request.group_id);
   if (group != nullptr && group->state != GroupState::empty && !group->is_consumer_group()) {
     // With other protocols it is unknown which topics the members use.
     return refuse(ErrorCode::non_empty_group);
@@ -159,7 +124,7 @@ void GroupShard::handle(Token token, const OffsetDeleteRequest& request, const C
   for (const auto& topic : request.topics) {
     auto& t = response.topics.emplace_back();
     t.name = topic.name;
-    const bool subscribed = is_subscribed(request.group_id, topic.name);
+    const bool subscribed = classic_.is_subscribed(request.group_id, topic.name);
     for (const auto& partition : topic.partitions) {
       auto& p = t.partitions.emplace_back();
       p.partition_index = partition.partition_index;
@@ -167,8 +132,8 @@ void GroupShard::handle(Token token, const OffsetDeleteRequest& request, const C
         p.error_code = wire_number(ErrorCode::group_subscribed_to_topic);
       } else if (planted(Plant::keep_deleted_offsets)) {
         continue;
-      } else if (offsets_.find(request.group_id, topic.name, partition.partition_index) != nullptr ||
-                 offsets_.has_pending(request.group_id, topic.name, partition.partition_index)) {
+      } else if (store_.offsets().find(request.group_id, topic.name, partition.partition_index) != nullptr ||
+                 store_.offsets().has_pending(request.group_id, topic.name, partition.partition_index)) {
         out.records.push_back(
             {encode_key(OffsetKey{request.group_id, topic.name, partition.partition_index}), std::nullopt});
       }

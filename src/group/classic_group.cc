@@ -1,7 +1,5 @@
 #include "group/classic_group.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -227,18 +225,6 @@ void ClassicGroup::check() const {
   if (state == GroupState::preparing_rebalance) ASSERT(join_phase_deadline_ms != kNoDeadline);
   if (state == GroupState::completing_rebalance) ASSERT(sync_phase_deadline_ms != kNoDeadline);
   ASSERT(timer_ms <= next_deadline_ms());
-}
-
-std::string ClassicGroup::to_string() const {
-  std::string text = fmt::format("{} generation {}", state_name(state), generation);
-  if (protocol) text += fmt::format(" protocol {}", *protocol);
-  if (!members_.empty()) text += fmt::format(" leader {} members", leader.value_or("none"));
-  for (const auto& [id, member] : members_) {
-    text += fmt::format(" {}{}{}", id, member.join ? "(joining)" : "", member.sync ? "(syncing)" : "");
-  }
-  if (!pending_.empty()) text += " pending";
-  for (const auto& [id, deadline] : pending_) text += fmt::format(" {}", id);
-  return text;
 }
 
 }  // namespace millrace::group

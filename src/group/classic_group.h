@@ -1,7 +1,7 @@
 // An active group of the classic protocol: members, their parked requests, the progress of the rebalance. All
-// of it is in-memory state; only the GroupMetadata record, which shard.cc stores separately, survives a
+// of it is in-memory state; only the GroupMetadata record, which is kept in the GroupStore, survives a
 // restart. This class keeps the data consistent (counts, votes, parked requests); the protocol itself is in
-// join.cc, rebalance.cc, sync.cc, heartbeat.cc and leave.cc. Owned by the GroupShard.
+// join.cc, rebalance.cc, sync.cc, heartbeat.cc and leave.cc. Owned by the ClassicProtocol.
 //
 //   empty <--> preparing_rebalance ---> completing_rebalance ---> stable
 //                    ^                           |                  |
@@ -122,8 +122,6 @@ class ClassicGroup {
   int64_t next_deadline_ms() const;
   /// Asserts that the data are consistent.
   void check() const;
-  /// A few lines for tests and the operator.
-  std::string to_string() const;
 
   GroupState state = GroupState::empty;
   int32_t generation = 0;

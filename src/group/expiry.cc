@@ -1,8 +1,6 @@
-// Removes what has expired: silent members, unused member ids, unused offsets, empty groups. Also removes the
-// offsets of deleted topics.
+// The sweep: removes expired offsets, the offsets of deleted topics, and groups that are empty and unused.
 #include <algorithm>
 #include <utility>
-#include <vector>
 
 #include "base/assert.h"
 #include "base/plants.h"
@@ -10,33 +8,6 @@
 #include "group/shard.h"
 
 namespace millrace::group {
-
-void GroupShard::expire_group(ClassicGroup& group, Now now, Output& out) {
-  bool changed = false;
-  for (auto it = group.pending().begin(); it != group.pending().end();) {
-    if (it->second > now.mono_ms) {
-      ++it;
-      continue;
-    }
-    it = group.pending().erase(it);
-    changed = group.state == GroupState::preparing_rebalance || changed;
-  }
-  std::vector<std::string> silent;
-  for (const auto& [id, member] : group.members()) {
-    if (member.deadline_ms() <= now.mono_ms) silent.push_back(id);
-  }
-  for (const std::string& id : silent) {
-    ++counters_.members_expired;
-    trace_.info("group {}: member {} is silent and out", group.group_id(), id);
-    expel(group, id, ErrorCode::unknown_member_id, out);
-    changed = true;
-  }
-  if (changed) after_removal(group, now, out);
-  if (group.state == GroupState::preparing_rebalance && group.join_phase_deadline_ms <= now.mono_ms) {
-    on_join_phase_deadline(group, now, out);
-  }
-  if (group.sync_phase_deadline_ms <= now.mono_ms) on_sync_phase_deadline(group, now, out);
-}
 
 void GroupShard::sweep_offsets(Now now, Output& out) {
   constexpr size_t kGroupsPerStep = 1'000;
@@ -57,9 +28,9 @@ void GroupShard::sweep_offsets(Now now, Output& out) {
 }
 
 bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& out) {
-  const ClassicGroup* group = live(group_id);
-  const GroupMetadata* record = record_of(group_id);
-  const GroupState state = state_of(group_id);
+  const ClassicGroup* group = classic_.live(group_id);
+  const GroupMetadata* record = store_.record_of(group_id);
+  const GroupState state = classic_.state_of(group_id);
   const bool simple =
       (group == nullptr || !group->protocol_type) && (record == nullptr || record->protocol_type.empty());
   // In a group with members, an offset is in use unless it is known that no member reads its topic.
@@ -75,16 +46,17 @@ bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& 
     }
     return now.wall_ms - since >= limits_.offsets_retention_ms;
   };
-  bool all_gone = !offsets_.has_pending(group_id);
-  if (const OffsetStore::Topics* topics = offsets_.topics_of(group_id)) {
+  bool all_gone = !store_.offsets().has_pending(group_id);
+  if (const OffsetStore::Topics* topics = store_.offsets().topics_of(group_id)) {
     for (const auto& [topic, partitions] : *topics) {
-      const bool may_expire = expires && !is_subscribed(group_id, topic);
+      const bool may_expire = expires && !classic_.is_subscribed(group_id, topic);
       const Uuid* id = nullptr;  // of the previous offset; the next one nearly always has the same
       bool gone = false;
       for (const auto& [partition, offset] : partitions) {
         if (id == nullptr || *id != offset.topic_id) gone = is_gone(topic, offset.topic_id);
         id = &offset.topic_id;
-        if (!(gone || (may_expire && expired(offset))) || offsets_.has_pending(group_id, topic, partition)) {
+        if (!(gone || (may_expire && expired(offset))) ||
+            store_.offsets().has_pending(group_id, topic, partition)) {
           all_gone = false;
           continue;
         }

@@ -2,12 +2,12 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "group/shard.h"
+#include "group/classic_protocol.h"
 
 namespace millrace::group {
 
-void GroupShard::handle(Token token, const HeartbeatRequest& request, const ClientContext& client, Now now,
-                        Output& out) {
+void ClassicProtocol::handle(Token token, const HeartbeatRequest& request, const ClientContext& client,
+                             Now now, Output& out) {
   (void)client;
   const auto reply = [&](ErrorCode code) {
     HeartbeatResponse response;

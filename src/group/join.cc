@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "group/shard.h"
+#include "group/classic_protocol.h"
 #include "group/subscription.h"
 
 namespace millrace::group {
@@ -56,8 +56,8 @@ bool same_interest(const ClassicGroup& group, const Bytes& before, const Bytes& 
 
 }  // namespace
 
-void GroupShard::handle(Token token, const JoinGroupRequest& request, const ClientContext& client, Now now,
-                        Output& out) {
+void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                             Now now, Output& out) {
   if (const ErrorCode code = check_join(request, client); code != ErrorCode::none) {
     if (code == ErrorCode::invalid_request) ++counters_.limit_refusals;
     return out.reply(token, join_error(code, request.member_id));
@@ -66,7 +66,7 @@ void GroupShard::handle(Token token, const JoinGroupRequest& request, const Clie
   ClassicGroup* group = find_group(request.group_id);
   if (group == nullptr) {
     if (!unknown) return out.reply(token, join_error(ErrorCode::unknown_member_id, request.member_id));
-    if (std::max({records_.size(), offsets_.group_count(), groups_.size()}) >= limits_.groups_max) {
+    if (std::max(store_.group_count_min(), groups_.size()) >= limits_.groups_max) {
       ++counters_.limit_refusals;
       trace_.warn("group {} refused: the shard has {} groups", request.group_id, limits_.groups_max);
       return out.reply(token, join_error(ErrorCode::policy_violation, ""));
@@ -89,7 +89,7 @@ void GroupShard::handle(Token token, const JoinGroupRequest& request, const Clie
   settle(request.group_id);
 }
 
-ErrorCode GroupShard::check_join(const JoinGroupRequest& request, const ClientContext& client) const {
+ErrorCode ClassicProtocol::check_join(const JoinGroupRequest& request, const ClientContext& client) const {
   if (request.group_id.empty() || request.group_id.size() > kIdBytesMax) return ErrorCode::invalid_group_id;
   if (request.session_timeout_ms < limits_.session_timeout_ms_min ||
       request.session_timeout_ms > limits_.session_timeout_ms_max) {
@@ -109,7 +109,7 @@ ErrorCode GroupShard::check_join(const JoinGroupRequest& request, const ClientCo
   return bytes > limits_.member_metadata_bytes_max ? ErrorCode::invalid_request : ErrorCode::none;
 }
 
-ErrorCode GroupShard::admit(const ClassicGroup* group, const JoinGroupRequest& request) const {
+ErrorCode ClassicProtocol::admit(const ClassicGroup* group, const JoinGroupRequest& request) const {
   const auto size_max = static_cast<size_t>(limits_.group_size_max);
   const Member* member = group->find(request.member_id);
   if (member == nullptr && request.member_id.empty() && request.group_instance_id) {
@@ -131,8 +131,8 @@ ErrorCode GroupShard::admit(const ClassicGroup* group, const JoinGroupRequest& r
   return room ? ErrorCode::none : ErrorCode::group_max_size_reached;
 }
 
-void GroupShard::join_unknown(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                              ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::join_unknown(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                                   ClassicGroup& group, Now now, Output& out) {
   if (!group.supports(request.protocol_type, protocols_of(request))) {
     return out.reply(token, join_error(ErrorCode::inconsistent_group_protocol, ""));
   }
@@ -161,8 +161,8 @@ void GroupShard::join_unknown(Token token, const JoinGroupRequest& request, cons
   out.reply(token, join_error(ErrorCode::member_id_required, member_id));
 }
 
-void GroupShard::join_known(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                            ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::join_known(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                                 ClassicGroup& group, Now now, Output& out) {
   const std::string& member_id = request.member_id;
   std::vector<Protocol> protocols = protocols_of(request);
   if (!group.supports(request.protocol_type, protocols)) {
@@ -200,8 +200,9 @@ void GroupShard::join_known(Token token, const JoinGroupRequest& request, const 
   update_and_rebalance(token, request, client, group, member, now, out);
 }
 
-void GroupShard::add_and_rebalance(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                                   ClassicGroup& group, const std::string& member_id, Now now, Output& out) {
+void ClassicProtocol::add_and_rebalance(Token token, const JoinGroupRequest& request,
+                                        const ClientContext& client, ClassicGroup& group,
+                                        const std::string& member_id, Now now, Output& out) {
   Member fresh;
   fresh.member_id = member_id;
   fresh.group_instance_id = request.group_instance_id;
@@ -216,7 +217,7 @@ void GroupShard::add_and_rebalance(Token token, const JoinGroupRequest& request,
   fresh.join_deadline_ms = now.mono_ms + limits_.new_member_join_timeout_ms;
   fresh.touch(now);
   Member& member = group.add(std::move(fresh), request.protocol_type);
-  park_join(group, member, token, client);
+  group.park_join(member, {token, client.api_version});
   arm(group, member.join_deadline_ms);
   // Makes the first rebalance wait another step for further members.
   if (group.state == GroupState::preparing_rebalance && group.initial_rebalance)
@@ -224,9 +225,9 @@ void GroupShard::add_and_rebalance(Token token, const JoinGroupRequest& request,
   rebalance_if_idle_else_complete(group, now, out);
 }
 
-void GroupShard::update_and_rebalance(Token token, const JoinGroupRequest& request,
-                                      const ClientContext& client, ClassicGroup& group, Member& member,
-                                      Now now, Output& out) {
+void ClassicProtocol::update_and_rebalance(Token token, const JoinGroupRequest& request,
+                                           const ClientContext& client, ClassicGroup& group, Member& member,
+                                           Now now, Output& out) {
   // A second join of the same member is a retry: the client has given up the first one.
   answer(group.take_join(member), std::nullopt, ErrorCode::rebalance_in_progress, member.member_id, out);
   group.set_protocols(member, protocols_of(request));
@@ -239,15 +240,15 @@ void GroupShard::update_and_rebalance(Token token, const JoinGroupRequest& reque
   member.touch(now);
   answer(std::nullopt, std::exchange(member.sync, std::nullopt), ErrorCode::rebalance_in_progress,
          member.member_id, out);
-  park_join(group, member, token, client);
+  group.park_join(member, {token, client.api_version});
   if (member.is_new) arm(group, member.join_deadline_ms);
   rebalance_if_idle_else_complete(group, now, out);
 }
 
-void GroupShard::replace_static_member(Token token, const JoinGroupRequest& request,
-                                       const ClientContext& client, ClassicGroup& group,
-                                       const std::string& old_member_id, const std::string& member_id,
-                                       Now now, Output& out) {
+void ClassicProtocol::replace_static_member(Token token, const JoinGroupRequest& request,
+                                            const ClientContext& client, ClassicGroup& group,
+                                            const std::string& old_member_id, const std::string& member_id,
+                                            Now now, Output& out) {
   const bool was_leader = group.is_leader(old_member_id);
   const auto [old_join, old_sync] = group.replace_static(old_member_id, member_id);
   answer(old_join, old_sync, ErrorCode::fenced_instance_id, old_member_id, out);
@@ -279,7 +280,7 @@ void GroupShard::replace_static_member(Token token, const JoinGroupRequest& requ
   member.touch(now);
   arm(group, member.session_deadline_ms);
   GroupMetadata metadata = metadata_of(group, now);
-  const GroupMetadata* record = record_of(group.group_id());
+  const GroupMetadata* record = store_.record_of(group.group_id());
   ASSERT(record != nullptr);
   for (auto& [id, m] : metadata.members) {
     const auto stored = record->members.find(id == member_id ? old_member_id : id);
@@ -305,7 +306,7 @@ void GroupShard::replace_static_member(Token token, const JoinGroupRequest& requ
   out.reply(token, std::move(response));
 }
 
-JoinGroupResponse GroupShard::joined(const ClassicGroup& group, const Member& member) const {
+JoinGroupResponse ClassicProtocol::joined(const ClassicGroup& group, const Member& member) const {
   ASSERT(group.protocol && group.leader);
   JoinGroupResponse response;
   response.generation_id = group.generation;

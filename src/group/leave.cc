@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "group/shard.h"
+#include "group/classic_protocol.h"
 
 namespace millrace::group {
 
-void GroupShard::handle(Token token, const LeaveGroupRequest& request, const ClientContext& client, Now now,
-                        Output& out) {
+void ClassicProtocol::handle(Token token, const LeaveGroupRequest& request, const ClientContext& client,
+                             Now now, Output& out) {
   constexpr int16_t kSeveralMembersFrom = 3;
   LeaveGroupResponse response;
   const auto it = groups_.find(request.group_id);

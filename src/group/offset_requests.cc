@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/plants.h"
 #include "base/saturating.h"
 #include "group/shard.h"
 
@@ -64,32 +63,13 @@ ErrorCode GroupShard::check_commit(const std::string& group_id, int32_t generati
                                                                    : ErrorCode::illegal_generation;
     }
     // A consumer without group management, or an admin: the commit creates a simple group.
-    if (std::max({records_.size(), offsets_.group_count(), groups_.size()}) >= limits_.groups_max) {
+    if (std::max(store_.group_count_min(), classic_.live_count()) >= limits_.groups_max) {
       ++counters_.limit_refusals;
       return ErrorCode::policy_violation;
     }
     return ErrorCode::none;
   }
-  const auto it = groups_.find(group_id);
-  if (generation < 0 && (it == groups_.end() || it->second.state == GroupState::empty))
-    return ErrorCode::none;
-  if (generation < 0 && member_id.empty() && !group_instance_id) {
-    return transactional ? ErrorCode::none : ErrorCode::unknown_member_id;
-  }
-  if (planted(Plant::commit_of_old_generation)) return ErrorCode::none;
-  if (it == groups_.end()) return ErrorCode::unknown_member_id;
-  ClassicGroup& group = it->second;
-  if (const ErrorCode code = check_member(group, member_id, group_instance_id); code != ErrorCode::none)
-    return code;
-  // In a transaction -1 means that the producer does not send the generation (below v3).
-  if ((!transactional || generation >= 0) && generation != group.generation)
-    return ErrorCode::illegal_generation;
-  if (!transactional && group.state == GroupState::completing_rebalance)
-    return ErrorCode::rebalance_in_progress;
-  if (group.state == GroupState::stable || group.state == GroupState::preparing_rebalance) {
-    group.find(member_id)->touch(now);
-  }
-  return ErrorCode::none;
+  return classic_.check_commit(group_id, generation, member_id, group_instance_id, transactional, now);
 }
 
 void GroupShard::handle(Token token, const OffsetCommitRequest& request, const ClientContext& client, Now now,
@@ -133,7 +113,7 @@ template <class Request, class Response>
 void GroupShard::append_offsets(const Request& request, Response& response, int64_t expires_ms, Now now,
                                 Output& out) {
   size_t room = limits_.offsets_per_group_max -
-                std::min(limits_.offsets_per_group_max, offsets_.count(request.group_id));
+                std::min(limits_.offsets_per_group_max, store_.offsets().count(request.group_id));
   for (size_t t = 0; t < request.topics.size(); ++t) {
     const auto& topic = request.topics[t];
     const bool gone = is_gone(topic.name, topic.topic_id);  // deleted since the request was checked
@@ -158,7 +138,7 @@ void GroupShard::append_offsets(const Request& request, Response& response, int6
         refuse(ErrorCode::offset_metadata_too_large);
         continue;
       }
-      if (offsets_.find(request.group_id, topic.name, partition.partition_index) == nullptr) {
+      if (store_.offsets().find(request.group_id, topic.name, partition.partition_index) == nullptr) {
         if (room == 0) {
           refuse(ErrorCode::invalid_commit_offset_size);
           continue;
@@ -192,7 +172,7 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
     p.committed_offset = -1;
     p.committed_leader_epoch = -1;
     p.metadata = "";  // clients treat null as an error
-    if (request.require_stable && offsets_.has_pending(group_id, topic.name, partition)) {
+    if (request.require_stable && store_.offsets().has_pending(group_id, topic.name, partition)) {
       p.error_code = wire_number(ErrorCode::unstable_offset_commit);
     } else if (committed != nullptr && !is_gone(topic.name, committed->topic_id)) {
       p.committed_offset = committed->offset;
@@ -209,10 +189,10 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
       t.topic_id = topic.topic_id;
       for (const int32_t partition : topic.partition_indexes) {
         if (!seen.emplace(topic.name, partition).second) continue;
-        add(t, partition, offsets_.find(group_id, topic.name, partition));
+        add(t, partition, store_.offsets().find(group_id, topic.name, partition));
       }
     }
-  } else if (const OffsetStore::Topics* topics = offsets_.topics_of(group_id)) {
+  } else if (const OffsetStore::Topics* topics = store_.offsets().topics_of(group_id)) {
     for (const auto& [name, partitions] : *topics) {
       auto& t = response.topics.emplace_back();
       t.name = name;

@@ -5,11 +5,11 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "group/shard.h"
+#include "group/classic_protocol.h"
 
 namespace millrace::group {
 
-void GroupShard::prepare_rebalance(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::prepare_rebalance(ClassicGroup& group, Now now, Output& out) {
   ASSERT(group.state != GroupState::preparing_rebalance);
   if (group.state == GroupState::completing_rebalance) {
     // These members wait for an assignment that will not come.
@@ -47,19 +47,19 @@ void GroupShard::prepare_rebalance(ClassicGroup& group, Now now, Output& out) {
   arm(group, group.join_phase_deadline_ms);
 }
 
-void GroupShard::rebalance_if_idle_else_complete(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::rebalance_if_idle_else_complete(ClassicGroup& group, Now now, Output& out) {
   if (group.state == GroupState::preparing_rebalance) return complete_join_if_all_joined(group, now, out);
   prepare_rebalance(group, now, out);
 }
 
-void GroupShard::complete_join_if_all_joined(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::complete_join_if_all_joined(ClassicGroup& group, Now now, Output& out) {
   ASSERT(group.state == GroupState::preparing_rebalance);
   // The first rebalance of an empty group waits for its full delay, unless all members have left.
   if (group.initial_rebalance && !group.members().empty()) return;
   if (group.all_joined()) complete_join(group, now, out);
 }
 
-void GroupShard::on_join_phase_deadline(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::on_join_phase_deadline(ClassicGroup& group, Now now, Output& out) {
   ASSERT(group.state == GroupState::preparing_rebalance);
   if (group.initial_rebalance && group.new_member_added && group.initial_delay_left_ms > 0) {
     const int32_t delay_ms = std::min(limits_.initial_rebalance_delay_ms, group.initial_delay_left_ms);
@@ -71,7 +71,7 @@ void GroupShard::on_join_phase_deadline(ClassicGroup& group, Now now, Output& ou
   complete_join(group, now, out);
 }
 
-void GroupShard::complete_join(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::complete_join(ClassicGroup& group, Now now, Output& out) {
   ASSERT(group.state == GroupState::preparing_rebalance);
   std::vector<std::string> absent;
   for (const auto& [id, member] : group.members()) {
@@ -120,7 +120,7 @@ void GroupShard::complete_join(ClassicGroup& group, Now now, Output& out) {
   }
 }
 
-void GroupShard::on_sync_phase_deadline(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::on_sync_phase_deadline(ClassicGroup& group, Now now, Output& out) {
   ASSERT(group.state == GroupState::completing_rebalance || group.state == GroupState::stable);
   group.sync_phase_deadline_ms = kNoDeadline;
   std::vector<std::string> silent;
@@ -138,12 +138,12 @@ void GroupShard::on_sync_phase_deadline(ClassicGroup& group, Now now, Output& ou
   prepare_rebalance(group, now, out);
 }
 
-void GroupShard::expel(ClassicGroup& group, const std::string& member_id, ErrorCode code, Output& out) {
+void ClassicProtocol::expel(ClassicGroup& group, const std::string& member_id, ErrorCode code, Output& out) {
   const Member gone = group.remove(member_id);
   answer(gone.join, gone.sync, code, member_id, out);
 }
 
-void GroupShard::after_removal(ClassicGroup& group, Now now, Output& out) {
+void ClassicProtocol::after_removal(ClassicGroup& group, Now now, Output& out) {
   switch (group.state) {
     case GroupState::empty:
       return;

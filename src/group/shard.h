@@ -7,44 +7,30 @@
 // SyncGroup until the leader's). The runner sends a reply only when all records so far are committed, and
 // discards the shard if an append fails.
 //
-// Implemented in shard.cc (lookup, apply, load, timers), join.cc, rebalance.cc, sync.cc, heartbeat.cc,
-// leave.cc, offset_requests.cc, expiry.cc, admin.cc.
+// The shard has the parts that all group protocols share: replicated state (store.h), timers (timers.h),
+// offsets (offset_requests.cc, expiry.cc) and the admin requests (admin.cc). Members and rebalances belong to
+// the protocol (classic_protocol.h).
 #pragma once
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/error.h"
 #include "base/time.h"
 #include "base/trace.h"
-#include "group/classic_group.h"
+#include "group/classic_protocol.h"
+#include "group/counters.h"
 #include "group/limits.h"
 #include "group/messages.h"
-#include "group/offsets.h"
 #include "group/output.h"
-#include "group/records.h"
+#include "group/store.h"
+#include "group/timers.h"
 
 namespace millrace::group {
-
-/// Counters since the shard was created.
-struct GroupCounters {
-  uint64_t rebalances_started = 0;
-  uint64_t rebalances_completed = 0;
-  uint64_t members_expired = 0;
-  uint64_t offsets_committed = 0;
-  uint64_t offsets_expired = 0;
-  uint64_t offsets_of_gone_topics = 0;  // removed because their topic was deleted
-  uint64_t groups_expired = 0;
-  uint64_t limit_refusals = 0;   // a limit of GroupLimits was reached
-  uint64_t records_unknown = 0;  // of other state machines, or of a newer version
-  uint64_t records_corrupt = 0;
-};
 
 class GroupShard {
  public:
@@ -52,6 +38,8 @@ class GroupShard {
   using TopicExists = std::function<bool(const std::string& topic, const Uuid& id)>;
 
   explicit GroupShard(GroupLimits limits, Trace trace = {});
+  GroupShard(const GroupShard&) = delete;
+  GroupShard& operator=(const GroupShard&) = delete;
 
   /// Changes the limits from now on.
   void set_limits(const GroupLimits& limits);
@@ -62,14 +50,10 @@ class GroupShard {
   void set_topics(TopicExists exists, const std::vector<std::string>& removed, Now now);
 
   // Requests. Each token is answered exactly once, in this Output or a later one.
-  void handle(Token token, const JoinGroupRequest& request, const ClientContext& client, Now now,
-              Output& out);
-  void handle(Token token, const SyncGroupRequest& request, const ClientContext& client, Now now,
-              Output& out);
-  void handle(Token token, const HeartbeatRequest& request, const ClientContext& client, Now now,
-              Output& out);
-  void handle(Token token, const LeaveGroupRequest& request, const ClientContext& client, Now now,
-              Output& out);
+  template <ClassicRequest Request>
+  void handle(Token token, const Request& request, const ClientContext& client, Now now, Output& out) {
+    classic_.handle(token, request, client, now, out);
+  }
   void handle(Token token, const OffsetCommitRequest& request, const ClientContext& client, Now now,
               Output& out);
   void handle(Token token, const TxnOffsetCommitRequest& request, const ClientContext& client, Now now,
@@ -84,10 +68,6 @@ class GroupShard {
               Output& out);
   void handle(Token token, const OffsetDeleteRequest& request, const ClientContext& client, Now now,
               Output& out);
-
-  /// The client's connection is closed: no response will be sent for this token. If it was a member's parked
-  /// request, the member has its session timeout to come back.
-  void drop(Token token);
 
   /// Applies one record of the partition, in order: while loading, and at once after appending what handle()
   /// and tick() returned. `producer` is set for records of transactional batches.
@@ -104,80 +84,19 @@ class GroupShard {
   /// When tick() must be called next. It may have nothing to do then.
   int64_t next_deadline_mono_ms() const;
 
+  // For inspection.
   const GroupCounters& counters() const { return counters_; }
-  /// Number of requests that are not answered yet.
-  size_t parked_count() const { return parked_.size(); }
-  /// Groups with a record, offsets or members.
-  size_t group_count() const;
-  /// The group's in-memory state; nullptr if it has none, as it has no members (for tests and operator
-  /// pages).
-  const ClassicGroup* live(const std::string& group_id) const;
-  /// The replicated state, one line per item. Equal texts mean equal states.
-  std::string replicated_to_string() const;
-  std::string to_string(const std::string& group_id) const;
-  /// Asserts that in-memory and replicated state agree. Call it when all records are applied.
-  void check() const;
+  const GroupStore& store() const { return store_; }
+  const ClassicProtocol& classic() const { return classic_; }
 
  private:
-  struct ParkedAt {
-    std::string group_id;
-    std::string member_id;
-  };
-
   // shard.cc
   bool exists(const std::string& group_id) const;
   /// The next group after this one (nullopt: the first), in order of ids. Includes groups without in-memory
   /// state.
   std::optional<std::string> next_group(const std::optional<std::string>& group_id) const;
-  /// The group's in-memory state, created from its record if necessary; nullptr if the group does not exist.
-  ClassicGroup* find_group(const std::string& group_id);
-  ClassicGroup& make_group(const std::string& group_id);
-  /// The group's state, without creating its in-memory state.
-  GroupState state_of(const std::string& group_id) const;
-  /// Call it after each change to a group: drops the in-memory state if it is idle.
-  void settle(const std::string& group_id);
-  /// Makes tick() process the group at `mono_ms` at the latest.
-  void arm(ClassicGroup& group, int64_t mono_ms);
-  void rearm(ClassicGroup& group);
-  void park_join(ClassicGroup& group, Member& member, Token token, const ClientContext& client);
-  void park_sync(ClassicGroup& group, Member& member, Token token, const ClientContext& client);
-  void answer_join(ClassicGroup& group, Member& member, JoinGroupResponse response, Output& out);
-  void answer_sync(Member& member, SyncGroupResponse response, Output& out);
-  void answer(const std::optional<Parked>& join, const std::optional<Parked>& sync, ErrorCode code,
-              const std::string& member_id, Output& out);
-  ErrorCode check_member(const ClassicGroup& group, const std::string& member_id,
-                         const std::optional<std::string>& group_instance_id) const;
-  GroupMetadata metadata_of(const ClassicGroup& group, Now now) const;
-  const GroupMetadata* record_of(const std::string& group_id) const;
   /// Whether the topic for which an offset was committed has been deleted.
   bool is_gone(const std::string& topic, const Uuid& id) const;
-
-  // join.cc
-  ErrorCode check_join(const JoinGroupRequest& request, const ClientContext& client) const;
-  ErrorCode admit(const ClassicGroup* group, const JoinGroupRequest& request) const;
-  void join_unknown(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                    ClassicGroup& group, Now now, Output& out);
-  void join_known(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                  ClassicGroup& group, Now now, Output& out);
-  void add_and_rebalance(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                         ClassicGroup& group, const std::string& member_id, Now now, Output& out);
-  void update_and_rebalance(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                            ClassicGroup& group, Member& member, Now now, Output& out);
-  void replace_static_member(Token token, const JoinGroupRequest& request, const ClientContext& client,
-                             ClassicGroup& group, const std::string& old_member_id,
-                             const std::string& member_id, Now now, Output& out);
-  JoinGroupResponse joined(const ClassicGroup& group, const Member& member) const;
-
-  // rebalance.cc
-  void prepare_rebalance(ClassicGroup& group, Now now, Output& out);
-  void rebalance_if_idle_else_complete(ClassicGroup& group, Now now, Output& out);
-  void complete_join_if_all_joined(ClassicGroup& group, Now now, Output& out);
-  void complete_join(ClassicGroup& group, Now now, Output& out);
-  void on_join_phase_deadline(ClassicGroup& group, Now now, Output& out);
-  void on_sync_phase_deadline(ClassicGroup& group, Now now, Output& out);
-  /// Removes the member and answers its parked requests; the caller decides how the group continues.
-  void expel(ClassicGroup& group, const std::string& member_id, ErrorCode code, Output& out);
-  void after_removal(ClassicGroup& group, Now now, Output& out);
 
   // offset_requests.cc
   ErrorCode check_commit(const std::string& group_id, int32_t generation, const std::string& member_id,
@@ -190,10 +109,8 @@ class GroupShard {
 
   // admin.cc
   ErrorCode delete_group(const std::string& group_id, Output& out);
-  bool is_subscribed(const std::string& group_id, const std::string& topic) const;
 
   // expiry.cc
-  void expire_group(ClassicGroup& group, Now now, Output& out);
   void sweep_offsets(Now now, Output& out);
   /// False if the record limit of the tick was reached before the end of the group.
   bool sweep_offsets_of(const std::string& group_id, Now now, Output& out);
@@ -202,14 +119,11 @@ class GroupShard {
   Trace trace_;
   GroupCounters counters_;
 
-  // Replicated.
-  std::map<std::string, GroupMetadata, std::less<>> records_;
-  OffsetStore offsets_;
+  GroupStore store_;
 
   // In memory only.
-  std::map<std::string, ClassicGroup> groups_;
-  std::set<std::pair<int64_t, std::string>> timers_;  // (mono ms, group)
-  std::map<Token, ParkedAt> parked_;
+  GroupTimers timers_;
+  ClassicProtocol classic_;
   TopicExists topic_exists_;
   std::set<std::string> removed_topics_;  // deleted topics that may still have offsets
   /// Goes through all offsets, some groups per tick, and deletes those that are no longer needed.

@@ -4,12 +4,12 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "group/shard.h"
+#include "group/classic_protocol.h"
 
 namespace millrace::group {
 
-void GroupShard::handle(Token token, const SyncGroupRequest& request, const ClientContext& client, Now now,
-                        Output& out) {
+void ClassicProtocol::handle(Token token, const SyncGroupRequest& request, const ClientContext& client,
+                             Now now, Output& out) {
   const auto refuse = [&](ErrorCode code) {
     SyncGroupResponse response;
     response.error_code = wire_number(code);
@@ -43,7 +43,7 @@ void GroupShard::handle(Token token, const SyncGroupRequest& request, const Clie
     case GroupState::preparing_rebalance:
       return refuse(ErrorCode::rebalance_in_progress);
     case GroupState::stable: {
-      const GroupMetadata* record = record_of(request.group_id);
+      const GroupMetadata* record = store_.record_of(request.group_id);
       ASSERT(record != nullptr && record->members.contains(request.member_id));
       member.must_sync = false;
       member.touch(now);
@@ -57,7 +57,8 @@ void GroupShard::handle(Token token, const SyncGroupRequest& request, const Clie
   if (!group.is_leader(request.member_id)) {
     answer(std::nullopt, std::exchange(member.sync, std::nullopt), ErrorCode::rebalance_in_progress,
            request.member_id, out);
-    return park_sync(group, member, token, client);
+    member.sync = Parked{token, client.api_version};
+    return;
   }
 
   GroupMetadata metadata = metadata_of(group, now);

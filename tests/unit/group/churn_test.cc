@@ -15,7 +15,7 @@ constexpr int32_t kRebalanceMs = 9'000;
 constexpr int64_t kLongestWaitMs = 60'000;  // new_member_join_timeout_ms of this test
 
 struct Waiting {
-  int client = -1;
+  int client = -1;  // -1: the client has died; its request stays parked, as in a broker
   int64_t since_ms = 0;
 };
 
@@ -65,8 +65,8 @@ class Churn {
     }
     for (int i = 0; i < 300; ++i) step(false);
     for (const char* name : {"even", "odd"}) {
-      INFO(host_.shard().to_string(name));
-      const ClassicGroup* group = host_.shard().live(name);
+      INFO(group_text(host_.shard(), name));
+      const ClassicGroup* group = host_.shard().classic().live(name);
       REQUIRE(group != nullptr);
       CHECK(group->state == GroupState::stable);
       CHECK(group->size() == 7);
@@ -135,9 +135,7 @@ class Churn {
     deliver();
     // Every parked request is answered by its deadline.
     for (const auto& [token, w] : waiting_) REQUIRE(host_.now.mono_ms - w.since_ms <= kLongestWaitMs);
-    size_t waiting = 0;
-    for (const Client& c : clients_) waiting += c.waits_for ? 1u : 0u;
-    REQUIRE(host_.shard().parked_count() == waiting);
+    REQUIRE(parked_count(host_.shard()) == waiting_.size());
   }
 
   template <class Request>
@@ -218,8 +216,7 @@ class Churn {
 
   void forget(Client& c) {
     if (!c.waits_for) return;
-    host_.shard().drop(*c.waits_for);
-    waiting_.erase(*c.waits_for);
+    waiting_.at(*c.waits_for).client = -1;
     c.waits_for.reset();
   }
 
@@ -246,7 +243,11 @@ class Churn {
   void deliver() {
     for (Reply& reply : host_.take_replies()) {
       const auto it = waiting_.find(reply.token);
-      REQUIRE(it != waiting_.end());  // answered once, and only who still waits
+      REQUIRE(it != waiting_.end());  // answered once
+      if (it->second.client < 0) {
+        waiting_.erase(it);
+        continue;
+      }
       Client& c = clients_[static_cast<size_t>(it->second.client)];
       waiting_.erase(it);
       c.waits_for.reset();
@@ -256,7 +257,8 @@ class Churn {
 
   void again(Client& c, int16_t code) {
     const ErrorCode error = error_from_wire(code);
-    INFO("client " << c.number << " told " << error_name(error) << ": " << host_.shard().to_string(c.group));
+    INFO("client " << c.number << " told " << error_name(error) << ": "
+                   << group_text(host_.shard(), c.group));
     switch (error) {
       case ErrorCode::rebalance_in_progress:
       case ErrorCode::illegal_generation:

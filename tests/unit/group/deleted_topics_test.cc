@@ -141,7 +141,7 @@ TEST_CASE("members do not keep the offsets of a deleted topic", "[group]") {
   host.set_topics({}, {"t"});
   host.settle();
   CHECK(tombstones(host) == 1);
-  CHECK(host.shard().live("g")->size() == 1);
+  CHECK(host.shard().classic().live("g")->size() == 1);
 }
 
 TEST_CASE("many offsets go in steps, and what was refused is tried again", "[group]") {
@@ -159,9 +159,9 @@ TEST_CASE("many offsets go in steps, and what was refused is tried again", "[gro
     CHECK(refused.only_records);
     CHECK(refused.records.size() <= 10);
   }
-  CHECK(host.shard().group_count() == 7);
+  CHECK(group_count(host.shard()) == 7);
   host.advance(2'000);
-  CHECK(host.shard().group_count() == 0);
+  CHECK(group_count(host.shard()) == 0);
   CHECK(tombstones(host) == 35);
   host.advance(2'000);
   CHECK(host.shard().next_deadline_mono_ms() > host.now.mono_ms + 60'000);  // and then there is peace

@@ -12,7 +12,7 @@
 //   commit GROUP GENERATION MEMBER TOPIC-P=OFFSET[/METADATA]... [v=N] [instance=I] [retention=MS]
 //   fetch GROUP TOPIC-P... | fetch GROUP all
 //   describe GROUP [v=N]   list [states=a,b] [types=a,b]   delete GROUP...   offset-delete GROUP TOPIC-P...
-//   wait MS   drop TOKEN   reload   state GROUP
+//   wait MS   reload   state GROUP
 //
 // Requests are numbered #1, #2...; the n-th has the random id "-un" to give away. "-" stands for an empty
 // string.
@@ -367,12 +367,10 @@ class Story {
       host_->send(r, client("", 0));
     } else if (what == "wait") {
       wait(std::stoll(args.at(1)));
-    } else if (what == "drop") {
-      host_->shard().drop(Token(std::stoull(args.at(1))));
     } else if (what == "reload") {
       host_->reload();
     } else if (what == "state") {
-      say(host_->shard().to_string(args.at(1)));
+      say(group_text(host_->shard(), args.at(1)));
     } else {
       FAIL("unknown word " << what);
     }

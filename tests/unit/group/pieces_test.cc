@@ -196,14 +196,14 @@ TEST_CASE("damaged records are skipped and counted", "[group]") {
   shard.apply(hex("0003000167"), group_value, {});
   shard.apply(hex("7fff"), std::nullopt, {});
   CHECK(shard.counters().records_unknown == 2);
-  CHECK(shard.replicated_to_string().empty());
+  CHECK(replicated_text(shard).empty());
 
   // Members without a leader among them: read, but not believed.
   GroupMetadata headless = two_members();
   headless.leader = "z";
   shard.apply(key, ByteView(encode_value(headless)), {});
   shard.on_loaded({});
-  CHECK(shard.live("g") == nullptr);
+  CHECK(shard.classic().live("g") == nullptr);
   CHECK(shard.counters().records_corrupt == 4);
 }
 
@@ -310,9 +310,9 @@ TEST_CASE("a deleted group takes pending offsets with it", "[group]") {
   r.groups_names = {"g"};
   host.send(r, v(2));
   CHECK(host.only_reply<DeleteGroupsResponse>().results.at(0).error_code == 0);
-  CHECK(host.shard().group_count() == 0);
+  CHECK(group_count(host.shard()) == 0);
   host.shard().apply_marker(ProducerId(3), true);
-  CHECK(host.shard().group_count() == 0);
+  CHECK(group_count(host.shard()) == 0);
 }
 
 TEST_CASE("every limit refuses with its code", "[group]") {
@@ -352,7 +352,7 @@ TEST_CASE("every limit refuses with its code", "[group]") {
     r.protocols[0].metadata.resize(101);
     host.send(r, v(3));
     CHECK(host.only_reply<JoinGroupResponse>().error_code == number(ErrorCode::invalid_request));
-    CHECK(host.shard().group_count() == 0);
+    CHECK(group_count(host.shard()) == 0);
   }
   SECTION("names that no record could hold") {
     ShardHost host(limits);
@@ -395,7 +395,7 @@ TEST_CASE("every limit refuses with its code", "[group]") {
     for (auto& [id, member] : m.members) member.session_timeout_ms = 10'000;
     host.log.push_back({encode_key(GroupKey{"g"}), encode_value(m)});
     host.reload();
-    CHECK(host.shard().to_string("g") ==
+    CHECK(group_text(host.shard(), "g") ==
           "PreparingRebalance generation 7 protocol range leader a members a b c");
     JoinGroupRequest r = join_request("g");
     for (const char* id : {"b", "c"}) {
@@ -408,7 +408,7 @@ TEST_CASE("every limit refuses with its code", "[group]") {
     host.send(r, v(5));
     const auto replies = host.take_replies();
     REQUIRE(replies.size() == 3);
-    CHECK(host.shard().to_string("g") ==
+    CHECK(group_text(host.shard(), "g") ==
           "CompletingRebalance generation 8 protocol range leader b members b c");
   }
 }
@@ -435,7 +435,7 @@ TEST_CASE("offsets of a group that has just become empty are kept", "[group]") {
   host.now.mono_ms += 210'000;
   host.now.wall_ms += 210'000;
   while (host.shard().next_deadline_mono_ms() <= host.now.mono_ms) host.tick();
-  CHECK(host.shard().to_string("g") == "Empty generation 8");
+  CHECK(group_text(host.shard(), "g") == "Empty generation 8");
   CHECK(host.shard().counters().offsets_expired == 0);
   host.advance(100'000);
   CHECK(host.shard().counters().offsets_expired == 1);
@@ -485,7 +485,7 @@ TEST_CASE("a tick writes a bounded number of records", "[group]") {
     REQUIRE(++ticks < 20);
   }
   CHECK(host.log.size() - before == 60);
-  CHECK(host.shard().group_count() == 0);
+  CHECK(group_count(host.shard()) == 0);
   CHECK(host.shard().counters().offsets_expired == 60);
 }
 

@@ -11,6 +11,7 @@
 
 #include "group/shard.h"
 #include "support/catch.h"
+#include "unit/group/shard_state.h"
 #include "wire/records/consumer_protocol.h"
 #include "wire/versioned.h"
 
@@ -111,10 +112,10 @@ class ShardHost {
   }
 
   void check_replay() {
-    shard_->check();
-    const std::string expected = shard_->replicated_to_string();
-    REQUIRE(replay(false)->replicated_to_string() == expected);
-    REQUIRE(replay(true)->replicated_to_string() == expected);
+    shard_->classic().check();
+    const std::string expected = replicated_text(*shard_);
+    REQUIRE(replicated_text(*replay(false)) == expected);
+    REQUIRE(replicated_text(*replay(true)) == expected);
   }
 
   Now now{1'000'000, 1'700'000'000'000};
@@ -136,7 +137,7 @@ class ShardHost {
       log.push_back(std::move(r));
     }
     for (Reply& r : out.replies) replies_.push_back(std::move(r));
-    shard_->check();
+    shard_->classic().check();
   }
 
   GroupLimits limits_;

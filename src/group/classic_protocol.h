@@ -1,0 +1,122 @@
+// The classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup) for the groups of one shard. It
+// owns the in-memory state of the active groups. It reads the replicated state, and changes it only by adding
+// records to the Output. Owned by the GroupShard; shard.h has the rules for tokens, replies and records.
+#pragma once
+
+#include <concepts>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "base/trace.h"
+#include "group/classic_group.h"
+#include "group/counters.h"
+#include "group/limits.h"
+#include "group/output.h"
+#include "group/store.h"
+#include "group/timers.h"
+
+namespace millrace::group {
+
+template <class Request>
+concept ClassicRequest = std::same_as<Request, JoinGroupRequest> || std::same_as<Request, SyncGroupRequest> ||
+                         std::same_as<Request, HeartbeatRequest> || std::same_as<Request, LeaveGroupRequest>;
+
+class ClassicProtocol {
+ public:
+  using DescribedGroup = decltype(DescribeGroupsResponse::groups)::value_type;
+
+  /// All arguments belong to the shard and must outlive this object.
+  ClassicProtocol(const GroupLimits& limits, const Trace& trace, GroupCounters& counters,
+                  const GroupStore& store, GroupTimers& timers)
+      : limits_(limits), trace_(trace), counters_(counters), store_(store), timers_(timers) {}
+
+  void handle(Token token, const JoinGroupRequest& request, const ClientContext& client, Now now,
+              Output& out);
+  void handle(Token token, const SyncGroupRequest& request, const ClientContext& client, Now now,
+              Output& out);
+  void handle(Token token, const HeartbeatRequest& request, const ClientContext& client, Now now,
+              Output& out);
+  void handle(Token token, const LeaveGroupRequest& request, const ClientContext& client, Now now,
+              Output& out);
+
+  /// Activates the stored groups that have members. Each member gets a full session timeout from now.
+  void on_loaded(Now now);
+  /// The group's timer is due: removes expired members and member ids, and ends overdue rebalance phases.
+  void on_deadline(const std::string& group_id, Now now, Output& out);
+  /// Drops the in-memory state of an empty group that is being deleted.
+  void on_deleted(const std::string& group_id);
+  /// Whether this client may commit offsets for an existing group. A member's commit renews its session.
+  /// Errors: unknown_member_id, fenced_instance_id, illegal_generation, rebalance_in_progress.
+  ErrorCode check_commit(const std::string& group_id, int32_t generation, const std::string& member_id,
+                         const std::optional<std::string>& group_instance_id, bool transactional, Now now);
+
+  /// The group's in-memory state; nullptr if the group has neither members nor unused member ids.
+  const ClassicGroup* live(const std::string& group_id) const;
+  size_t live_count() const { return groups_.size(); }
+  /// The next group with in-memory state after this one (nullopt: the first); nullptr if there is none.
+  const std::string* next_group(const std::optional<std::string>& group_id) const;
+  GroupState state_of(const std::string& group_id) const;
+  /// Empty for a group that never had members.
+  std::string protocol_type_of(const std::string& group_id) const;
+  bool is_subscribed(const std::string& group_id, const std::string& topic) const;
+  /// Fills in the state, the protocol and the members of an existing group.
+  void describe(const std::string& group_id, DescribedGroup& described) const;
+  /// Asserts that groups, timers and replicated state agree. Call it when all records are applied.
+  void check() const;
+
+ private:
+  // classic_protocol.cc
+  /// The group's in-memory state, created from its record if necessary; nullptr if the group does not exist.
+  ClassicGroup* find_group(const std::string& group_id);
+  ClassicGroup& make_group(const std::string& group_id);
+  /// Call it after each change to a group: drops the in-memory state if it is idle.
+  void settle(const std::string& group_id);
+  /// Makes on_deadline() process the group at `mono_ms` at the latest.
+  void arm(ClassicGroup& group, int64_t mono_ms);
+  void set_timer(ClassicGroup& group, int64_t mono_ms);
+  void answer_join(ClassicGroup& group, Member& member, JoinGroupResponse response, Output& out);
+  void answer_sync(Member& member, SyncGroupResponse response, Output& out);
+  void answer(const std::optional<Parked>& join, const std::optional<Parked>& sync, ErrorCode code,
+              const std::string& member_id, Output& out);
+  ErrorCode check_member(const ClassicGroup& group, const std::string& member_id,
+                         const std::optional<std::string>& group_instance_id) const;
+  GroupMetadata metadata_of(const ClassicGroup& group, Now now) const;
+  void expire_group(ClassicGroup& group, Now now, Output& out);
+
+  // join.cc
+  ErrorCode check_join(const JoinGroupRequest& request, const ClientContext& client) const;
+  ErrorCode admit(const ClassicGroup* group, const JoinGroupRequest& request) const;
+  void join_unknown(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                    ClassicGroup& group, Now now, Output& out);
+  void join_known(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                  ClassicGroup& group, Now now, Output& out);
+  void add_and_rebalance(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                         ClassicGroup& group, const std::string& member_id, Now now, Output& out);
+  void update_and_rebalance(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                            ClassicGroup& group, Member& member, Now now, Output& out);
+  void replace_static_member(Token token, const JoinGroupRequest& request, const ClientContext& client,
+                             ClassicGroup& group, const std::string& old_member_id,
+                             const std::string& member_id, Now now, Output& out);
+  JoinGroupResponse joined(const ClassicGroup& group, const Member& member) const;
+
+  // rebalance.cc
+  void prepare_rebalance(ClassicGroup& group, Now now, Output& out);
+  void rebalance_if_idle_else_complete(ClassicGroup& group, Now now, Output& out);
+  void complete_join_if_all_joined(ClassicGroup& group, Now now, Output& out);
+  void complete_join(ClassicGroup& group, Now now, Output& out);
+  void on_join_phase_deadline(ClassicGroup& group, Now now, Output& out);
+  void on_sync_phase_deadline(ClassicGroup& group, Now now, Output& out);
+  /// Removes the member and answers its parked requests; the caller decides how the group continues.
+  void expel(ClassicGroup& group, const std::string& member_id, ErrorCode code, Output& out);
+  void after_removal(ClassicGroup& group, Now now, Output& out);
+
+  const GroupLimits& limits_;
+  const Trace& trace_;
+  GroupCounters& counters_;
+  const GroupStore& store_;
+  GroupTimers& timers_;
+  std::map<std::string, ClassicGroup> groups_;
+};
+
+}  // namespace millrace::group
