@@ -32,8 +32,7 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
       break;
     case ChangeKind::promote_learner: {
       if (!next.is_learner(node)) return Error(ErrorCode::invalid_argument, "only learners become voters");
-      const auto at = progress_.find(node);
-      if (log_.last_index() - at->second.match > options_.promotable_lag) {
+      if (log_.last_index() - *followers_.match_of(node) > options_.promotable_lag) {
         return Error(ErrorCode::invalid_argument, "the learner is too far behind");
       }
       std::erase(next.learners, node);
@@ -57,7 +56,7 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
   }
   const LogIndex index = log_.last_index() + 1;
   append_entry(EntryKind::membership, Slice(encode_membership(next)));
-  refresh_progress();
+  followers_.refresh(now_ms_);
   replicate_all();
   return index;
 }
@@ -68,14 +67,7 @@ bool Raft::may_vote() const {
 }
 
 void Raft::restart_peer(NodeId node) {
-  const auto at = progress_.find(node);
-  if (role_ != Role::leader || at == progress_.end()) return;
-  Progress p;
-  p.next = log_.last_index() + 1;
-  p.last_heard_ms = at->second.last_heard_ms;
-  p.next_beat_ms = now_ms_;
-  at->second = std::move(p);
-  replicate(node, at->second, true);
+  if (role_ == Role::leader) followers_.restart(node, leader_state());
 }
 
 }  // namespace millrace::raft

@@ -39,16 +39,17 @@ Result<std::unique_ptr<Raft>> Raft::open(Options options, Restored restored, Now
 Raft::Raft(Options options, HardState hard, EntryLog log, std::shared_ptr<const Snapshot> snapshot, Now now)
     : options_(options),
       now_ms_(now.mono_ms),
-      random_(options.seed),
       hard_(hard),
       log_(std::move(log)),
       snapshot_(std::move(snapshot)),
       commit_(log_.base_index()),
       delivered_(log_.base_index()),
+      election_timer_(options),
       leader_heard_ms_(now.mono_ms - options.election_timeout_ms),
-      durable_(log_.last_index()) {
-  reset_election_timer();
-  if (is_voter() && membership().voters.size() == 1) election_deadline_ms_ = now_ms_;  // no other voter
+      writes_(log_.last_index()),
+      followers_(options_, log_, snapshot_, outbox_) {
+  election_timer_.reset(now_ms_);
+  if (is_voter() && membership().voters.size() == 1) election_timer_.expire(now_ms_);  // no other voter
 }
 
 // --- input ---
@@ -84,13 +85,13 @@ void Raft::step(Message m, Now now) {
     if (role_ == Role::leader) return;  // a second leader in one term: impossible without a fault
     if (role_ != Role::follower || leader_ != m.from) become_follower(hard_.term, m.from);
     leader_heard_ms_ = now_ms_;
-    reset_election_timer();
+    election_timer_.reset(now_ms_);
     if (auto* append = std::get_if<AppendRequest>(&m.body)) on_append_request(m, *append);
     if (auto* snapshot = std::get_if<SnapshotRequest>(&m.body)) on_snapshot_request(m, *snapshot);
   } else if (const auto* append_reply = std::get_if<AppendReply>(&m.body)) {
     if (role_ == Role::leader) on_append_reply(m, *append_reply);
   } else if (const auto* snapshot_reply = std::get_if<SnapshotReply>(&m.body)) {
-    if (role_ == Role::leader) on_snapshot_reply(m, *snapshot_reply);
+    if (role_ == Role::leader) followers_.on_snapshot_reply(m, *snapshot_reply, leader_state());
   } else if (std::holds_alternative<TimeoutNow>(m.body)) {
     if (role_ == Role::follower && m.from == leader_ && may_stand()) campaign(false, true);
   }
@@ -99,22 +100,19 @@ void Raft::step(Message m, Now now) {
 void Raft::tick(Now now) {
   see(now);
   if (role_ != Role::leader) {
-    if (may_stand() && now_ms_ >= election_deadline_ms_) campaign(true, false);
+    if (may_stand() && now_ms_ >= election_timer_.deadline_ms()) campaign(true, false);
     return;
   }
   if (transfer_to_ != kNobody && now_ms_ >= transfer_deadline_ms_) transfer_to_ = kNobody;
-  check_quorum();
-  if (role_ != Role::leader) return;
-  for (auto& [node, p] : progress_) {
-    if (now_ms_ >= p.next_beat_ms) replicate(node, p, true);
-  }
+  // Check-quorum (thesis 6.2).
+  if (!followers_.is_majority_active(now_ms_)) return become_follower(hard_.term, kNobody);
+  followers_.send_due_heartbeats(leader_state());
 }
 
 int64_t Raft::next_deadline_mono_ms() const {
-  if (role_ != Role::leader) return may_stand() ? election_deadline_ms_ : kNoDeadline;
-  int64_t at = transfer_to_ != kNobody ? transfer_deadline_ms_ : kNoDeadline;
-  for (const auto& [node, p] : progress_) at = std::min(at, p.next_beat_ms);
-  return at;
+  if (role_ != Role::leader) return may_stand() ? election_timer_.deadline_ms() : kNoDeadline;
+  return std::min(transfer_to_ != kNobody ? transfer_deadline_ms_ : kNoDeadline,
+                  followers_.next_heartbeat_ms());
 }
 
 Result<LogIndex> Raft::propose(std::span<const Slice> payloads, Now now) {
@@ -136,19 +134,9 @@ Result<LogIndex> Raft::propose(std::span<const Slice> payloads, Now now) {
 
 void Raft::persisted(uint64_t ticket, Now now) {
   see(now);
-  ASSERT(ticket <= changes_taken_);
-  changes_durable_ = std::max(changes_durable_, ticket);
-  while (!writes_.empty() && writes_.front().ticket <= ticket) {
-    durable_ = std::max(durable_, writes_.front().last);
-    writes_.pop_front();
-  }
-  ASSERT(durable_ <= log_.last_index());
-  std::erase_if(held_, [&](std::pair<uint64_t, Message>& h) {
-    if (h.first > changes_durable_) return false;
-    outbox_.push_back(std::move(h.second));
-    return true;
-  });
-  if (role_ == Role::candidate && changes_durable_ >= vote_written_by_) {
+  writes_.persisted(ticket, outbox_);
+  ASSERT(writes_.durable_index() <= log_.last_index());
+  if (role_ == Role::candidate && writes_.is_durable(vote_written_by_)) {
     votes_.insert(options_.self);
     count_votes();
   } else if (role_ == Role::leader) {
@@ -158,20 +146,10 @@ void Raft::persisted(uint64_t ticket, Now now) {
 
 Output Raft::take_output(bool may_persist) {
   Output out;
-  if (may_persist && changes_ > changes_taken_) {
-    out.ticket = changes_;
-    changes_taken_ = changes_;
-    if (std::exchange(hard_changed_, false)) out.hard_state = hard_;
-    out.snapshot = std::exchange(install_, std::nullopt);
-    if (out.snapshot) delivered_ = out.snapshot->meta.index;
-    if (write_from_) {
-      for (LogIndex i = *write_from_; i <= log_.last_index(); ++i) out.entries.push_back(log_.at(i));
-      write_from_.reset();
-    }
-    writes_.push_back({out.ticket, log_.last_index()});
-  }
+  if (may_persist) writes_.take(hard_, log_, out);
+  if (out.snapshot) delivered_ = out.snapshot->meta.index;
   // Entries after a snapshot are handed out only after the snapshot.
-  if (!install_) {
+  if (!writes_.has_untaken_snapshot()) {
     deliver(out);
     note_leadership(out);
   }
@@ -180,7 +158,7 @@ Output Raft::take_output(bool may_persist) {
 }
 
 void Raft::deliver(Output& out) {
-  const LogIndex upto = std::min(commit_, durable_);
+  const LogIndex upto = std::min(commit_, writes_.durable_index());
   while (delivered_ < upto) {
     ++delivered_;
     out.committed.push_back(log_.at(delivered_));
@@ -201,32 +179,17 @@ void Raft::become_follower(Term term, NodeId leader) {
   ASSERT(term >= hard_.term);
   if (term > hard_.term) {
     hard_ = {term, kNobody};
-    hard_changed_ = true;
-    ++changes_;
-    held_.clear();  // replies that belong to an earlier term
+    writes_.hard_state_changed();
+    writes_.drop_held();  // replies that belong to an earlier term
     incoming_.reset();
   }
-  if (role_ == Role::leader) reset_election_timer();
+  if (role_ == Role::leader) election_timer_.reset(now_ms_);
   role_ = Role::follower;
   leader_ = leader;
-  if (leader != kNobody) hasty_until_ms_ = 0;
+  if (leader != kNobody) election_timer_.on_leader_found();
   votes_.clear();
-  progress_.clear();
+  followers_.clear();
   transfer_to_ = kNobody;
-}
-
-// splitmix64
-uint64_t Raft::next_random() {
-  uint64_t z = (random_ += 0x9e3779b97f4a7c15ull);
-  z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9ull;
-  z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
-  return z ^ (z >> 31);
-}
-
-void Raft::reset_election_timer() {
-  const auto spread = static_cast<uint64_t>(options_.election_timeout_ms);
-  election_deadline_ms_ =
-      now_ms_ + options_.election_timeout_ms + static_cast<int64_t>(next_random() % spread);
 }
 
 // `after_writes`: the message is sent only when all changes so far are durable.
@@ -234,8 +197,8 @@ void Raft::send(NodeId to, Term term, decltype(Message::body) body, bool after_w
   Message m{options_.self, to, term, std::move(body), now_ms_};
   if (std::holds_alternative<AppendReply>(m.body) || std::holds_alternative<SnapshotReply>(m.body))
     m.asked_mono_ms = asked_ms_;
-  if (after_writes && changes_ > changes_durable_) {
-    held_.emplace_back(changes_, std::move(m));
+  if (after_writes && !writes_.is_durable(writes_.last_change())) {
+    writes_.hold(std::move(m));
   } else {
     outbox_.push_back(std::move(m));
   }
@@ -246,24 +209,7 @@ void Raft::append_entry(EntryKind kind, Slice payload) {
   uncommitted_bytes_ += payload.size();
   const LogIndex index = log_.last_index() + 1;
   log_.append({index, hard_.term, kind, std::move(payload)});
-  write_from_ = std::min(write_from_.value_or(index), index);
-  ++changes_;
-}
-
-void Raft::truncate_log(LogIndex from) {
-  ASSERT(from > commit_);
-  log_.truncate_from(from);
-  const LogIndex last = from - 1;
-  durable_ = std::min(durable_, last);
-  for (PendingWrite& w : writes_) w.last = std::min(w.last, last);
-  write_from_ = std::min(write_from_.value_or(from), from);
-  ++changes_;
-}
-
-std::vector<PeerStatus> Raft::peers() const {
-  std::vector<PeerStatus> out;
-  for (const auto& [node, p] : progress_) out.push_back({node, p.match, p.last_heard_ms});
-  return out;
+  writes_.appended(index);
 }
 
 }  // namespace millrace::raft

@@ -22,8 +22,6 @@
 // are durable on this node, too.
 #pragma once
 
-#include <deque>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -32,35 +30,17 @@
 #include <vector>
 
 #include "base/time.h"
+#include "raft/election_timer.h"
 #include "raft/entry_log.h"
+#include "raft/followers.h"
+#include "raft/options.h"
+#include "raft/output.h"
 #include "raft/types.h"
+#include "raft/write_tracker.h"
 
 namespace millrace::raft {
 
 enum class Role : uint8_t { follower, pre_candidate, candidate, leader };
-
-struct Options {
-  NodeId self = kNobody;
-  /// For election timeouts; different on every node.
-  uint64_t seed = 0;
-  int64_t election_timeout_ms = 1000;  // the minimum; each timeout is random, up to twice that
-  int64_t heartbeat_ms = 250;
-  size_t append_bytes_max = 1 << 20;        // entries in one message (one entry may be larger)
-  size_t inflight_max = 16;                 // unanswered messages with entries, per follower
-  size_t uncommitted_bytes_max = 64 << 20;  // beyond this, proposals are refused
-  size_t snapshot_chunk_bytes = 1 << 20;
-  uint64_t snapshot_bytes_max = uint64_t{2} << 30;  // a larger one from a leader is refused
-  // Entries kept in the log although a snapshot covers them, for followers that lag a little.
-  int64_t trailing_entries = 1000;
-  int64_t promotable_lag = 100;  // entries a learner may lack when it becomes a voter
-  /// The id of the directory with this node's Raft state. If the membership names another directory for this
-  /// node, that one was lost.
-  Uuid directory;
-  /// False: this voter has lost its Raft state. It follows and acknowledges entries, but does not stand for
-  /// election or grant votes: it may have lost entries and votes that other nodes rely on. Used only while
-  /// the membership names no directory for this node.
-  bool may_vote = true;
-};
 
 /// The state that the store held at start.
 struct Restored {
@@ -70,41 +50,14 @@ struct Restored {
   Membership initial;          // used if neither snapshot nor entries contain one
 };
 
-/// Whether this node leads and has applied all entries of earlier terms.
-struct Leadership {
-  bool leading = false;
-  Term term;
-};
-
-struct Output {
-  /// Not 0: persist the next three, in one write or in this order.
-  uint64_t ticket = 0;
-  std::optional<HardState> hard_state;
-  /// Replaces the whole log and the state machine's state. The log continues after the snapshot's index.
-  std::optional<Snapshot> snapshot;
-  /// To be appended, after the store has removed its entries from the first one's index on.
-  std::vector<Entry> entries;
-
-  std::vector<Message> send;
-  /// Newly committed entries, in order, each once. Apply them after `snapshot`.
-  std::vector<Entry> committed;
-  /// Set if it has changed. Valid after `committed` has been applied.
-  std::optional<Leadership> leadership;
-};
-
 enum class ChangeKind : uint8_t { add_learner, promote_learner, remove };
-
-/// For status displays (DescribeQuorum).
-struct PeerStatus {
-  NodeId node = kNobody;
-  LogIndex match;
-  int64_t last_heard_mono_ms = 0;
-};
 
 class Raft {
  public:
   /// Errors: corrupt (entries are not consecutive, or a membership does not decode).
   static Result<std::unique_ptr<Raft>> open(Options options, Restored restored, Now now);
+  Raft(const Raft&) = delete;
+  Raft& operator=(const Raft&) = delete;
 
   void step(Message message, Now now);
   void tick(Now now);
@@ -153,7 +106,7 @@ class Raft {
   const EntryLog& log() const { return log_; }
   const Membership& membership() const { return log_.membership(); }
   /// The followers' states; empty unless this node leads.
-  std::vector<PeerStatus> peers() const;
+  std::vector<PeerStatus> peers() const { return followers_.statuses(); }
   /// While leading: no other node led before this time, because a majority has answered a message that this
   /// leader sent at that time or later. INT64_MAX: there is no other voter. INT64_MIN: this node does not
   /// lead.
@@ -162,24 +115,6 @@ class Raft {
   bool is_taking_snapshot() const { return incoming_.has_value(); }
 
  private:
-  enum class Flow : uint8_t { probe, replicate, snapshot };
-  struct Progress {
-    Flow flow = Flow::probe;
-    LogIndex match{0};
-    LogIndex next{1};
-    std::deque<LogIndex> inflight;  // last index of each unanswered message
-    bool probing = false;           // a probe is unanswered
-    LogIndex commit_sent{0};
-    int64_t last_heard_ms = 0;
-    int64_t answered_ms = INT64_MIN;  // send time (own clock) of the newest message it has answered
-    int64_t next_beat_ms = 0;
-    std::shared_ptr<const Snapshot> snapshot;  // the one being sent
-    uint64_t snapshot_offset = 0;
-  };
-  struct PendingWrite {
-    uint64_t ticket;
-    LogIndex last;  // last index of the log when written, lowered if the log was truncated since
-  };
   struct Incoming {
     SnapshotMeta meta;
     uint64_t total = 0;
@@ -193,47 +128,35 @@ class Raft {
   bool is_voter() const { return membership().is_voter(options_.self); }
   bool may_stand() const { return is_voter() && may_vote(); }
   void become_follower(Term term, NodeId leader);
-  void reset_election_timer();
-  uint64_t next_random();
   void send(NodeId to, Term term, decltype(Message::body) body, bool after_writes);
   void append_entry(EntryKind kind, Slice payload);
-  void truncate_log(LogIndex from);
   void deliver(Output& out);
   void note_leadership(Output& out);
 
   // election.cc
-  int64_t turn_ms() const;
   void campaign(bool pre, bool transfer);
   void count_votes();
   void become_leader();
   bool hears_leader() const;
-  bool is_up_to_date(const VoteRequest& request) const;
   bool may_vote_for(const VoteRequest& request) const;
   void on_vote_request(const Message& m, const VoteRequest& request);
   void on_vote_reply(const Message& m, const VoteReply& reply);
 
   // replication.cc
-  void replicate(NodeId to, Progress& p, bool beat);
+  LeaderState leader_state() const { return {hard_.term, commit_, now_ms_}; }
   void replicate_all();
-  void refresh_progress();
   void advance_commit();
-  void check_quorum();
   void on_append_request(const Message& m, AppendRequest& request);
-  Progress* answered(const Message& m);
   void on_append_reply(const Message& m, const AppendReply& reply);
   void continue_transfer();
 
   // snapshot.cc
-  void begin_snapshot(NodeId to, Progress& p);
-  void send_chunk(NodeId to, Progress& p);
   void on_snapshot_request(const Message& m, SnapshotRequest& request);
-  void on_snapshot_reply(const Message& m, const SnapshotReply& reply);
   void install(Snapshot snapshot);
 
   const Options options_;
   int64_t now_ms_;
   int64_t asked_ms_ = 0;  // send time of the message being answered
-  uint64_t random_;
 
   HardState hard_;
   EntryLog log_;
@@ -243,18 +166,14 @@ class Raft {
   NodeId leader_ = kNobody;
   LogIndex commit_{0};
   LogIndex delivered_{0};
-  int64_t election_deadline_ms_ = 0;
+  ElectionTimer election_timer_;
   int64_t leader_heard_ms_;
-  NodeId gone_ = kNobody;       // the former leader whose process has ended
-  int64_t hasty_until_ms_ = 0;  // until then elections follow each other quickly
 
   // For candidates:
   std::set<NodeId> votes_;
-  bool transferring_in_ = false;  // the old leader has asked for this election
   uint64_t vote_written_by_ = 0;  // this node's own vote counts once this ticket is reported
 
   // For the leader:
-  std::map<NodeId, Progress> progress_;
   LogIndex first_of_term_{0};
   size_t uncommitted_bytes_ = 0;
   NodeId transfer_to_ = kNobody;
@@ -263,19 +182,9 @@ class Raft {
 
   std::optional<Incoming> incoming_;
 
-  // Persistence: every change of the hard state or the log gets a number. A ticket is the number of the last
-  // change that the write contains.
-  uint64_t changes_ = 0;
-  uint64_t changes_taken_ = 0;
-  uint64_t changes_durable_ = 0;
-  bool hard_changed_ = false;
-  std::optional<LogIndex> write_from_;
-  std::optional<Snapshot> install_;
-  std::deque<PendingWrite> writes_;
-  LogIndex durable_{0};
-
+  WriteTracker writes_;
   std::vector<Message> outbox_;
-  std::vector<std::pair<uint64_t, Message>> held_;
+  Followers followers_;
   Leadership told_;
 };
 

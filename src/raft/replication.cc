@@ -1,6 +1,5 @@
-// Log replication: thesis 3.5 and 3.6, pipelined as in 10.2.
+// Log replication: thesis 3.5 and 3.6. followers.h decides what the leader sends.
 #include <algorithm>
-#include <functional>
 
 #include "base/assert.h"
 #include "base/plants.h"
@@ -10,163 +9,39 @@ namespace millrace::raft {
 
 // --- the leader ---
 
-/// Keeps one Progress for each other node in the membership, and none for any other node.
-void Raft::refresh_progress() {
-  const Membership& m = membership();
-  std::erase_if(progress_, [&m](const auto& p) { return !m.contains(p.first); });
-  for (const std::vector<NodeId>* nodes : {&m.voters, &m.learners}) {
-    for (const NodeId node : *nodes) {
-      if (node == options_.self || progress_.contains(node)) continue;
-      Progress& p = progress_[node];
-      p.next = log_.last_index() + 1;
-      p.last_heard_ms = now_ms_;
-      p.next_beat_ms = now_ms_;
-    }
-  }
-}
-
-// Sends the entries that `to` may get now. `beat`: sends at least a heartbeat, and repeats messages that may
-// have been lost.
-void Raft::replicate(NodeId to, Progress& p, bool beat) {
-  if (beat) p.next_beat_ms = now_ms_ + options_.heartbeat_ms;
-  if (p.flow == Flow::snapshot) {
-    if (beat) send_chunk(to, p);
-    return;
-  }
-  while (true) {
-    const LogIndex prev = p.next - 1;
-    const std::optional<Term> prev_term = log_.term_at(prev);
-    if (!prev_term) {
-      begin_snapshot(to, p);
-      return;
-    }
-    if (p.flow == Flow::probe && p.probing && !beat) return;
-    AppendRequest request{prev, *prev_term, commit_, {}};
-    const bool room = p.flow == Flow::probe || p.inflight.size() < options_.inflight_max;
-    if (room && p.next <= log_.last_index()) request.entries = log_.slice(p.next, options_.append_bytes_max);
-    if (request.entries.empty() && !beat && p.commit_sent >= commit_ && p.flow != Flow::probe) return;
-
-    const bool more = !request.entries.empty();
-    if (more && p.flow == Flow::replicate) {
-      p.inflight.push_back(request.entries.back().index);
-      p.next = request.entries.back().index + 1;
-    }
-    p.commit_sent = commit_;
-    p.next_beat_ms = now_ms_ + options_.heartbeat_ms;
-    send(to, hard_.term, std::move(request), false);
-    if (p.flow == Flow::probe) {
-      p.probing = true;
-      return;
-    }
-    if (!more) return;
-    beat = false;
-  }
-}
-
 void Raft::replicate_all() {
-  for (auto& [node, p] : progress_) replicate(node, p, false);
+  followers_.send_to_all(leader_state());
   advance_commit();
 }
 
-// Records the reply's time. Returns the sender's Progress, or null if this node does not replicate to it.
-Raft::Progress* Raft::answered(const Message& m) {
-  const auto at = progress_.find(m.from);
-  if (at == progress_.end()) return nullptr;
-  Progress& p = at->second;
-  p.last_heard_ms = now_ms_;
-  p.answered_ms = std::max(p.answered_ms, std::min(m.asked_mono_ms, now_ms_));
-  return &p;
-}
-
 void Raft::on_append_reply(const Message& m, const AppendReply& reply) {
-  Progress* const who = answered(m);
-  if (who == nullptr) return;
-  Progress& p = *who;
-  if (reply.success) {
-    if (reply.match > log_.last_index()) return;  // beyond this log: not a valid reply
-    p.match = std::max(p.match, reply.match);
-    while (!p.inflight.empty() && p.inflight.front() <= p.match) p.inflight.pop_front();
-    if (p.flow == Flow::snapshot && p.match < p.snapshot->meta.index) return;
-    if (p.flow != Flow::replicate) {
-      p.flow = Flow::replicate;
-      p.snapshot.reset();
-      p.inflight.clear();
-      p.next = p.match + 1;
-    }
-    p.next = std::max(p.next, p.match + 1);
-    p.probing = false;
-    const LogIndex committed = commit_;
-    advance_commit();
-    if (role_ != Role::leader) return;
-    if (commit_ == committed) replicate(m.from, p, false);  // otherwise advance_commit() has sent to all
-    continue_transfer();
-    return;
-  }
-  if (p.flow == Flow::snapshot) return;
-  if (p.flow == Flow::replicate ? reply.prev_index <= p.match : reply.prev_index != p.next - 1)
-    return;  // stale
-  // The follower lacks entries that it has acknowledged: its disk was lost. With the old match index the
-  // leader would repeat the same request for ever.
-  if (reply.prev_index <= p.match) p.match = LogIndex(0);
-  p.flow = Flow::probe;
-  p.inflight.clear();
-  p.probing = false;
-  // Skip whole terms: no entry above the hint can agree, and no entry of this log with a newer term than the
-  // hint's.
-  const LogIndex agree =
-      log_.newest_at_or_below(std::min(reply.hint_index, reply.prev_index - 1), reply.hint_term);
-  p.next = std::max(p.match + 1, agree + 1);
-  if (reply.hint_index < log_.base_index()) p.next = std::max(p.match, reply.hint_index) + 1;
-  replicate(m.from, p, false);
+  if (!followers_.on_append_reply(m, reply, leader_state())) return;
+  const LogIndex committed = commit_;
+  advance_commit();
+  if (role_ != Role::leader) return;
+  // If the commit index has advanced, advance_commit() has sent to all followers.
+  if (commit_ == committed) followers_.send_to(m.from, leader_state());
+  continue_transfer();
 }
 
 /// Commits up to the newest entry that a majority holds durably, if that entry is of the current term.
 void Raft::advance_commit() {
   if (role_ != Role::leader) return;
-  std::vector<LogIndex> matches;
-  for (const NodeId node : membership().voters) {
-    const auto at = progress_.find(node);
-    matches.push_back(node == options_.self ? durable_ : at->second.match);
-  }
-  if (planted(Plant::count_observers)) {
-    for (const auto& [node, p] : progress_)
-      if (!membership().is_voter(node)) matches.push_back(p.match);
-  }
-  std::sort(matches.begin(), matches.end(), std::greater<>());
-  const size_t fewer = planted(Plant::commit_without_majority) && membership().majority() > 1 ? 1 : 0;
-  const LogIndex held = matches[membership().majority() - 1 - fewer];
+  const LogIndex held = followers_.majority_match(writes_.durable_index());
   if (held <= commit_) return;
   if (log_.term_at(held) != hard_.term && !planted(Plant::commit_old_term)) return;
   for (LogIndex i = commit_ + 1; i <= held; ++i) {
     uncommitted_bytes_ -= std::min(uncommitted_bytes_, log_.at(i).payload.size());
   }
   commit_ = held;
-  for (auto& [node, p] : progress_) replicate(node, p, false);
+  followers_.send_to_all(leader_state());
   // A leader that removed itself steps down only when that change is committed (thesis 4.2.2).
   if (!is_voter() && log_.membership_index() <= commit_) become_follower(hard_.term, kNobody);
 }
 
 int64_t Raft::led_until_mono_ms() const {
   if (role_ != Role::leader) return INT64_MIN;
-  std::vector<int64_t> answered;
-  for (const NodeId node : membership().voters)
-    answered.push_back(node == options_.self ? INT64_MAX : progress_.at(node).answered_ms);
-  std::sort(answered.begin(), answered.end(), std::greater<>());
-  return answered[membership().majority() - 1];
-}
-
-/// Steps down if no majority has answered for an election timeout (thesis 6.2).
-void Raft::check_quorum() {
-  size_t heard = 0;
-  for (const NodeId node : membership().voters) {
-    if (node == options_.self) {
-      ++heard;
-      continue;
-    }
-    const auto at = progress_.find(node);
-    if (now_ms_ - at->second.last_heard_ms < options_.election_timeout_ms) ++heard;
-  }
-  if (heard < membership().majority()) become_follower(hard_.term, kNobody);
+  return followers_.majority_answered_ms();
 }
 
 Status Raft::transfer_leadership(NodeId to, Now now) {
@@ -184,8 +59,8 @@ Status Raft::transfer_leadership(NodeId to, Now now) {
 
 void Raft::continue_transfer() {
   if (transfer_to_ == kNobody || transfer_sent_) return;
-  const auto at = progress_.find(transfer_to_);
-  if (at == progress_.end() || at->second.match < log_.last_index()) return;
+  const std::optional<LogIndex> match = followers_.match_of(transfer_to_);
+  if (!match || *match < log_.last_index()) return;
   transfer_sent_ = true;
   send(transfer_to_, hard_.term, TimeoutNow{}, false);
 }
@@ -223,12 +98,12 @@ void Raft::on_append_request(const Message& m, AppendRequest& request) {
       if (e.index <= log_.base_index() || log_.term_at(e.index) == e.term) continue;
       if (planted(Plant::keep_conflicting_entries)) continue;
       if (e.index <= commit_) return;  // contradicts a committed entry: no correct leader sends this
-      truncate_log(e.index);
+      log_.truncate_from(e.index);
+      writes_.truncated(e.index);
     }
     const LogIndex index = e.index;
     log_.append(std::move(e));
-    write_from_ = std::min(write_from_.value_or(index), index);
-    ++changes_;
+    writes_.appended(index);
   }
   commit_ = std::max(commit_, std::min(request.commit, last));
   reply.success = true;

@@ -1,5 +1,4 @@
-// Snapshots: thesis 5. They are sent in chunks, one at a time; an unanswered chunk is repeated with the
-// heartbeat.
+// Snapshots: thesis 5. This file takes and receives them; followers.h sends them.
 #include <algorithm>
 
 #include "base/assert.h"
@@ -21,39 +20,8 @@ void Raft::snapshot_taken(Snapshot snapshot) {
   snapshot_ = std::make_shared<const Snapshot>(std::move(snapshot));
   // Entries that were not yet handed out for writing are kept.
   LogIndex upto = index - options_.trailing_entries;
-  if (write_from_) upto = std::min(upto, *write_from_ - 1);
+  if (const std::optional<LogIndex> first = writes_.first_untaken()) upto = std::min(upto, *first - 1);
   log_.compact_to(upto);
-}
-
-// --- the leader ---
-
-void Raft::begin_snapshot(NodeId to, Progress& p) {
-  ASSERT(snapshot_ != nullptr && snapshot_->meta.index >= log_.base_index());
-  p.flow = Flow::snapshot;
-  p.inflight.clear();
-  p.probing = false;
-  p.snapshot = snapshot_;
-  p.snapshot_offset = 0;
-  send_chunk(to, p);
-}
-
-void Raft::send_chunk(NodeId to, Progress& p) {
-  const Slice& data = p.snapshot->data;
-  const uint64_t count = std::min<uint64_t>(options_.snapshot_chunk_bytes, data.size() - p.snapshot_offset);
-  p.next_beat_ms = now_ms_ + options_.heartbeat_ms;
-  send(to, hard_.term,
-       SnapshotRequest{p.snapshot->meta, p.snapshot_offset, data.size(), data.sub(p.snapshot_offset, count)},
-       false);
-}
-
-void Raft::on_snapshot_reply(const Message& m, const SnapshotReply& reply) {
-  Progress* const who = answered(m);
-  if (who == nullptr) return;
-  Progress& p = *who;
-  if (p.flow != Flow::snapshot || p.snapshot->meta.index != reply.index) return;
-  if (reply.next_offset > p.snapshot->data.size() || reply.next_offset == p.snapshot_offset) return;
-  p.snapshot_offset = reply.next_offset;
-  send_chunk(m.from, p);
 }
 
 // --- the follower ---
@@ -91,12 +59,8 @@ void Raft::install(Snapshot snapshot) {
   ASSERT(role_ == Role::follower && snapshot.meta.index > commit_);
   log_ = EntryLog(snapshot.meta);
   commit_ = snapshot.meta.index;
-  durable_ = LogIndex(0);
-  for (PendingWrite& w : writes_) w.last = LogIndex(0);
-  write_from_.reset();
-  ++changes_;
   snapshot_ = std::make_shared<const Snapshot>(snapshot);
-  install_ = std::move(snapshot);
+  writes_.installed(std::move(snapshot));
 }
 
 }  // namespace millrace::raft

@@ -1,0 +1,41 @@
+// When a Raft node that does not lead starts its next election. Owned by Raft. Times are monotonic
+// milliseconds; random numbers come from Options::seed.
+#pragma once
+
+#include <cstdint>
+
+#include "raft/options.h"
+
+namespace millrace::raft {
+
+class ElectionTimer {
+ public:
+  explicit ElectionTimer(const Options& options)
+      : self_(options.self), timeout_ms_(options.election_timeout_ms), random_(options.seed) {}
+
+  int64_t deadline_ms() const { return deadline_ms_; }
+  /// Sets the deadline to a random time between one and two election timeouts from now.
+  void reset(int64_t now_ms);
+  void expire(int64_t now_ms) { deadline_ms_ = now_ms; }
+  /// This node starts an election: sets the deadline for the next attempt.
+  void on_campaign(const Membership& membership, int64_t now_ms);
+
+  /// The leader's process has ended. For one election timeout, the voters stand for election in quick turns,
+  /// in the order of their ids. `may_stand`: this node takes part.
+  void on_leader_gone(NodeId leader, const Membership& membership, bool may_stand, int64_t now_ms);
+  /// Ends the quick turns.
+  void on_leader_found() { hasty_until_ms_ = 0; }
+
+ private:
+  int64_t turn_ms(const Membership& membership) const;
+  uint64_t next_random();
+
+  const NodeId self_;
+  const int64_t timeout_ms_;
+  uint64_t random_;
+  int64_t deadline_ms_ = 0;
+  NodeId gone_ = kNobody;       // the former leader whose process has ended
+  int64_t hasty_until_ms_ = 0;  // until then elections follow each other quickly
+};
+
+}  // namespace millrace::raft

@@ -1,0 +1,94 @@
+// A Raft leader's view of the other nodes: which entries each one has, and what is sent to it next. Entries
+// are pipelined (thesis 10.2). Snapshots are sent one chunk at a time; an unanswered chunk is repeated with
+// the heartbeat. Owned by Raft, and empty unless the node leads. Times are monotonic milliseconds.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "raft/entry_log.h"
+#include "raft/options.h"
+
+namespace millrace::raft {
+
+/// For status displays (DescribeQuorum).
+struct PeerStatus {
+  NodeId node = kNobody;
+  LogIndex match;
+  int64_t last_heard_mono_ms = 0;
+};
+
+/// The leader's values that go into its messages.
+struct LeaderState {
+  Term term;
+  LogIndex commit;
+  int64_t now_ms = 0;
+};
+
+class Followers {
+ public:
+  /// All arguments must outlive this object. `snapshot` is the node's newest; messages are added to `outbox`.
+  Followers(const Options& options, const EntryLog& log, const std::shared_ptr<const Snapshot>& snapshot,
+            std::vector<Message>& outbox)
+      : options_(options), log_(log), snapshot_(snapshot), outbox_(outbox) {}
+
+  /// Adds and removes followers, so that they are the other nodes of the log's membership.
+  void refresh(int64_t now_ms);
+  void clear() { progress_.clear(); }
+  /// Forgets which entries `node` has, and probes it again. Does nothing if it is no follower.
+  void restart(NodeId node, const LeaderState& leader);
+
+  /// Sends new entries and the commit index, as far as flow control allows.
+  void send_to(NodeId node, const LeaderState& leader) { replicate(node, progress_.at(node), false, leader); }
+  void send_to_all(const LeaderState& leader);
+  void send_due_heartbeats(const LeaderState& leader);
+  /// kNoDeadline without followers.
+  int64_t next_heartbeat_ms() const;
+
+  /// True: the follower has acknowledged entries. The caller then advances the commit index and sends more.
+  bool on_append_reply(const Message& m, const AppendReply& reply, const LeaderState& leader);
+  void on_snapshot_reply(const Message& m, const SnapshotReply& reply, const LeaderState& leader);
+
+  /// The last entry that `node` is known to hold durably; nullopt if it is no follower.
+  std::optional<LogIndex> match_of(NodeId node) const;
+  /// The last entry that a majority of the voters holds durably. `own`: the leader's last durable entry.
+  LogIndex majority_match(LogIndex own) const;
+  /// A majority has answered a message that was sent at this time or later. INT64_MAX: no other voter exists.
+  int64_t majority_answered_ms() const;
+  /// Whether a majority has answered within the last election timeout.
+  bool is_majority_active(int64_t now_ms) const;
+  std::vector<PeerStatus> statuses() const;
+
+ private:
+  enum class Flow : uint8_t { probe, replicate, snapshot };
+  struct Progress {
+    Flow flow = Flow::probe;
+    LogIndex match{0};
+    LogIndex next{1};
+    std::deque<LogIndex> inflight;  // last index of each unanswered message
+    bool probing = false;           // a probe is unanswered
+    LogIndex commit_sent{0};
+    int64_t last_heard_ms = 0;
+    int64_t answered_ms = INT64_MIN;  // send time (own clock) of the newest message it has answered
+    int64_t next_beat_ms = 0;
+    std::shared_ptr<const Snapshot> snapshot;  // the one being sent
+    uint64_t snapshot_offset = 0;
+  };
+
+  void replicate(NodeId to, Progress& p, bool beat, const LeaderState& leader);
+  void begin_snapshot(NodeId to, Progress& p, const LeaderState& leader);
+  void send_chunk(NodeId to, Progress& p, const LeaderState& leader);
+  void send(NodeId to, decltype(Message::body) body, const LeaderState& leader);
+  Progress* answered(const Message& m, int64_t now_ms);
+
+  const Options& options_;
+  const EntryLog& log_;
+  const std::shared_ptr<const Snapshot>& snapshot_;
+  std::vector<Message>& outbox_;
+  std::map<NodeId, Progress> progress_;
+};
+
+}  // namespace millrace::raft
