@@ -3,19 +3,13 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-#include <algorithm>
-#include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 
 namespace millrace::net {
 namespace {
 
-constexpr size_t kReadMin = size_t{64} << 10;
-constexpr size_t kReadMax = size_t{256} << 10;
-// A frame up to this size gets its whole buffer at once; the buffer of a larger one grows as its bytes
-// arrive, so that a false size alone costs no memory.
-constexpr size_t kTrustedFrame = size_t{1} << 20;
 constexpr size_t kReadsPerEvent = 4;
 // Unread input makes the kernel answer a close with a reset, which may destroy the data sent last. After a
 // close with flush, up to this much input is therefore read and discarded.
@@ -31,7 +25,7 @@ TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk
       sendfile_(prefers_sendfile(socket.get())),
       peer_(peer_address(socket.get()).endpoint()),
       local_(local_address(socket.get()).endpoint()),
-      read_hint_(kReadMin) {
+      received_(loop.buffers()) {
   asio::error_code failed;
   socket_.assign(socket.get(), failed);
   if (failed) {
@@ -48,7 +42,7 @@ void TcpConnection::set_handler(io::StreamHandler* handler) {
   if (handler_ == nullptr) return;
   if (dead_) {
     loop_.post([self = shared_from_this()] { self->report(); });
-  } else if (kept() > 0 || offering_) {
+  } else if (received_.kept() > 0 || offering_) {
     offer_soon();
   } else {
     arm_read();
@@ -70,9 +64,9 @@ void TcpConnection::arm_read() {
 
 void TcpConnection::on_readable() {
   for (size_t i = 0; i < kReadsPerEvent && can_read(); ++i) {
-    make_room();
-    const size_t room = buffer_.capacity() - end_;
-    const ssize_t got = ::recv(socket_.native_handle(), buffer_.data() + end_, room, MSG_DONTWAIT);
+    received_.make_room(handler_->wanted());
+    const MutableByteView room = received_.room();
+    const ssize_t got = ::recv(socket_.native_handle(), room.data(), room.size(), MSG_DONTWAIT);
     if (got < 0) {
       if (errno == EINTR) continue;
       if (errno == EAGAIN) break;
@@ -84,80 +78,24 @@ void TcpConnection::on_readable() {
       return;
     }
     const auto n = static_cast<size_t>(got);
-    end_ += n;
-    const bool full = n == room;
-    if (full) {
-      read_hint_ = std::min(read_hint_ * 2, kReadMax);
-    } else if (n < read_hint_ / 4) {
-      read_hint_ = std::max(read_hint_ / 2, kReadMin);
-    }
+    received_.add(n);
     offer();
-    if (!full) break;
+    if (n < room.size()) break;
   }
-  tidy();
+  received_.shrink();
   arm_read();
 }
 
-void TcpConnection::make_room() {
-  const size_t wanted = handler_->wanted();
-  if (kept() == 0) {
-    begin_ = end_ = 0;
-    if (buffer_.empty())
-      buffer_ = loop_.buffers().acquire(std::max(read_hint_, std::min(wanted, kTrustedFrame)));
-    return;
-  }
-  const size_t trusted = std::max(kTrustedFrame, 4 * kept());
-  const size_t frame = std::min(wanted, trusted);
-  const size_t needed = frame > kept() ? frame : kept() + kReadMin;
-  if (begin_ + needed <= buffer_.capacity()) return;
-  if (needed <= buffer_.capacity()) {
-    std::memmove(buffer_.data(), buffer_.data() + begin_, kept());
-  } else {
-    Buffer larger = loop_.buffers().acquire(std::max(needed, read_hint_));
-    std::memcpy(larger.data(), buffer_.data() + begin_, kept());
-    loop_.buffers().release(std::exchange(buffer_, std::move(larger)));
-  }
-  end_ = kept();
-  begin_ = 0;
-}
-
 void TcpConnection::offer() {
-  ASSERT(handler_ != nullptr && !offering_ && kept() > 0);
+  ASSERT(handler_ != nullptr && !offering_ && received_.kept() > 0);
   // The handler may close and destroy the stream: the bytes stay until it returns.
-  Buffer bytes = std::move(buffer_);
-  const size_t begin = std::exchange(begin_, 0);
-  const size_t end = std::exchange(end_, 0);
-  offering_ = true;
-  const size_t used = handler_->on_bytes(MutableByteView(bytes.data() + begin, end - begin));
-  offering_ = false;
-  ASSERT(used <= end - begin);
-  if (dead_ || closing_ || used == end - begin) {
-    loop_.buffers().release(std::move(bytes));
-    return;
-  }
-  buffer_ = std::move(bytes);
-  begin_ = begin + used;
-  end_ = end;
-}
-
-void TcpConnection::tidy() {
-  if (buffer_.empty()) return;
-  if (kept() == 0) {
-    drop_kept();
-    return;
-  }
-  const size_t fitting = BufferPool::capacity_for(2 * kept());
-  if (fitting > buffer_.capacity() / 4) return;
-  Buffer smaller = loop_.buffers().acquire(fitting);
-  std::memcpy(smaller.data(), buffer_.data() + begin_, kept());
-  loop_.buffers().release(std::exchange(buffer_, std::move(smaller)));
-  end_ = kept();
-  begin_ = 0;
-}
-
-void TcpConnection::drop_kept() {
-  loop_.buffers().release(std::move(buffer_));
-  begin_ = end_ = 0;
+  received_.consume([this](MutableByteView bytes) {
+    offering_ = true;
+    const size_t used = handler_->on_bytes(bytes);
+    offering_ = false;
+    ASSERT(used <= bytes.size());
+    return dead_ || closing_ ? bytes.size() : used;
+  });
 }
 
 void TcpConnection::offer_soon() {
@@ -166,8 +104,8 @@ void TcpConnection::offer_soon() {
   loop_.post([self = shared_from_this()] {
     self->offer_posted_ = false;
     if (!self->can_read()) return;
-    if (self->kept() > 0) self->offer();
-    self->tidy();
+    if (self->received_.kept() > 0) self->offer();
+    self->received_.shrink();
     self->arm_read();
   });
 }
@@ -181,7 +119,7 @@ void TcpConnection::pause_reading() {
 void TcpConnection::resume_reading() {
   ASSERT(loop_.may_touch());
   if (!std::exchange(paused_, false)) return;
-  if (kept() > 0 || offering_) {
+  if (received_.kept() > 0 || offering_) {
     offer_soon();
   } else {
     arm_read();
@@ -190,7 +128,7 @@ void TcpConnection::resume_reading() {
 
 void TcpConnection::on_peer_closed() {
   peer_closed_ = true;
-  drop_kept();
+  received_.clear();
   // Responses to requests that arrived just before the end are still gathered in this tick.
   loop_.at_end_of_tick([self = shared_from_this()] {
     if (!self->dead_ && self->queue_.empty()) self->finish({}, true);
@@ -298,7 +236,7 @@ void TcpConnection::close(bool flush) {
   }
   if (closing_) return;
   closing_ = true;
-  if (!offering_) drop_kept();
+  if (!offering_) received_.clear();
   // A peer that does not read must not hold the connection for ever.
   flush_timer_ = loop_.call_after(flush_ms_max_, [self = shared_from_this()] {
     self->flush_timer_ = 0;
@@ -317,12 +255,12 @@ void TcpConnection::finish(Status why, bool now) {
   dead_ = true;
   why_ = std::move(why);
   if (flush_timer_ != 0) loop_.cancel(std::exchange(flush_timer_, 0));
-  drop_kept();
+  received_.clear();
   queue_.clear();
   if (closing_ && why_.ok()) {
     ::shutdown(socket_.native_handle(), SHUT_WR);
-    Buffer scratch = loop_.buffers().acquire(kReadMin);
-    for (size_t n = 0; n < kDiscardMax / kReadMin; ++n) {
+    Buffer scratch = loop_.buffers().acquire(ReceiveBuffer::kReadMin);
+    for (size_t n = 0; n < kDiscardMax / ReceiveBuffer::kReadMin; ++n) {
       if (::recv(socket_.native_handle(), scratch.data(), scratch.capacity(), MSG_DONTWAIT) <= 0) break;
     }
     loop_.buffers().release(std::move(scratch));

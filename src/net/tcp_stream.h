@@ -15,6 +15,7 @@
 #include "io/disk.h"
 #include "io/network.h"
 #include "net/asio_loop.h"
+#include "net/receive_buffer.h"
 #include "net/send_queue.h"
 #include "net/socket.h"
 
@@ -39,16 +40,10 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
 
  private:
   bool can_read() const { return handler_ != nullptr && !paused_ && !closing_ && !peer_closed_ && !dead_; }
-  size_t kept() const { return end_ - begin_; }
   void arm_read();
   void on_readable();
-  /// Makes room behind the kept bytes for what the handler wants, and for one read at least.
-  void make_room();
-  /// Passes the kept bytes to the handler.
+  /// Passes the received bytes to the handler.
   void offer();
-  /// Releases memory that the kept bytes do not need.
-  void tidy();
-  void drop_kept();
   void offer_soon();
   void on_peer_closed();
 
@@ -70,10 +65,7 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
   io::Endpoint local_;
   io::StreamHandler* handler_ = nullptr;
 
-  Buffer buffer_;  // bytes [begin_, end_) are kept for the handler
-  size_t begin_ = 0;
-  size_t end_ = 0;
-  size_t read_hint_;  // size of a new read buffer, adapted to the size of recent reads
+  ReceiveBuffer received_;
   SendQueue queue_;
   io::TimerId flush_timer_ = 0;
   Status why_;
