@@ -21,7 +21,6 @@
 
 #include <array>
 #include <cstdint>
-#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -32,6 +31,9 @@
 #include "io/disk.h"
 #include "sim/byte_change.h"
 #include "sim/dice.h"
+#include "sim/disk_counters.h"
+#include "sim/disk_jobs.h"
+#include "sim/inode.h"
 #include "sim/scheduler.h"
 
 namespace millrace::sim {
@@ -57,33 +59,6 @@ struct DiskBugs {
   bool keep_old_checkpoints = false;  // the checkpoints of log starts and ends are never replaced
 };
 
-/// The calls that a device can refuse.
-enum class Call : uint8_t {
-  open,
-  create,
-  rename,
-  remove,
-  list,
-  make,
-  sync_directory,
-  write,
-  truncate,
-  sync,
-  read
-};
-inline constexpr size_t kCalls = 11;
-
-struct DiskCounters {
-  uint64_t power_cuts = 0, lossless_cuts = 0, process_kills = 0;
-  uint64_t pages_kept = 0, pages_dropped = 0, pages_between = 0, pages_torn = 0, pages_garbage = 0;
-  uint64_t sizes_without_data = 0, names_rolled_back = 0, renames_rolled_back = 0;
-  uint64_t short_writes = 0, write_errors = 0, sync_errors = 0, read_errors = 0, read_flips = 0,
-           slow_syncs = 0, bits_flipped = 0, files_lost = 0, sectors_lost = 0, files_cut = 0, evictions = 0,
-           dead_devices = 0;
-  std::array<uint64_t, kCalls> refused{};       // with an error of the medium
-  std::array<uint64_t, kCalls> without_room{};  // for lack of space
-};
-
 class SimDisk final : public io::Disk {
  public:
   struct Device {
@@ -104,9 +79,7 @@ class SimDisk final : public io::Disk {
     int64_t slow_us_max = 2'000'000;
   };
 
-  SimDisk(Scheduler& scheduler, Dice dice) : scheduler_(scheduler), dice_(dice) {
-    root_->is_directory = true;
-  }
+  SimDisk(Scheduler& scheduler, Dice dice) : scheduler_(scheduler), dice_(dice) {}
 
   Timing timing;
   DiskBugs bugs;
@@ -127,7 +100,7 @@ class SimDisk final : public io::Disk {
   /// Switches the machine off and on: only the content of the medium remains. Jobs and handles are gone.
   void power_cycle();
   /// While `held` (a paused process), jobs wait.
-  void hold(bool held);
+  void hold(bool held) { jobs_.hold(held); }
   /// Ends the process: jobs, handles and locks are gone, files stay as they were.
   void kill_process();
 
@@ -173,77 +146,32 @@ class SimDisk final : public io::Disk {
   void watch_failures(io::FailureWatch watch) override { watch_ = std::move(watch); }
 
  private:
-  void run_job(std::function<void()> job);
   /// An error of the medium; also reports it to the failure watch.
   Error refused(const std::string& path, std::string_view what) const;
   class SimFile;
   class Lock;
-  using Change = ByteChange;
-  struct Inode;
-  struct Rot {
-    uint8_t right = 0;
-    uint8_t wrong = 0;
-  };
-  using Children = std::map<std::string, std::shared_ptr<Inode>>;
-  struct NameChange {
-    enum class Kind : uint8_t { create, remove, rename } kind;
-    std::string name, to;
-    std::shared_ptr<Inode> inode;  // for a create
-  };
-  /// A file or a directory. Its name is stored in the directory that holds it.
-  struct Inode {
-    bool is_directory = false;
-    size_t device = 0;
-    // -- for a file
-    Bytes data;     // as reads return it
-    Bytes durable;  // what surely survives a power cut
-    std::vector<Change> pending;
-    std::set<uint64_t> lost_sectors;
-    std::map<uint64_t, uint8_t> flips;  // where the page cache differs from the medium: position to XOR mask
-    std::set<uint64_t> cold_pages;      // not in the page cache
-    std::map<uint64_t, Rot> rot;        // bytes changed by flip_bit(), by position
-    // -- for a directory
-    Children children;
-    Children durable_children;
-    std::vector<NameChange> pending_names;
-  };
 
   Status write(Inode& inode, const std::string& path, uint64_t position, std::span<const ByteView> pieces);
   Status truncate(Inode& inode, const std::string& path, uint64_t size);
   Status sync(Inode& inode, const std::string& path);
   Result<size_t> read(Inode& inode, const std::string& path, uint64_t position, MutableByteView out);
-  bool is_cached(const Inode& inode, uint64_t position, size_t length) const;
-  /// Whether the wrong byte is still on the medium or in the page cache.
-  static bool is_there(const Inode& inode, uint64_t position, const Rot& rot);
-  static void chill(Inode& inode);
   /// The error with which the device refuses the call; nullopt: it does not.
   std::optional<Error> refuses(Call call, size_t device, const std::string& path);
   /// Counts a change to the medium. False: power is out, and the change must not happen.
   bool powered();
-  Status no_power(const std::string& path) const;
   size_t device_of(const std::string& path) const;
-  void store(Inode& inode, Change change);
-  static size_t whole_sectors(const Inode& inode, uint64_t position, size_t count);
-  static void apply(Children& children, const NameChange& change);
-  static void change(Inode& directory, NameChange change);
+  void store(Inode& inode, ByteChange change);
   /// nullptr: does not exist.
   std::shared_ptr<Inode> find(const std::string& path) const;
-  void survive(Inode& inode);
-  void cut_power(Inode& directory, bool lossless, std::set<Inode*>& seen);
-  uint64_t bytes_under(const Inode& inode) const;
   void give_back(const Inode& inode);
-  void list_files(const Inode& directory, const std::string& path, std::vector<std::string>& out) const;
 
   Scheduler& scheduler_;
   Dice dice_;
   std::vector<Device> devices_;
-  std::shared_ptr<Inode> root_ = std::make_shared<Inode>();
+  std::shared_ptr<Inode> root_ = std::make_shared<Inode>(true, size_t{0});
   std::set<std::string> locks_;
-  std::map<uint64_t, Scheduler::EventId> jobs_;  // not yet completed
-  uint64_t last_job_ = 0;
-  bool held_ = false;
-  std::vector<std::function<void()>> waiting_;  // jobs that run when held_ ends
-  uint64_t generation_ = 0;                     // raised when the process ends; older handles fail
+  DiskJobs jobs_{scheduler_};
+  uint64_t generation_ = 0;  // raised when the process ends; older handles fail
   uint64_t changes_until_cut_ = 0;
   bool power_out_ = false;
   bool errors_met_ = false;

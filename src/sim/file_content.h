@@ -1,0 +1,74 @@
+// The bytes of one file on a simulated disk: in the page cache, on the medium, and the changes that are not
+// synced yet. disk.h describes what a power cut leaves of them. Positions and sizes are in bytes.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "sim/byte_change.h"
+#include "sim/dice.h"
+#include "sim/disk_counters.h"
+
+namespace millrace::sim {
+
+class FileContent {
+ public:
+  static constexpr uint64_t kPage = 4096;
+  static constexpr uint64_t kSector = 512;
+
+  /// The bytes as reads return them.
+  const Bytes& data() const { return data_; }
+  /// The bytes as of the last sync.
+  const Bytes& durable() const { return durable_; }
+  bool is_dirty() const { return !pending_.empty(); }
+
+  void store(ByteChange change);
+  /// How many bytes a write has stored if it stopped after `count`. A sector that holds durable bytes is
+  /// never written in part.
+  size_t whole_sectors(uint64_t position, size_t count) const;
+  void sync();
+  /// Some pages reach the medium. The others count as clean: no later sync will write them.
+  void fail_sync(Dice& dice, DiskCounters& counters);
+  /// `lossless`: all changes reach the medium.
+  void cut_power(bool lossless, Dice& dice, DiskCounters& counters);
+
+  // --- the page cache ---
+  bool is_cached(uint64_t position, size_t length) const;
+  /// Puts the pages of this range into the page cache.
+  void cache(uint64_t position, uint64_t end);
+  /// Drops the file from the page cache: reads now return what is on the medium, wrong bytes included.
+  void evict();
+
+  // --- damage ---
+  void flip_in_cache(uint64_t position, uint8_t mask);
+  void flip_on_medium(uint64_t position, uint8_t mask);
+  /// Whether a wrong byte from flip_on_medium() is still on the medium or in the page cache.
+  bool is_rotten() const;
+  /// The sector at `position` is lost until it is written.
+  void lose_sector(uint64_t position) { lost_sectors_.insert(position / kSector); }
+  bool has_lost_sector(uint64_t position, size_t length) const;
+  void cut(uint64_t size);
+  void fill_with(uint8_t byte);
+
+ private:
+  struct Rot {
+    uint8_t right = 0;
+    uint8_t wrong = 0;
+  };
+
+  bool is_there(uint64_t position, const Rot& rot) const;
+  /// Writes a random part of the pending changes to the medium.
+  void survive(Dice& dice, DiskCounters& counters);
+
+  Bytes data_;
+  Bytes durable_;
+  std::vector<ByteChange> pending_;
+  std::set<uint64_t> lost_sectors_;
+  std::map<uint64_t, uint8_t> flips_;  // where the page cache differs from the medium: position to XOR mask
+  std::set<uint64_t> cold_pages_;      // not in the page cache
+  std::map<uint64_t, Rot> rot_;        // bytes changed by flip_on_medium(), by position
+};
+
+}  // namespace millrace::sim
