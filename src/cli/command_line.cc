@@ -37,24 +37,13 @@ CommandTree tree_of(const CLI::App& app) {
   return tree;
 }
 
-class AllCommands final : public Commands {
+/// The commands that were added, with their options and the functions that run them.
+class CommandTable final : public Commands {
  public:
-  explicit AllCommands(CLI::App& app) : app_(app) {
+  explicit CommandTable(CLI::App& app) : app_(app) {
     // Read here and not by CLI11, where the environment of a command that was not chosen would win.
     if (const char* e = std::getenv("MILLRACE_BOOTSTRAP"); e != nullptr && *e != '\0')
       context_.connection.bootstrap = e;
-    add_topic();
-    add_produce();
-    add_consume();
-    add_group();
-    add_config();
-    add_cluster();
-    add_partition();
-    add_dump();
-    add_verify();
-    add_disk();
-    add_perf();
-    add_completion();
   }
 
   bool chosen() const override { return find() != nullptr; }
@@ -63,17 +52,15 @@ class AllCommands final : public Commands {
     return leaf == nullptr ? static_cast<int>(ExitCode::usage) : static_cast<int>(leaf->run());
   }
 
- private:
-  struct Leaf {
-    CLI::App* command;
-    std::function<ExitCode()> run;
-  };
-
-  const Leaf* find() const {
-    for (const Leaf& leaf : leaves_) {
-      if (leaf.command->parsed()) return &leaf;
-    }
-    return nullptr;
+  CLI::App& app() { return app_; }
+  /// Its values are set while the command line is parsed.
+  const Context& context() const { return context_; }
+  /// Creates an object that the parser fills in. It exists as long as this table.
+  template <class Options, class... Arguments>
+  Options& make_options(Arguments... arguments) {
+    const auto options = std::make_shared<Options>(arguments...);
+    options_.push_back(options);
+    return *options;
   }
 
   CLI::App* command(CLI::App& parent, const std::string& name, const std::string& what,
@@ -138,94 +125,62 @@ class AllCommands final : public Commands {
     add_output(c);
     return c;
   }
-  static void add_at_once(CLI::App* c, int32_t& at_once) {
-    c->add_option("--at-once", at_once, "Partitions that are moved at a time")
-        ->type_name("N")
-        ->check(CLI::Range(1, 10'000))
-        ->capture_default_str();
-  }
-  static void add_node(CLI::App* c, int32_t& node) {
-    c->add_option("node", node, "Its node.id")->required()->type_name("NODE")->check(CLI::NonNegativeNumber);
-  }
-  static void add_yes(CLI::App* c, bool& yes) {
-    c->add_flag("--yes", yes, "Do not ask (needed when standard input is a terminal)");
-  }
-  static void add_dry_run(CLI::App* c, bool& dry_run) {
-    c->add_flag("--dry-run", dry_run, "Only check whether the broker would do it");
-  }
 
-  void add_topic();
-  void add_produce();
-  void add_consume();
-  void add_group();
-  void add_config();
-  void add_cluster();
-  void add_partition();
-  void add_dump();
-  void add_verify();
-  void add_verify_disk(CLI::App& verify);
-  void add_disk();
-  void add_perf();
-  void add_load(CLI::App& perf, const std::string& name, const std::string& what, perf::PerfLoad& o);
-  void add_completion();
-  void add_resource(CLI::App* c, ConfigResource& r) {
-    c->add_option("--topic", r.topic, "A topic's configuration")->type_name("NAME");
-    c->add_option("--broker", r.broker, "One broker's configuration")
-        ->type_name("ID")
-        ->check(CLI::NonNegativeNumber);
-    c->add_flag("--broker-default", r.broker_default, "What holds for all brokers");
+ private:
+  struct Leaf {
+    CLI::App* command;
+    std::function<ExitCode()> run;
+  };
+
+  const Leaf* find() const {
+    for (const Leaf& leaf : leaves_) {
+      if (leaf.command->parsed()) return &leaf;
+    }
+    return nullptr;
   }
 
   CLI::App& app_;
   std::vector<Leaf> leaves_;
   Context context_;
-  TopicCreate topic_create_;
-  TopicList topic_list_;
-  TopicDescribe topic_describe_;
-  TopicAlter topic_alter_;
-  TopicDelete topic_delete_;
-  TopicAddPartitions topic_add_partitions_;
-  TopicDeleteRecords topic_delete_records_;
-  Produce produce_;
-  Consume consume_;
-  GroupList group_list_;
-  GroupDescribe group_describe_;
-  GroupDelete group_delete_;
-  GroupResetOffsets group_reset_;
-  ConfigGet config_get_;
-  ConfigSet config_set_;
-  ConfigUnset config_unset_;
-  ClusterInfo cluster_info_;
-  ClusterDirs cluster_dirs_;
-  ClusterStatus cluster_status_;
-  ClusterDrain cluster_drain_;
-  ClusterDecommission cluster_decommission_;
-  ClusterRebalance cluster_rebalance_;
-  ClusterReplace cluster_replace_;
-  PartitionReassign partition_reassign_;
-  PartitionElect partition_elect_;
-  PartitionList partition_list_;
-  Dump dump_;
-  VerifyHistory verify_history_;
-  VerifyDisk verify_disk_;
-  DiskRepair disk_repair_;
-  DiskAdopt disk_adopt_;
-  perf::PerfLoad perf_produce_{perf::LoadKind::produce};
-  perf::PerfLoad perf_consume_{perf::LoadKind::consume};
-  perf::PerfLoad perf_both_{perf::LoadKind::both};
-  perf::PerfLoad perf_commits_{perf::LoadKind::commits};
-  perf::PerfConnections perf_connections_;
-  perf::PerfGroup perf_group_;
-  std::string shell_;
-  bool follow_ = false;  // this and the next are the default anyway
-  bool only_show_ = false;
+  std::vector<std::shared_ptr<void>> options_;
 };
 
-void AllCommands::add_topic() {
-  CLI::App* topic = family("topic", "Topics and their partitions");
+// Options that several commands have.
+
+void add_at_once(CLI::App* c, int32_t& at_once) {
+  c->add_option("--at-once", at_once, "Partitions that are moved at a time")
+      ->type_name("N")
+      ->check(CLI::Range(1, 10'000))
+      ->capture_default_str();
+}
+
+void add_node(CLI::App* c, int32_t& node) {
+  c->add_option("node", node, "Its node.id")->required()->type_name("NODE")->check(CLI::NonNegativeNumber);
+}
+
+void add_yes(CLI::App* c, bool& yes) {
+  c->add_flag("--yes", yes, "Do not ask (needed when standard input is a terminal)");
+}
+
+void add_dry_run(CLI::App* c, bool& dry_run) {
+  c->add_flag("--dry-run", dry_run, "Only check whether the broker would do it");
+}
+
+void add_resource(CLI::App* c, ConfigResource& r) {
+  c->add_option("--topic", r.topic, "A topic's configuration")->type_name("NAME");
+  c->add_option("--broker", r.broker, "One broker's configuration")
+      ->type_name("ID")
+      ->check(CLI::NonNegativeNumber);
+  c->add_flag("--broker-default", r.broker_default, "What holds for all brokers");
+}
+
+// The commands.
+
+void add_topic(CommandTable& table) {
+  CLI::App* topic = table.family("topic", "Topics and their partitions");
   {
-    TopicCreate& o = topic_create_;
-    CLI::App* c = broker_command(*topic, "create", "Make topics", o);
+    auto& o = table.make_options<TopicCreate>();
+    CLI::App* c = table.broker_command(*topic, "create", "Make topics", o);
     c->add_option("names", o.names, "Topics")->required()->type_name("NAME...");
     c->add_option("-p,--partitions", o.partitions, "Partitions (default: the broker's)")
         ->type_name("N")
@@ -239,15 +194,17 @@ void AllCommands::add_topic() {
     c->add_flag("--if-not-exists", o.if_not_exists, "It is no error if a topic is there already");
     add_dry_run(c, o.dry_run);
   }
-  CLI::App* list = broker_command(*topic, "list", "Show all topics", topic_list_);
-  list->add_flag("--internal", topic_list_.internal, "Also the topics that the broker keeps for itself");
-  broker_command(*topic, "describe", "Show partitions, replicas and offsets", topic_describe_)
-      ->add_option("names", topic_describe_.names, "Topics")
+  auto& topic_list = table.make_options<TopicList>();
+  CLI::App* list = table.broker_command(*topic, "list", "Show all topics", topic_list);
+  list->add_flag("--internal", topic_list.internal, "Also the topics that the broker keeps for itself");
+  auto& topic_describe = table.make_options<TopicDescribe>();
+  table.broker_command(*topic, "describe", "Show partitions, replicas and offsets", topic_describe)
+      ->add_option("names", topic_describe.names, "Topics")
       ->required()
       ->type_name("NAME...");
   {
-    TopicAlter& o = topic_alter_;
-    CLI::App* c = broker_command(*topic, "alter", "Change a topic's configuration", o);
+    auto& o = table.make_options<TopicAlter>();
+    CLI::App* c = table.broker_command(*topic, "alter", "Change a topic's configuration", o);
     c->add_option("name", o.name, "Topic")->required()->type_name("NAME");
     c->add_option("--set", o.set, "Set a key; may be repeated")
         ->type_name("KEY=VALUE")
@@ -258,15 +215,15 @@ void AllCommands::add_topic() {
     add_dry_run(c, o.dry_run);
   }
   {
-    TopicDelete& o = topic_delete_;
-    CLI::App* c = broker_command(*topic, "delete", "Delete topics and all their records", o);
+    auto& o = table.make_options<TopicDelete>();
+    CLI::App* c = table.broker_command(*topic, "delete", "Delete topics and all their records", o);
     c->add_option("names", o.names, "Topics")->required()->type_name("NAME...");
     c->add_flag("--if-exists", o.if_exists, "It is no error if a topic is not there");
     add_yes(c, o.yes);
   }
   {
-    TopicAddPartitions& o = topic_add_partitions_;
-    CLI::App* c = broker_command(*topic, "add-partitions", "Give a topic more partitions", o);
+    auto& o = table.make_options<TopicAddPartitions>();
+    CLI::App* c = table.broker_command(*topic, "add-partitions", "Give a topic more partitions", o);
     c->add_option("name", o.name, "Topic")->required()->type_name("NAME");
     c->add_option("-p,--partitions", o.total, "How many it has afterwards")
         ->required()
@@ -275,8 +232,8 @@ void AllCommands::add_topic() {
     add_dry_run(c, o.dry_run);
   }
   {
-    TopicDeleteRecords& o = topic_delete_records_;
-    CLI::App* c = broker_command(*topic, "delete-records", "Delete the oldest records", o);
+    auto& o = table.make_options<TopicDeleteRecords>();
+    CLI::App* c = table.broker_command(*topic, "delete-records", "Delete the oldest records", o);
     c->add_option("name", o.name, "Topic")->required()->type_name("NAME");
     c->add_option("--partition", o.partitions, "Partitions (default: all)")->type_name("0,3,5-7");
     c->add_option("--before", o.before, "What precedes this offset; \"end\": everything")
@@ -286,9 +243,10 @@ void AllCommands::add_topic() {
   }
 }
 
-void AllCommands::add_produce() {
-  Produce& o = produce_;
-  CLI::App* c = broker_command(app_, "produce", "Send lines of standard input, or a file, as records", o);
+void add_produce(CommandTable& table) {
+  auto& o = table.make_options<Produce>();
+  CLI::App* c =
+      table.broker_command(table.app(), "produce", "Send lines of standard input, or a file, as records", o);
   c->add_option("topic", o.topic, "Topic")->required()->type_name("TOPIC");
   c->add_option("--key-separator", o.key_separator, "A line is a key, this, and a value")->type_name("TEXT");
   c->add_option_function<std::string>(
@@ -321,9 +279,9 @@ void AllCommands::add_produce() {
       ->type_name("MS");
 }
 
-void AllCommands::add_consume() {
-  Consume& o = consume_;
-  CLI::App* c = broker_command(app_, "consume", "Print records; goes on until Ctrl-C", o);
+void add_consume(CommandTable& table) {
+  auto& o = table.make_options<Consume>();
+  CLI::App* c = table.broker_command(table.app(), "consume", "Print records; goes on until Ctrl-C", o);
   c->add_option("topic", o.topic, "Topic")->required()->type_name("TOPIC");
   c->add_option("--from", o.from,
                 "beginning, end, an offset, -N (the last N), @TIME (Unix ms, 2026-11-21T13:45:00Z, @-15m)")
@@ -336,7 +294,8 @@ void AllCommands::add_consume() {
   c->add_option("--partition", o.partitions, "Only these partitions")->type_name("0,3,5-7");
   CLI::Option* end =
       c->add_flag("--exit-at-end", o.exit_at_end, "Stop when all that is there now has been read");
-  c->add_flag("--follow", follow_, "Go on for what is to come (the default)")->excludes(end);
+  c->add_flag("--follow", table.make_options<bool>(), "Go on for what is to come (the default)")
+      ->excludes(end);
   CLI::Option* format = c->add_option(
       "-f,--format", o.format,
       "%t topic %p partition %o offset %k key %s value %h headers %T timestamp %K %S lengths; \\n \\t");
@@ -344,22 +303,26 @@ void AllCommands::add_consume() {
   c->add_flag("--read-committed", o.read_committed, "Leave out what transactions aborted");
 }
 
-void AllCommands::add_group() {
-  CLI::App* group = family("group", "Consumer groups and their offsets");
-  broker_command(*group, "list", "Show all groups", group_list_)
-      ->add_option("--state", group_list_.state, "Only groups in this state (Stable, Empty, ...)")
+void add_group(CommandTable& table) {
+  CLI::App* group = table.family("group", "Consumer groups and their offsets");
+  auto& group_list = table.make_options<GroupList>();
+  table.broker_command(*group, "list", "Show all groups", group_list)
+      ->add_option("--state", group_list.state, "Only groups in this state (Stable, Empty, ...)")
       ->type_name("STATE");
-  broker_command(*group, "describe", "Show members, offsets and lag", group_describe_)
-      ->add_option("groups", group_describe_.groups, "Groups")
+  auto& group_describe = table.make_options<GroupDescribe>();
+  table.broker_command(*group, "describe", "Show members, offsets and lag", group_describe)
+      ->add_option("groups", group_describe.groups, "Groups")
       ->required()
       ->type_name("NAME...");
   {
-    CLI::App* c = broker_command(*group, "delete", "Delete groups and their offsets", group_delete_);
-    c->add_option("groups", group_delete_.groups, "Groups")->required()->type_name("NAME...");
-    add_yes(c, group_delete_.yes);
+    auto& group_delete = table.make_options<GroupDelete>();
+    CLI::App* c = table.broker_command(*group, "delete", "Delete groups and their offsets", group_delete);
+    c->add_option("groups", group_delete.groups, "Groups")->required()->type_name("NAME...");
+    add_yes(c, group_delete.yes);
   }
-  GroupResetOffsets& o = group_reset_;
-  CLI::App* c = broker_command(*group, "reset-offsets", "Move a group without members to other offsets", o);
+  auto& o = table.make_options<GroupResetOffsets>();
+  CLI::App* c =
+      table.broker_command(*group, "reset-offsets", "Move a group without members to other offsets", o);
   c->add_option("group", o.group, "Group")->required()->type_name("NAME");
   c->add_option("--topic", o.topics, "Topic, perhaps with partitions; may be repeated")
       ->type_name("NAME[:0,3]")
@@ -381,68 +344,80 @@ void AllCommands::add_group() {
        "Forward, or back if negative")
       ->type_name("N");
   CLI::Option* execute = c->add_flag("--execute", o.execute, "Do it");
-  c->add_flag("--dry-run", only_show_, "Only show it (the default)")->excludes(execute);
+  c->add_flag("--dry-run", table.make_options<bool>(), "Only show it (the default)")->excludes(execute);
   add_yes(c, o.yes);
 }
 
-void AllCommands::add_config() {
-  CLI::App* config = family("config", "Configuration of topics and brokers");
+void add_config(CommandTable& table) {
+  CLI::App* config = table.family("config", "Configuration of topics and brokers");
   {
-    CLI::App* c = broker_command(*config, "get", "Show configuration and where it comes from", config_get_);
-    add_resource(c, config_get_.resource);
-    c->add_option("keys", config_get_.keys, "Only these keys")->type_name("KEY...");
-    c->add_flag("--all", config_get_.all, "Also what nobody changed");
+    auto& config_get = table.make_options<ConfigGet>();
+    CLI::App* c =
+        table.broker_command(*config, "get", "Show configuration and where it comes from", config_get);
+    add_resource(c, config_get.resource);
+    c->add_option("keys", config_get.keys, "Only these keys")->type_name("KEY...");
+    c->add_flag("--all", config_get.all, "Also what nobody changed");
   }
   {
-    CLI::App* c = broker_command(*config, "set", "Set keys", config_set_);
-    add_resource(c, config_set_.resource);
-    c->add_option("pairs", config_set_.pairs, "Keys and values")->required()->type_name("KEY=VALUE...");
-    add_dry_run(c, config_set_.dry_run);
+    auto& config_set = table.make_options<ConfigSet>();
+    CLI::App* c = table.broker_command(*config, "set", "Set keys", config_set);
+    add_resource(c, config_set.resource);
+    c->add_option("pairs", config_set.pairs, "Keys and values")->required()->type_name("KEY=VALUE...");
+    add_dry_run(c, config_set.dry_run);
   }
-  CLI::App* c = broker_command(*config, "unset", "Take keys back to what holds without them", config_unset_);
-  add_resource(c, config_unset_.resource);
-  c->add_option("keys", config_unset_.keys, "Keys")->required()->type_name("KEY...");
-  add_dry_run(c, config_unset_.dry_run);
+  auto& config_unset = table.make_options<ConfigUnset>();
+  CLI::App* c =
+      table.broker_command(*config, "unset", "Take keys back to what holds without them", config_unset);
+  add_resource(c, config_unset.resource);
+  c->add_option("keys", config_unset.keys, "Keys")->required()->type_name("KEY...");
+  add_dry_run(c, config_unset.dry_run);
 }
 
-void AllCommands::add_cluster() {
-  CLI::App* cluster = family("cluster", "The cluster as a whole");
-  broker_command(*cluster, "info", "Show brokers, controller and the state of partitions", cluster_info_);
-  broker_command(*cluster, "dirs", "Show the data directories: room, state and what they hold",
-                 cluster_dirs_);
-  broker_command(*cluster, "status", "Show nodes, the metadata quorum, health of partitions and disk room",
-                 cluster_status_);
+void add_cluster(CommandTable& table) {
+  CLI::App* cluster = table.family("cluster", "The cluster as a whole");
+  auto& cluster_info = table.make_options<ClusterInfo>();
+  table.broker_command(*cluster, "info", "Show brokers, controller and the state of partitions",
+                       cluster_info);
+  auto& cluster_dirs = table.make_options<ClusterDirs>();
+  table.broker_command(*cluster, "dirs", "Show the data directories: room, state and what they hold",
+                       cluster_dirs);
+  auto& cluster_status = table.make_options<ClusterStatus>();
+  table.broker_command(*cluster, "status",
+                       "Show nodes, the metadata quorum, health of partitions and disk room", cluster_status);
   {
-    ClusterDrain& o = cluster_drain_;
-    CLI::App* c = waiting_command(*cluster, "drain", "Move all replicas and leaders away from a broker", o);
+    auto& o = table.make_options<ClusterDrain>();
+    CLI::App* c =
+        table.waiting_command(*cluster, "drain", "Move all replicas and leaders away from a broker", o);
     add_node(c, o.node);
     c->add_flag("--dry-run", o.dry_run, "Only show what would be moved");
     add_at_once(c, o.at_once);
   }
   {
-    ClusterDecommission& o = cluster_decommission_;
-    CLI::App* c = waiting_command(*cluster, "decommission",
-                                  "Drain a node, take its vote, wait until it is stopped, and forget it", o);
+    auto& o = table.make_options<ClusterDecommission>();
+    CLI::App* c = table.waiting_command(
+        *cluster, "decommission", "Drain a node, take its vote, wait until it is stopped, and forget it", o);
     add_node(c, o.node);
     add_at_once(c, o.at_once);
   }
   {
-    ClusterRebalance& o = cluster_rebalance_;
-    CLI::App* c = waiting_command(*cluster, "rebalance",
-                                  "Spread replicas and preferred leaders evenly, moving as few as needed", o);
+    auto& o = table.make_options<ClusterRebalance>();
+    CLI::App* c = table.waiting_command(
+        *cluster, "rebalance", "Spread replicas and preferred leaders evenly, moving as few as needed", o);
     c->add_flag("--dry-run", o.dry_run, "Only show the plan");
     add_at_once(c, o.at_once);
   }
-  add_node(waiting_command(*cluster, "replace",
-                           "Let a voter that came back with an empty directory vote again", cluster_replace_),
-           cluster_replace_.node);
+  auto& cluster_replace = table.make_options<ClusterReplace>();
+  add_node(
+      table.waiting_command(*cluster, "replace",
+                            "Let a voter that came back with an empty directory vote again", cluster_replace),
+      cluster_replace.node);
 }
 
-void AllCommands::add_partition() {
-  CLI::App* partition = family("partition", "Where replicas lie and who leads");
+void add_partition(CommandTable& table) {
+  CLI::App* partition = table.family("partition", "Where replicas lie and who leads");
   {
-    PartitionReassign& o = partition_reassign_;
-    CLI::App* c = waiting_command(*partition, "reassign", "Move partitions to other brokers", o);
+    auto& o = table.make_options<PartitionReassign>();
+    CLI::App* c = table.waiting_command(*partition, "reassign", "Move partitions to other brokers", o);
     c->add_option("moves", o.moves, "The first broker is preferred to lead; with --cancel: TOPIC[:0,3]")
         ->type_name("TOPIC:0,3=1,2,3...");
     c->add_flag("--cancel", o.cancel, "Take back moves that are under way (all, if none are named)");
@@ -453,8 +428,8 @@ void AllCommands::add_partition() {
     add_yes(c, o.yes);
   }
   {
-    PartitionElect& o = partition_elect_;
-    CLI::App* c = waiting_command(*partition, "elect", "Elect leaders", o);
+    auto& o = table.make_options<PartitionElect>();
+    CLI::App* c = table.waiting_command(*partition, "elect", "Elect leaders", o);
     c->add_option("partitions", o.partitions, "Default: all that need an election")
         ->type_name("TOPIC[:0,3]...");
     CLI::Option* unclean =
@@ -462,42 +437,30 @@ void AllCommands::add_partition() {
     c->add_flag("--preferred", o.preferred, "The preferred replica (the default)")->excludes(unclean);
     add_yes(c, o.yes);
   }
-  PartitionList& o = partition_list_;
-  CLI::App* c = waiting_command(*partition, "list", "Show partitions", o);
+  auto& o = table.make_options<PartitionList>();
+  CLI::App* c = table.waiting_command(*partition, "list", "Show partitions", o);
   c->add_flag("--reassigning", o.reassigning, "Those that are being moved");
   c->add_flag("--under-replicated", o.under_replicated, "Those with replicas that are not in sync");
   c->add_flag("--leaderless", o.leaderless, "Those without a leader");
 }
 
-void AllCommands::add_dump() {
-  CLI::App* c = command(app_, "dump", "Show what is in segments, indexes, snapshots and checkpoints",
-                        [this] { return cli::run(dump_, context_.output); });
-  c->add_option("paths", dump_.paths, "Files, or a partition's directory")->required()->type_name("PATH...");
-  c->add_flag("--records", dump_.records, "Also the records");
-  c->add_option("--decode", dump_.decode, "How records are read: auto, none, offsets, transactions, metadata")
+void add_dump(CommandTable& table) {
+  auto& o = table.make_options<Dump>();
+  CLI::App* c =
+      table.command(table.app(), "dump", "Show what is in segments, indexes, snapshots and checkpoints",
+                    [&table, &o] { return cli::run(o, table.context().output); });
+  c->add_option("paths", o.paths, "Files, or a partition's directory")->required()->type_name("PATH...");
+  c->add_flag("--records", o.records, "Also the records");
+  c->add_option("--decode", o.decode, "How records are read: auto, none, offsets, transactions, metadata")
       ->type_name("HOW")
       ->capture_default_str();
-  add_output(c);
+  table.add_output(c);
 }
 
-void AllCommands::add_verify() {
-  CLI::App* verify = family("verify", "Check what is stored, judge what was recorded");
-  add_verify_disk(*verify);
-  VerifyHistory& o = verify_history_;
-  CLI::App* c = command(*verify, "history", "Whether what clients were told is what a log may do",
-                        [this] { return cli::run(verify_history_, context_.output); });
-  c->add_option("file", o.path, "A history: one JSON object a line")->required()->type_name("FILE");
-  c->add_option("--timelines", o.timelines, "How many violations are drawn")
-      ->type_name("N")
-      ->check(CLI::Range(0, 1'000))
-      ->capture_default_str();
-  add_output(c);
-}
-
-void AllCommands::add_verify_disk(CLI::App& verify) {
-  VerifyDisk& o = verify_disk_;
-  CLI::App* c = command(verify, "disk", "Check every file of data directories that no broker uses",
-                        [this] { return cli::run(verify_disk_, context_); });
+void add_verify_disk(CommandTable& table, CLI::App& verify) {
+  auto& o = table.make_options<VerifyDisk>();
+  CLI::App* c = table.command(verify, "disk", "Check every file of data directories that no broker uses",
+                              [&table, &o] { return cli::run(o, table.context()); });
   c->add_option("directories", o.paths, "Data directories, or partitions in them")->type_name("DIR...");
   c->add_option("--config", o.config, "Also the log.dirs of this properties file")->type_name("FILE");
   c->add_flag("--records", o.records, "Also decompress and decode every record");
@@ -506,25 +469,40 @@ void AllCommands::add_verify_disk(CLI::App& verify) {
   c->add_option("--threads", o.threads, "Partitions checked at a time (default: processors, at most 8)")
       ->type_name("N")
       ->check(CLI::Range(1, 64));
-  add_output(c);
+  table.add_output(c);
 }
 
-void AllCommands::add_disk() {
-  CLI::App* disk = family("disk", "Data directories that no broker uses");
+void add_verify(CommandTable& table) {
+  CLI::App* verify = table.family("verify", "Check what is stored, judge what was recorded");
+  add_verify_disk(table, *verify);
+  auto& o = table.make_options<VerifyHistory>();
+  CLI::App* c = table.command(*verify, "history", "Whether what clients were told is what a log may do",
+                              [&table, &o] { return cli::run(o, table.context().output); });
+  c->add_option("file", o.path, "A history: one JSON object a line")->required()->type_name("FILE");
+  c->add_option("--timelines", o.timelines, "How many violations are drawn")
+      ->type_name("N")
+      ->check(CLI::Range(0, 1'000))
+      ->capture_default_str();
+  table.add_output(c);
+}
+
+void add_disk(CommandTable& table) {
+  CLI::App* disk = table.family("disk", "Data directories that no broker uses");
   {
-    DiskRepair& o = disk_repair_;
-    CLI::App* c = command(*disk, "repair", "Give up the damaged bytes of a partition, keeping them aside",
-                          [this] { return cli::run(disk_repair_, context_); });
+    auto& o = table.make_options<DiskRepair>();
+    CLI::App* c =
+        table.command(*disk, "repair", "Give up the damaged bytes of a partition, keeping them aside",
+                      [&table, &o] { return cli::run(o, table.context()); });
     c->add_option("directory", o.path, "The partition's directory")->required()->type_name("DIR/TOPIC-N");
     c->add_flag("--drop-from-damage", o.drop_from_damage, "The log ends before the first damage");
     c->add_flag("--skip-damaged", o.skip_damaged, "What is damaged becomes a hole, the rest stays");
     c->add_flag("--dry-run", o.dry_run, "Only say what would be lost");
     add_yes(c, o.yes);
-    add_output(c);
+    table.add_output(c);
   }
-  DiskAdopt& o = disk_adopt_;
-  CLI::App* c = command(*disk, "adopt", "Make a partition's directory from elsewhere one of this topic",
-                        [this] { return cli::run(disk_adopt_, context_); });
+  auto& o = table.make_options<DiskAdopt>();
+  CLI::App* c = table.command(*disk, "adopt", "Make a partition's directory from elsewhere one of this topic",
+                              [&table, &o] { return cli::run(o, table.context()); });
   c->add_option("directory", o.path, "The partition's directory, in its new place")
       ->required()
       ->type_name("DIR/TOPIC-N");
@@ -533,15 +511,16 @@ void AllCommands::add_disk() {
       ->type_name("N")
       ->capture_default_str();
   add_yes(c, o.yes);
-  add_output(c);
+  table.add_output(c);
 }
 
-void AllCommands::add_load(CLI::App& perf, const std::string& name, const std::string& what,
-                           perf::PerfLoad& o) {
+void add_load(CommandTable& table, CLI::App& perf, const std::string& name, const std::string& what,
+              perf::LoadKind kind) {
+  auto& o = table.make_options<perf::PerfLoad>(kind);
   const bool produces = o.kind == perf::LoadKind::produce || o.kind == perf::LoadKind::both;
   const bool consumes = o.kind == perf::LoadKind::consume || o.kind == perf::LoadKind::both;
-  CLI::App* c = command(perf, name, what, [this, &o] { return perf::run(o, context_); });
-  add_connection(c);
+  CLI::App* c = table.command(perf, name, what, [&table, &o] { return perf::run(o, table.context()); });
+  table.add_connection(c);
   c->add_option("--topic", o.topic, "Topic")->type_name("NAME")->capture_default_str();
   c->add_option("--create-partitions", o.create_partitions, "Make the topic with so many, if it is not there")
       ->type_name("N")
@@ -563,54 +542,58 @@ void AllCommands::add_load(CLI::App& perf, const std::string& name, const std::s
         ->capture_default_str();
   }
   if (produces) {
-    c->add_option("--acks", o.acks, "0, 1 or all")->capture_default_str();
-    c->add_option("--records", o.shape.records, "Records in a batch")
+    c->add_option("--acks", o.produce.acks, "0, 1 or all")->capture_default_str();
+    c->add_option("--records", o.produce.shape.records, "Records in a batch")
         ->check(CLI::Range(1, 1 << 20))
         ->capture_default_str();
-    c->add_option("--batch-bytes", o.batch_bytes,
+    c->add_option("--batch-bytes", o.produce.batch_bytes,
                   "As many records as fit in so many bytes, instead of --records")
         ->check(CLI::Range(1, 64 << 20));
-    c->add_option("--value-size", o.shape.value_bytes, "Bytes of a value")
+    c->add_option("--value-size", o.produce.shape.value_bytes, "Bytes of a value")
         ->check(CLI::Range(0, 64 << 20))
         ->capture_default_str();
-    c->add_option("--key-size", o.shape.key_bytes, "Bytes of a key; 0: no keys")
+    c->add_option("--key-size", o.produce.shape.key_bytes, "Bytes of a key; 0: no keys")
         ->check(CLI::Range(0, 1 << 20))
         ->capture_default_str();
-    c->add_option("--random-percent", o.shape.random_percent, "Share of a value that does not compress")
+    c->add_option("--random-percent", o.produce.shape.random_percent,
+                  "Share of a value that does not compress")
         ->check(CLI::Range(0, 100))
         ->capture_default_str();
-    c->add_option("--compression", o.compression, "none, gzip, snappy, lz4 or zstd")->capture_default_str();
-    c->add_option("--partitions-per-request", o.partitions_per_request, "Batches in a request")
+    c->add_option("--compression", o.produce.compression, "none, gzip, snappy, lz4 or zstd")
+        ->capture_default_str();
+    c->add_option("--partitions-per-request", o.produce.partitions_per_request, "Batches in a request")
         ->check(CLI::Range(1, 100'000))
         ->capture_default_str();
-    c->add_flag("--idempotent", o.idempotent, "With producer ids and sequences");
+    c->add_flag("--idempotent", o.produce.idempotent, "With producer ids and sequences");
   }
   if (o.kind == perf::LoadKind::commits) {
     c->add_option("--group", o.group, "Beginning of the groups' names, one group a connection")
         ->capture_default_str();
   }
   if (consumes) {
-    c->add_option("--consumers", o.consumers, "How many read everything")
+    c->add_option("--consumers", o.fetch.consumers, "How many read everything")
         ->check(CLI::Range(1, 10'000))
         ->capture_default_str();
-    c->add_option("--fetchers", o.fetchers, "Connections of a consumer to each broker, partitions dealt out")
+    c->add_option("--fetchers", o.fetch.fetchers,
+                  "Connections of a consumer to each broker, partitions dealt out")
         ->check(CLI::Range(1, 10'000))
         ->capture_default_str();
-    c->add_option("--max-bytes", o.limits.max_bytes, "Of a fetch")
+    c->add_option("--max-bytes", o.fetch.limits.max_bytes, "Of a fetch")
         ->check(CLI::PositiveNumber)
         ->capture_default_str();
-    c->add_option("--partition-max-bytes", o.limits.partition_max_bytes, "Of a partition in a fetch")
+    c->add_option("--partition-max-bytes", o.fetch.limits.partition_max_bytes, "Of a partition in a fetch")
         ->check(CLI::PositiveNumber)
         ->capture_default_str();
-    c->add_option("--min-bytes", o.limits.min_bytes, "A fetch waits for so many")->capture_default_str();
-    c->add_option("--max-wait-ms", o.limits.max_wait_ms, "But no longer")->capture_default_str();
-    c->add_flag("--verify", o.verify, "Check CRCs and the order of offsets of all that is read");
-    c->add_flag("--read-committed", o.read_committed, "Isolation level of the fetches");
-    c->add_flag("--no-session", o.no_session, "Name every partition in every fetch");
+    c->add_option("--min-bytes", o.fetch.limits.min_bytes, "A fetch waits for so many")
+        ->capture_default_str();
+    c->add_option("--max-wait-ms", o.fetch.limits.max_wait_ms, "But no longer")->capture_default_str();
+    c->add_flag("--verify", o.fetch.verify, "Check CRCs and the order of offsets of all that is read");
+    c->add_flag("--read-committed", o.fetch.read_committed, "Isolation level of the fetches");
+    c->add_flag("--no-session", o.fetch.no_session, "Name every partition in every fetch");
   }
   if (o.kind == perf::LoadKind::consume) {
-    c->add_flag("--from-beginning", o.from_beginning, "Not only what arrives from now on");
-    c->add_flag("--until-end", o.until_end, "Stop when all that is there now has been read")
+    c->add_flag("--from-beginning", o.fetch.from_beginning, "Not only what arrives from now on");
+    c->add_flag("--until-end", o.fetch.until_end, "Stop when all that is there now has been read")
         ->needs(c->get_option("--from-beginning"));
   }
   c->add_option("--warmup", o.run.warmup_s, "Seconds before the window that counts")
@@ -630,17 +613,18 @@ void AllCommands::add_load(CLI::App& perf, const std::string& name, const std::s
   c->add_option("--json-file", o.json_file, "The result as JSON into this file")->type_name("FILE");
 }
 
-void AllCommands::add_perf() {
-  CLI::App* p = family("perf", "Put load on brokers and measure them");
-  add_load(*p, "produce", "Produce batches", perf_produce_);
-  add_load(*p, "consume", "Fetch what is there, or what arrives", perf_consume_);
-  add_load(*p, "both", "Produce and fetch, timing the way from one to the other", perf_both_);
-  add_load(*p, "commits", "Commit offsets", perf_commits_);
+void add_perf(CommandTable& table) {
+  CLI::App* p = table.family("perf", "Put load on brokers and measure them");
+  add_load(table, *p, "produce", "Produce batches", perf::LoadKind::produce);
+  add_load(table, *p, "consume", "Fetch what is there, or what arrives", perf::LoadKind::consume);
+  add_load(table, *p, "both", "Produce and fetch, timing the way from one to the other",
+           perf::LoadKind::both);
+  add_load(table, *p, "commits", "Commit offsets", perf::LoadKind::commits);
   {
-    perf::PerfConnections& o = perf_connections_;
-    CLI::App* c = command(*p, "connections", "Open connections and hold them",
-                          [this] { return perf::run(perf_connections_, context_); });
-    add_connection(c);
+    auto& o = table.make_options<perf::PerfConnections>();
+    CLI::App* c = table.command(*p, "connections", "Open connections and hold them",
+                                [&table, &o] { return perf::run(o, table.context()); });
+    table.add_connection(c);
     c->add_option("--count", o.count, "How many")->check(CLI::Range(1, 1'000'000))->capture_default_str();
     c->add_option("--seconds", o.hold_s, "For how long")
         ->check(CLI::Range(0.0, 86400.0))
@@ -649,10 +633,10 @@ void AllCommands::add_perf() {
         ->type_name("PID")
         ->delimiter(',');
   }
-  perf::PerfGroup& o = perf_group_;
-  CLI::App* c = command(*p, "group", "Members join and leave a consumer group",
-                        [this] { return perf::run(perf_group_, context_); });
-  add_connection(c);
+  auto& o = table.make_options<perf::PerfGroup>();
+  CLI::App* c = table.command(*p, "group", "Members join and leave a consumer group",
+                              [&table, &o] { return perf::run(o, table.context()); });
+  table.add_connection(c);
   c->add_option("--topic", o.topic, "Topic")->type_name("NAME")->capture_default_str();
   c->add_option("--group", o.group, "Group")->type_name("NAME")->capture_default_str();
   c->add_option("--members", o.members, "How many")->check(CLI::Range(1, 10'000))->capture_default_str();
@@ -662,21 +646,35 @@ void AllCommands::add_perf() {
   c->add_option("--json-file", o.json_file, "The result as JSON into this file")->type_name("FILE");
 }
 
-void AllCommands::add_completion() {
-  CLI::App* c = command(app_, "completion", "Print a completion script", [this] {
-    const auto script = completion_script(tree_of(app_), shell_);
+void add_completion(CommandTable& table) {
+  auto& shell = table.make_options<std::string>();
+  CLI::App* c = table.command(table.app(), "completion", "Print a completion script", [&table, &shell] {
+    const auto script = completion_script(tree_of(table.app()), shell);
     if (!script.ok()) return fail(script.error());
     const Status printed = print(*script);
     return printed.ok() ? ExitCode::ok : fail(printed.error());
   });
-  c->add_option("shell", shell_, "bash, zsh or fish")->required()->type_name("SHELL");
+  c->add_option("shell", shell, "bash, zsh or fish")->required()->type_name("SHELL");
 }
 
 }  // namespace
 
 std::unique_ptr<Commands> add_commands(CLI::App& app) {
   app.footer(kExitCodesHelp);
-  return std::make_unique<AllCommands>(app);
+  auto table = std::make_unique<CommandTable>(app);
+  add_topic(*table);
+  add_produce(*table);
+  add_consume(*table);
+  add_group(*table);
+  add_config(*table);
+  add_cluster(*table);
+  add_partition(*table);
+  add_dump(*table);
+  add_verify(*table);
+  add_disk(*table);
+  add_perf(*table);
+  add_completion(*table);
+  return table;
 }
 
 int parse_and_run(CLI::App& app, Commands& commands, int argc, char** argv,

@@ -133,7 +133,7 @@ size_t batch_size_of(const RecordShape& shape) {
 }
 
 /// As many records as fit into a batch of options.batch_bytes, at least one.
-RecordShape shape_of(const PerfLoad& options) {
+RecordShape shape_of(const ProduceLoad& options) {
   RecordShape shape = options.shape;
   if (options.batch_bytes == 0) return shape;
   RecordShape plain = shape;
@@ -160,10 +160,10 @@ Result<wire::InitProducerIdResponse> init_producer(Session& session) {
 
 Status add_producers(const PerfLoad& options, Session& session, const std::map<int32_t, Leader>& leaders,
                      LoadRun& run, LoadScene& scene) {
-  RecordShape shape = shape_of(options);
-  TRY_ASSIGN(shape.codec, record::parse_codec(options.compression));
-  TRY_ASSIGN(const int16_t acks, acks_of(options.acks));
-  if (options.idempotent && acks != -1) {
+  RecordShape shape = shape_of(options.produce);
+  TRY_ASSIGN(shape.codec, record::parse_codec(options.produce.compression));
+  TRY_ASSIGN(const int16_t acks, acks_of(options.produce.acks));
+  if (options.produce.idempotent && acks != -1) {
     return Error(ErrorCode::invalid_argument, "--idempotent needs --acks all");
   }
   scene.records_per_batch = shape.records;
@@ -186,11 +186,11 @@ Status add_producers(const PerfLoad& options, Session& session, const std::map<i
     calls.partitions = leader.partitions;
     calls.first_partition = i * leader.partitions.size() / options.connections;
     calls.stamped = options.kind == LoadKind::both && stamp_offset > 0;
-    const size_t at_once = std::min(options.partitions_per_request, leader.partitions.size());
+    const size_t at_once = std::min(options.produce.partitions_per_request, leader.partitions.size());
     calls.frame =
         make_produce_frame(leader.produce_version, options.topic, acks,
                            static_cast<int32_t>(session.timeout_ms()), batch, stamp_offset, at_once);
-    if (options.idempotent) {
+    if (options.produce.idempotent) {
       TRY_ASSIGN(const auto producer, init_producer(session));
       calls.producer_id = producer.producer_id;
       calls.producer_epoch = producer.producer_epoch;
@@ -205,26 +205,26 @@ Status add_producers(const PerfLoad& options, Session& session, const std::map<i
 Status add_consumers(const PerfLoad& options, Session& session, const client::TopicInfo& topic,
                      const std::map<int32_t, Leader>& leaders, LoadRun& run, LoadScene& scene) {
   TRY_ASSIGN(const Offsets begin,
-             offsets_at(session, topic, options.from_beginning ? client::kEarliest : client::kLatest));
+             offsets_at(session, topic, options.fetch.from_beginning ? client::kEarliest : client::kLatest));
   Offsets end;
-  if (options.until_end) {
+  if (options.fetch.until_end) {
     TRY_ASSIGN(end, offsets_at(session, topic, client::kLatest));
   }
-  for (size_t consumer = 0; consumer < options.consumers; ++consumer) {
+  for (size_t consumer = 0; consumer < options.fetch.consumers; ++consumer) {
     for (const auto& [id, leader] : leaders) {
-      const size_t connections = std::min(options.fetchers, leader.partitions.size());
+      const size_t connections = std::min(options.fetch.fetchers, leader.partitions.size());
       for (size_t c = 0; c < connections; ++c) {
         FetchChannel::Options fetch;
         fetch.topic = options.topic;
-        fetch.limits = options.limits;
-        fetch.read_committed = options.read_committed;
-        fetch.session = !options.no_session;
-        fetch.verify = options.verify;
-        fetch.stamped = options.kind == LoadKind::both && !options.verify;
+        fetch.limits = options.fetch.limits;
+        fetch.read_committed = options.fetch.read_committed;
+        fetch.session = !options.fetch.no_session;
+        fetch.verify = options.fetch.verify;
+        fetch.stamped = options.kind == LoadKind::both && !options.fetch.verify;
         for (size_t i = c; i < leader.partitions.size(); i += connections) {
           const client::TopicPartition tp{options.topic, leader.partitions[i]};
           fetch.positions.push_back({.partition = tp.partition, .offset = begin.at(tp).offset});
-          if (options.until_end) fetch.ends.push_back(end.at(tp).offset);
+          if (options.fetch.until_end) fetch.ends.push_back(end.at(tp).offset);
         }
         TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
         run.add(std::make_unique<FetchChannel>(socket, std::move(fetch), run.fetches_tally()));

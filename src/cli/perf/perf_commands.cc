@@ -33,7 +33,7 @@ ExitCode run(const PerfLoad& options, const Context& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   LoadOptions how = options.run;
-  how.until_ends = options.until_end;
+  how.until_ends = options.fetch.until_end;
   LoadRun load(std::move(how));
   const Result<LoadScene> scene = set_up(options, **session, load);
   if (!scene.ok()) return fail(scene.error());

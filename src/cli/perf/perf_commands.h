@@ -14,6 +14,28 @@ namespace millrace::cli::perf {
 /// The kind of load; options of other kinds are ignored.
 enum class LoadKind : uint8_t { produce, consume, both, commits };
 
+/// What the produce requests contain.
+struct ProduceLoad {
+  std::string acks = "all";
+  RecordShape shape;
+  std::string compression = "none";
+  size_t batch_bytes = 0;  // as many records as fit; 0: shape.records
+  size_t partitions_per_request = 1;
+  bool idempotent = false;
+};
+
+/// How many consumers there are, and how they fetch.
+struct FetchLoad {
+  size_t consumers = 1;  // each reads everything
+  size_t fetchers = 1;   // connections of each to every broker
+  FetchLimits limits;
+  bool from_beginning = false;
+  bool until_end = false;
+  bool verify = false;
+  bool read_committed = false;
+  bool no_session = false;
+};
+
 struct PerfLoad {
   explicit PerfLoad(LoadKind k) : kind(k) {}
 
@@ -23,27 +45,11 @@ struct PerfLoad {
   int16_t replication_factor = 1;
   std::vector<std::string> configs;
 
-  // Producers.
-  size_t connections = 8;
-  size_t in_flight = 5;
-  std::string acks = "all";
-  RecordShape shape;
-  std::string compression = "none";
-  size_t batch_bytes = 0;  // as many records as fit; 0: shape.records
-  size_t partitions_per_request = 1;
-  bool idempotent = false;
-
-  // Consumers.
-  size_t consumers = 1;  // each reads everything
-  size_t fetchers = 1;   // connections of each to every broker
-  FetchLimits limits;
-  bool from_beginning = false;
-  bool until_end = false;
-  bool verify = false;
-  bool read_committed = false;
-  bool no_session = false;
-
-  std::string group = "perf";
+  size_t connections = 8;  // that produce or commit
+  size_t in_flight = 5;    // requests on each of them
+  ProduceLoad produce;
+  FetchLoad fetch;
+  std::string group = "perf";  // prefix of the groups that commit
 
   std::string congestion;
   bool buckets = false;   // put histograms into the JSON

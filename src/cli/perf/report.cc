@@ -99,26 +99,26 @@ Json report_json(const PerfLoad& options, const LoadScene& scene, const LoadOutc
     s["in_flight"] = options.in_flight;
     s["rate"] = options.run.rate;
     if (options.kind != LoadKind::commits) {
-      s["acks"] = options.acks;
+      s["acks"] = options.produce.acks;
       s["records_per_batch"] = scene.records_per_batch;
-      s["key_bytes"] = options.shape.key_bytes;
-      s["value_bytes"] = options.shape.value_bytes;
+      s["key_bytes"] = options.produce.shape.key_bytes;
+      s["value_bytes"] = options.produce.shape.value_bytes;
       s["batch_bytes"] = scene.batch_bytes;
       s["payload_bytes"] = scene.payload_bytes;
-      s["partitions_per_request"] = options.partitions_per_request;
-      s["compression"] = options.compression;
-      s["idempotent"] = options.idempotent;
+      s["partitions_per_request"] = options.produce.partitions_per_request;
+      s["compression"] = options.produce.compression;
+      s["idempotent"] = options.produce.idempotent;
     }
   }
   if (fetches) {
-    s["consumers"] = options.consumers;
-    s["fetchers"] = options.fetchers;
-    s["fetch_max_bytes"] = options.limits.max_bytes;
-    s["partition_max_bytes"] = options.limits.partition_max_bytes;
-    s["min_bytes"] = options.limits.min_bytes;
-    s["max_wait_ms"] = options.limits.max_wait_ms;
-    s["verify"] = options.verify;
-    s["sessions"] = !options.no_session;
+    s["consumers"] = options.fetch.consumers;
+    s["fetchers"] = options.fetch.fetchers;
+    s["fetch_max_bytes"] = options.fetch.limits.max_bytes;
+    s["partition_max_bytes"] = options.fetch.limits.partition_max_bytes;
+    s["min_bytes"] = options.fetch.limits.min_bytes;
+    s["max_wait_ms"] = options.fetch.limits.max_wait_ms;
+    s["verify"] = options.fetch.verify;
+    s["sessions"] = !options.fetch.no_session;
   }
   s["congestion_control"] = scene.congestion;
   s["spin"] = options.run.spin;
