@@ -117,7 +117,7 @@ Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms) {
   return Error(
       ErrorCode::invalid_argument,
       "\"" + std::string(text) +
-          "\" is no time: Unix milliseconds, 2026-11-21, 2026-11-21T13:45:00Z, or -15m (s, m, h, d)");
+          "\" is not a time: use Unix milliseconds, 2026-11-21, 2026-11-21T13:45:00Z, or -15m (s, m, h, d)");
 }
 
 Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms) {
@@ -132,8 +132,7 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
   if (!number || *number == std::numeric_limits<int64_t>::min()) {
     return Error(ErrorCode::invalid_argument,
                  "\"" + std::string(text) +
-                     "\" is no offset: beginning, end, a number, -N (N before the "
-                     "end) or @TIME");
+                     "\" is not an offset: use beginning, end, a number, -N (N before the end) or @TIME");
   }
   if (*number < 0) return OffsetSpec{OffsetSpec::Kind::before_end, -*number};
   return OffsetSpec{OffsetSpec::Kind::offset, *number};
@@ -142,14 +141,14 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
 Result<std::pair<std::string, std::string>> parse_pair(std::string_view text) {
   const size_t equals = text.find('=');
   if (equals == std::string_view::npos || equals == 0) {
-    return Error(ErrorCode::invalid_argument, "\"" + std::string(text) + "\" is no key=value");
+    return Error(ErrorCode::invalid_argument, "\"" + std::string(text) + "\" is not of the form key=value");
   }
   return std::pair<std::string, std::string>(text.substr(0, equals), text.substr(equals + 1));
 }
 
 Result<std::vector<int32_t>> parse_partitions(std::string_view text) {
   const Error wrong(ErrorCode::invalid_argument,
-                    "\"" + std::string(text) + "\" is no list of partitions such as 0,3,5-7");
+                    "\"" + std::string(text) + "\" is not a list of partitions such as 0,3,5-7");
   std::vector<int32_t> out;
   while (!text.empty()) {
     const size_t comma = text.find(',');
@@ -171,7 +170,7 @@ Result<std::vector<int32_t>> parse_partitions(std::string_view text) {
 Result<std::pair<std::string, std::vector<int32_t>>> parse_topic_partitions(std::string_view text) {
   const size_t colon = text.find(':');
   if (colon == 0 || text.empty()) {
-    return Error(ErrorCode::invalid_argument, "\"" + std::string(text) + "\" names no topic");
+    return Error(ErrorCode::invalid_argument, "\"" + std::string(text) + "\" has no topic name");
   }
   std::pair<std::string, std::vector<int32_t>> out(std::string(text.substr(0, colon)),
                                                    std::vector<int32_t>{});
@@ -187,9 +186,9 @@ Result<ReassignmentSpec> parse_reassignment(std::string_view text) {
                                                   "; say TOPIC:PARTITION=BROKER,BROKER,...");
   };
   const size_t equals = text.find('=');
-  if (equals == std::string_view::npos) return wrong("it does not say which brokers");
+  if (equals == std::string_view::npos) return wrong("the brokers are missing");
   TRY_ASSIGN(auto where, parse_topic_partitions(text.substr(0, equals)));
-  if (where.second.empty()) return wrong("it names no partition");
+  if (where.second.empty()) return wrong("the partition is missing");
   TRY_ASSIGN(std::vector<int32_t> replicas, parse_partitions(text.substr(equals + 1)));
   for (size_t i = 0; i < replicas.size(); ++i) {
     if (std::find(replicas.begin(), replicas.begin() + static_cast<std::ptrdiff_t>(i), replicas[i]) !=

@@ -39,7 +39,7 @@ struct Work {
 
 ExitCode stopped_by(const Error& error) {
   if (error.code == ErrorCode::cancelled)
-    complain("interrupted: what has been begun goes on; repeat the command to go on with the rest");
+    complain("interrupted: moves that have started continue; repeat the command to do the rest");
   return fail(error);
 }
 
@@ -101,11 +101,11 @@ Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
       if (is_empty(*state, node)) return out;
       // The remaining replicas are being moved already.
       if (work.over()) {
-        complain(fmt::format("broker {} is not empty yet: moves that were begun before go on", node));
+        complain(fmt::format("broker {} is not empty yet: earlier moves are still running", node));
         out.code = ExitCode::unfinished;
         return out;
       }
-      progress(fmt::format("waiting for moves that were begun before, {:.0f} s", work.seconds()));
+      progress(fmt::format("waiting for earlier moves, {:.0f} s", work.seconds()));
       if (const Status paused = work.session.pause(kStepMs); !paused.ok()) {
         out.code = stopped_by(paused.error());
         return out;
@@ -234,8 +234,9 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
   }
   if (voter != nullptr) {
     if (const Status done = remove_voter(work, *voter); !done.ok())
-      return done.code() == ErrorCode::cancelled ? stopped_by(done.error())
-                                                 : fail_about("taking away its vote", done.error());
+      return done.code() == ErrorCode::cancelled
+                 ? stopped_by(done.error())
+                 : fail_about("removing the node from the voters", done.error());
   }
   bool told = false;
   while (registered) {
@@ -245,12 +246,12 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
     const auto at = brokers->find(options.node);
     if (at == brokers->end() || !at->second.alive) break;
     if (work.over()) {
-      complain(fmt::format("node {} still runs: stop it and repeat the command", options.node));
+      complain(fmt::format("node {} is still running: stop it and repeat the command", options.node));
       return ExitCode::unfinished;
     }
     if (!std::exchange(told, true)) {
-      complain(fmt::format("node {} is empty{}: stop it now; waiting until it has gone", options.node,
-                           voter != nullptr ? " and votes no more" : ""));
+      complain(fmt::format("node {} is empty{}: stop it now; waiting until it has stopped", options.node,
+                           voter != nullptr ? " and no longer a voter" : ""));
     }
     // While the node runs it may be given replicas of new topics: these are moved before it stops, too.
     const Drained more = empty_broker(work, options.node, options.at_once);
@@ -268,7 +269,7 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
     const Status done = ask_once(work, std::move(request));
     if (!done.ok() && done.code() != ErrorCode::broker_id_not_registered)
       return done.code() == ErrorCode::cancelled ? stopped_by(done.error())
-                                                 : fail_about("forgetting the broker", done.error());
+                                                 : fail_about("unregistering the broker", done.error());
   }
   Json json = Json::object();
   json["node"] = options.node;
@@ -277,8 +278,8 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
   json["seconds"] = work.seconds();
   return say(
       context, json,
-      fmt::format("node {} is no part of the cluster any more: {} partitions moved{}, {:.1f} s\n",
-                  options.node, drained.moved, voter != nullptr ? ", its vote removed" : "", work.seconds()));
+      fmt::format("node {} was removed from the cluster: {} partitions moved{}, {:.1f} s\n", options.node,
+                  drained.moved, voter != nullptr ? ", no longer a voter" : "", work.seconds()));
 }
 
 ExitCode run(const ClusterRebalance& options, const Context& context) {
@@ -337,12 +338,13 @@ ExitCode run(const ClusterReplace& options, const Context& context) {
       // come back empty reports its new directory within about a second.
       if (work.seconds() > 10) {
         if (quorum->silent_ms(*voter).value_or(INT64_MAX) < kSilentMs) break;
-        return fail(Error(ErrorCode::not_found,
-                          fmt::format("node {} votes and is silent: start it first", options.node)));
+        return fail(
+            Error(ErrorCode::not_found,
+                  fmt::format("node {} is a voter but does not respond: start it first", options.node)));
       }
     } else if (voter != nullptr) {
       if (const Status done = remove_voter(work, *voter); !done.ok())
-        return fail_about("taking away the vote of the lost directory", done.error());
+        return fail_about("removing the voter with the lost directory", done.error());
       removed = true;
     } else if (newcomer != nullptr) {
       const Status done = add_voter(work, *newcomer);
@@ -351,7 +353,7 @@ ExitCode run(const ClusterReplace& options, const Context& context) {
         continue;
       }
       if (done.code() != ErrorCode::invalid_request || work.over())
-        return fail_about("giving the new directory its vote", done.error());
+        return fail_about("adding the voter with the new directory", done.error());
       // invalid_request: the new directory is still too far behind.
     } else if (!removed && work.seconds() > 10) {
       return fail(Error(
@@ -374,7 +376,8 @@ ExitCode run(const ClusterReplace& options, const Context& context) {
   return say(
       context, json,
       removed ? fmt::format("node {} votes with its new directory, {:.1f} s\n", options.node, work.seconds())
-              : fmt::format("node {} votes with the directory it has: nothing to replace\n", options.node));
+              : fmt::format("node {} already votes with its current directory: nothing to replace\n",
+                            options.node));
 }
 
 }  // namespace millrace::cli

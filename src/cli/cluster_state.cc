@@ -118,7 +118,7 @@ Result<QuorumState> read_quorum(Session& session) {
              session.call<wire::DescribeQuorumRequest>(client::Target::any(), std::move(request)));
   if (answer.error_code != 0) return told(answer.error_code, answer.error_message);
   if (answer.topics.empty() || answer.topics[0].partitions.empty())
-    return Error(ErrorCode::corrupt, "the broker's answer is empty");
+    return Error(ErrorCode::corrupt, "the broker's response is empty");
   const auto& p = answer.topics[0].partitions[0];
   if (p.error_code != 0) return told(p.error_code, p.error_message);
   QuorumState out;

@@ -256,10 +256,10 @@ ExitCode run(const ClusterStatus&, const Context& context) {
   if (!health.damaged.empty())
     text += fmt::format("damaged, or in a failed directory: {}\n", fmt::join(health.damaged, ", "));
   if (!health.refusing.empty()) {
-    text += fmt::format("refuse acks=all, with fewer replicas in sync than min.insync.replicas: {}\n",
+    text += fmt::format("refusing acks=all (fewer in-sync replicas than min.insync.replicas): {}\n",
                         some_of(health.refusing));
   }
-  if (!full.empty()) text += fmt::format("nearly full, refuse writes: {}\n", fmt::join(full, ", "));
+  if (!full.empty()) text += fmt::format("nearly full, refusing writes: {}\n", fmt::join(full, ", "));
   const Status printed = print(text);
   return printed.ok() ? ExitCode::ok : fail(printed.error());
 }

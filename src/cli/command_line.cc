@@ -87,7 +87,7 @@ class CommandTable final : public Commands {
   }
   void add_bootstrap(CLI::App* c) {
     c->add_option("-b,--bootstrap-server", context_.connection.bootstrap,
-                  "Brokers to begin with: host:port,... (environment: MILLRACE_BOOTSTRAP)")
+                  "Brokers for the first connection: host:port,... (environment: MILLRACE_BOOTSTRAP)")
         ->type_name("LIST")
         ->capture_default_str();
   }
@@ -95,7 +95,7 @@ class CommandTable final : public Commands {
     add_bootstrap(c);
     c->add_option_function<double>(
          "--timeout", [this](double s) { context_.connection.timeout_ms = static_cast<int64_t>(s * 1000); },
-         "Seconds until a request is given up (default 30)")
+         "Timeout of a request, in seconds (default 30)")
         ->check(CLI::Range(0.001, 86400.0))
         ->type_name("SECONDS");
     add_output(c);
@@ -119,7 +119,7 @@ class CommandTable final : public Commands {
            context_.wait_ms = static_cast<int64_t>(s * 1000);
            context_.connection.timeout_ms = std::min(context_.connection.timeout_ms, context_.wait_ms);
          },
-         "Seconds until waiting is given up; what was begun goes on (default 3600)")
+         "Seconds to wait; operations that have started continue after that (default 3600)")
         ->check(CLI::Range(0.001, 1e6))
         ->type_name("SECONDS");
     add_output(c);
@@ -155,15 +155,18 @@ void add_at_once(CLI::App* c, int32_t& at_once) {
 }
 
 void add_node(CLI::App* c, int32_t& node) {
-  c->add_option("node", node, "Its node.id")->required()->type_name("NODE")->check(CLI::NonNegativeNumber);
+  c->add_option("node", node, "The node.id of the node")
+      ->required()
+      ->type_name("NODE")
+      ->check(CLI::NonNegativeNumber);
 }
 
 void add_yes(CLI::App* c, bool& yes) {
-  c->add_flag("--yes", yes, "Do not ask (needed when standard input is a terminal)");
+  c->add_flag("--yes", yes, "Confirm the operation (required if standard input is a terminal)");
 }
 
 void add_dry_run(CLI::App* c, bool& dry_run) {
-  c->add_flag("--dry-run", dry_run, "Only check whether the broker would do it");
+  c->add_flag("--dry-run", dry_run, "Only validate the request; change nothing");
 }
 
 void add_resource(CLI::App* c, ConfigResource& r) {
@@ -171,7 +174,7 @@ void add_resource(CLI::App* c, ConfigResource& r) {
   c->add_option("--broker", r.broker, "One broker's configuration")
       ->type_name("ID")
       ->check(CLI::NonNegativeNumber);
-  c->add_flag("--broker-default", r.broker_default, "What holds for all brokers");
+  c->add_flag("--broker-default", r.broker_default, "The defaults for all brokers");
 }
 
 // The commands.
@@ -180,7 +183,7 @@ void add_topic(CommandTable& table) {
   CLI::App* topic = table.family("topic", "Topics and their partitions");
   {
     auto& o = table.make_options<TopicCreate>();
-    CLI::App* c = table.broker_command(*topic, "create", "Make topics", o);
+    CLI::App* c = table.broker_command(*topic, "create", "Create topics", o);
     c->add_option("names", o.names, "Topics")->required()->type_name("NAME...");
     c->add_option("-p,--partitions", o.partitions, "Partitions (default: the broker's)")
         ->type_name("N")
@@ -191,12 +194,12 @@ void add_topic(CommandTable& table) {
     c->add_option("-c,--config", o.configs, "Configuration; may be repeated")
         ->type_name("KEY=VALUE")
         ->allow_extra_args(false);
-    c->add_flag("--if-not-exists", o.if_not_exists, "It is no error if a topic is there already");
+    c->add_flag("--if-not-exists", o.if_not_exists, "Do not fail if a topic already exists");
     add_dry_run(c, o.dry_run);
   }
   auto& topic_list = table.make_options<TopicList>();
   CLI::App* list = table.broker_command(*topic, "list", "Show all topics", topic_list);
-  list->add_flag("--internal", topic_list.internal, "Also the topics that the broker keeps for itself");
+  list->add_flag("--internal", topic_list.internal, "Also show internal topics");
   auto& topic_describe = table.make_options<TopicDescribe>();
   table.broker_command(*topic, "describe", "Show partitions, replicas and offsets", topic_describe)
       ->add_option("names", topic_describe.names, "Topics")
@@ -209,7 +212,7 @@ void add_topic(CommandTable& table) {
     c->add_option("--set", o.set, "Set a key; may be repeated")
         ->type_name("KEY=VALUE")
         ->allow_extra_args(false);
-    c->add_option("--unset", o.unset, "Back to the default; may be repeated")
+    c->add_option("--unset", o.unset, "Reset a key to its default; may be repeated")
         ->type_name("KEY")
         ->allow_extra_args(false);
     add_dry_run(c, o.dry_run);
@@ -218,14 +221,14 @@ void add_topic(CommandTable& table) {
     auto& o = table.make_options<TopicDelete>();
     CLI::App* c = table.broker_command(*topic, "delete", "Delete topics and all their records", o);
     c->add_option("names", o.names, "Topics")->required()->type_name("NAME...");
-    c->add_flag("--if-exists", o.if_exists, "It is no error if a topic is not there");
+    c->add_flag("--if-exists", o.if_exists, "Do not fail if a topic does not exist");
     add_yes(c, o.yes);
   }
   {
     auto& o = table.make_options<TopicAddPartitions>();
     CLI::App* c = table.broker_command(*topic, "add-partitions", "Give a topic more partitions", o);
     c->add_option("name", o.name, "Topic")->required()->type_name("NAME");
-    c->add_option("-p,--partitions", o.total, "How many it has afterwards")
+    c->add_option("-p,--partitions", o.total, "The new total number of partitions")
         ->required()
         ->type_name("TOTAL")
         ->check(CLI::Range(1, 1'000'000));
@@ -236,7 +239,7 @@ void add_topic(CommandTable& table) {
     CLI::App* c = table.broker_command(*topic, "delete-records", "Delete the oldest records", o);
     c->add_option("name", o.name, "Topic")->required()->type_name("NAME");
     c->add_option("--partition", o.partitions, "Partitions (default: all)")->type_name("0,3,5-7");
-    c->add_option("--before", o.before, "What precedes this offset; \"end\": everything")
+    c->add_option("--before", o.before, "Delete the records before this offset; \"end\": all records")
         ->required()
         ->type_name("OFFSET");
     add_yes(c, o.yes);
@@ -248,7 +251,8 @@ void add_produce(CommandTable& table) {
   CLI::App* c =
       table.broker_command(table.app(), "produce", "Send lines of standard input, or a file, as records", o);
   c->add_option("topic", o.topic, "Topic")->required()->type_name("TOPIC");
-  c->add_option("--key-separator", o.key_separator, "A line is a key, this, and a value")->type_name("TEXT");
+  c->add_option("--key-separator", o.key_separator, "Split each line into key and value at this text")
+      ->type_name("TEXT");
   c->add_option_function<std::string>(
        "--key",
        [&o](const std::string& key) {
@@ -260,47 +264,47 @@ void add_produce(CommandTable& table) {
   c->add_option("--header", o.headers, "A header of every record; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
-  c->add_option("--file", o.file, "This file instead of standard input, as one record")->type_name("PATH");
+  c->add_option("--file", o.file, "Send this file as one record, instead of reading standard input")
+      ->type_name("PATH");
   c->add_flag("--lines", o.lines, "With --file: every line is a record");
   c->add_flag("--tombstone", o.tombstone,
-              "Records without a value: lines are keys, or --key is the only one");
+              "Send records without a value: one for each line (the key), or one for --key");
   c->add_option("--compression", o.compression, "none, gzip, snappy, lz4 or zstd")->type_name("CODEC");
-  c->add_option("--acks", o.acks, "Who has it before it counts: 0, 1 or all")
+  c->add_option("--acks", o.acks, "Replicas that must acknowledge a record: 0, 1 or all")
       ->type_name("ACKS")
       ->capture_default_str();
-  c->add_option("--partition", o.partition, "All into this partition")
+  c->add_option("--partition", o.partition, "Send all records to this partition")
       ->type_name("N")
       ->check(CLI::NonNegativeNumber);
-  CLI::Option* idempotent = c->add_flag("--idempotent", o.idempotent,
-                                        "A repetition stores nothing twice (the default with --acks all)");
-  c->add_flag("--no-idempotent", o.may_repeat, "Without a producer id: a repetition may")
+  CLI::Option* idempotent =
+      c->add_flag("--idempotent", o.idempotent, "Retries create no duplicates (the default with --acks all)");
+  c->add_flag("--no-idempotent", o.may_repeat, "Use no producer id: retries may create duplicates")
       ->excludes(idempotent);
-  c->add_option("--timestamp", o.timestamp_ms, "Of every record, Unix milliseconds (default: now)")
+  c->add_option("--timestamp", o.timestamp_ms,
+                "Timestamp of every record, in Unix milliseconds (default: now)")
       ->type_name("MS");
 }
 
 void add_consume(CommandTable& table) {
   auto& o = table.make_options<Consume>();
-  CLI::App* c = table.broker_command(table.app(), "consume", "Print records; goes on until Ctrl-C", o);
+  CLI::App* c = table.broker_command(table.app(), "consume", "Print records until Ctrl-C", o);
   c->add_option("topic", o.topic, "Topic")->required()->type_name("TOPIC");
   c->add_option("--from", o.from,
                 "beginning, end, an offset, -N (the last N), @TIME (Unix ms, 2026-11-21T13:45:00Z, @-15m)")
       ->type_name("WHERE");
-  c->add_option("--group", o.group, "As a member of this group, which remembers how far it read")
-      ->type_name("NAME");
-  c->add_option("-n,--count", o.count, "Stop after so many records")
+  c->add_option("--group", o.group, "Join this consumer group and commit offsets for it")->type_name("NAME");
+  c->add_option("-n,--count", o.count, "Stop after this many records")
       ->type_name("N")
       ->check(CLI::NonNegativeNumber);
   c->add_option("--partition", o.partitions, "Only these partitions")->type_name("0,3,5-7");
-  CLI::Option* end =
-      c->add_flag("--exit-at-end", o.exit_at_end, "Stop when all that is there now has been read");
-  c->add_flag("--follow", table.make_options<bool>(), "Go on for what is to come (the default)")
+  CLI::Option* end = c->add_flag("--exit-at-end", o.exit_at_end, "Stop at the current end of the partitions");
+  c->add_flag("--follow", table.make_options<bool>(), "Keep waiting for new records (the default)")
       ->excludes(end);
   CLI::Option* format = c->add_option(
       "-f,--format", o.format,
       "%t topic %p partition %o offset %k key %s value %h headers %T timestamp %K %S lengths; \\n \\t");
   format->type_name("FORMAT")->capture_default_str();
-  c->add_flag("--read-committed", o.read_committed, "Leave out what transactions aborted");
+  c->add_flag("--read-committed", o.read_committed, "Skip the records of aborted transactions");
 }
 
 void add_group(CommandTable& table) {
@@ -321,13 +325,13 @@ void add_group(CommandTable& table) {
     add_yes(c, group_delete.yes);
   }
   auto& o = table.make_options<GroupResetOffsets>();
-  CLI::App* c =
-      table.broker_command(*group, "reset-offsets", "Move a group without members to other offsets", o);
+  CLI::App* c = table.broker_command(*group, "reset-offsets",
+                                     "Change the committed offsets of a group that has no members", o);
   c->add_option("group", o.group, "Group")->required()->type_name("NAME");
-  c->add_option("--topic", o.topics, "Topic, perhaps with partitions; may be repeated")
+  c->add_option("--topic", o.topics, "Topic, optionally with partitions; may be repeated")
       ->type_name("NAME[:0,3]")
       ->allow_extra_args(false);
-  c->add_flag("--all-topics", o.all_topics, "Everything the group has committed");
+  c->add_flag("--all-topics", o.all_topics, "All topics for which the group has committed offsets");
   c->add_flag("--to-earliest", o.to_earliest, "To the oldest record");
   c->add_flag("--to-latest", o.to_latest, "To the end");
   c->add_option("--to-offset", o.to_offset, "To an offset")
@@ -341,10 +345,11 @@ void add_group(CommandTable& table) {
          o.shift_by = by;
          o.shifts = true;
        },
-       "Forward, or back if negative")
+       "Move forward by N offsets, or back if N is negative")
       ->type_name("N");
-  CLI::Option* execute = c->add_flag("--execute", o.execute, "Do it");
-  c->add_flag("--dry-run", table.make_options<bool>(), "Only show it (the default)")->excludes(execute);
+  CLI::Option* execute = c->add_flag("--execute", o.execute, "Commit the new offsets");
+  c->add_flag("--dry-run", table.make_options<bool>(), "Only show the new offsets (the default)")
+      ->excludes(execute);
   add_yes(c, o.yes);
 }
 
@@ -356,7 +361,7 @@ void add_config(CommandTable& table) {
         table.broker_command(*config, "get", "Show configuration and where it comes from", config_get);
     add_resource(c, config_get.resource);
     c->add_option("keys", config_get.keys, "Only these keys")->type_name("KEY...");
-    c->add_flag("--all", config_get.all, "Also what nobody changed");
+    c->add_flag("--all", config_get.all, "Also show keys that have their default value");
   }
   {
     auto& config_set = table.make_options<ConfigSet>();
@@ -366,8 +371,7 @@ void add_config(CommandTable& table) {
     add_dry_run(c, config_set.dry_run);
   }
   auto& config_unset = table.make_options<ConfigUnset>();
-  CLI::App* c =
-      table.broker_command(*config, "unset", "Take keys back to what holds without them", config_unset);
+  CLI::App* c = table.broker_command(*config, "unset", "Reset keys to their defaults", config_unset);
   add_resource(c, config_unset.resource);
   c->add_option("keys", config_unset.keys, "Keys")->required()->type_name("KEY...");
   add_dry_run(c, config_unset.dry_run);
@@ -379,11 +383,12 @@ void add_cluster(CommandTable& table) {
   table.broker_command(*cluster, "info", "Show brokers, controller and the state of partitions",
                        cluster_info);
   auto& cluster_dirs = table.make_options<ClusterDirs>();
-  table.broker_command(*cluster, "dirs", "Show the data directories: room, state and what they hold",
+  table.broker_command(*cluster, "dirs", "Show the data directories: free space, state and contents",
                        cluster_dirs);
   auto& cluster_status = table.make_options<ClusterStatus>();
   table.broker_command(*cluster, "status",
-                       "Show nodes, the metadata quorum, health of partitions and disk room", cluster_status);
+                       "Show nodes, the metadata quorum, health of partitions and disk space",
+                       cluster_status);
   {
     auto& o = table.make_options<ClusterDrain>();
     CLI::App* c =
@@ -395,7 +400,8 @@ void add_cluster(CommandTable& table) {
   {
     auto& o = table.make_options<ClusterDecommission>();
     CLI::App* c = table.waiting_command(
-        *cluster, "decommission", "Drain a node, take its vote, wait until it is stopped, and forget it", o);
+        *cluster, "decommission",
+        "Drain a node, remove it from the voters, wait until it stops, and unregister it", o);
     add_node(c, o.node);
     add_at_once(c, o.at_once);
   }
@@ -407,21 +413,23 @@ void add_cluster(CommandTable& table) {
     add_at_once(c, o.at_once);
   }
   auto& cluster_replace = table.make_options<ClusterReplace>();
-  add_node(
-      table.waiting_command(*cluster, "replace",
-                            "Let a voter that came back with an empty directory vote again", cluster_replace),
-      cluster_replace.node);
+  add_node(table.waiting_command(*cluster, "replace",
+                                 "Make a node a voter again after it restarted with an empty directory",
+                                 cluster_replace),
+           cluster_replace.node);
 }
 
 void add_partition(CommandTable& table) {
-  CLI::App* partition = table.family("partition", "Where replicas lie and who leads");
+  CLI::App* partition = table.family("partition", "Placement of replicas and leaders");
   {
     auto& o = table.make_options<PartitionReassign>();
     CLI::App* c = table.waiting_command(*partition, "reassign", "Move partitions to other brokers", o);
-    c->add_option("moves", o.moves, "The first broker is preferred to lead; with --cancel: TOPIC[:0,3]")
+    c->add_option("moves", o.moves,
+                  "Partitions and their new brokers, preferred leader first; with --cancel: TOPIC[:0,3]")
         ->type_name("TOPIC:0,3=1,2,3...");
-    c->add_flag("--cancel", o.cancel, "Take back moves that are under way (all, if none are named)");
-    c->add_option("--throttle", o.throttle, "What each broker may send and fetch for it")
+    c->add_flag("--cancel", o.cancel, "Cancel running moves (all, if none are named)");
+    c->add_option("--throttle", o.throttle,
+                  "Limit the rate at which each broker sends and fetches data for the moves")
         ->type_name("BYTES/S")
         ->check(CLI::Range(int64_t{1}, int64_t{1} << 50));
     add_at_once(c, o.at_once);
@@ -430,27 +438,27 @@ void add_partition(CommandTable& table) {
   {
     auto& o = table.make_options<PartitionElect>();
     CLI::App* c = table.waiting_command(*partition, "elect", "Elect leaders", o);
-    c->add_option("partitions", o.partitions, "Default: all that need an election")
+    c->add_option("partitions", o.partitions, "Partitions (default: all that need an election)")
         ->type_name("TOPIC[:0,3]...");
     CLI::Option* unclean =
-        c->add_flag("--unclean", o.unclean, "Any replica, if none is in sync: records may be lost");
-    c->add_flag("--preferred", o.preferred, "The preferred replica (the default)")->excludes(unclean);
+        c->add_flag("--unclean", o.unclean, "Elect any replica if none is in sync: records may be lost");
+    c->add_flag("--preferred", o.preferred, "Elect the preferred replica (the default)")->excludes(unclean);
     add_yes(c, o.yes);
   }
   auto& o = table.make_options<PartitionList>();
   CLI::App* c = table.waiting_command(*partition, "list", "Show partitions", o);
-  c->add_flag("--reassigning", o.reassigning, "Those that are being moved");
-  c->add_flag("--under-replicated", o.under_replicated, "Those with replicas that are not in sync");
-  c->add_flag("--leaderless", o.leaderless, "Those without a leader");
+  c->add_flag("--reassigning", o.reassigning, "Partitions that are being moved");
+  c->add_flag("--under-replicated", o.under_replicated, "Partitions with replicas that are not in sync");
+  c->add_flag("--leaderless", o.leaderless, "Partitions without a leader");
 }
 
 void add_dump(CommandTable& table) {
   auto& o = table.make_options<Dump>();
   CLI::App* c =
-      table.command(table.app(), "dump", "Show what is in segments, indexes, snapshots and checkpoints",
+      table.command(table.app(), "dump", "Show the contents of segments, indexes, snapshots and checkpoints",
                     [&table, &o] { return cli::run(o, table.context().output); });
   c->add_option("paths", o.paths, "Files, or a partition's directory")->required()->type_name("PATH...");
-  c->add_flag("--records", o.records, "Also the records");
+  c->add_flag("--records", o.records, "Also show the records");
   c->add_option("--decode", o.decode, "How records are read: auto, none, offsets, transactions, metadata")
       ->type_name("HOW")
       ->capture_default_str();
@@ -459,13 +467,13 @@ void add_dump(CommandTable& table) {
 
 void add_verify_disk(CommandTable& table, CLI::App& verify) {
   auto& o = table.make_options<VerifyDisk>();
-  CLI::App* c = table.command(verify, "disk", "Check every file of data directories that no broker uses",
+  CLI::App* c = table.command(verify, "disk", "Check all files in the data directories of a stopped broker",
                               [&table, &o] { return cli::run(o, table.context()); });
   c->add_option("directories", o.paths, "Data directories, or partitions in them")->type_name("DIR...");
-  c->add_option("--config", o.config, "Also the log.dirs of this properties file")->type_name("FILE");
+  c->add_option("--config", o.config, "Also check the log.dirs of this properties file")->type_name("FILE");
   c->add_flag("--records", o.records, "Also decompress and decode every record");
-  c->add_flag("--force,--online-ok", o.force, "Also while a broker runs");
-  c->add_flag("--quiet", o.quiet, "Damage and the summary, no notes");
+  c->add_flag("--force,--online-ok", o.force, "Check even if a broker is using the directory");
+  c->add_flag("--quiet", o.quiet, "Print only damage and the summary, no notes");
   c->add_option("--threads", o.threads, "Partitions checked at a time (default: processors, at most 8)")
       ->type_name("N")
       ->check(CLI::Range(1, 64));
@@ -473,13 +481,14 @@ void add_verify_disk(CommandTable& table, CLI::App& verify) {
 }
 
 void add_verify(CommandTable& table) {
-  CLI::App* verify = table.family("verify", "Check what is stored, judge what was recorded");
+  CLI::App* verify = table.family("verify", "Check data directories and recorded client histories");
   add_verify_disk(table, *verify);
   auto& o = table.make_options<VerifyHistory>();
-  CLI::App* c = table.command(*verify, "history", "Whether what clients were told is what a log may do",
-                              [&table, &o] { return cli::run(o, table.context().output); });
-  c->add_option("file", o.path, "A history: one JSON object a line")->required()->type_name("FILE");
-  c->add_option("--timelines", o.timelines, "How many violations are drawn")
+  CLI::App* c =
+      table.command(*verify, "history", "Check a history of client operations for violated guarantees",
+                    [&table, &o] { return cli::run(o, table.context().output); });
+  c->add_option("file", o.path, "A history: one JSON object per line")->required()->type_name("FILE");
+  c->add_option("--timelines", o.timelines, "Number of violations that are shown with a timeline")
       ->type_name("N")
       ->check(CLI::Range(0, 1'000))
       ->capture_default_str();
@@ -487,27 +496,29 @@ void add_verify(CommandTable& table) {
 }
 
 void add_disk(CommandTable& table) {
-  CLI::App* disk = table.family("disk", "Data directories that no broker uses");
+  CLI::App* disk = table.family("disk", "Change the data directories of a stopped broker");
   {
     auto& o = table.make_options<DiskRepair>();
-    CLI::App* c =
-        table.command(*disk, "repair", "Give up the damaged bytes of a partition, keeping them aside",
-                      [&table, &o] { return cli::run(o, table.context()); });
+    CLI::App* c = table.command(*disk, "repair",
+                                "Move the damaged bytes of a partition out of its log, into .lost files",
+                                [&table, &o] { return cli::run(o, table.context()); });
     c->add_option("directory", o.path, "The partition's directory")->required()->type_name("DIR/TOPIC-N");
-    c->add_flag("--drop-from-damage", o.drop_from_damage, "The log ends before the first damage");
-    c->add_flag("--skip-damaged", o.skip_damaged, "What is damaged becomes a hole, the rest stays");
-    c->add_flag("--dry-run", o.dry_run, "Only say what would be lost");
+    c->add_flag("--drop-from-damage", o.drop_from_damage, "Truncate the log at the first damage");
+    c->add_flag("--skip-damaged", o.skip_damaged,
+                "Remove only the damaged parts; this leaves gaps in the offsets");
+    c->add_flag("--dry-run", o.dry_run, "Only show what would be lost");
     add_yes(c, o.yes);
     table.add_output(c);
   }
   auto& o = table.make_options<DiskAdopt>();
-  CLI::App* c = table.command(*disk, "adopt", "Make a partition's directory from elsewhere one of this topic",
-                              [&table, &o] { return cli::run(o, table.context()); });
+  CLI::App* c =
+      table.command(*disk, "adopt", "Assign a partition directory that was copied from elsewhere to a topic",
+                    [&table, &o] { return cli::run(o, table.context()); });
   c->add_option("directory", o.path, "The partition's directory, in its new place")
       ->required()
       ->type_name("DIR/TOPIC-N");
-  c->add_option("--topic-id", o.topic_id, "Id of the topic it belongs to now")->required()->type_name("ID");
-  c->add_option("--leader-epoch", o.leader_epoch, "Leader epoch that its batches get")
+  c->add_option("--topic-id", o.topic_id, "Id of the new topic")->required()->type_name("ID");
+  c->add_option("--leader-epoch", o.leader_epoch, "Leader epoch to write into the batches")
       ->type_name("N")
       ->capture_default_str();
   add_yes(c, o.yes);
@@ -522,22 +533,24 @@ void add_load(CommandTable& table, CLI::App& perf, const std::string& name, cons
   CLI::App* c = table.command(perf, name, what, [&table, &o] { return perf::run(o, table.context()); });
   table.add_connection(c);
   c->add_option("--topic", o.topic, "Topic")->type_name("NAME")->capture_default_str();
-  c->add_option("--create-partitions", o.create_partitions, "Make the topic with so many, if it is not there")
+  c->add_option("--create-partitions", o.create_partitions,
+                "Create the topic with this many partitions if it does not exist")
       ->type_name("N")
       ->check(CLI::Range(1, 1'000'000));
-  c->add_option("--replication-factor", o.replication_factor, "Of a topic that is made")->type_name("N");
-  c->add_option("--topic-config", o.configs, "Of a topic that is made; may be repeated")
+  c->add_option("--replication-factor", o.replication_factor, "Replication factor, if the topic is created")
+      ->type_name("N");
+  c->add_option("--topic-config", o.configs, "Configuration, if the topic is created; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
   if (o.kind != perf::LoadKind::consume) {
     c->add_option("-k,--connections", o.connections, "Connections that produce, or commit")
         ->check(CLI::Range(1, 100'000))
         ->capture_default_str();
-    c->add_option("-d,--in-flight", o.in_flight, "Requests under way on each")
+    c->add_option("-d,--in-flight", o.in_flight, "Requests in flight per connection")
         ->check(CLI::Range(1, 10'000))
         ->capture_default_str();
     c->add_option("--rate", o.run.rate,
-                  "Requests a second, sent when they are due whatever the broker does; 0: as answers come")
+                  "Requests per second, on a fixed schedule; 0: send when a response arrives")
         ->check(CLI::Range(0.0, 1e8))
         ->capture_default_str();
   }
@@ -547,7 +560,7 @@ void add_load(CommandTable& table, CLI::App& perf, const std::string& name, cons
         ->check(CLI::Range(1, 1 << 20))
         ->capture_default_str();
     c->add_option("--batch-bytes", o.produce.batch_bytes,
-                  "As many records as fit in so many bytes, instead of --records")
+                  "Fill each batch up to this many bytes, instead of --records")
         ->check(CLI::Range(1, 64 << 20));
     c->add_option("--value-size", o.produce.shape.value_bytes, "Bytes of a value")
         ->check(CLI::Range(0, 64 << 20))
@@ -564,86 +577,95 @@ void add_load(CommandTable& table, CLI::App& perf, const std::string& name, cons
     c->add_option("--partitions-per-request", o.produce.partitions_per_request, "Batches in a request")
         ->check(CLI::Range(1, 100'000))
         ->capture_default_str();
-    c->add_flag("--idempotent", o.produce.idempotent, "With producer ids and sequences");
+    c->add_flag("--idempotent", o.produce.idempotent, "Send producer ids and sequence numbers");
   }
   if (o.kind == perf::LoadKind::commits) {
-    c->add_option("--group", o.group, "Beginning of the groups' names, one group a connection")
+    c->add_option("--group", o.group, "Prefix of the group names; each connection has its own group")
         ->capture_default_str();
   }
   if (consumes) {
-    c->add_option("--consumers", o.fetch.consumers, "How many read everything")
+    c->add_option("--consumers", o.fetch.consumers, "Number of consumers; each reads all partitions")
         ->check(CLI::Range(1, 10'000))
         ->capture_default_str();
     c->add_option("--fetchers", o.fetch.fetchers,
-                  "Connections of a consumer to each broker, partitions dealt out")
+                  "Connections per consumer and broker; the partitions are divided among them")
         ->check(CLI::Range(1, 10'000))
         ->capture_default_str();
-    c->add_option("--max-bytes", o.fetch.limits.max_bytes, "Of a fetch")
+    c->add_option("--max-bytes", o.fetch.limits.max_bytes, "Maximum bytes of a fetch")
         ->check(CLI::PositiveNumber)
         ->capture_default_str();
-    c->add_option("--partition-max-bytes", o.fetch.limits.partition_max_bytes, "Of a partition in a fetch")
+    c->add_option("--partition-max-bytes", o.fetch.limits.partition_max_bytes,
+                  "Maximum bytes per partition in a fetch")
         ->check(CLI::PositiveNumber)
         ->capture_default_str();
-    c->add_option("--min-bytes", o.fetch.limits.min_bytes, "A fetch waits for so many")
+    c->add_option("--min-bytes", o.fetch.limits.min_bytes,
+                  "A fetch waits until this many bytes are available")
         ->capture_default_str();
-    c->add_option("--max-wait-ms", o.fetch.limits.max_wait_ms, "But no longer")->capture_default_str();
-    c->add_flag("--verify", o.fetch.verify, "Check CRCs and the order of offsets of all that is read");
-    c->add_flag("--read-committed", o.fetch.read_committed, "Isolation level of the fetches");
-    c->add_flag("--no-session", o.fetch.no_session, "Name every partition in every fetch");
+    c->add_option("--max-wait-ms", o.fetch.limits.max_wait_ms, "Longest wait for --min-bytes")
+        ->capture_default_str();
+    c->add_flag("--verify", o.fetch.verify, "Check CRCs and the order of offsets in all fetched batches");
+    c->add_flag("--read-committed", o.fetch.read_committed, "Fetch with the isolation level read_committed");
+    c->add_flag("--no-session", o.fetch.no_session,
+                "Use no fetch session: list every partition in every fetch");
   }
   if (o.kind == perf::LoadKind::consume) {
-    c->add_flag("--from-beginning", o.fetch.from_beginning, "Not only what arrives from now on");
-    c->add_flag("--until-end", o.fetch.until_end, "Stop when all that is there now has been read")
+    c->add_flag("--from-beginning", o.fetch.from_beginning, "Start at the oldest record instead of the end");
+    c->add_flag("--until-end", o.fetch.until_end, "Stop at the current end of the partitions")
         ->needs(c->get_option("--from-beginning"));
   }
-  c->add_option("--warmup", o.run.warmup_s, "Seconds before the window that counts")
+  c->add_option("--warmup", o.run.warmup_s, "Seconds of load before the measurement starts")
       ->check(CLI::Range(0.0, 86400.0))
       ->capture_default_str();
-  c->add_option("--seconds", o.run.seconds, "Length of the window")
+  c->add_option("--seconds", o.run.seconds, "Duration of the measurement")
       ->check(CLI::Range(0.01, 86400.0))
       ->capture_default_str();
-  c->add_option("--requests", o.run.requests_max, "So many answers instead of a window, without warm-up");
-  c->add_flag("--spin", o.run.spin, "Never sleep: latencies without the generator's own wake-ups");
+  c->add_option("--requests", o.run.requests_max,
+                "Measure this many requests instead of a fixed time, without warm-up");
+  c->add_flag("--spin", o.run.spin,
+              "Poll without sleeping, so that latencies exclude the generator's wake-up time");
   c->add_option("--congestion", o.congestion, "Congestion control of the generator's sockets")
       ->type_name("NAME");
-  c->add_option("--broker-pid", o.run.broker_pids, "Tell what these processes used in the window")
+  c->add_option("--broker-pid", o.run.broker_pids, "Report the CPU and memory use of these processes")
       ->type_name("PID")
       ->delimiter(',');
-  c->add_flag("--buckets", o.buckets, "Whole histograms into the JSON");
-  c->add_option("--json-file", o.json_file, "The result as JSON into this file")->type_name("FILE");
+  c->add_flag("--buckets", o.buckets, "Include complete histograms in the JSON");
+  c->add_option("--json-file", o.json_file, "Also write the result to this file, as JSON")->type_name("FILE");
 }
 
 void add_perf(CommandTable& table) {
   CLI::App* p = table.family("perf", "Put load on brokers and measure them");
   add_load(table, *p, "produce", "Produce batches", perf::LoadKind::produce);
-  add_load(table, *p, "consume", "Fetch what is there, or what arrives", perf::LoadKind::consume);
-  add_load(table, *p, "both", "Produce and fetch, timing the way from one to the other",
-           perf::LoadKind::both);
+  add_load(table, *p, "consume", "Fetch existing or new records", perf::LoadKind::consume);
+  add_load(table, *p, "both", "Produce and fetch, and measure the end-to-end latency", perf::LoadKind::both);
   add_load(table, *p, "commits", "Commit offsets", perf::LoadKind::commits);
   {
     auto& o = table.make_options<perf::PerfConnections>();
     CLI::App* c = table.command(*p, "connections", "Open connections and hold them",
                                 [&table, &o] { return perf::run(o, table.context()); });
     table.add_connection(c);
-    c->add_option("--count", o.count, "How many")->check(CLI::Range(1, 1'000'000))->capture_default_str();
-    c->add_option("--seconds", o.hold_s, "For how long")
+    c->add_option("--count", o.count, "Number of connections")
+        ->check(CLI::Range(1, 1'000'000))
+        ->capture_default_str();
+    c->add_option("--seconds", o.hold_s, "How long the connections stay open")
         ->check(CLI::Range(0.0, 86400.0))
         ->capture_default_str();
-    c->add_option("--broker-pid", o.broker_pids, "Tell what these processes used")
+    c->add_option("--broker-pid", o.broker_pids, "Report the CPU and memory use of these processes")
         ->type_name("PID")
         ->delimiter(',');
   }
   auto& o = table.make_options<perf::PerfGroup>();
-  CLI::App* c = table.command(*p, "group", "Members join and leave a consumer group",
+  CLI::App* c = table.command(*p, "group", "Measure rebalances while members join and leave a consumer group",
                               [&table, &o] { return perf::run(o, table.context()); });
   table.add_connection(c);
   c->add_option("--topic", o.topic, "Topic")->type_name("NAME")->capture_default_str();
   c->add_option("--group", o.group, "Group")->type_name("NAME")->capture_default_str();
-  c->add_option("--members", o.members, "How many")->check(CLI::Range(1, 10'000))->capture_default_str();
-  c->add_option("--heartbeat-ms", o.heartbeat_ms, "Their heartbeat")
+  c->add_option("--members", o.members, "Number of members")
+      ->check(CLI::Range(1, 10'000))
+      ->capture_default_str();
+  c->add_option("--heartbeat-ms", o.heartbeat_ms, "Heartbeat interval of the members")
       ->check(CLI::Range(1, 60'000))
       ->capture_default_str();
-  c->add_option("--json-file", o.json_file, "The result as JSON into this file")->type_name("FILE");
+  c->add_option("--json-file", o.json_file, "Also write the result to this file, as JSON")->type_name("FILE");
 }
 
 void add_completion(CommandTable& table) {

@@ -96,7 +96,7 @@ Result<std::string> completion_script(const CommandTree& program, const std::str
   if (shell == "bash") return bash_script(program);
   if (shell == "zsh") return zsh_script(program);
   if (shell == "fish") return fish_script(program);
-  return Error(ErrorCode::invalid_argument, "there is completion for bash, zsh and fish");
+  return Error(ErrorCode::invalid_argument, "the shell must be bash, zsh or fish");
 }
 
 }  // namespace millrace::cli

@@ -52,7 +52,7 @@ struct WireResource {
 Result<WireResource> wire_resource(const ConfigResource& r) {
   const int named = (r.topic.empty() ? 0 : 1) + (r.broker >= 0 ? 1 : 0) + (r.broker_default ? 1 : 0);
   if (named != 1) {
-    return Error(ErrorCode::invalid_argument, "say one of --topic NAME, --broker ID, --broker-default");
+    return Error(ErrorCode::invalid_argument, "specify one of --topic NAME, --broker ID, --broker-default");
   }
   if (!r.topic.empty()) return WireResource{kTopicResource, r.topic, client::Target::any()};
   if (r.broker_default) return WireResource{kBrokerResource, "", client::Target::any()};
@@ -75,7 +75,7 @@ ExitCode run(const ConfigGet& options, const Context& context) {
   if (!options.keys.empty()) r.configuration_keys = options.keys;
   const auto response = (*session)->call<wire::DescribeConfigsRequest>(resource->target, std::move(request));
   if (!response.ok()) return fail(response.error());
-  if (response->results.empty()) return fail(Error(ErrorCode::corrupt, "the broker's answer is empty"));
+  if (response->results.empty()) return fail(Error(ErrorCode::corrupt, "the broker's response is empty"));
   const auto& result = response->results[0];
   if (result.error_code != 0) {
     return fail(Error(error_from_wire(result.error_code), result.error_message.value_or("")));
@@ -96,7 +96,7 @@ ExitCode run(const ConfigGet& options, const Context& context) {
     return fail(Error(ErrorCode::resource_not_found, "there is no such key"));
   }
   if (table.size() == 0 && context.output == Output::text) {
-    complain("everything is as it is by default; --all shows it");
+    complain("all keys have their default values; --all shows them");
     return ExitCode::ok;
   }
   const Status printed = print(table.render(context.output));
@@ -129,7 +129,7 @@ Status alter_configs(Session& session, const ConfigResource& resource, const std
   };
   TRY_ASSIGN(const auto response,
              session.call<wire::IncrementalAlterConfigsRequest>(where.target, std::move(request), error_of));
-  if (response.responses.empty()) return Error(ErrorCode::corrupt, "the broker's answer is empty");
+  if (response.responses.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
   if (response.responses[0].error_code != 0) {
     return Error(error_from_wire(response.responses[0].error_code),
                  response.responses[0].error_message.value_or(""));
@@ -153,7 +153,7 @@ void mention_unknown_keys(const ConfigSet& options) {
   for (const std::string& text : options.pairs) {
     const auto pair = parse_pair(text);
     if (pair.ok() && meta::find_broker_option(pair->first) == nullptr)
-      complain(fmt::format("{} is no broker key of Millrace: it has no effect there", pair->first));
+      complain(fmt::format("{} is not a broker key of Millrace: a Millrace broker ignores it", pair->first));
   }
 }
 

@@ -179,7 +179,7 @@ Status read_all(const Consume& options, const RecordFormat& format, Output outpu
       const Error why(trouble->error, fmt::format("{} cannot be read: {}", to_string(trouble->where),
                                                   error_name(trouble->error)));
       if (options.count >= 0 || options.exit_at_end) return why;
-      if (!std::exchange(told, true)) complain(why.message + "; trying again and again");
+      if (!std::exchange(told, true)) complain(why.message + "; retrying");
     } else if (!idle) {
       told = false;
     }
@@ -211,11 +211,12 @@ ExitCode run(const Consume& options, const Context& context) {
   const bool grouped = !options.group.empty();
   if (grouped && from->kind != OffsetSpec::Kind::beginning && from->kind != OffsetSpec::Kind::end) {
     return fail(Error(ErrorCode::invalid_argument,
-                      "with --group, --from is beginning or end, for partitions without a committed offset; "
-                      "\"millrace group reset-offsets\" moves a group"));
+                      "with --group, --from must be beginning or end, and applies only to partitions without "
+                      "a committed offset; \"millrace group reset-offsets\" changes committed offsets"));
   }
   if (grouped && !options.partitions.empty()) {
-    return fail(Error(ErrorCode::invalid_argument, "a group chooses the partitions: leave --partition out"));
+    return fail(Error(ErrorCode::invalid_argument,
+                      "--partition cannot be used with --group: the group assigns the partitions"));
   }
 
   const auto topic = (*session)->topic(options.topic);
@@ -236,7 +237,7 @@ ExitCode run(const Consume& options, const Context& context) {
   for (const TopicPartition& where : partitions) {
     if (topic->partition(where.partition) == nullptr) {
       return fail(Error(ErrorCode::unknown_topic_or_partition,
-                        fmt::format("topic {} has no partition {}, but 0 to {}", options.topic,
+                        fmt::format("topic {} has no partition {}; its partitions are 0 to {}", options.topic,
                                     where.partition, static_cast<int64_t>(topic->partitions.size()) - 1)));
     }
   }

@@ -67,7 +67,7 @@ Result<std::vector<std::string>> log_dirs_of(io::Disk& disk, const std::string& 
     if (first < comma) out.push_back(without_slash(value.substr(first, comma - first)));
     at = comma + 1;
   }
-  if (out.empty()) return Error(ErrorCode::not_found, file + " names no log.dirs");
+  if (out.empty()) return Error(ErrorCode::not_found, file + " does not set log.dirs");
   return out;
 }
 
@@ -111,9 +111,9 @@ class DiskVerification {
       TRY_ASSIGN(const std::vector<std::string> dirs, log_dirs_of(disk_, options_.config));
       paths.insert(paths.end(), dirs.begin(), dirs.end());
     }
-    if (paths.empty()) return Error(ErrorCode::invalid_argument, "no directory: name one, or --config FILE");
+    if (paths.empty()) return Error(ErrorCode::invalid_argument, "specify a directory or --config FILE");
     for (const std::string& path : paths) {
-      if (!disk_.exists(path)) return Error(ErrorCode::not_found, "there is no " + path);
+      if (!disk_.exists(path)) return Error(ErrorCode::not_found, "no such directory: " + path);
       TRY(add_path(path));
     }
     find_twins();
@@ -197,7 +197,7 @@ class DiskVerification {
     TRY_ASSIGN(
         std::unique_ptr<io::DirectoryLock> held,
         lock_against_broker(disk_, path,
-                            "stop it first, or say --force (what it writes meanwhile may look like damage)"));
+                            "stop the broker first, or use --force (its writes may then look like damage)"));
     if (held) locks_.push_back(std::move(held));
     locked_.push_back(path);
     return {};
@@ -212,7 +212,7 @@ class DiskVerification {
     std::sort(sorted.begin(), sorted.end(), [&](const Job* a, const Job* b) { return key(a) < key(b); });
     for (size_t i = 1; i < sorted.size(); ++i) {
       if (key(sorted[i - 1]) == key(sorted[i]))
-        add(log::Severity::damage, sorted[i]->path, "the partition lies also in " + sorted[i - 1]->path);
+        add(log::Severity::damage, sorted[i]->path, "the partition also exists in " + sorted[i - 1]->path);
     }
   }
 
@@ -266,7 +266,7 @@ class DiskVerification {
     if (last_name(job.path) == kMetadataDirectory) return;
     const meta::Topic* topic = metadata_->image.topic(job.name.topic);
     if (topic == nullptr || static_cast<size_t>(job.name.partition.v) >= topic->partitions.size()) {
-      add(log::Severity::note, job.path, "a partition that the cluster does not know");
+      add(log::Severity::note, job.path, "the partition is not in the cluster's metadata");
       return;
     }
     job.check.topic_id = topic->id;
@@ -291,7 +291,7 @@ class DiskVerification {
         if (there || (start != verdict->log_starts.end() && start->second >= point)) continue;
         add(log::Severity::damage,
             io::join_path(directory, log::partition_directory_name(key.topic, key.partition)),
-            fmt::format("is missing, but reached offset {}", point.v));
+            fmt::format("is missing, although its log had reached offset {}", point.v));
       }
     }
   }
@@ -366,10 +366,11 @@ Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, b
   PartitionPlace place;
   place.path = without_slash(path_given);
   const std::optional<log::PartitionName> name = partition_name_of(place.path);
-  if (!name) return Error(ErrorCode::invalid_argument, place.path + " is no partition's directory (TOPIC-N)");
-  if (!disk.exists(place.path)) return Error(ErrorCode::not_found, "there is no " + place.path);
+  if (!name)
+    return Error(ErrorCode::invalid_argument, place.path + " is not a partition directory (TOPIC-N)");
+  if (!disk.exists(place.path)) return Error(ErrorCode::not_found, "no such directory: " + place.path);
   place.data_directory = io::parent_path(place.path);
-  TRY_ASSIGN(place.lock, lock_against_broker(disk, place.data_directory, "stop it first"));
+  TRY_ASSIGN(place.lock, lock_against_broker(disk, place.data_directory, "stop the broker first"));
   if (changes) TRY(log::redo_journal(disk, place.data_directory));
   place.key.name = {name->topic, name->partition};
   const Result<std::optional<log::PartitionMetadata>> metadata =
@@ -385,7 +386,7 @@ Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, b
 std::string text_of_loss(const log::Loss& loss) {
   const std::string offsets = loss.from < loss.to ? fmt::format("offsets {} to {} ({} offsets)", loss.from.v,
                                                                 loss.to.v - 1, loss.to.v - loss.from.v)
-                                                  : std::string("no offset that is known");
+                                                  : std::string("no known offsets");
   if (loss.path.empty()) return fmt::format("{}: {}\n", offsets, loss.why);
   return fmt::format("{}: {} bytes at position {} of {}: {}\n", offsets, loss.bytes, loss.position, loss.path,
                      loss.why);
@@ -404,8 +405,8 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
                                   std::string& out) {
   if (options.drop_from_damage == options.skip_damaged) {
     return Error(ErrorCode::invalid_argument,
-                 "say what is to be given up: --drop-from-damage (everything from the first damage on) or "
-                 "--skip-damaged (only what is damaged)");
+                 "specify what to remove: --drop-from-damage (everything from the first damage on) or "
+                 "--skip-damaged (only the damaged parts)");
   }
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, !options.dry_run));
   const log::RepairMode mode =
@@ -429,14 +430,15 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
   } else if (plan.losses.empty()) {
     out = fmt::format("{}: nothing is damaged, nothing was changed\n", place.path);
   } else {
-    out = fmt::format("{}: {}\n", place.path, options.dry_run ? "would be given up" : "given up");
+    out = fmt::format("{}: {}\n", place.path,
+                      options.dry_run ? "would be removed from the log" : "removed from the log");
     for (const log::Loss& loss : plan.losses) out += "  " + text_of_loss(loss);
     out += fmt::format("the log {} at offset {}; the bytes {} in {}/*.lost\n",
                        options.dry_run ? "would end" : "ends", plan.end.v,
                        options.dry_run ? "would be kept" : "are kept", place.path);
   }
   if (options.dry_run || plan.losses.empty()) return ExitCode::ok;
-  TRY(confirm(options.yes, "giving up records of " + place.path));
+  TRY(confirm(options.yes, "removing records from " + place.path));
   TRY(log::carry_out(disk, plan));
   TRY(log::record_end(disk, place.data_directory, place.key, plan.end));
   return ExitCode::ok;
@@ -444,8 +446,9 @@ Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Out
 
 Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Output output, std::string& out) {
   const Result<Uuid> topic_id = Uuid::parse(options.topic_id);
-  if (!topic_id.ok()) return Error(ErrorCode::invalid_argument, options.topic_id + " is no topic id");
-  if (options.leader_epoch < 0) return Error(ErrorCode::invalid_argument, "a leader epoch is not negative");
+  if (!topic_id.ok()) return Error(ErrorCode::invalid_argument, options.topic_id + " is not a topic id");
+  if (options.leader_epoch < 0)
+    return Error(ErrorCode::invalid_argument, "the leader epoch must not be negative");
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, false));
   TRY(confirm(options.yes, "rewriting the identity of " + place.path));
   // Journal records for a partition of this name belong to the one that was here before: they are left out.

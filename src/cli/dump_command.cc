@@ -176,7 +176,7 @@ Status dump_log(const DumpJob& job) {
   content["file_bytes"] = dumped->file_bytes;
   content["next_offset"] = dumped->next_offset.v;
   std::string text =
-      fmt::format("{} batches, {} records, {} of {} bytes are sound, next offset {}\n", dumped->batches,
+      fmt::format("{} batches, {} records, {} of {} bytes are valid, next offset {}\n", dumped->batches,
                   dumped->records, dumped->valid_bytes, dumped->file_bytes, dumped->next_offset.v) +
       table.text();
   content["batches"] = json_of(table);
@@ -205,7 +205,7 @@ Status dump_index(const DumpJob& job, log::FileKind kind, Offset base) {
       Table table({{"offset", "OFFSET"}, {"position", "POSITION"}});
       for (const auto& e : index.entries()) table.add({base.v + e.relative_offset, int64_t{e.position}});
       if (index.size() * log::OffsetIndex::kEntrySize != bytes.size()) {
-        job.problem(fmt::format("{} of {} bytes are sound", index.size() * log::OffsetIndex::kEntrySize,
+        job.problem(fmt::format("{} of {} bytes are valid", index.size() * log::OffsetIndex::kEntrySize,
                                 bytes.size()));
       }
       put_table(job, "offset_index", table);
@@ -220,7 +220,7 @@ Status dump_index(const DumpJob& job, log::FileKind kind, Offset base) {
       }
       if (!whole) {
         job.problem(
-            fmt::format("{} of {} bytes are sound", index.size() * log::TimeIndex::kEntrySize, bytes.size()));
+            fmt::format("{} of {} bytes are valid", index.size() * log::TimeIndex::kEntrySize, bytes.size()));
       }
       put_table(job, "time_index", table);
       return {};
@@ -293,7 +293,7 @@ Status dump_small(const DumpJob& job, const std::string& name, bool& known) {
     const log::CommitFile::Replayed recorded = log::CommitFile::replay(bytes);
     if (recorded.damaged) job.problem("damaged before its end");
     if (recorded.bytes != bytes.size())
-      job.problem(fmt::format("{} of {} bytes are sound", recorded.bytes, bytes.size()));
+      job.problem(fmt::format("{} of {} bytes are valid", recorded.bytes, bytes.size()));
     Table table({{"topic_id", "TOPIC ID"},
                  {"partition", "PARTITION"},
                  {"log_start", "LOG START"},
@@ -316,7 +316,8 @@ Result<Decode> decode_of(const Dump& options, const std::string& path) {
   if (options.decode == "transactions") return Decode::transactions;
   if (options.decode == "metadata") return Decode::metadata;
   if (options.decode != "auto") {
-    return Error(ErrorCode::invalid_argument, "--decode is auto, none, offsets, transactions or metadata");
+    return Error(ErrorCode::invalid_argument,
+                 "--decode must be auto, none, offsets, transactions or metadata");
   }
   const std::string topic = partition_of(path).topic;
   if (topic == "__consumer_offsets") return Decode::offsets;
@@ -341,10 +342,10 @@ Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, O
         problems.push_back(io::join_path(path, e.name) + ": " + s.error().message);
       }
     }
-    if (dumped == 0) return Error(ErrorCode::not_found, path + " holds no file of a partition");
+    if (dumped == 0) return Error(ErrorCode::not_found, path + " contains no partition files");
     return {};
   }
-  if (!disk.exists(path)) return Error(ErrorCode::not_found, "there is no " + path);
+  if (!disk.exists(path)) return Error(ErrorCode::not_found, "no such file or directory: " + path);
   TRY_ASSIGN(const Decode decode, decode_of(options, path));
   const DumpJob job{disk, path, output, options.records, decode, out, problems};
   const std::string name = base_name(path);
@@ -354,7 +355,7 @@ Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, O
   const auto file = log::parse_file_name(name);
   if (!file) {
     return Error(ErrorCode::invalid_argument,
-                 path + " has no name that a data directory uses (20 digits and .log, .index, ...)");
+                 path + " is not a known kind of file (expected 20 digits and .log, .index, ...)");
   }
   return dump_index(job, file->kind, file->offset);
 }

@@ -18,8 +18,8 @@ enum class ExitCode : int {
 };
 
 inline constexpr const char* kExitCodesHelp =
-    "Exit codes: 0 ok, 1 failed, 2 usage, 3 no broker reachable, 4 not found, 5 refused by the broker, "
-    "6 stored data are damaged, 7 not finished in time (it goes on), 130 interrupted";
+    "Exit codes: 0 ok, 1 failed, 2 usage, 3 no broker reachable, 4 not found, 5 refused by the broker, 6 "
+    "stored data are damaged, 7 not finished in time (the operation continues), 130 interrupted";
 
 /// The exit code for an error.
 ExitCode exit_code_of(const Error& error);

@@ -57,7 +57,7 @@ Result<wire::DescribeGroupsResponse::DescribedGroup> describe(Session& session, 
   request.groups = {group};
   TRY_ASSIGN(auto response, session.call<wire::DescribeGroupsRequest>(client::Target::coordinator(group),
                                                                       std::move(request), described_error));
-  if (response.groups.empty()) return Error(ErrorCode::corrupt, "the broker's answer is empty");
+  if (response.groups.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
   auto& described = response.groups[0];
   if (described.error_code != 0) {
     return Error(error_from_wire(described.error_code), described.error_message.value_or("group " + group));
@@ -218,7 +218,7 @@ ExitCode run(const GroupDelete& options, const Context& context) {
     if (!response.ok()) {
       error = response.error();
     } else if (response->results.empty()) {
-      error = Error(ErrorCode::corrupt, "the broker's answer is empty");
+      error = Error(ErrorCode::corrupt, "the broker's response is empty");
     } else if (response->results[0].error_code != 0) {
       error = Error(error_from_wire(response->results[0].error_code),
                     response->results[0].error_message.value_or(""));
@@ -260,8 +260,8 @@ Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const Gro
   }
   if (out.empty()) {
     return Error(ErrorCode::invalid_argument, options.all_topics
-                                                  ? "the group has committed no offsets: say --topic"
-                                                  : "say --topic or --all-topics");
+                                                  ? "the group has committed no offsets: specify --topic"
+                                                  : "specify --topic or --all-topics");
   }
   return out;
 }
@@ -302,7 +302,8 @@ Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const Gr
     if (!options.to_timestamp.empty()) {
       const auto at = found.find(where);
       if (at == found.end())
-        return Error(ErrorCode::leader_not_available, to_string(where) + " could not be asked for the time");
+        return Error(ErrorCode::leader_not_available,
+                     to_string(where) + ": the offset for the timestamp could not be requested");
       if (at->second.error != ErrorCode::none) return Error(at->second.error, to_string(where));
       if (at->second.offset >= 0) target = at->second.offset;  // else all records are older
     }
@@ -310,7 +311,7 @@ Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const Gr
       const auto now = committed.find(where);
       if (now == committed.end() || now->second.offset < 0) {
         return Error(ErrorCode::invalid_argument,
-                     "nothing is committed for " + to_string(where) + " to shift");
+                     "cannot shift " + to_string(where) + ": it has no committed offset");
       }
       // The result is limited to the log below. The shift is limited first, so that the sum cannot overflow.
       const int64_t room_up = end->second.offset - now->second.offset;
@@ -331,7 +332,7 @@ ExitCode run(const GroupResetOffsets& options, const Context& context) {
                    (options.shifts ? 1 : 0);
   if (ways != 1) {
     return fail(Error(ErrorCode::invalid_argument,
-                      "say one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by"));
+                      "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by"));
   }
   if (options.execute) {
     if (const Status s = confirm(options.yes, "resetting offsets"); !s.ok()) return fail(s.error());
@@ -376,7 +377,7 @@ ExitCode run(const GroupResetOffsets& options, const Context& context) {
   if (first_error != ErrorCode::none) code = fail_about("group " + options.group, Error(first_error));
   const Status printed = print(table.render(context.output));
   if (!printed.ok()) return fail(printed.error());
-  if (!options.execute) complain("nothing was changed; --execute does it");
+  if (!options.execute) complain("nothing was changed; use --execute to commit these offsets");
   return code;
 }
 

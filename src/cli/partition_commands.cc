@@ -78,7 +78,7 @@ ExitCode cancel(Session& session, const PartitionReassign& options, const Contex
     }
   }
   if (const Status lifted = lift_throttle(session, throttled, options.moves.empty()); !lifted.ok()) {
-    const ExitCode bad = fail_about("the throttle could not be lifted", lifted.error());
+    const ExitCode bad = fail_about("the throttle could not be removed", lifted.error());
     if (code == ExitCode::ok) code = bad;
   }
   if (table.size() == 0 && context.output == Output::text) {
@@ -94,7 +94,8 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
   std::map<TopicPartition, std::vector<int32_t>> targets;
   if (!options.cancel) {
     if (options.moves.empty())
-      return fail(Error(ErrorCode::invalid_argument, "say TOPIC:PARTITION=BROKER,BROKER,... or --cancel"));
+      return fail(
+          Error(ErrorCode::invalid_argument, "specify TOPIC:PARTITION=BROKER,BROKER,... or --cancel"));
     for (const std::string& text : options.moves) {
       const auto parsed = parse_reassignment(text);
       if (!parsed.ok()) return fail(parsed.error());
@@ -144,10 +145,10 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
   const auto report = carry_out(session, moves, {static_cast<size_t>(options.at_once), deadline});
   if (!report.ok()) {
     if (report.code() == ErrorCode::cancelled)
-      complain(fmt::format(
-          "interrupted: what has been begun goes on (\"millrace partition reassign --cancel\" takes it "
-          "back{})",
-          options.throttle > 0 ? ", or lifts the throttle when all has moved" : ""));
+      complain(
+          fmt::format("interrupted: moves that have started continue (\"millrace partition reassign "
+                      "--cancel\" cancels them{})",
+                      options.throttle > 0 ? ", or removes the throttle if they have finished" : ""));
     return fail(report.error());
   }
   ExitCode code = complain_about(*report, context.wait_ms);
@@ -155,11 +156,12 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
     std::vector<TopicPartition> moved;
     for (const PartitionMove& m : moves) moved.push_back({m.topic, m.partition});
     if (const Status s = lift_throttle(session, moved); !s.ok()) {
-      const ExitCode bad = fail_about("the throttle could not be lifted", s.error());
+      const ExitCode bad = fail_about("the throttle could not be removed", s.error());
       if (code == ExitCode::ok) code = bad;
     }
   } else if (options.throttle > 0) {
-    complain("the throttle stays until the command is repeated to its end, or with --cancel");
+    complain(
+        "the throttle is still set; to remove it, repeat the command and let it finish, or use --cancel");
   }
   Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"from", "FROM"}, {"to", "TO"}});
   for (const PartitionMove& m : moves)
@@ -170,8 +172,8 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
 ExitCode run(const PartitionElect& options, const Context& context) {
   if (options.unclean) {
     if (options.partitions.empty())
-      return fail(Error(ErrorCode::invalid_argument, "--unclean gives records up: name the partitions"));
-    const Status sure = confirm(options.yes, "records that only replicas out of reach have are lost");
+      return fail(Error(ErrorCode::invalid_argument, "--unclean can lose records: name the partitions"));
+    const Status sure = confirm(options.yes, "records that exist only on unreachable replicas will be lost");
     if (!sure.ok()) return fail(sure.error());
   }
   auto opened = Session::open(context.connection);

@@ -302,7 +302,7 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leav
     if (!best) {
       const PlacedPartition& p = layout.partitions[i];
       return Error(ErrorCode::invalid_replication_factor,
-                   fmt::format("{}-{} has {} replicas, and without broker {} there are {} brokers alive",
+                   fmt::format("{}-{} has {} replicas, but without broker {} only {} brokers are alive",
                                p.topic, p.partition, p.replicas.size(), leaving, board.living().size()));
     }
     const bool led = board.replicas(i).front() == leaving;

@@ -151,7 +151,8 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, int desc
       rest.remove_prefix(end + 1);
     }
     pending.append(rest);
-    if (pending.size() > kLineBytesMax) return Error(ErrorCode::limit_exceeded, "a line of more than 64 MiB");
+    if (pending.size() > kLineBytesMax)
+      return Error(ErrorCode::limit_exceeded, "a line is longer than 64 MiB");
   }
   if (!pending.empty()) TRY(one(pending));
   return {};
@@ -184,7 +185,7 @@ Result<client::ProducerOptions> producer_options(const Produce& options, const C
   } else if (options.acks == "1" || options.acks == "0") {
     p.acks = options.acks == "1" ? 1 : 0;
   } else {
-    return Error(ErrorCode::invalid_argument, "--acks is 0, 1 or all");
+    return Error(ErrorCode::invalid_argument, "--acks must be 0, 1 or all");
   }
   p.idempotent = options.idempotent || (p.acks == -1 && !options.may_repeat);
   if (p.idempotent && p.acks != -1) {
@@ -194,7 +195,7 @@ Result<client::ProducerOptions> producer_options(const Produce& options, const C
   p.request_timeout_ms = context.connection.timeout_ms;
   if (::getrandom(&p.seed, sizeof(p.seed), 0) < 0) p.seed = static_cast<uint64_t>(::getpid());
   if (options.tombstone && options.key_separator.empty() && !options.file.empty()) {
-    return Error(ErrorCode::invalid_argument, "--tombstone reads keys from lines: leave --file out");
+    return Error(ErrorCode::invalid_argument, "--tombstone with --file needs --key-separator");
   }
   for (const std::string& text : options.headers) TRY(parse_pair(text));
   return p;
@@ -273,7 +274,8 @@ ExitCode run(const Produce& options, const Context& context) {
     if (const Status printed = print(render_json(json)); !printed.ok() && done.ok()) done = printed.error();
   }
   if (!done.ok()) {
-    if (tally.delivered > 0) complain(fmt::format("{} records were delivered before this", tally.delivered));
+    if (tally.delivered > 0)
+      complain(fmt::format("{} records were delivered before this error", tally.delivered));
     return fail(done.error());
   }
   if (progress_wanted()) complain(fmt::format("{} records", tally.delivered));

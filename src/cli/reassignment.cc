@@ -222,9 +222,8 @@ ExitCode complain_about(const MoveReport& report, int64_t timeout_ms) {
   if (told > kComplaintsMax) complain(fmt::format("and {} more failed", told - kComplaintsMax));
   if (report.unfinished > 0) {
     complain(
-        fmt::format("{} partitions have not been moved within {} s; what has been begun goes on: repeat the "
-                    "command to wait "
-                    "for it, or \"millrace partition list --reassigning\" to look at it",
+        fmt::format("{} partitions have not been moved within {} s; moves that have started continue: repeat "
+                    "the command to wait for them, or see \"millrace partition list --reassigning\"",
                     report.unfinished, timeout_ms / 1000));
     if (code == ExitCode::ok) code = ExitCode::unfinished;
   }

@@ -59,7 +59,7 @@ Result<RecordFormat> RecordFormat::parse(std::string_view text) {
         format.pieces_.push_back({next, {}});
       } else {
         return format_error(i - 1,
-                            std::string("%") + next + " is unknown; there are %t %p %o %k %s %h %T %K %S %%");
+                            std::string("%") + next + " is unknown; use %t %p %o %k %s %h %T %K %S %%");
       }
       continue;
     }
@@ -91,8 +91,7 @@ Result<RecordFormat> RecordFormat::parse(std::string_view text) {
         break;
       }
       default:
-        return format_error(i - 1,
-                            std::string("\\") + next + " is unknown; there are \\n \\t \\r \\0 \\\\ \\xNN");
+        return format_error(i - 1, std::string("\\") + next + " is unknown; use \\n \\t \\r \\0 \\\\ \\xNN");
     }
   }
   end_literal();

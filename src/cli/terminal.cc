@@ -30,14 +30,14 @@ std::string advice(const Error& error) {
   switch (error.code) {
     case ErrorCode::closed:
     case ErrorCode::timed_out:
-      return "is a broker running there? -b/--bootstrap-server or MILLRACE_BOOTSTRAP names another one";
+      return "is a broker running there? -b/--bootstrap-server or MILLRACE_BOOTSTRAP selects another address";
     case ErrorCode::unknown_topic_or_partition:
     case ErrorCode::unknown_topic_id:
-      return "\"millrace topic list\" shows what there is, \"millrace topic create\" makes a topic";
+      return "\"millrace topic list\" shows the topics, \"millrace topic create\" creates one";
     case ErrorCode::group_id_not_found:
       return "\"millrace group list\" shows the groups";
     case ErrorCode::topic_already_exists:
-      return "choose another name, or say --if-not-exists";
+      return "choose another name, or use --if-not-exists";
     case ErrorCode::non_empty_group:
     case ErrorCode::unknown_member_id:
     case ErrorCode::rebalance_in_progress:
@@ -53,7 +53,7 @@ std::string advice(const Error& error) {
     case ErrorCode::cluster_authorization_failed:
       return "the broker's ACLs do not allow it";
     case ErrorCode::offset_out_of_range:
-      return "\"millrace topic describe\" shows the offsets there are";
+      return "\"millrace topic describe\" shows the valid offsets";
     case ErrorCode::not_enough_replicas:
     case ErrorCode::not_enough_replicas_after_append:
       return "too few replicas are in sync: \"millrace topic describe\" shows them";
@@ -92,7 +92,7 @@ void progress(std::string_view line) {
 Status confirm(bool yes, std::string_view what) {
   if (yes || ::isatty(STDIN_FILENO) != 1) return {};
   return Error(ErrorCode::invalid_argument,
-               fmt::format("{}: this cannot be undone; say --yes to go on", what));
+               fmt::format("{}: this cannot be undone; use --yes to confirm", what));
 }
 
 std::string printable(std::string_view text) {

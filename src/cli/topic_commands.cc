@@ -106,7 +106,7 @@ ExitCode run(const TopicList& options, const Context& context) {
                topic.id.is_zero() ? Cell() : Cell(topic.id.to_string())});
   }
   if (table.size() == 0 && context.output == Output::text) {
-    complain("there are no topics yet; \"millrace topic create\" makes one");
+    complain("there are no topics yet; \"millrace topic create\" creates one");
     return ExitCode::ok;
   }
   return finish(ExitCode::ok, print(table.render(context.output)));
@@ -205,7 +205,7 @@ ExitCode run(const TopicDescribe& options, const Context& context) {
 
 ExitCode run(const TopicAlter& options, const Context& context) {
   if (options.set.empty() && options.unset.empty()) {
-    return fail(Error(ErrorCode::invalid_argument, "say what to change: --set key=value or --unset key"));
+    return fail(Error(ErrorCode::invalid_argument, "specify what to change: --set key=value or --unset key"));
   }
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
@@ -262,7 +262,7 @@ ExitCode run(const TopicAddPartitions& options, const Context& context) {
   const auto response = (*session)->call<wire::CreatePartitionsRequest>(client::Target::controller(),
                                                                         std::move(request), error_of);
   if (!response.ok()) return fail(response.error());
-  if (response->results.empty()) return fail(Error(ErrorCode::corrupt, "the broker's answer is empty"));
+  if (response->results.empty()) return fail(Error(ErrorCode::corrupt, "the broker's response is empty"));
   const auto& r = response->results[0];
   if (r.error_code != 0) {
     return fail_about("topic " + options.name,
@@ -276,7 +276,7 @@ ExitCode run(const TopicDeleteRecords& options, const Context& context) {
   const auto before = parse_offset_spec(options.before, 0);
   if (!before.ok()) return fail(before.error());
   if (before->kind != OffsetSpec::Kind::offset && before->kind != OffsetSpec::Kind::end) {
-    return fail(Error(ErrorCode::invalid_argument, "--before is an offset or \"end\""));
+    return fail(Error(ErrorCode::invalid_argument, "--before must be an offset or \"end\""));
   }
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
@@ -313,7 +313,7 @@ ExitCode run(const TopicDeleteRecords& options, const Context& context) {
       continue;
     }
     if (response->topics.empty() || response->topics[0].partitions.empty()) {
-      outcome.add(fail_about(name, Error(ErrorCode::corrupt, "the broker's answer is empty")));
+      outcome.add(fail_about(name, Error(ErrorCode::corrupt, "the broker's response is empty")));
       continue;
     }
     const auto& r = response->topics[0].partitions[0];

@@ -69,7 +69,7 @@ const OptionDef kTopicOptions[] = {
     {.name = "cleanup.policy",
      .type = ConfigType::list,
      .default_value = "delete",
-     .doc = "What becomes of old records: delete drops segments by age and size, compact keeps the newest "
+     .doc = "How old records are removed: delete drops segments by age and size, compact keeps the newest "
             "record of each key. Both may be given; an empty list keeps everything for ever.",
      .allowed = "compact,delete",
      .scope = kTopic,
@@ -137,16 +137,17 @@ const OptionDef kTopicOptions[] = {
     {.name = "flush.messages",
      .type = ConfigType::int64,
      .default_value = kInt64Max,
-     .doc = "An append that leaves this many records unsynced is answered when they are synced, whatever its "
-            "acks and whatever durability says.",
+     .doc = "When this many records are unsynced, the produce response waits until they are synced, "
+            "regardless of acks and durability.",
      .min = 1,
      .scope = kTopic,
      .synonyms = kFlushMessages},
     {.name = "flush.ms",
      .type = ConfigType::int64,
      .default_value = kInt64Max,
-     .doc = "Unsynced records are synced when they are this old. durability=fsync syncs them within 10 ms, "
-            "durability=replicated once a minute if this says nothing else.",
+     .doc =
+         "Unsynced records are synced when they are this old. With durability=fsync they are synced within "
+         "10 ms in any case; with durability=replicated, once a minute unless this key sets a shorter time.",
      .min = 0,
      .scope = kTopic,
      .synonyms = kFlushMs},
@@ -188,7 +189,7 @@ const OptionDef kTopicOptions[] = {
     {.name = "max.compaction.lag.ms",
      .type = ConfigType::int64,
      .default_value = kInt64Max,
-     .doc = "A record of a compacted topic becomes eligible for compaction at the latest at this age.",
+     .doc = "Longest time until a record of a compacted topic becomes eligible for compaction.",
      .min = 1,
      .scope = kTopic,
      .synonyms = kMaxCompactionLag},
@@ -202,23 +203,23 @@ const OptionDef kTopicOptions[] = {
     {.name = "message.timestamp.after.max.ms",
      .type = ConfigType::int64,
      .default_value = "3600000",
-     .doc = "How far a producer's timestamp may lie ahead of the broker's clock; batches beyond are refused. "
-            "Ignored with LogAppendTime.",
+     .doc = "How far a producer's timestamp may be ahead of the broker's clock; batches with later "
+            "timestamps are refused. Ignored with LogAppendTime.",
      .min = 0,
      .scope = kTopic,
      .synonyms = kTimestampAfter},
     {.name = "message.timestamp.before.max.ms",
      .type = ConfigType::int64,
      .default_value = kInt64Max,
-     .doc = "How far a producer's timestamp may lie behind the broker's clock; batches beyond are refused. "
-            "Ignored with LogAppendTime.",
+     .doc = "How far a producer's timestamp may be behind the broker's clock; batches with earlier "
+            "timestamps are refused. Ignored with LogAppendTime.",
      .min = 0,
      .scope = kTopic,
      .synonyms = kTimestampBefore},
     {.name = "message.timestamp.type",
      .type = ConfigType::string,
      .default_value = "CreateTime",
-     .doc = "Whose clock stamps a record: the producer's (CreateTime) or the broker's at append "
+     .doc = "Which clock sets a record's timestamp: the producer's (CreateTime) or the broker's at append "
             "(LogAppendTime).",
      .allowed = "CreateTime,LogAppendTime",
      .scope = kTopic,
@@ -241,8 +242,8 @@ const OptionDef kTopicOptions[] = {
     {.name = "min.insync.replicas",
      .type = ConfigType::int32,
      .default_value = "0",
-     .doc = "In-sync replicas without which acks=all is refused, at most all replicas. 0: half of the "
-            "replicas, rounded up (1, 1, 2, 2, 3 for one to five).",
+     .doc = "Minimum number of in-sync replicas for acks=all, limited to the replication factor. 0: half of "
+            "the replicas, rounded up (1, 1, 2, 2, 3 for one to five).",
      .min = 0,
      .scope = kTopic,
      .synonyms = kMinInsync},
@@ -287,7 +288,7 @@ const OptionDef kTopicOptions[] = {
     {.name = "segment.bytes",
      .type = ConfigType::int32,
      .default_value = "1073741824",
-     .doc = "Size at which a segment file is closed and a new one begun.",
+     .doc = "Size at which a segment file is closed and a new one is started.",
      .min = 1 << 20,
      .scope = kTopic,
      .synonyms = kSegmentBytes},
@@ -316,19 +317,18 @@ const OptionDef kTopicOptions[] = {
     {.name = "unclean.leader.election.enable",
      .type = ConfigType::boolean,
      .default_value = "false",
-     .doc = "Whether a replica that is not in sync may become leader when no other is left, at the price of "
-            "records.",
+     .doc = "Whether a replica that is not in sync may become leader when no other is left. This can lose "
+            "committed records.",
      .scope = kTopic,
      .importance = Importance::high,
      .synonyms = kUnclean},
     {.name = "validation",
      .type = ConfigType::string,
      .default_value = "standard",
-     .doc =
-         "standard: every record is checked, also in compressed batches, and a batch that some consumer "
-         "could not read is refused. checksum: of compressed batches only header and checksum are checked; "
-         "this costs less CPU and trusts producers to write valid records and timestamps. strict: the same "
-         "as standard.",
+     .doc = "standard: every record is checked, also in compressed batches, and a batch that some consumer "
+            "could not read is refused. checksum: only the header and the checksum of a compressed batch are "
+            "checked; this costs less CPU and trusts producers to write valid records and timestamps. "
+            "strict: the same as standard.",
      .allowed = "standard,checksum,strict",
      .scope = kTopic,
      .synonyms = kValidation,

@@ -52,8 +52,9 @@ class AdminHttp::Exchange final : public io::StreamHandler {
     const std::string_view text = as_text(bytes);
     const size_t end = text.find("\r\n\r\n");
     if (end == std::string_view::npos && bytes.size() < kHeadMax) return 0;
-    const HttpReply reply = end == std::string_view::npos ? HttpReply{431, "text/plain", "head too large\n"}
-                                                          : owner_.answer(text.substr(0, end));
+    const HttpReply reply = end == std::string_view::npos
+                                ? HttpReply{431, "text/plain", "request header too large\n"}
+                                : owner_.answer(text.substr(0, end));
     answered_ = true;
     const size_t used = bytes.size();
     stream_->send(Payload(encode_reply(reply, text.starts_with("HEAD "))));
@@ -108,7 +109,7 @@ HttpReply AdminHttp::answer(std::string_view head) const {
   path = path.substr(0, path.find('?'));
   if (method != "GET" && method != "HEAD") return {405, "text/plain", "GET only\n"};
   const auto route = routes_.find(path);
-  if (route == routes_.end()) return {404, "text/plain", "there are /metrics and /health\n"};
+  if (route == routes_.end()) return {404, "text/plain", "not found; use /metrics or /health\n"};
   return route->second();
 }
 

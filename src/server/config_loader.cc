@@ -81,7 +81,7 @@ class ConfigLoader {
       std::sort(ignored_.begin(), ignored_.end());
       ignored_.erase(std::unique(ignored_.begin(), ignored_.end()), ignored_.end());
       note(TraceLevel::warn,
-           fmt::format("known to Kafka, without effect here: {}", fmt::join(ignored_, ", ")));
+           fmt::format("Kafka keys without effect in Millrace: {}", fmt::join(ignored_, ", ")));
     }
     return std::move(config_);
   }
@@ -107,7 +107,7 @@ class ConfigLoader {
     for (const Property& p : *properties) {
       const auto [at, fresh] = seen.emplace(p.key, p.line);
       if (!fresh) {
-        note(TraceLevel::warn, fmt::format("{}: {} stands on lines {} and {}; the last one counts",
+        note(TraceLevel::warn, fmt::format("{}: {} is set on lines {} and {}; the last value is used",
                                            inputs.file_name, p.key, at->second, p.line));
         at->second = p.line;
       }
@@ -201,7 +201,7 @@ class ConfigLoader {
       ignored_.emplace_back(key);
     } else {
       const std::string near = nearest_key(rest);
-      fault(fmt::format("{}: {}: no key is called {}{}", origin, key, rest,
+      fault(fmt::format("{}: {}: unknown key {}{}", origin, key, rest,
                         near.empty() ? "" : fmt::format("; did you mean {}?", near)));
       return;
     }
@@ -220,10 +220,10 @@ class ConfigLoader {
     const std::string near = nearest_key(key);
     if (near.empty() && source == ConfigSource::environment) {
       // Not a key of ours and not similar to one: the variable belongs to another program.
-      note(TraceLevel::warn, fmt::format("{} is ignored: no key is called {}", origin, key));
+      note(TraceLevel::warn, fmt::format("{} is ignored: unknown key {}", origin, key));
       return;
     }
-    fault(fmt::format("{}: no key is called {}{}", origin, key,
+    fault(fmt::format("{}: unknown key {}{}", origin, key,
                       near.empty() ? "" : fmt::format("; did you mean {}?", near)));
   }
 
@@ -253,8 +253,8 @@ class ConfigLoader {
     const ConfigValue& broker = config_.value("broker.id");
     if (node.source != ConfigSource::default_value && broker.source != ConfigSource::default_value &&
         *node.text != *broker.text) {
-      fault_at("broker.id", fmt::format("broker.id {} and node.id {} differ; give node.id alone",
-                                        *broker.text, *node.text));
+      fault_at("broker.id",
+               fmt::format("broker.id {} and node.id {} differ; set only node.id", *broker.text, *node.text));
     }
     if (const int64_t id = config_.number("node.id"); id >= 0) {
       config_.node_id = BrokerId(static_cast<int32_t>(id));
@@ -270,7 +270,8 @@ class ConfigLoader {
     };
     config_.is_broker = has("broker");
     config_.is_controller = has("controller");
-    if (roles.empty()) fault_at("process.roles", "process.roles: a node is a broker, a controller or both");
+    if (roles.empty())
+      fault_at("process.roles", "process.roles: a node must be a broker, a controller or both");
   }
 
   void derive_quorum() {
@@ -288,7 +289,7 @@ class ConfigLoader {
       const BrokerId voter(static_cast<int32_t>(*id));
       if (std::any_of(config_.voters.begin(), config_.voters.end(),
                       [&](const QuorumVoter& v) { return v.id == voter; })) {
-        fault_at(kVoters, fmt::format("{}: the id {} is there twice", kVoters, voter.v));
+        fault_at(kVoters, fmt::format("{}: the id {} appears twice", kVoters, voter.v));
         continue;
       }
       config_.voters.push_back({voter, std::move(*address)});
@@ -334,9 +335,8 @@ class ConfigLoader {
         continue;
       }
       if (listener.protocol != SecurityProtocol::plaintext) {
-        fault_at("listeners",
-                 fmt::format("listeners: {} speaks {}, which is not served yet; only PLAINTEXT is", a.name,
-                             security_protocol_name(listener.protocol)));
+        fault_at("listeners", fmt::format("listeners: {} uses {}, which is not supported yet; use PLAINTEXT",
+                                          a.name, security_protocol_name(listener.protocol)));
         continue;
       }
       (controller ? config_.controller_listeners : config_.listeners).push_back(std::move(listener));
@@ -358,7 +358,7 @@ class ConfigLoader {
       if (listener == nullptr && config_.value(kKey).source < config_.value("listeners").source) {
         // A container image's file advertises its own listeners. A user who overrides `listeners` need not
         // override this key as well.
-        note(TraceLevel::warn, fmt::format("{}: {} names {}, which is no listener any more",
+        note(TraceLevel::warn, fmt::format("{}: {} names {}, which is not in listeners",
                                            config_.value(kKey).origin, kKey, a.name));
         continue;
       }
@@ -378,8 +378,10 @@ class ConfigLoader {
       fault_at("listeners", "listeners: a broker needs a listener that is not in controller.listener.names");
     }
     if (!config_.is_broker && !config_.listeners.empty()) {
-      fault_at("listeners", fmt::format("listeners: {} is no controller listener, and this node is no broker",
-                                        config_.listeners.front().name));
+      fault_at("listeners",
+               fmt::format(
+                   "listeners: {} is not a controller listener, but this node does not have the broker role",
+                   config_.listeners.front().name));
     }
     const bool cluster = config_.voters.size() > 1;
     if (config_.is_controller && config_.controller_listeners.empty() && (cluster || !config_.is_broker)) {
@@ -388,8 +390,8 @@ class ConfigLoader {
     }
     if (!config_.is_controller && config_.controller_listeners.empty()) {
       fault_at("controller.listener.names",
-               "controller.listener.names: a broker whose controllers are elsewhere needs such a listener, "
-               "too: other nodes reach it there");
+               "controller.listener.names: a node with only the broker role also needs a controller "
+               "listener, because other nodes connect to it");
     }
     const bool distant =
         std::any_of(config_.voters.begin(), config_.voters.end(),
@@ -400,7 +402,7 @@ class ConfigLoader {
       if (!distant || !is_loopback(l.advertised.host)) continue;
       note(TraceLevel::warn,
            fmt::format("listener {} ({}) cannot be reached by the other nodes of the cluster; give it an "
-                       "address of this machine, or none for all",
+                       "address of this machine, or an empty host for all addresses",
                        l.name, l.advertised.to_string()));
     }
     const std::optional<std::string>& inter_broker = config_.value("inter.broker.listener.name").text;
@@ -419,9 +421,9 @@ class ConfigLoader {
     for (const Listener& l : config_.listeners) {
       if (is_loopback(l.address.host)) continue;
       note(TraceLevel::warn,
-           fmt::format("listener {} ({}) takes anybody who can reach it: no authentication, no "
-                       "encryption",
-                       l.name, l.address.to_string()));
+           fmt::format(
+               "listener {} ({}) accepts every client that can reach it: no authentication, no encryption",
+               l.name, l.address.to_string()));
     }
   }
 
@@ -431,7 +433,7 @@ class ConfigLoader {
     for (const std::string& directory : config_.list("log.dirs")) {
       if (directory.empty() ||
           std::find(config_.log_dirs.begin(), config_.log_dirs.end(), directory) != config_.log_dirs.end()) {
-        fault_at(key, fmt::format("{}: '{}' is empty or there twice", key, directory));
+        fault_at(key, fmt::format("{}: '{}' is empty or appears twice", key, directory));
         continue;
       }
       config_.log_dirs.push_back(directory);
@@ -442,7 +444,7 @@ class ConfigLoader {
     }
     const std::optional<std::string>& metadata = config_.value("metadata.log.dir").text;
     if (metadata && !metadata->empty() && *metadata != config_.log_dirs.front())
-      fault_at("metadata.log.dir", "metadata.log.dir: the metadata log lies in the first of log.dirs");
+      fault_at("metadata.log.dir", "metadata.log.dir: the metadata log must be in the first of log.dirs");
   }
 
   ServerConfig config_;

@@ -44,7 +44,7 @@ Result<SocketAddress> address_in(const std::string& directory) {
   SocketAddress address;
   address.directory = SocketDescriptor(::open(directory.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
   if (!address.directory) {
-    return errno == ENOENT || errno == ENOTDIR ? Error(ErrorCode::not_found, directory + " is not there")
+    return errno == ENOENT || errno == ENOTDIR ? Error(ErrorCode::not_found, directory + " does not exist")
                                                : failed("open", directory, errno);
   }
   address.name.sun_family = AF_UNIX;
@@ -118,7 +118,7 @@ Result<std::unique_ptr<ControlSocket>> ControlSocket::listen(const std::string& 
   TRY_ASSIGN(const SocketAddress address, address_in(directory));
   const std::string path = directory + "/" + kSocketName;
   SocketDescriptor socket = make_socket();
-  if (!socket) return failed("make a socket for", path, errno);
+  if (!socket) return failed("create a socket for", path, errno);
   {
     const SocketDescriptor probe = make_socket();
     if (::connect(probe.get(), address.get(), address.length) == 0)
@@ -175,15 +175,15 @@ Result<std::string> ask_control_socket(const std::string& directory, std::string
                                        int timeout_ms) {
   TRY_ASSIGN(const SocketAddress address, address_in(directory));
   const SocketDescriptor socket = make_socket();
-  if (!socket) return failed("make a socket for", directory, errno);
+  if (!socket) return failed("create a socket for", directory, errno);
   if (::connect(socket.get(), address.get(), address.length) != 0) {
     if (errno == ENOENT || errno == ECONNREFUSED)
-      return Error(ErrorCode::not_found, "nobody listens in " + directory);
+      return Error(ErrorCode::not_found, "no process listens in " + directory);
     return failed("connect to", directory, errno);
   }
   const Deadline deadline(timeout_ms);
   if (!send_all(socket.get(), std::string(line) + "\n", deadline))
-    return Error(ErrorCode::timed_out, "the question was not taken in time");
+    return Error(ErrorCode::timed_out, "sending the command timed out");
   return receive(socket.get(), answer_max, false, deadline);
 }
 

@@ -82,7 +82,7 @@ Result<DevCommand> parse_dev_line(std::string_view line) {
     const bool number =
         !digits.empty() && digits.size() <= kBrokerDigitsMax &&
         std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '9'; });
-    if (!number) return bad(fmt::format("{}: which broker?", words.front()));
+    if (!number) return bad(fmt::format("{}: the broker number is missing or invalid", words.front()));
     for (const char c : digits) command.broker = 10 * command.broker + (c - '0');
     ++used;
   }
@@ -90,7 +90,7 @@ Result<DevCommand> parse_dev_line(std::string_view line) {
     command.clients = true;
     ++used;
   }
-  if (words.size() > used) return bad(fmt::format("{}: more words than it takes", words.front()));
+  if (words.size() > used) return bad(fmt::format("{}: too many arguments", words.front()));
   return command;
 }
 

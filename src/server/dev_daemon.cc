@@ -148,7 +148,7 @@ void announce(EmbeddedCluster& cluster) {
   fmt::print(
       "break something    millrace dev kill N | stop N | start N | pause N | resume N | isolate N | heal "
       "N\n");
-  fmt::print("look               millrace dev status\n");
+  fmt::print("show state         millrace dev status\n");
   fmt::print("stop               Ctrl-C\n");
   (void)std::fflush(stdout);
 }

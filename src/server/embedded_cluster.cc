@@ -131,8 +131,8 @@ EmbeddedCluster::~EmbeddedCluster() {
 
 Status EmbeddedCluster::prepare() {
   if (options_.brokers < 1 || options_.brokers > kEmbeddedBrokersMax) {
-    return Error(ErrorCode::invalid_argument,
-                 fmt::format("{} brokers: from 1 to {}", options_.brokers, kEmbeddedBrokersMax));
+    return Error(ErrorCode::invalid_argument, fmt::format("{} brokers: the number must be from 1 to {}",
+                                                          options_.brokers, kEmbeddedBrokersMax));
   }
   TRY(choose_directory());
   for (int id = 1; id <= options_.brokers; ++id) {
@@ -162,7 +162,7 @@ Status EmbeddedCluster::choose_directory() {
     std::string pattern =
         std::string(place == nullptr || *place == '\0' ? "/tmp" : place) + "/millrace-dev-XXXXXX";
     if (::mkdtemp(pattern.data()) == nullptr)
-      return Error(ErrorCode::io_error, pattern + ": no temporary directory can be made");
+      return Error(ErrorCode::io_error, pattern + ": cannot create a temporary directory");
     directory_ = pattern;
     temporary_ = true;
     return {};
@@ -176,7 +176,7 @@ Status EmbeddedCluster::choose_directory() {
   if (std::filesystem::exists(beyond, failed)) {
     return Error(
         ErrorCode::invalid_argument,
-        fmt::format("{} is there: start at least as many brokers as have data in {}", beyond, directory_));
+        fmt::format("{} exists: start at least as many brokers as have data in {}", beyond, directory_));
   }
   return {};
 }
@@ -293,9 +293,9 @@ Status EmbeddedCluster::launch(Slot& slot) {
 Status EmbeddedCluster::wait_served(Slot& slot, steady_clock::time_point until,
                                     const std::function<bool()>& give_up) {
   while (slot.outcome.wait_for(kAskStep) != std::future_status::ready) {
-    if (give_up && give_up()) return Error(ErrorCode::cancelled, "stopped before it served");
+    if (give_up && give_up()) return Error(ErrorCode::cancelled, "stopped before it was ready");
     if (steady_clock::now() >= until)
-      return Error(ErrorCode::timed_out, "it does not serve yet; it goes on starting");
+      return Error(ErrorCode::timed_out, "not ready yet; the broker is still starting");
   }
   const Status status = slot.outcome.get();
   if (!status.ok()) {
@@ -336,7 +336,7 @@ Status EmbeddedCluster::close() {
 Result<EmbeddedCluster::Slot*> EmbeddedCluster::find(int broker) {
   if (broker < 1 || broker > brokers()) {
     return Error(ErrorCode::invalid_argument,
-                 fmt::format("there is no broker {}: they are 1 to {}", broker, brokers()));
+                 fmt::format("there is no broker {}: the brokers are 1 to {}", broker, brokers()));
   }
   return slots_[static_cast<size_t>(broker - 1)].get();
 }
@@ -509,7 +509,7 @@ std::optional<int> EmbeddedCluster::leader(const std::string& topic, int partiti
 std::string EmbeddedCluster::missing() {
   const auto all = views();
   for (const auto& slot : slots_) {
-    if (slot->state() == BrokerState::starting) return fmt::format("broker {} does not serve yet", slot->id);
+    if (slot->state() == BrokerState::starting) return fmt::format("broker {} is not ready yet", slot->id);
   }
   if (all.empty()) return "no broker runs";
   std::vector<BrokerId> live;

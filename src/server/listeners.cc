@@ -68,7 +68,7 @@ Result<HostPort> parse_host_port(std::string_view text) {
   std::string_view host = text.substr(0, colon);
   if (host.size() >= 2 && host.front() == '[' && host.back() == ']') {
     host = host.substr(1, host.size() - 2);
-    if (host.find(':') == std::string_view::npos) return bad(text, "only an IPv6 address stands in brackets");
+    if (host.find(':') == std::string_view::npos) return bad(text, "only an IPv6 address may be in brackets");
   } else if (host.find(':') != std::string_view::npos) {
     return bad(text, "an IPv6 address is written in brackets, as in [::1]:9092");
   }
@@ -77,7 +77,7 @@ Result<HostPort> parse_host_port(std::string_view text) {
   const bool number = !digits.empty() && digits.size() <= 5 &&
                       std::all_of(digits.begin(), digits.end(), [](char c) { return c >= '0' && c <= '9'; });
   const Result<int64_t> port = meta::parse_config_int(digits);
-  if (!number || !port.ok() || *port > 65535) return bad(text, "a port is a number from 0 to 65535");
+  if (!number || !port.ok() || *port > 65535) return bad(text, "a port must be a number from 0 to 65535");
   return HostPort{std::string(host), static_cast<uint16_t>(*port)};
 }
 
@@ -94,7 +94,7 @@ Result<std::vector<ListenerAddress>> parse_listeners(std::string_view key, std::
     Result<HostPort> address = parse_host_port(std::string_view(item).substr(scheme + 3));
     if (!address.ok()) return bad(key, address.error().message);
     for (const ListenerAddress& other : listeners) {
-      if (other.name == name) return bad(key, fmt::format("the listener name {} is there twice", name));
+      if (other.name == name) return bad(key, fmt::format("the listener name {} appears twice", name));
       if (key == "listeners" && address->port != 0 && other.address == *address) {
         return bad(key,
                    fmt::format("{} and {} share the address {}", other.name, name, address->to_string()));
@@ -118,12 +118,13 @@ Result<std::map<std::string, SecurityProtocol, std::less<>>> parse_protocol_map(
     const auto known = std::find_if(std::begin(kProtocolNames), std::end(kProtocolNames),
                                     [&](const ProtocolName& p) { return p.name == protocol; });
     if (known == std::end(kProtocolNames)) {
-      return bad(kKey,
-                 fmt::format("there is no protocol {}; PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL exist",
-                             protocol));
+      return bad(
+          kKey,
+          fmt::format("unknown protocol {}; the protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL",
+                      protocol));
     }
     const auto [at, fresh] = map.emplace(upper_case(item.substr(0, colon)), known->protocol);
-    if (!fresh) return bad(kKey, fmt::format("the listener name {} is there twice", at->first));
+    if (!fresh) return bad(kKey, fmt::format("the listener name {} appears twice", at->first));
   }
   return map;
 }

@@ -16,7 +16,9 @@ using millrace::server::DevCommand;
 using millrace::server::DevVerb;
 
 void add_set_option(CLI::App* command, std::vector<std::string>& settings) {
-  command->add_option("--set", settings, "key=value over the file and the environment; may be repeated")
+  command
+      ->add_option("--set", settings,
+                   "key=value that overrides the file and the environment; may be repeated")
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
 }
@@ -25,26 +27,26 @@ void add_set_option(CLI::App* command, std::vector<std::string>& settings) {
 class DevCommandLine {
  public:
   explicit DevCommandLine(CLI::App& app)
-      : dev_(app.add_subcommand("dev", "Run brokers for development in one process; break one, mend it")) {
-    dev_->add_option("--brokers", options_.brokers, "How many, all of one cluster (default: 1)")
+      : dev_(app.add_subcommand("dev",
+                                "Run a development cluster in one process, and inject faults into it")) {
+    dev_->add_option("--brokers", options_.brokers, "Number of brokers in the cluster (default: 1)")
         ->check(CLI::Range(1, millrace::server::kEmbeddedBrokersMax));
     dev_->add_option("--port", options_.port,
-                     "The port of broker 1, the next one for broker 2 ... (default: 9092)")
+                     "Port of broker 1; the other brokers use the following ports (default: 9092)")
         ->check(CLI::Range(1, 65535));
-    dev_->add_option(
-        "--directory", options_.directory,
-        "Where the data lie, kept from run to run (default: a temporary one, removed at the end)");
+    dev_->add_option("--directory", options_.directory,
+                     "Data directory that is kept between runs (default: a temporary one, removed at exit)");
     add_set_option(dev_, options_.settings);
     dev_->require_subcommand(0, 1);
-    verb(DevVerb::kill, "End a broker at once, as kill -9 would");
-    verb(DevVerb::stop, "End a broker cleanly, as SIGTERM would");
-    verb(DevVerb::start, "Start a broker that was ended");
-    verb(DevVerb::pause, "Let a broker stand still, as SIGSTOP would");
-    verb(DevVerb::resume, "Let it go on");
-    verb(DevVerb::isolate, "Let nothing pass between a broker and the others")
-        ->add_flag("--clients", command_.clients, "Nor between it and clients");
-    verb(DevVerb::heal, "Let everything pass again");
-    verb(DevVerb::status, "What each broker does");
+    verb(DevVerb::kill, "Stop a broker at once, as kill -9 would");
+    verb(DevVerb::stop, "Stop a broker cleanly, as SIGTERM would");
+    verb(DevVerb::start, "Start a broker that was stopped or killed");
+    verb(DevVerb::pause, "Pause a broker, as SIGSTOP would");
+    verb(DevVerb::resume, "Resume a paused broker");
+    verb(DevVerb::isolate, "Block all traffic between a broker and the other brokers")
+        ->add_flag("--clients", command_.clients, "Also block the traffic of its clients");
+    verb(DevVerb::heal, "End the isolation of a broker");
+    verb(DevVerb::status, "Show the state of each broker");
   }
 
   bool parsed() const { return dev_->parsed(); }
@@ -58,7 +60,7 @@ class DevCommandLine {
     CLI::App* command = dev_->add_subcommand(std::string(millrace::server::dev_verb_name(verb)), what);
     command->fallthrough();  // --directory may follow the verb
     if (millrace::server::names_broker(verb)) {
-      command->add_option("broker", command_.broker, "Its number")
+      command->add_option("broker", command_.broker, "Number of the broker")
           ->required()
           ->check(CLI::Range(1, millrace::server::kEmbeddedBrokersMax));
     }

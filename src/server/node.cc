@@ -69,7 +69,7 @@ template <class Listen>
 Status open_listener(const Listener& l, const Listen& listen) {
   if (l.protocol != SecurityProtocol::plaintext) {
     return Error(ErrorCode::invalid_config, l.name + ": " + std::string(security_protocol_name(l.protocol)) +
-                                                " is not served yet: use PLAINTEXT");
+                                                " is not supported yet: use PLAINTEXT");
   }
   const Status opened =
       listen_patiently([&] { return listen(l.name, io::Endpoint{l.address.host, l.address.port}); });
@@ -245,7 +245,7 @@ void Node::make_server() {
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
   environment.on_all_directories_failed = [this] {
-    trace_.error("every data directory failed: the node ends; start it again when they are mended");
+    trace_.error("every data directory failed: the node stops; restart it after they are repaired");
     if (on_storage_lost_) on_storage_lost_();
   };
 
@@ -272,7 +272,7 @@ Status Node::wait_for_broker(const std::function<bool()>& give_up) {
   std::future<Status> outcome = ready->get_future();
   server_->broker().start([ready](Status s) { ready->set_value(std::move(s)); });
   while (outcome.wait_for(kGiveUpCheck) != std::future_status::ready) {
-    if (give_up && give_up()) return Error(ErrorCode::cancelled, "stopped before it served");
+    if (give_up && give_up()) return Error(ErrorCode::cancelled, "stopped before it was ready");
   }
   return outcome.get();
 }
@@ -369,8 +369,9 @@ void Node::announce() const {
   for (const std::string& d : config_.log_dirs) trace_.info("data directory {}", d);
   const std::string durability = config_.text("log.durability");
   trace_.info("durability {}: {}", durability,
-              durability == "fsync" ? "acks=all and consumers wait for fdatasync"
-                                    : "acks=all is in the page cache, synced in the background");
+              durability == "fsync"
+                  ? "acks=all and consumers wait for fdatasync"
+                  : "acks=all waits only for the page cache; files are synced in the background");
 }
 
 std::vector<std::pair<std::string, io::Endpoint>> Node::bound() const {
@@ -404,18 +405,19 @@ void Node::register_process_metrics() {
                  [this](MetricsRegistry::Samples& s) {
                    s.push_back({{}, static_cast<double>(request_memory_.held())});
                  });
-  metrics_.gauge("millrace_request_memory_limit_bytes", "What queued.max.request.bytes amounts to.",
+  metrics_.gauge("millrace_request_memory_limit_bytes", "The effective value of queued.max.request.bytes.",
                  [this](MetricsRegistry::Samples& s) {
                    s.push_back({{}, static_cast<double>(request_memory_.bytes_max())});
                  });
-  metrics_.computed_counter("millrace_request_memory_stops_total",
-                            "How often a connection was not read for want of memory for its next request.",
-                            [this](MetricsRegistry::Samples& s) {
-                              s.push_back({{}, static_cast<double>(request_memory_.stops())});
-                            });
+  metrics_.computed_counter(
+      "millrace_request_memory_stops_total",
+      "How often reading from a connection was paused because its next request did not fit in memory.",
+      [this](MetricsRegistry::Samples& s) {
+        s.push_back({{}, static_cast<double>(request_memory_.stops())});
+      });
   metrics_.gauge(
       "millrace_loop_longest_turn_seconds",
-      "Longest time within the last minute or two in which a loop looked at no other event.",
+      "Longest time for which an event loop was blocked, within the last one to two minutes.",
       [this](MetricsRegistry::Samples& s) {
         const auto add = [&s](const net::LoopThread& loop) {
           s.push_back({{{"loop", loop.name()}}, static_cast<double>(loop.longest_turn_ns()) * 1e-9});

@@ -158,7 +158,7 @@ def run(checks, folder):
             described = tool("topic", "describe", "strict")
             checks.that("and topic describe", "refuses acks=all: 2 in sync, 3 needed" in described, described)
             # Other topics are refused, too, until the replicas of the last restart are back in sync.
-            refused = "refuse acks=all, with fewer replicas in sync than min.insync.replicas: strict\n"
+            refused = "refusing acks=all (fewer in-sync replicas than min.insync.replicas): strict\n"
             checks.that("and cluster status", eventually(lambda: refused in tool("cluster", "status"), 15, 0.5), tool("cluster", "status"))
             with leader.connect() as c:
                 checks.equal("acks=all is refused", c.produce("strict", batch([b"x"]))[0], 19)

@@ -142,7 +142,7 @@ def operate(checks, cluster):
         cluster.nodes[4].pause()
         code, _, why = cluster.tool("partition", "reassign", f"{TOPIC}:{partition}={target}", "--timeout", "2")
         checks.equal("a move to a broker that hangs is not finished in time", code, UNFINISHED)
-        checks.that("which is said", "goes on" in why, why)
+        checks.that("which is said", "have started continue" in why, why)
         moving = cluster.asked("partition", "list", "--reassigning")
         checks.equal("it is under way", [(m["topic"], m["partition"], m["adding"], m["removing"]) for m in moving],
                      [(TOPIC, partition, [4], [replicas[2]])])
@@ -250,7 +250,7 @@ def retire_controller(checks, cluster):
         checks.that("a fifth broker joins", cluster.add(5))
         code, said = decommission(cluster, cluster.status()["controller_id"])
         checks.equal("decommissioned", code, OK)
-        checks.that("the others vote", said.find("vote removed") > 0, said)
+        checks.that("the others vote", said.find(", no longer a voter") > 0, said)
         # Who only follows has to find the new leader.
         following = lambda: {r["node"]: r["directory"] is not None for r in cluster.status()["quorum"]["replicas"]}.get(5)  # noqa: E731
         checks.that("who follows has found the new leader", eventually(following, 15), cluster.status()["quorum"])

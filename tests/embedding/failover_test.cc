@@ -190,7 +190,7 @@ TEST_CASE("a temporary directory goes with its cluster; mistakes are told", "[cl
     Cluster cluster({.brokers = 1});
     directory = cluster.directory();
     CHECK(std::filesystem::exists(directory));
-    CHECK_THROWS_WITH(cluster.kill(2), "there is no broker 2: they are 1 to 1");
+    CHECK_THROWS_WITH(cluster.kill(2), "there is no broker 2: the brokers are 1 to 1");
     CHECK_THROWS_WITH(cluster.resume(1), "broker 1 is running");
     CHECK_FALSE(cluster.leader("no-such-topic", 0));
     CHECK(cluster.controller() == 1);

@@ -105,7 +105,7 @@ Status CallChannel::receive() {
     while (end_ - begin_ >= sizeof(int32_t)) {
       const auto size = load_be<int32_t>(buffer_.data() + begin_);
       if (size < 4 || static_cast<size_t>(size) > kAnswerBytesMax) {
-        return Error(ErrorCode::corrupt, "an answer of " + std::to_string(size) + " bytes");
+        return Error(ErrorCode::corrupt, "invalid response size: " + std::to_string(size) + " bytes");
       }
       const size_t whole = sizeof(int32_t) + static_cast<size_t>(size);
       if (end_ - begin_ < whole) break;
@@ -117,9 +117,9 @@ Status CallChannel::receive() {
 }
 
 Status CallChannel::answer(ByteView frame, int64_t now) {
-  if (under_way_ == unsent_) return Error(ErrorCode::corrupt, "an answer that nobody asked for");
+  if (under_way_ == unsent_) return Error(ErrorCode::corrupt, "a response without a request");
   const auto expected = load_be<int32_t>(slots_[first_].frame.data() + kCorrelationAt);
-  if (load_be<int32_t>(frame.data()) != expected) return Error(ErrorCode::corrupt, "answers out of order");
+  if (load_be<int32_t>(frame.data()) != expected) return Error(ErrorCode::corrupt, "responses out of order");
   TRY_ASSIGN(const Verdict verdict, calls_->judge(frame));
   if (verdict.code != ErrorCode::none) ++tally_.errors[verdict.code];
   finished(now);

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kNowhere = SIZE_MAX;
 
 Error malformed(const std::string& what) {
-  return Error(ErrorCode::corrupt, "a Fetch answer: " + what);
+  return Error(ErrorCode::corrupt, "malformed Fetch response: " + what);
 }
 
 }  // namespace
@@ -148,7 +148,8 @@ Result<bool> FetchChannel::step() {
     next = topics_left_ > 1 ? State::topic : State::head;
   }
   if (!r.ok()) {
-    if (kept() >= std::min<uint64_t>(frame_left_, kHeadBytesMax)) return malformed("what is between records");
+    if (kept() >= std::min<uint64_t>(frame_left_, kHeadBytesMax))
+      return malformed("invalid fields between the partitions");
     return false;
   }
   begin_ += r.position();
@@ -173,11 +174,12 @@ Result<bool> FetchChannel::read_head() {
   const int32_t session = r.read_i32();
   const uint32_t topics = r.read_uvarint();
   if (!r.ok()) {
-    if (kept() >= kHeadBytesMax) return malformed("its head");
+    if (kept() >= kHeadBytesMax) return malformed("invalid header");
     return false;
   }
-  if (!asked_ || id != correlation_id_) return malformed("nobody asked for it");
-  if (size <= 0 || r.position() > static_cast<size_t>(size) + sizeof(int32_t)) return malformed("its size");
+  if (!asked_ || id != correlation_id_) return malformed("no matching request");
+  if (size <= 0 || r.position() > static_cast<size_t>(size) + sizeof(int32_t))
+    return malformed("invalid size");
   begin_ += r.position();
   frame_left_ = static_cast<uint64_t>(size) + sizeof(int32_t) - r.position();
   topics_left_ = topics == 0 ? 0 : topics - 1;
@@ -205,19 +207,19 @@ Result<bool> FetchChannel::read_partition() {
   (void)r.read_i32();  // preferred replica
   const uint32_t size = r.read_uvarint();
   if (!r.ok()) {
-    if (kept() >= std::min<uint64_t>(frame_left_, kBufferBytes)) return malformed("a partition's head");
+    if (kept() >= std::min<uint64_t>(frame_left_, kBufferBytes)) return malformed("invalid partition header");
     return false;
   }
   const size_t place = number >= 0 && static_cast<size_t>(number) < place_.size()
                            ? place_[static_cast<size_t>(number)]
                            : kNowhere;
-  if (place == kNowhere) return malformed("partition " + std::to_string(number) + " was not asked for");
+  if (place == kNowhere) return malformed("partition " + std::to_string(number) + " was not requested");
   begin_ += r.position();
   frame_left_ -= r.position();
   if (code != 0) ++tally_.errors[error_from_wire(code)];
   current_ = &positions_[place];
   records_left_ = size == 0 ? 0 : size - 1;
-  if (records_left_ > frame_left_) return malformed("more records than bytes");
+  if (records_left_ > frame_left_) return malformed("the records are longer than the response");
   fruitful_ = fruitful_ || records_left_ > 0;
   state_ = records_left_ > 0 ? State::batch : State::partition_end;
   return true;
@@ -240,7 +242,7 @@ Result<bool> FetchChannel::read_batch() {
   const auto magic = static_cast<int8_t>(b[16]);
   if (magic != record::kMagic || last_delta < 0 || count < 0 || base < 0 ||
       length < static_cast<int32_t>(kBatchHeaderSize - record::kBatchLengthEnd)) {
-    return malformed("a batch header");
+    return malformed("invalid batch header");
   }
   const uint64_t whole = record::kBatchLengthEnd + static_cast<uint64_t>(length);
   if (whole > kBatchBytesMax) return malformed("a batch of " + std::to_string(whole) + " bytes");
@@ -262,7 +264,7 @@ Result<bool> FetchChannel::read_batch() {
     const auto batch = record::BatchView::parse(ByteView(b, needed));
     if (!batch.ok()) return batch.error();
     if (!batch->crc_matches())
-      return Error(ErrorCode::corrupt, "the CRC of the batch at " + std::to_string(base));
+      return Error(ErrorCode::corrupt, "wrong CRC in the batch at " + std::to_string(base));
     // Only the first batch may begin before the requested offset, and the topic is not compacted: there are
     // no gaps.
     if (base > current_->offset) {
@@ -297,7 +299,7 @@ Result<bool> FetchChannel::read_batch() {
 }
 
 Status FetchChannel::finish() {
-  if (frame_left_ != 0) return malformed("bytes behind its end");
+  if (frame_left_ != 0) return malformed("extra bytes at the end");
   ++tally_.requests;
   if (!fruitful_) ++tally_.empty;
   tally_.latency.record(now_ns() - asked_ns_);

@@ -124,7 +124,8 @@ Result<Json> phase(Session& session, Crowd& crowd, const std::string& what,
       row["pause_max_ms"] = static_cast<double>(pauses.max_ns()) / 1e6;
       return row;
     }
-    if (now_ns() - began > kGiveUpNs) return Error(ErrorCode::timed_out, what + ": the group did not agree");
+    if (now_ns() - began > kGiveUpNs)
+      return Error(ErrorCode::timed_out, what + ": the rebalance did not finish");
   }
 }
 

@@ -123,7 +123,7 @@ Result<int> connect_to(const PerfLoad& options, Session& session, const io::Endp
 Result<int16_t> acks_of(const std::string& text) {
   if (text == "all" || text == "-1") return int16_t{-1};
   if (text == "0" || text == "1") return static_cast<int16_t>(text == "1" ? 1 : 0);
-  return Error(ErrorCode::invalid_argument, "--acks is 0, 1 or all");
+  return Error(ErrorCode::invalid_argument, "--acks must be 0, 1 or all");
 }
 
 size_t batch_size_of(const RecordShape& shape) {
@@ -246,7 +246,7 @@ Status await_coordinator(Session& session, const std::string& group, const std::
     });
     const ErrorCode code = codes.ok() ? codes->at(tp) : codes.code();
     if (code == ErrorCode::none) return {};
-    if (session.mono_ms() > deadline) return Error(code, "group " + group + " takes no commits");
+    if (session.mono_ms() > deadline) return Error(code, "group " + group + " does not accept commits");
     TRY(session.pause(kLeaderPollMs));
   }
 }

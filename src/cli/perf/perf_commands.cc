@@ -52,7 +52,7 @@ ExitCode run(const PerfLoad& options, const Context& context) {
   // If requests were refused, the result does not measure the intended load.
   const uint64_t errors = outcome->calls.error_count() + outcome->fetches.error_count();
   if (errors > 0) {
-    complain(fmt::format("{} answers were errors", errors));
+    complain(fmt::format("{} responses had errors", errors));
     return ExitCode::refused;
   }
   return ExitCode::ok;
@@ -63,7 +63,8 @@ ExitCode run(const PerfConnections& options, const Context& context) {
   if (!session.ok()) return fail(session.error());
   const auto view = (*session)->metadata(std::vector<std::string>{});
   if (!view.ok()) return fail(view.error());
-  if (view->brokers().empty()) return fail(Error(ErrorCode::not_found, "the cluster names no broker"));
+  if (view->brokers().empty())
+    return fail(Error(ErrorCode::not_found, "the cluster's metadata lists no broker"));
   const io::Endpoint endpoint = view->brokers().begin()->second.endpoint;
   const auto costs = [&]() -> Result<std::vector<ProcessCost>> {
     std::vector<ProcessCost> all;
@@ -118,8 +119,9 @@ ExitCode run(const PerfConnections& options, const Context& context) {
     b["rss_bytes_per_connection"] = each;
     b["idle_cores"] = cores;
     brokers.push_back(std::move(b));
-    text += fmt::format("process {}: {:.0f} bytes resident each, {:.4f} cores while they are held\n",
-                        options.broker_pids[i], each, cores);
+    text +=
+        fmt::format("process {}: {:.0f} resident bytes per connection, {:.4f} cores while they are open\n",
+                    options.broker_pids[i], each, cores);
   }
   report["broker_processes"] = std::move(brokers);
   return give(report, text, "", context.output);

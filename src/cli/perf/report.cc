@@ -177,8 +177,9 @@ std::string report_text(const Json& j) {
   }
   const Json& g = j["generator"];
   const bool bound = g["bound"].is_boolean() && g["bound"].get<bool>();
-  line("generator", fmt::format("{:.2f} cores{}", number(g["cores"]),
-                                bound ? ": it may be what limits, compare CPU and not rates" : ""));
+  line("generator",
+       fmt::format("{:.2f} cores{}", number(g["cores"]),
+                   bound ? ": the generator may be the bottleneck; compare CPU use, not rates" : ""));
   line("congestion control", j["settings"]["congestion_control"].get<std::string>());
   return out;
 }

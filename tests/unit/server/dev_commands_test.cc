@@ -37,17 +37,17 @@ TEST_CASE("a line that is none is refused, saying why", "[dev_commands]") {
   CHECK(why("") == "there is no such command");
   CHECK(why("Kill 2") == "there is no such command");
   CHECK(why(" kill 2") == "there is no such command");
-  CHECK(why("kill") == "kill: which broker?");
-  CHECK(why("kill two") == "kill: which broker?");
-  CHECK(why("kill -1") == "kill: which broker?");
-  CHECK(why("kill  2") == "kill: which broker?");
-  CHECK(why("kill 99999999999") == "kill: which broker?");
-  CHECK(why("kill 2 clients") == "kill: more words than it takes");
-  CHECK(why("isolate 2 client") == "isolate: more words than it takes");
-  CHECK(why("isolate 2 clients 3") == "isolate: more words than it takes");
-  CHECK(why("status 1") == "status: more words than it takes");
+  CHECK(why("kill") == "kill: the broker number is missing or invalid");
+  CHECK(why("kill two") == "kill: the broker number is missing or invalid");
+  CHECK(why("kill -1") == "kill: the broker number is missing or invalid");
+  CHECK(why("kill  2") == "kill: the broker number is missing or invalid");
+  CHECK(why("kill 99999999999") == "kill: the broker number is missing or invalid");
+  CHECK(why("kill 2 clients") == "kill: too many arguments");
+  CHECK(why("isolate 2 client") == "isolate: too many arguments");
+  CHECK(why("isolate 2 clients 3") == "isolate: too many arguments");
+  CHECK(why("status 1") == "status: too many arguments");
   CHECK(why(std::string(kDevLineMax + 1, 'k')) == "the line is too long");
-  CHECK(why(std::string("kill 2\0", 7)) == "kill: which broker?");
+  CHECK(why(std::string("kill 2\0", 7)) == "kill: the broker number is missing or invalid");
 }
 
 TEST_CASE("answers carry a text or an error", "[dev_commands]") {

@@ -174,11 +174,11 @@ TEST_CASE("CLUSTER_ID counts when nothing else gives the id") {
 
 TEST_CASE("an unknown key is an error with the nearest one") {
   CHECK(contains(fault("log.dir=/a\nlog.dri=/b"),
-                 "test.properties:2: no key is called log.dri; did you mean log.dir?"));
+                 "test.properties:2: unknown key log.dri; did you mean log.dir?"));
   CHECK(contains(fault("advertised.listener=PLAINTEXT://a:1"), "did you mean advertised.listeners?"));
   CHECK(contains(fault("", {{"KAFKA_NUM_PARTITION", "1"}}),
-                 "KAFKA_NUM_PARTITION: no key is called num.partition; did you mean num.partitions?"));
-  CHECK(contains(fault("", {}, {"node.idd=1"}), "--set: no key is called node.idd; did you mean node.id?"));
+                 "KAFKA_NUM_PARTITION: unknown key num.partition; did you mean num.partitions?"));
+  CHECK(contains(fault("", {}, {"node.idd=1"}), "--set: unknown key node.idd; did you mean node.id?"));
   const std::string strange = fault("colour.of.the.sky=blue");
   CHECK(contains(strange, "colour.of.the.sky"));
   CHECK_FALSE(contains(strange, "did you mean"));
@@ -228,8 +228,8 @@ TEST_CASE("a malformed file is an error that names it") {
 TEST_CASE("the last of two equal keys counts, with a warning") {
   const ServerConfig c = good("num.partitions=1\nnum.partitions=bad\nnum.partitions=3\n");
   CHECK(c.number("num.partitions") == 3);
-  CHECK(notes_with(c, TraceLevel::warn, "num.partitions stands on lines 1 and 2") == 1);
-  CHECK(notes_with(c, TraceLevel::warn, "num.partitions stands on lines 2 and 3") == 1);
+  CHECK(notes_with(c, TraceLevel::warn, "num.partitions is set on lines 1 and 2") == 1);
+  CHECK(notes_with(c, TraceLevel::warn, "num.partitions is set on lines 2 and 3") == 1);
 }
 
 TEST_CASE("node.id and its older spelling") {
@@ -284,7 +284,7 @@ TEST_CASE("listeners of a stronger source replace what a weaker one advertises")
       {{"KAFKA_LISTENERS", "SSL://127.0.0.1:1"}, {"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "SSL:PLAINTEXT"}});
   REQUIRE(c.listeners.size() == 1);
   CHECK(c.listeners[0].advertised == HostPort{"127.0.0.1", 1});
-  CHECK(notes_with(c, TraceLevel::warn, "names PLAINTEXT, which is no listener any more") == 1);
+  CHECK(notes_with(c, TraceLevel::warn, "names PLAINTEXT, which is not in listeners") == 1);
 }
 
 TEST_CASE("two client listeners, inside and outside") {
@@ -301,7 +301,7 @@ TEST_CASE("two client listeners, inside and outside") {
 TEST_CASE("listeners that cannot be served are refused in words") {
   for (const char* protocol : {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}) {
     const std::string message = fault(std::string("listeners=") + protocol + "://:9093");
-    CHECK(contains(message, std::string(protocol) + " speaks " + protocol + ", which is not served yet"));
+    CHECK(contains(message, std::string(protocol) + " uses " + protocol + ", which is not supported yet"));
   }
   CHECK(
       contains(fault("listeners=CLIENT://:9092"), "add CLIENT:PLAINTEXT to listener.security.protocol.map"));
@@ -361,14 +361,14 @@ TEST_CASE("roles") {
   CHECK(contains(fault("process.roles=controller"), "needs a listener of its own"));
   CHECK(contains(fault("process.roles=controller\nlisteners=PLAINTEXT://:1,CONTROLLER://:2\n"
                        "controller.listener.names=CONTROLLER"),
-                 "this node is no broker"));
+                 "this node does not have the broker role"));
   const ServerConfig b = good(
       "process.roles=broker\nnode.id=4\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n"
       "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=3@127.0.0.1:9094\n");
   CHECK_FALSE(b.is_controller);
   CHECK(b.controller_listeners.size() == 1);
   CHECK(contains(fault("process.roles=broker\nnode.id=4\ncontroller.quorum.voters=3@127.0.0.1:9094"),
-                 "other nodes reach it there"));
+                 "other nodes connect to it"));
   CHECK(contains(fault("process.roles="), "process.roles"));
   CHECK(contains(fault("process.roles=leader"), "process.roles"));
 }
