@@ -2,6 +2,7 @@
 // group. The answers are the evidence for two rules of the checker.
 #pragma once
 
+#include "client/topic_partition.h"
 #include "sim/client_process.h"
 
 namespace millrace::sim {
