@@ -4,7 +4,7 @@
 #include <set>
 
 #include "base/trace_levels.h"
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "control/requests.h"
 #include "wire/messages/incremental_alter_configs.h"
 
@@ -34,7 +34,7 @@ Status check_change(const Resource& resource, size_t at) {
 
 // Changes all levels of a resource or none.
 Status alter(const Call& call, const Resource& resource, bool validate_only) {
-  Broker& broker = call.broker();
+  HandlerContext& broker = call.broker();
   if (resource.resource_name != std::to_string(broker.config().node_id.v)) {
     return Error(ErrorCode::invalid_request,
                  "The loggers of broker " + resource.resource_name + " are changed there");
@@ -86,7 +86,7 @@ Split split(const Call& call, Request& request) {
 }  // namespace
 
 Status alter_loggers_first(Call&& call, MutableByteView body,
-                           Status (*run)(Call&& call, MutableByteView body)) {
+                           const std::function<Status(Call&&, MutableByteView)>& run) {
   wire::Reader reader(body);
   Request request;
   TRY(decode(reader, call.version(), request));

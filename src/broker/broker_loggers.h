@@ -2,6 +2,8 @@
 // receives the request changes its own levels, and the controller gets the rest of the request.
 #pragma once
 
+#include <functional>
+
 #include "base/bytes.h"
 #include "base/result.h"
 #include "broker/call.h"
@@ -11,6 +13,6 @@ namespace millrace::broker {
 /// Sets the log levels that the request names, lets `run` handle its other resources, if there are any, and
 /// sends one response for both. Error: the body cannot be decoded, and nothing was answered.
 Status alter_loggers_first(Call&& call, MutableByteView body,
-                           Status (*run)(Call&& call, MutableByteView body));
+                           const std::function<Status(Call&&, MutableByteView)>& run);
 
 }  // namespace millrace::broker

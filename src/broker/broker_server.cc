@@ -5,7 +5,7 @@
 namespace millrace::broker {
 namespace {
 
-constexpr size_t kEarlyMax = 256;  // connections per loop that wait until the broker serves
+constexpr size_t kEarlyConnectionsMax = 256;  // connections per loop that wait until the broker serves
 constexpr int64_t kFirstBytesTimeoutMs = 5'000;
 
 }  // namespace
@@ -32,7 +32,7 @@ void BrokerServer::accept_client(const std::string& listener, io::Loop& loop,
   }
   // Clients connect repeatedly, and a client that closed its connection is not detected here, because nothing
   // reads it. So the oldest connection is dropped.
-  if (early_[i].size() == kEarlyMax) early_[i].pop_front();
+  if (early_[i].size() == kEarlyConnectionsMax) early_[i].pop_front();
   early_[i].emplace_back(listener, std::move(stream));
 }
 

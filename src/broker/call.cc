@@ -1,8 +1,16 @@
 #include "broker/call.h"
 
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 
 namespace millrace::broker {
+
+Call::Call(Call&&) noexcept = default;
+Call& Call::operator=(Call&&) noexcept = default;
+Call::~Call() = default;
+
+SharedCall share(Call call) {
+  return std::make_shared<Call>(std::move(call));
+}
 
 Now Call::now() const {
   return broker().environment().clock->now();

@@ -57,8 +57,10 @@ class Call {
         header_(std::move(header)),
         sink_(std::move(sink)),
         start_ns_(start_ns) {}
-  Call(Call&&) = default;
-  Call& operator=(Call&&) = default;
+  // Not inline: every handler would compile them again.
+  Call(Call&&) noexcept;
+  Call& operator=(Call&&) noexcept;
+  ~Call();
 
   int16_t version() const { return header_.request_api_version; }
   const wire::ApiInfo& api() const { return *api_; }
@@ -68,7 +70,7 @@ class Call {
   const std::shared_ptr<link::ConnectionContext>& shared_connection() const { return connection_; }
   int64_t start_ns() const { return start_ns_; }
   Shard& shard() const { return *shard_; }
-  Broker& broker() const { return shard_->broker; }
+  HandlerContext& broker() const { return shard_->broker; }
   const View& view() const { return *shard_->view; }
   io::Loop& loop() const { return *shard_->loop; }
   Now now() const;
@@ -111,8 +113,6 @@ class Call {
 
 /// A Call on the heap, for handlers that answer later (std::function needs copyable captures).
 using SharedCall = std::shared_ptr<Call>;
-inline SharedCall share(Call call) {
-  return std::make_shared<Call>(std::move(call));
-}
+SharedCall share(Call call);
 
 }  // namespace millrace::broker

@@ -4,8 +4,52 @@
 
 #include "broker/broker.h"
 #include "broker/broker_loggers.h"
+#include "broker/forwarding.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/unserved.h"
+#include "wire/messages/add_raft_voter.h"
+#include "wire/messages/alter_configs.h"
+#include "wire/messages/alter_partition_reassignments.h"
+#include "wire/messages/alter_replica_log_dirs.h"
+#include "wire/messages/api_versions.h"
+#include "wire/messages/create_acls.h"
+#include "wire/messages/create_partitions.h"
+#include "wire/messages/create_topics.h"
+#include "wire/messages/delete_acls.h"
+#include "wire/messages/delete_groups.h"
+#include "wire/messages/delete_records.h"
+#include "wire/messages/delete_topics.h"
+#include "wire/messages/describe_acls.h"
+#include "wire/messages/describe_cluster.h"
+#include "wire/messages/describe_configs.h"
+#include "wire/messages/describe_groups.h"
+#include "wire/messages/describe_log_dirs.h"
+#include "wire/messages/describe_producers.h"
+#include "wire/messages/describe_quorum.h"
+#include "wire/messages/describe_topic_partitions.h"
+#include "wire/messages/elect_leaders.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/find_coordinator.h"
+#include "wire/messages/heartbeat.h"
+#include "wire/messages/incremental_alter_configs.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/join_group.h"
+#include "wire/messages/leave_group.h"
+#include "wire/messages/list_config_resources.h"
+#include "wire/messages/list_groups.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/messages/list_partition_reassignments.h"
+#include "wire/messages/metadata.h"
+#include "wire/messages/offset_commit.h"
+#include "wire/messages/offset_delete.h"
+#include "wire/messages/offset_fetch.h"
+#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/produce.h"
+#include "wire/messages/remove_raft_voter.h"
+#include "wire/messages/sync_group.h"
+#include "wire/messages/unregister_broker.h"
+#include "wire/messages/update_features.h"
 #include "wire/reader.h"
 
 namespace millrace::broker {
@@ -117,10 +161,10 @@ Invoke find_handler(int16_t key) {
 }
 
 // Runs the request on the active controller's node: on this one, if there are no others.
-Status run_at_controller(Call&& call, MutableByteView body) {
+Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView body) {
   const auto key = static_cast<int16_t>(call.api().key);
   const Invoke handler = find_handler(key);
-  if (!call.broker().has_peers()) return handler(std::move(call), body);
+  if (!call.broker().config().has_peers()) return handler(std::move(call), body);
   if (body.size() > kForwardBytesMax)
     return Error(ErrorCode::limit_exceeded, "is too large to be passed on to the controller");
   ledger::ForwardRequest passed;
@@ -130,7 +174,7 @@ Status run_at_controller(Call&& call, MutableByteView body) {
   passed.listener = call.connection().listener;
   passed.body = Slice::copy_of(body);
   const SharedCall shared = share(std::move(call));
-  shared->broker().pass_on(std::move(passed), shared, [handler, shared](const ledger::ForwardRequest& r) {
+  forwarding.pass_on(std::move(passed), shared, [handler, shared](const ledger::ForwardRequest& r) {
     Bytes copy(r.body.view().begin(), r.body.view().end());
     (void)handler(std::move(*shared), copy);  // the dropped Call closes the connection
   });
@@ -196,9 +240,11 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   };
   Status done;
   if (api->key == wire::ApiKey::incremental_alter_configs) {
-    done = alter_loggers_first(call(), body, run_at_controller);
+    done = alter_loggers_first(call(), body, [this](Call&& rest, MutableByteView rest_body) {
+      return run_at_controller(broker_.forwarding(), std::move(rest), rest_body);
+    });
   } else if (kIsForController[static_cast<size_t>(key)]) {
-    done = run_at_controller(call(), body);
+    done = run_at_controller(broker_.forwarding(), call(), body);
   } else {
     done = handler(call(), body);
   }
@@ -227,7 +273,7 @@ void run_forwarded(Shard& shard, const ledger::ForwardRequest& request, ForwardS
 }
 
 size_t Dispatcher::connections_wanted(size_t loop_index) const {
-  const int64_t all = broker_.setting_int(*broker_.shard(loop_index).view->image, "max.connections");
+  const int64_t all = broker_.config().setting_int(*broker_.shard(loop_index).view->image, "max.connections");
   return std::max<size_t>(static_cast<size_t>(all) / broker_.environment().loops.size(), 1);
 }
 

@@ -11,6 +11,8 @@
 
 namespace millrace::broker {
 
+class Broker;
+
 class Dispatcher final : public link::Service {
  public:
   explicit Dispatcher(Broker& broker) : broker_(broker) {}

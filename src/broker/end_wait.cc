@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/broker.h"
-
 namespace millrace::broker {
 namespace {
 

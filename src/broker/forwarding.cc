@@ -1,10 +1,12 @@
-// Forwards requests for the active controller to its node, and answers the client with the response from
-// there.
+#include "broker/forwarding.h"
+
 #include <utility>
 
-#include "broker/broker.h"
 #include "broker/call.h"
+#include "broker/controller_channel.h"
 #include "broker/dispatcher.h"
+#include "broker/quorum.h"
+#include "broker/view_publisher.h"
 
 namespace millrace::broker {
 namespace {
@@ -15,15 +17,29 @@ constexpr int64_t kPassRetryMs = 50;
 
 }  // namespace
 
-struct Broker::Passing {
+struct Forwarding::Passing {
   ledger::ForwardRequest request;
   SharedCall call;
   std::function<void(const ledger::ForwardRequest&)> here;
   int64_t deadline_ms = 0;
 };
 
-void Broker::pass_on(ledger::ForwardRequest request, std::shared_ptr<Call> call,
-                     std::function<void(const ledger::ForwardRequest&)> here) {
+Forwarding::Forwarding(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
+                       Peers& peers, MetadataLedger& metadata, const Quorum& quorum)
+    : env_(env),
+      config_(config),
+      views_(views),
+      peers_(peers),
+      ledger_(metadata),
+      quorum_(quorum),
+      convergence_(*env.clock, [this](BrokerId broker, LogIndex index, int64_t timeout_ms,
+                                      std::function<void(bool)> done) {
+        peers_.ask(broker, ledger::kPublishedApi, ledger::encode(ledger::PublishedRequest{index}), timeout_ms,
+                   [done = std::move(done)](Result<MutableByteView> said) { done(said.ok()); });
+      }) {}
+
+void Forwarding::pass_on(ledger::ForwardRequest request, std::shared_ptr<Call> call,
+                         std::function<void(const ledger::ForwardRequest&)> here) {
   auto passing = std::make_shared<Passing>();
   passing->request = std::move(request);
   passing->call = std::move(call);
@@ -34,7 +50,7 @@ void Broker::pass_on(ledger::ForwardRequest request, std::shared_ptr<Call> call,
 
 // A request whose connection was lost is sent again, as Kafka's brokers do. If the change was made the first
 // time, the answer says that it exists already.
-void Broker::try_passing(std::shared_ptr<Passing> passing) {
+void Forwarding::try_passing(std::shared_ptr<Passing> passing) {
   const auto run_here = [passing] {
     passing->call->loop().post([passing] { passing->here(passing->request); });
   };
@@ -57,43 +73,43 @@ void Broker::try_passing(std::shared_ptr<Passing> passing) {
       reply(r);
     });
   }
-  if (leader_ == kNoBroker || leader_ == config_.node_id) return again();
+  if (quorum_.leader() == kNoBroker || quorum_.leader() == config_.node_id) return again();
   // Raft messages use the same connection: they must not wait behind more than one request of the largest
   // size.
-  if (peers_.unsent_bytes(leader_) > kForwardBytesMax) return again();
-  peers_.ask(leader_, ledger::kForwardApi, ledger::encode(passing->request), kOneAskMs,
+  if (peers_.unsent_bytes(quorum_.leader()) > kForwardBytesMax) return again();
+  peers_.ask(quorum_.leader(), ledger::kForwardApi, ledger::encode(passing->request), kOneAskMs,
              [this, reply, again](Result<MutableByteView> bytes) {
                if (!bytes.ok()) return again();
                Result<ledger::ForwardReply> said = ledger::decode_forward_reply(*bytes);
                if (!said.ok() || said->error == ErrorCode::not_controller) return again();
                auto answer = std::make_shared<ledger::ForwardReply>(std::move(*said));
-               ledger_.when_published(answer->applied_index, kSeenTimeoutMs,
+               ledger_.when_published(answer->applied_index, ControllerChannel::kSeenTimeoutMs,
                                       [reply, answer] { reply(*answer); });
              });
 }
 
-std::vector<BrokerId> Broker::living_others() const {
-  std::vector<BrokerId> out;
-  view_->image->brokers().for_each([&](const BrokerId& id, const meta::BrokerRef& b) {
-    if (id != config_.node_id && !b->fenced) out.push_back(id);
+void Forwarding::when_others_published(LogIndex index, std::function<void()> done) {
+  std::vector<BrokerId> others;
+  views_.image().brokers().for_each([&](const BrokerId& id, const meta::BrokerRef& b) {
+    if (id != config_.node_id && !b->fenced) others.push_back(id);
   });
-  return out;
+  convergence_.when_published(index, others, std::move(done));
 }
 
-void Broker::on_published_request(LogIndex index, std::function<void(bool)> done) {
+void Forwarding::on_published_request(LogIndex index, std::function<void(bool)> done) {
   ledger_.when_published(index, Convergence::kHoldMs,
                          [this, index, done = std::move(done)] { done(ledger_.published() >= index); });
 }
 
-void Broker::on_forward(ledger::ForwardRequest request,
-                        std::function<void(const ledger::ForwardReply&)> done) {
+void Forwarding::on_forward(ledger::ForwardRequest request,
+                            std::function<void(const ledger::ForwardReply&)> done) {
   if (!ledger_.leading() || stopping_) {
     ledger::ForwardReply reply;
     reply.error = ErrorCode::not_controller;
     done(reply);
     return;
   }
-  Shard& shard = *shards_[next_forward_loop_++ % shards_.size()];
+  Shard& shard = views_.shard(next_forward_loop_++ % env_.loops.size());
   // If another node becomes the controller meanwhile, this one answers "not the controller" for what it could
   // not finish. The client does not get this answer: the request is sent to the new controller. (A change of
   // voters keeps its answer, because removing the leader's own vote ends its leadership.)
@@ -119,8 +135,7 @@ void Broker::on_forward(ledger::ForwardRequest request,
                         return done(*reply);
                       }
                       reply->applied_index = ledger_.published();
-                      convergence_.when_published(reply->applied_index, living_others(),
-                                                  [reply, done] { done(*reply); });
+                      when_others_published(reply->applied_index, [reply, done] { done(*reply); });
                     });
                   }));
   });

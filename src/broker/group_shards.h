@@ -18,7 +18,8 @@
 
 namespace millrace::broker {
 
-inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
+struct BrokerConfig;
+struct BrokerEnvironment;
 
 using GroupRunner = ledger::MachineRunner<group::GroupShard, group::Token, group::Output,
                                           group::ClientContext, group::Response>;
@@ -47,6 +48,12 @@ std::shared_ptr<const GroupNews> group_news(const meta::Delta& delta, const meta
 /// limits. The partition's max.message.bytes limits what the coordinator may write at once.
 GroupRunner::Inform inform_group(group::GroupLimits limits, const partition::Partition& partition,
                                  std::shared_ptr<const GroupNews> news);
+
+/// Brings `view.groups` up to date: starts a coordinator for each partition of __consumer_offsets that is led
+/// here, informs those that continue and stops the others. `delta`: what changed from `before` to `view.image`.
+/// `registered`: `view.image` has the registration of this process. On the control loop.
+void update_groups(const BrokerEnvironment& env, const BrokerConfig& config, const meta::Delta& delta,
+                   const meta::Image& before, bool registered, View& view);
 
 /// The coordinator of `group`, or why there is none: coordinator_not_available (the topic is being created),
 /// not_coordinator.

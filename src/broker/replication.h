@@ -53,6 +53,8 @@ class Replication {
   void forget(const PartitionRef& partition);
   /// Partition::tick() has an ISR proposal for the controller.
   void propose(const PartitionRef& partition);
+  /// Limits what throttled replicas on this broker fetch from their leaders.
+  partition::ReplicationThrottle& throttle() { return *env_.throttle; }
   void close();
 
  private:

@@ -20,7 +20,7 @@
 
 namespace millrace::broker {
 
-class Broker;
+class HandlerContext;
 
 inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
 
@@ -83,7 +83,7 @@ struct Shard {
     view_waits.tell();
   }
 
-  Broker& broker;
+  HandlerContext& broker;
   size_t index;
   io::Loop* loop;
   std::shared_ptr<const View> view;

@@ -2,9 +2,8 @@
 
 #include <algorithm>
 
-#include "broker/broker.h"
-#include "broker/group_shards.h"
-#include "broker/handlers/handlers.h"
+#include "broker/broker_config.h"
+#include "broker/internal_topics.h"
 #include "meta/min_insync.h"
 
 namespace millrace::broker {
@@ -97,7 +96,8 @@ std::shared_ptr<const partition::PartitionConfig> PartitionConfigs::of(const met
   return made;
 }
 
-control::NewTopic automatic_topic(const Broker& broker, const meta::Image& image, const std::string& name) {
+control::NewTopic automatic_topic(const BrokerConfig& broker, const meta::Image& image,
+                                  const std::string& name) {
   control::NewTopic t;
   t.name = name;
   if (name == kOffsetsTopic) {
@@ -111,10 +111,6 @@ control::NewTopic automatic_topic(const Broker& broker, const meta::Image& image
     t.configs.push_back({"segment.bytes", broker.setting(image, "offsets.topic.segment.bytes")});
   }
   return t;
-}
-
-bool is_internal_topic(std::string_view name) {
-  return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state";
 }
 
 }  // namespace millrace::broker

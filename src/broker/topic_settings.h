@@ -12,7 +12,7 @@
 
 namespace millrace::broker {
 
-class Broker;
+struct BrokerConfig;
 
 /// The settings of the replicas on broker `self`.
 partition::PartitionConfig partition_config_of(const meta::TopicConfig& config, BrokerId self);
@@ -34,6 +34,7 @@ partition::ThrottledPartitions throttled_partitions(const std::vector<std::strin
 
 /// The request for a topic that is created because a client used it: with the broker's defaults, or for
 /// __consumer_offsets with the offsets.topic.* keys.
-control::NewTopic automatic_topic(const Broker& broker, const meta::Image& image, const std::string& name);
+control::NewTopic automatic_topic(const BrokerConfig& broker, const meta::Image& image,
+                                  const std::string& name);
 
 }  // namespace millrace::broker

@@ -12,6 +12,10 @@
 #include "meta/image.h"
 #include "partition/partition.h"
 
+namespace millrace::log {
+struct TopicPartition;
+}
+
 namespace millrace::broker {
 
 using PartitionRef = std::shared_ptr<partition::Partition>;
@@ -74,6 +78,9 @@ struct View {
     const PartitionRef& p = t->partitions[static_cast<size_t>(number)];
     return p ? &p : nullptr;
   }
+  /// The same by topic name.
+  PartitionRef partition_named(const log::TopicPartition& name) const;
+  std::vector<PartitionRef> hosted_partitions() const;
 };
 
 /// The error for a partition that is not hosted here. If this broker is its leader, the partition is in a

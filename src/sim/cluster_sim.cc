@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata_ledger.h"
 #include "check/timeline.h"
 #include "client/offsets.h"
 #include "ledger/raft_store.h"

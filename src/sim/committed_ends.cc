@@ -1,4 +1,5 @@
 #include "sim/committed_ends.h"
+#include "broker/metadata_ledger.h"
 
 #include <fmt/format.h>
 

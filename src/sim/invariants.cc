@@ -6,6 +6,8 @@
 
 #include "base/contains.h"
 #include "base/endian.h"
+#include "broker/metadata_ledger.h"
+#include "broker/partition_host.h"
 #include "record/batch_iterator.h"
 
 namespace millrace::sim {

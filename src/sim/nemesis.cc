@@ -6,6 +6,9 @@
 #include <set>
 
 #include "base/contains.h"
+#include "broker/membership.h"
+#include "broker/metadata_ledger.h"
+#include "broker/partition_host.h"
 #include "ledger/raft_store.h"
 #include "sim/log_files.h"
 
@@ -524,7 +527,7 @@ void Nemesis::note_cured() {
     if (core == nullptr) return false;
     if (id <= world_.knobs.voters && (!core->membership().is_voter(node.id()) || !core->may_vote()))
       return false;
-    bool whole = node.broker().is_registered(*node.view().image);
+    bool whole = node.broker().membership().is_registered(*node.view().image);
     node.view().image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
       for (const meta::Partition& p : topic->partitions) {
         if (contains(p.replicas, node.id()) && !contains(p.isr, node.id())) whole = false;

@@ -1,4 +1,5 @@
 #include "sim/node.h"
+#include "broker/partition_host.h"
 
 #include <algorithm>
 

@@ -6,6 +6,8 @@
 #include <string>
 
 #include "base/contains.h"
+#include "broker/metadata_ledger.h"
+#include "broker/partition_host.h"
 #include "group/partition_for.h"
 #include "sim/sim_retained.h"
 

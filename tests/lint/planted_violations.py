@@ -73,6 +73,7 @@ bool World::pread(int position) { return position > 0; }
 int total(int from) { return static_cast<int>(World(from).time(3)); }
 }  // namespace millrace
 """,
+    "src/broker/server.h": '#include "broker/broker.h"\n',
     "src/log/segment.h": """#pragma once
 #include "base/bytes.h"
 #include "io/disk.h"
@@ -102,6 +103,8 @@ PLANTED = [
     ("src/log/segment.h", '#include "index.h"', "include", "has no room"),
     ("src/log/segment.h", '#include "cellar/x.h"', "include", "no room is called"),
     ("src/log/segment.h", "#include <log/index.h>", "include", "quotes"),
+    ("src/broker/handlers/a.cc", '#include "broker/broker.h"', "include", "a handler includes"),
+    ("src/broker/handlers/a.cc", '#include "broker/server.h"', "include", "through src/broker/server.h"),
     ("src/cellar/x.h", "#pragma once", "ladder", "not in scripts/layers.txt"),
     ("src/stray.cc", "int x();", "include", "outside every room"),
     ("src/log/segment.h", "inline auto t() { return std::chrono::steady_clock::now(); }", "world", "clock"),

@@ -14,11 +14,13 @@
 #include <algorithm>
 
 #include "base/plants.h"
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/internal_topics.h"
 #include "broker/leader_hints.h"
 #include "broker/tick_appends.h"
 #include "record/validate.h"
+#include "wire/messages/produce.h"
 
 namespace millrace::broker {
 namespace {

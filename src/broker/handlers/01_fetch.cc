@@ -22,11 +22,13 @@
 #include <tuple>
 #include <vector>
 
-#include "broker/broker.h"
 #include "broker/fetch_sessions.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/leader_hints.h"
+#include "partition/replication_throttle.h"
 #include "replica/read_replica.h"
+#include "wire/messages/fetch.h"
 
 namespace millrace::broker {
 namespace {
@@ -428,7 +430,7 @@ class FetchRun final : public partition::DataWaiter,
 
   bool follows_racks() const {
     const std::optional<std::string> selector =
-        call_.broker().setting(*call_.view().image, "replica.selector.class");
+        call_.broker().config().setting(*call_.view().image, "replica.selector.class");
     return selector && selector->ends_with("RackAwareReplicaSelector");
   }
 

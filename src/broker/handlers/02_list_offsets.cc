@@ -6,9 +6,10 @@
 // A search by time reads the disk, so a request with such a search runs where blocking is allowed.
 #include <set>
 
-#include "broker/broker.h"
 #include "broker/end_wait.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/list_offsets.h"
 
 namespace millrace::broker {
 namespace {

@@ -18,9 +18,11 @@
 #include <utility>
 
 #include "broker/authorized_operations.h"
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/internal_topics.h"
 #include "control/topic_name.h"
+#include "wire/messages/metadata.h"
 
 namespace millrace::broker {
 namespace {
@@ -96,8 +98,8 @@ class MetadataRun {
     const bool may_create = call_.version() < 4 || request_.allow_auto_topic_creation;
     if (may_create) {
       if (is_internal_topic(*asked.name)) {
-        if (*asked.name == "__consumer_offsets") call_.broker().ensure_offsets_topic();
-      } else if (call_.broker().setting_bool(image_, "auto.create.topics.enable")) {
+        if (*asked.name == kOffsetsTopic) call_.broker().create_automatically(kOffsetsTopic);
+      } else if (call_.broker().config().setting_bool(image_, "auto.create.topics.enable")) {
         call_.broker().create_automatically(*asked.name);  // the client asks again until it exists
       }
     }

@@ -5,6 +5,7 @@
 
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/offset_commit.h"
 
 namespace millrace::broker {
 namespace {

@@ -5,6 +5,7 @@
 #include "broker/gather.h"
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/offset_fetch.h"
 
 namespace millrace::broker {
 namespace {

@@ -3,9 +3,11 @@
 // Only groups (type 0) have coordinators so far; transactions answer UNSUPPORTED_VERSION.
 #include <set>
 
-#include "broker/broker.h"
-#include "broker/group_shards.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/internal_topics.h"
+#include "group/partition_for.h"
+#include "wire/messages/find_coordinator.h"
 
 namespace millrace::broker {
 namespace {
@@ -33,7 +35,7 @@ CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_
   const meta::Image& image = *call.view().image;
   const meta::Topic* topic = image.topic(kOffsetsTopic);
   if (topic == nullptr || topic->partitions.size() == 0) {
-    call.broker().ensure_offsets_topic();
+    call.broker().create_automatically(kOffsetsTopic);
     return refuse(ErrorCode::coordinator_not_available, "the offsets topic is being created");
   }
   const int32_t number = group::partition_for(key, static_cast<int32_t>(topic->partitions.size()));

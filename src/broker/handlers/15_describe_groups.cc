@@ -6,6 +6,7 @@
 #include "broker/gather.h"
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/describe_groups.h"
 
 namespace millrace::broker {
 

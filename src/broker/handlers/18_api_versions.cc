@@ -5,10 +5,10 @@
 // and the range that is served (KIP-511). Clients take a closed connection for a broker older than 0.10.
 #include <algorithm>
 
-#include "broker/broker.h"
 #include "broker/dispatcher.h"
 #include "broker/handlers/handlers.h"
 #include "control/features.h"
+#include "wire/messages/api_versions.h"
 
 namespace millrace::broker {
 namespace {

@@ -2,8 +2,11 @@
 // the topic.
 //   4 -1 asks for the broker's default partitions and replication factor
 //   5 flexible, configs in the response | 7 topic id
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/partition_host.h"
+#include "wire/messages/create_topics.h"
 
 namespace millrace::broker {
 namespace {
@@ -47,7 +50,7 @@ CreateResponse::CreatableTopicResult created_topic(control::CreatedTopic& t) {
 
 void handle(Call call, wire::CreateTopicsRequest& request) {
   // If this is the only broker, a topic that it cannot place is refused before anything is recorded.
-  const Status room = call.broker().has_peers() ? Status() : call.broker().host().may_place();
+  const Status room = call.broker().config().has_peers() ? Status() : call.broker().host().may_place();
   if (!room.ok()) {
     CreateResponse response;
     for (auto& t : request.topics) {
@@ -67,22 +70,22 @@ void handle(Call call, wire::CreateTopicsRequest& request) {
     ask.topics.push_back(new_topic(t));
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(shared->loop(), std::move(ask),
-                                  [shared, names = std::move(names)](Result<control::CreateTopicsReply> r) {
-                                    CreateResponse response;
-                                    if (r.ok()) {
-                                      for (control::CreatedTopic& t : r->topics)
-                                        response.topics.push_back(created_topic(t));
-                                    } else {
-                                      for (const std::string& name : names) {
-                                        auto& t = response.topics.emplace_back();
-                                        t.name = name;
-                                        t.error_code = static_cast<int16_t>(wire_code(r.code()));
-                                        t.error_message = r.error().message;
-                                      }
-                                    }
-                                    shared->reply(response);
-                                  });
+  shared->broker().controller().ask_from(
+      shared->loop(), std::move(ask),
+      [shared, names = std::move(names)](Result<control::CreateTopicsReply> r) {
+        CreateResponse response;
+        if (r.ok()) {
+          for (control::CreatedTopic& t : r->topics) response.topics.push_back(created_topic(t));
+        } else {
+          for (const std::string& name : names) {
+            auto& t = response.topics.emplace_back();
+            t.name = name;
+            t.error_code = static_cast<int16_t>(wire_code(r.code()));
+            t.error_message = r.error().message;
+          }
+        }
+        shared->reply(response);
+      });
 }
 
 }  // namespace millrace::broker

@@ -7,9 +7,11 @@
 // are committed.
 #include <set>
 
-#include "broker/broker.h"
 #include "broker/end_wait.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/internal_topics.h"
+#include "wire/messages/delete_records.h"
 
 namespace millrace::broker {
 namespace {

@@ -2,8 +2,9 @@
 // transactions are not served yet.
 //   2 flexible | 3 the producer's id and epoch (KIP-360): without a transactional id it gets a new id
 //   4 PRODUCER_FENCED
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/init_producer_id.h"
 
 namespace millrace::broker {
 

@@ -1,6 +1,9 @@
 // DescribeAcls (29), CreateAcls (30), DeleteAcls (31), versions 1-3. There is no authorizer, so each answers
 // SECURITY_DISABLED, which admin tools accept.
 #include "broker/handlers/handlers.h"
+#include "wire/messages/create_acls.h"
+#include "wire/messages/delete_acls.h"
+#include "wire/messages/describe_acls.h"
 
 namespace millrace::broker {
 namespace {

@@ -7,9 +7,10 @@
 #include <utility>
 
 #include "base/contains.h"
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "meta/config_view.h"
+#include "wire/messages/describe_configs.h"
 
 namespace millrace::broker {
 namespace {

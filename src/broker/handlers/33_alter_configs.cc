@@ -3,8 +3,11 @@
 // (KIP-339).
 //
 // The changes of one resource are all made or none; they are in force when the reply is sent.
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/alter_configs.h"
+#include "wire/messages/incremental_alter_configs.h"
 
 namespace millrace::broker {
 namespace {
@@ -60,10 +63,10 @@ void handle(Call call, wire::AlterConfigsRequest& request) {
     asked.push_back(out.resource);
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(shared->loop(), std::move(ask),
-                                  [shared, asked](Result<control::AlterConfigsReply> r) {
-                                    reply_alter<wire::AlterConfigsResponse>(*shared, asked, r);
-                                  });
+  shared->broker().controller().ask_from(shared->loop(), std::move(ask),
+                                         [shared, asked](Result<control::AlterConfigsReply> r) {
+                                           reply_alter<wire::AlterConfigsResponse>(*shared, asked, r);
+                                         });
 }
 
 void handle(Call call, wire::IncrementalAlterConfigsRequest& request) {
@@ -81,10 +84,10 @@ void handle(Call call, wire::IncrementalAlterConfigsRequest& request) {
     asked.push_back(out.resource);
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(shared->loop(), std::move(ask),
-                                  [shared, asked](Result<control::AlterConfigsReply> r) {
-                                    reply_alter<wire::IncrementalAlterConfigsResponse>(*shared, asked, r);
-                                  });
+  shared->broker().controller().ask_from(
+      shared->loop(), std::move(ask), [shared, asked](Result<control::AlterConfigsReply> r) {
+        reply_alter<wire::IncrementalAlterConfigsResponse>(*shared, asked, r);
+      });
 }
 
 }  // namespace millrace::broker

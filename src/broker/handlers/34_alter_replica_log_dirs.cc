@@ -2,8 +2,9 @@
 //   2 flexible
 // Answered when the moves are recorded; DescribeLogDirs shows their progress. REPLICA_NOT_AVAILABLE: this
 // broker has no replica of the partition; if it gets one later, the replica is created in that directory.
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/alter_replica_log_dirs.h"
 
 namespace millrace::broker {
 
@@ -16,7 +17,7 @@ void handle(Call call, wire::AlterReplicaLogDirsRequest& request) {
   auto job = std::make_shared<Job>();
   job->request = std::move(request);
   job->call = share(std::move(call));
-  Broker& broker = job->call->broker();
+  HandlerContext& broker = job->call->broker();
   broker.environment().control_loop->post([&broker, job] {
     for (const auto& d : job->request.dirs) {
       for (const auto& t : d.topics) {

@@ -7,8 +7,11 @@
 #include <map>
 #include <set>
 
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/partition_host.h"
+#include "broker/replica_moves.h"
+#include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::broker {
 namespace {
@@ -87,7 +90,7 @@ void handle(Call call, wire::DescribeLogDirsRequest& request) {
   }
   job->view = call.shard().view;
   job->call = share(std::move(call));
-  Broker& broker = job->call->broker();
+  HandlerContext& broker = job->call->broker();
   broker.environment().control_loop->post([&broker, job] {
     job->directories = broker.host().directories();
     job->copies = broker.moves().copies();

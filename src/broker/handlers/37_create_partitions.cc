@@ -1,6 +1,8 @@
 // CreatePartitions (37), versions 0-3: partitions can grow, never shrink.
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/create_partitions.h"
 
 namespace millrace::broker {
 
@@ -21,7 +23,7 @@ void handle(Call call, wire::CreatePartitionsRequest& request) {
     }
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(
+  shared->broker().controller().ask_from(
       shared->loop(), std::move(ask),
       [shared, names = std::move(names)](Result<control::CreatePartitionsReply> r) {
         wire::CreatePartitionsResponse response;

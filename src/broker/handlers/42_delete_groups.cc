@@ -2,6 +2,7 @@
 #include "broker/gather.h"
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/delete_groups.h"
 
 namespace millrace::broker {
 

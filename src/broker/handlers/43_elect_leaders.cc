@@ -2,8 +2,11 @@
 //   1 election type, top-level error | 2 flexible
 #include <map>
 
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/named_partitions.h"
+#include "wire/messages/elect_leaders.h"
 
 namespace millrace::broker {
 
@@ -23,7 +26,7 @@ void handle(Call call, wire::ElectLeadersRequest& request) {
   }
   auto asked = ask.partitions;
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(
+  shared->broker().controller().ask_from(
       shared->loop(), std::move(ask),
       [shared, asked = std::move(asked)](Result<control::ElectLeadersReply> r) {
         wire::ElectLeadersResponse response;

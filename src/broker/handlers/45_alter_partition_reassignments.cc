@@ -1,7 +1,10 @@
 // AlterPartitionReassignments (45), versions 0-1: moves replicas to other brokers, or cancels a move.
 //   1 whether the number of replicas may change
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/named_partitions.h"
+#include "wire/messages/alter_partition_reassignments.h"
 
 namespace millrace::broker {
 
@@ -21,7 +24,7 @@ void handle(Call call, wire::AlterPartitionReassignmentsRequest& request) {
   }
   const bool factor_may_change = ask.allow_replication_factor_change;
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(
+  shared->broker().controller().ask_from(
       shared->loop(), std::move(ask),
       [shared, factor_may_change](Result<control::AlterReassignmentsReply> r) {
         wire::AlterPartitionReassignmentsResponse response;

@@ -1,7 +1,10 @@
 // ListPartitionReassignments (46), version 0: the moves in progress, of some partitions or of all.
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/named_partitions.h"
 #include "control/ongoing_reassignments.h"
+#include "wire/messages/list_partition_reassignments.h"
 
 namespace millrace::broker {
 
@@ -17,7 +20,7 @@ void handle(Call call, wire::ListPartitionReassignmentsRequest& request) {
     }
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().read_controller(
+  shared->broker().controller().read_from(
       shared->loop(),
       [asked = std::move(asked)](const control::Controller& c) {
         return control::list_reassignments(c.image(), c.index(), asked);

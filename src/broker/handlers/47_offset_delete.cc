@@ -2,6 +2,7 @@
 // subscribes.
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/offset_delete.h"
 
 namespace millrace::broker {
 

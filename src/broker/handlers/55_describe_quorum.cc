@@ -4,8 +4,11 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/partition_host.h"
+#include "broker/quorum_description.h"
+#include "wire/messages/describe_quorum.h"
 
 namespace millrace::broker {
 namespace {

@@ -1,7 +1,9 @@
 // UpdateFeatures (57), versions 0-2: the levels of the cluster's features (KIP-584), all or nothing.
 //   0 whether a downgrade is allowed | 1 upgrade type, validate only | 2 no results per feature
-#include "broker/broker.h"
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/update_features.h"
 
 namespace millrace::broker {
 
@@ -20,7 +22,7 @@ void handle(Call call, wire::UpdateFeaturesRequest& request) {
     }
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().ask_controller(
+  shared->broker().controller().ask_from(
       shared->loop(), std::move(ask), [shared](Result<control::UpdateFeaturesReply> r) {
         wire::UpdateFeaturesResponse response;
         const control::Outcome whole = r.ok() ? r->outcome : control::Outcome{r.code(), r.error().message};

@@ -1,8 +1,9 @@
 // DescribeCluster (60), versions 0-2.
 //   1 endpoint type (controllers are not served on a client listener) | 2 fenced brokers
 #include "broker/authorized_operations.h"
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/describe_cluster.h"
 
 namespace millrace::broker {
 

@@ -2,8 +2,9 @@
 // (KIP-664). There are no transactions, so no producer has an open one.
 #include <set>
 
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/describe_producers.h"
 
 namespace millrace::broker {
 namespace {

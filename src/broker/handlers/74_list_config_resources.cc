@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include "base/contains.h"
-#include "broker/broker.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/list_config_resources.h"
 
 namespace millrace::broker {
 

@@ -3,8 +3,9 @@
 #include <algorithm>
 
 #include "broker/authorized_operations.h"
-#include "broker/broker.h"
 #include "broker/handlers/handlers.h"
+#include "broker/internal_topics.h"
+#include "wire/messages/describe_topic_partitions.h"
 
 namespace millrace::broker {
 namespace {

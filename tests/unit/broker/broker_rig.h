@@ -9,10 +9,12 @@
 
 #include "broker/broker.h"
 #include "broker/call.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"
 #include "support/memory_disk.h"
+#include "wire/reader.h"
 
 namespace millrace::broker::test_rig {
 
@@ -26,6 +28,7 @@ struct BrokerRig {
   test::SeededRandom random;
   MetricsRegistry metrics;
   Broker broker{environment(), config()};
+  HandlerContext& context = broker.shard(0).broker;
   std::shared_ptr<link::ConnectionContext> connection = std::make_shared<link::ConnectionContext>();
   const Uuid topic{{7}};
   std::vector<meta::Record> records;

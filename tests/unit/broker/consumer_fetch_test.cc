@@ -1,6 +1,7 @@
 // A consumer's fetches: when they are answered, and with how much.
 #include "broker_rig.h"
 #include "support/partition_rig.h"
+#include "wire/messages/fetch.h"
 
 namespace millrace::broker {
 namespace {
@@ -86,7 +87,7 @@ TEST_CASE("a batch that does not fit into what is left of an answer counts as mo
 TEST_CASE("who reads old records comes on although others have used up the budget", "[fetch]") {
   ReadRig r;
   r.restart_cold();
-  const auto all = ColdReadBudget::take(r.broker.cold_reads(false), kColdReadBytesMax);
+  const auto all = ColdReadBudget::take(r.context.cold_reads(false), kColdReadBytesMax);
   const auto waits = r.fetch(0, 1, 1 << 20);
   CHECK_FALSE(waits->has_value());
   r.loop.advance(kWaitMs);

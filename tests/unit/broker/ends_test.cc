@@ -1,6 +1,8 @@
 // Ends that clients ask for: records that were acknowledged with acks=1 are among them, though they are
 // synced, and copied to other replicas, a moment later.
 #include "led_partitions_rig.h"
+#include "wire/messages/delete_records.h"
+#include "wire/messages/list_offsets.h"
 
 namespace millrace::broker {
 namespace {

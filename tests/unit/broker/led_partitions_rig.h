@@ -9,6 +9,7 @@
 
 #include "broker_rig.h"
 #include "support/partition_rig.h"
+#include "wire/messages/produce.h"
 
 namespace millrace::broker::test_rig {
 

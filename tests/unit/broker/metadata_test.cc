@@ -1,5 +1,6 @@
 // Metadata while leaders are in doubt: what waits, for what, and how long; what a broker that is cut off says
 // of itself.
+#include "wire/messages/metadata.h"
 #include "broker_rig.h"
 #include "support/partition_rig.h"
 
@@ -166,7 +167,7 @@ TEST_CASE("a leader that is cut off names neither its partitions' leader nor its
   CHECK(rig.partition(**doubted).error_code == static_cast<int16_t>(ErrorCode::leader_not_available));
   CHECK((*doubted)->brokers.size() == 3);
 
-  rig.broker.standing().set_aside(true);
+  rig.context.standing().set_aside(true);
   const auto aside = rig.everything();
   REQUIRE(*aside);
   CHECK((*aside)->brokers.size() == 2);

@@ -5,6 +5,7 @@
 #include "broker/tick_appends.h"
 #include "broker_rig.h"
 #include "support/partition_rig.h"
+#include "wire/messages/produce.h"
 
 namespace millrace::broker {
 namespace {

@@ -3,6 +3,7 @@
 
 #include "broker_rig.h"
 #include "support/partition_rig.h"
+#include "wire/messages/fetch.h"
 
 namespace millrace::broker {
 namespace {
@@ -223,12 +224,12 @@ TEST_CASE("a cold batch that does not fit behind others is left for the next fet
 
 TEST_CASE("a fetch of a replica is heard", "[fetch]") {
   FollowedRig rig;
-  rig.broker.standing().hold_until(rig.clock.now().mono_ms, 3'000);
-  CHECK_FALSE(rig.broker.standing().hears(BrokerId(2), rig.clock.now().mono_ms));
+  rig.context.standing().hold_until(rig.clock.now().mono_ms, 3'000);
+  CHECK_FALSE(rig.context.standing().hears(BrokerId(2), rig.clock.now().mono_ms));
   rig.begin();
   rig.clock.advance(600);
-  CHECK(rig.broker.standing().hears(BrokerId(2), rig.clock.now().mono_ms));
-  CHECK_FALSE(rig.broker.standing().hears(BrokerId(3), rig.clock.now().mono_ms));
+  CHECK(rig.context.standing().hears(BrokerId(2), rig.clock.now().mono_ms));
+  CHECK_FALSE(rig.context.standing().hears(BrokerId(3), rig.clock.now().mono_ms));
 }
 
 }  // namespace millrace::broker

@@ -1,6 +1,8 @@
 // Requests for partitions whose log is at rest: files are opened on the pool, never on a data loop.
 #include "broker_rig.h"
 #include "support/partition_rig.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/offset_for_leader_epoch.h"
 
 namespace millrace::broker {
 namespace {

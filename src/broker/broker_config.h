@@ -1,0 +1,81 @@
+// What a broker is built from: its environment (loops, disk, network, clock) and its configuration. Neither
+// changes while the broker exists, so any thread may read them.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/metrics.h"
+#include "base/trace.h"
+#include "base/trace_levels.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "io/host.h"
+#include "io/loop.h"
+#include "io/network.h"
+#include "io/random.h"
+#include "ledger/quorum_messages.h"
+#include "meta/image.h"
+#include "partition/shared_sync.h"
+
+namespace millrace::broker {
+
+struct BrokerEnvironment {
+  std::vector<io::Loop*> loops;  // data loops; requests run to completion here
+  io::Loop* control_loop = nullptr;
+  io::Disk* disk = nullptr;
+  io::Network* network = nullptr;
+  const io::Clock* clock = nullptr;
+  io::Random* random = nullptr;
+  const io::Host* host = nullptr;
+  MetricsRegistry* metrics = nullptr;
+  Trace trace;
+  TraceLevels* trace_levels = nullptr;  // levels of the lines of `trace`; null: fixed
+  /// Called once, on the control loop, when every data directory has failed. The broker then serves nothing
+  /// and the process should end.
+  std::function<void()> on_all_directories_failed;
+};
+
+/// Sizes that have no configuration key; tests use a small metadata log.
+struct MetadataLogSizes {
+  size_t snapshot_every_bytes = size_t{20} << 20;
+  int64_t trailing_entries = 1000;        // entries that stay in the log behind a snapshot
+  size_t snapshot_chunk_bytes = 1 << 20;  // of a snapshot, in one message
+};
+
+struct BrokerConfig {
+  BrokerId node_id{1};
+  std::string cluster_id;  // empty: taken from the directories, or generated
+  std::vector<std::string> log_dirs;
+  std::vector<meta::Endpoint> advertised;  // one per client listener
+  // The metadata quorum. Without voters and bootstrap servers this node is the whole quorum.
+  std::vector<ledger::NodeAddress> voters;  // controller.quorum.voters
+  std::vector<io::Endpoint> bootstrap;      // controller.quorum.bootstrap.servers
+  std::optional<meta::Endpoint> internal;   // where other nodes reach this one
+  int64_t election_timeout_ms = 1000;
+  size_t metadata_append_bytes = 1 << 20;  // metadata log entries in one message
+  bool is_broker = true;                   // registers and hosts partitions
+  bool is_controller = true;               // may found a metadata quorum
+  std::optional<std::string> rack;
+  std::shared_ptr<const meta::ConfigValues>
+      settings;  // from the properties file, for DescribeConfigs and defaults
+  size_t fetch_bytes_max = 55 * 1024 * 1024;
+  MetadataLogSizes metadata_log;
+  /// Segment size of every partition. May be below the configurable minimum: simulations use small segments.
+  std::optional<int32_t> segment_bytes;
+  partition::SharedSync::Options shared_sync;
+
+  /// Whether there may be other nodes. If so, requests for the controller are forwarded.
+  bool has_peers() const { return internal.has_value(); }
+  /// The value of a broker key that is in force: from `image`, else from `settings`, else the default.
+  std::optional<std::string> setting(const meta::Image& image, std::string_view key) const;
+  /// The same, for keys that always have a value of that type.
+  bool setting_bool(const meta::Image& image, std::string_view key) const;
+  int64_t setting_int(const meta::Image& image, std::string_view key) const;
+};
+
+}  // namespace millrace::broker

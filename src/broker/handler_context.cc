@@ -1,0 +1,102 @@
+#include "broker/handler_context.h"
+
+#include <utility>
+
+#include "broker/automatic_topics.h"
+#include "broker/housekeeping.h"
+#include "broker/partition_host.h"
+#include "broker/producer_ids.h"
+#include "broker/quorum.h"
+#include "broker/replica_moves.h"
+#include "broker/replication.h"
+#include "broker/view_publisher.h"
+#include "log/file_names.h"
+#include "partition/replication_throttle.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr size_t kNameBytesMax = 255;  // of a directory
+
+}  // namespace
+
+HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig& config,
+                               const ViewPublisher& views, PartitionHost& host, Quorum& quorum,
+                               ControllerChannel& controller, AutomaticTopics& automatic_topics,
+                               ProducerIds& producer_ids, Replication& replication, ReplicaMoves& moves,
+                               Housekeeping& housekeeping, partition::Standing& standing)
+    : env_(env),
+      config_(config),
+      views_(views),
+      host_(host),
+      quorum_(quorum),
+      controller_(controller),
+      automatic_topics_(automatic_topics),
+      producer_ids_(producer_ids),
+      replication_(replication),
+      moves_(moves),
+      housekeeping_(housekeeping),
+      standing_(standing),
+      cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
+      last_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
+      replicas_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
+      leader_throttle_(std::make_shared<partition::ReplicationThrottle>()),
+      fetch_session_slots_(config.setting_int(views.image(), "max.incremental.fetch.session.cache.slots")) {}
+
+const std::string& HandlerContext::cluster_id() const {
+  return host_.cluster_id();
+}
+
+void HandlerContext::on_isr_proposal(const PartitionRef& partition) {
+  env_.control_loop->post([this, partition] { replication_.propose(partition); });
+}
+
+void HandlerContext::create_automatically(std::string_view topic) {
+  env_.control_loop->post([this, name = std::string(topic)] { automatic_topics_.create(name); });
+}
+
+void HandlerContext::next_producer_id(io::Loop& home, std::function<void(Result<ProducerId>)> done) {
+  env_.control_loop->post([this, &home, done = std::move(done)]() mutable {
+    producer_ids_.next([&home, done = std::move(done)](Result<ProducerId> id) {
+      home.post([done, id = std::move(id)]() mutable { done(std::move(id)); });
+    });
+  });
+}
+
+void HandlerContext::describe_quorum(io::Loop& home, std::function<void(Result<QuorumDescription>)> done) {
+  env_.control_loop->post([this, &home, done = std::move(done)] {
+    Result<QuorumDescription> r = quorum_.describe();
+    home.post([done, r = std::move(r)]() mutable { done(std::move(r)); });
+  });
+}
+
+void HandlerContext::change_voters(io::Loop& home, raft::ChangeKind kind, BrokerId node,
+                                   const Uuid& directory, std::function<void(Status)> done) {
+  env_.control_loop->post([this, &home, kind, node, directory, done = std::move(done)] {
+    quorum_.change_voters(kind, node, directory, [&home, done](Status s) {
+      home.post([done, s = std::move(s)]() mutable { done(std::move(s)); });
+    });
+  });
+}
+
+void HandlerContext::request_checkpoint() {
+  housekeeping_.request_checkpoint();
+}
+
+ErrorCode HandlerContext::change_directory(const log::TopicPartition& partition, const std::string& path) {
+  const std::optional<size_t> directory = host_.directory_named(path);
+  if (!directory) return ErrorCode::log_dir_not_found;
+  if (host_.states()[*directory]->failed()) return ErrorCode::kafka_storage_error;
+  if (log::future_directory_name(partition.topic, partition.partition, Uuid()).size() > kNameBytesMax)
+    return ErrorCode::invalid_topic_exception;
+  const PartitionRef here = views_.newest().partition_named(partition);
+  if (!here) {
+    host_.prefer(partition, *directory);
+    return ErrorCode::replica_not_available;
+  }
+  if (here->offline()) return ErrorCode::kafka_storage_error;
+  moves_.move(here, *directory);
+  return ErrorCode::none;
+}
+
+}  // namespace millrace::broker

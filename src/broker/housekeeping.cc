@@ -1,0 +1,168 @@
+#include "broker/housekeeping.h"
+
+#include <utility>
+
+#include "broker/image_applier.h"
+#include "broker/partition_host.h"
+#include "broker/replica_moves.h"
+#include "broker/view_publisher.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr std::string_view kCheckpointInterval = "log.flush.offset.checkpoint.interval.ms";
+constexpr std::string_view kRetentionInterval = "log.retention.check.interval.ms";
+constexpr int64_t kHousekeepingStepMs = 1'000;
+
+}  // namespace
+
+Housekeeping::Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config,
+                           const ViewPublisher& views, PartitionHost& host, ImageApplier& applier,
+                           ReplicaMoves& moves)
+    : env_(env),
+      config_(config),
+      views_(views),
+      host_(host),
+      applier_(applier),
+      moves_(moves),
+      cleaner_(cleaner_environment()),
+      scrubber_(
+          {env.control_loop, env.disk, env.clock, env.random, env.metrics, env.trace.named("scrub")},
+          [this] { return views_.newest().hosted_partitions(); }, [this] { return scrubber_settings(); }),
+      disk_watch_({env.control_loop, env.disk, env.clock, env.trace.named("storage")}),
+      write_refusals_(config.node_id, env.trace.named("broker")) {}
+
+Cleaner::Environment Housekeeping::cleaner_environment() {
+  Cleaner::Environment e;
+  e.loop = env_.control_loop;
+  e.disk = env_.disk;
+  e.clock = env_.clock;
+  e.random = env_.random;
+  e.metrics = env_.metrics;
+  e.trace = env_.trace.named("cleaner");
+  e.partitions = [this] { return views_.newest().hosted_partitions(); };
+  e.settings = [this] {
+    return cleaner_settings(meta::ConfigView(views_.image(), config_.node_id, *config_.settings));
+  };
+  e.on_cleaned = [this] { request_checkpoint(); };
+  return e;
+}
+
+Scrubber::Settings Housekeeping::scrubber_settings() const {
+  return {config_.setting_int(views_.image(), "log.scrub.bytes.per.second"),
+          config_.setting_int(views_.image(), "log.scrub.interval.ms")};
+}
+
+void Housekeeping::start() {
+  const int64_t now = env_.clock->now().mono_ms;
+  retention_due_ms_ = now + config_.setting_int(views_.image(), kRetentionInterval);
+  checkpoint_due_ms_ = now + config_.setting_int(views_.image(), kCheckpointInterval);
+  env_.control_loop->call_after(kHousekeepingStepMs, [this] { step(); });
+  cleaner_.start();
+  scrubber_.start();
+}
+
+void Housekeeping::stop(std::function<void()> done) {
+  disk_watch_.stop();
+  scrubber_.stop();
+  cleaner_.stop(std::move(done));
+}
+
+void Housekeeping::step() {
+  if (stopping_) return;
+  const int64_t at = env_.clock->now().mono_ms;
+  if (at >= retention_due_ms_) {
+    retention_due_ms_ = at + config_.setting_int(views_.image(), kRetentionInterval);
+    run_retention();
+  }
+  applier_.retry_unopened();
+  note_full_directories();
+  resume_moves();
+  if (host_.take_closed_compacted()) cleaner_.look_now();
+  if (at >= checkpoint_due_ms_ || checkpoint_wanted_) {
+    checkpoint_due_ms_ = at + config_.setting_int(views_.image(), kCheckpointInterval);
+    checkpoint_wanted_ = false;
+    run_checkpoint();
+  }
+  env_.control_loop->call_after(kHousekeepingStepMs, [this] { step(); });
+}
+
+// Continues the moves that the last stop or crash interrupted, once it is known which partitions are here.
+void Housekeeping::resume_moves() {
+  if (!applier_.settled()) return;
+  moves_.resume([this](const log::TopicPartition& p) { return views_.newest().partition_named(p); });
+}
+
+void Housekeeping::run_retention() {
+  auto all = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
+  env_.disk->run(
+      *env_.control_loop,
+      [this, all] {
+        for (const PartitionRef& p : *all) p->keep_house(env_.clock->now());
+      },
+      [this] { request_checkpoint(); });
+}
+
+void Housekeeping::request_checkpoint() {
+  env_.control_loop->post([this] { checkpoint_wanted_ = true; });
+}
+
+void Housekeeping::run_checkpoint() {
+  if (checkpointing_ || stopping_) return;
+  checkpointing_ = true;
+  auto all = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
+  bool changed = applier_.take_partitions_gone();
+  for (const PartitionRef& p : *all) changed = p->take_changed() || changed;
+  env_.disk->run(
+      *env_.control_loop,
+      [this, all, changed, known = host_.checkpoints()] {
+        // This writes indexes, which is too slow for the loop that votes and sends heartbeats.
+        for (const PartitionRef& p : *all) p->checkpoint(*env_.control_loop);
+        if (!changed) return;
+        if (const Status s = host_.write_checkpoints(*all, known); !s.ok())
+          trace_.error("checkpoints: {}", s.error().message);
+      },
+      [this] {
+        checkpointing_ = false;
+        if (after_checkpoint_) std::exchange(after_checkpoint_, nullptr)();
+      });
+}
+
+void Housekeeping::after_checkpoint(std::function<void()> then) {
+  if (!checkpointing_) return then();
+  after_checkpoint_ = std::move(then);
+}
+
+void Housekeeping::on_applied(const std::vector<Uuid>& topics) {
+  write_refusals_.look(views_.newest(), topics);
+}
+
+void Housekeeping::watch_disks() {
+  DiskWatch::Handlers handlers;
+  handlers.floor_setting = [this] { return config_.setting_int(views_.image(), "log.dirs.free.bytes.min"); };
+  handlers.on_low = [this](const std::string& directory) { make_room(directory); };
+  disk_watch_.start(host_.states(), std::move(handlers));
+}
+
+void Housekeeping::note_full_directories() {
+  std::set<std::string> full;
+  for (const auto& state : host_.states())
+    if (state->full()) full.insert(state->path());
+  if (write_refusals_.note_full(std::move(full))) write_refusals_.look_at_all(views_.newest());
+}
+
+// Runs retention at once, and deletes files without waiting for file.delete.delay.ms.
+void Housekeeping::make_room(const std::string& directory) {
+  if (making_room_ || stopping_) return;
+  making_room_ = true;
+  auto partitions = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
+  std::erase_if(*partitions, [&](const PartitionRef& p) { return p->directory() != directory; });
+  env_.disk->run(
+      *env_.control_loop,
+      [this, partitions] {
+        for (const PartitionRef& p : *partitions) p->keep_house(env_.clock->now(), true);
+      },
+      [this] { making_room_ = false; });
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,77 @@
+// What a broker does with its logs without a request: retention, checkpoints, compaction, the scrub, watching
+// the free space, and repeating work that could not be done earlier. Runs on the control loop; everything that
+// blocks runs on the disk's thread pool.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "broker/broker_config.h"
+#include "broker/cleaner.h"
+#include "broker/disk_watch.h"
+#include "broker/scrubber.h"
+#include "broker/write_refusals.h"
+
+namespace millrace::broker {
+
+class ImageApplier;
+class PartitionHost;
+class ReplicaMoves;
+class ViewPublisher;
+
+class Housekeeping {
+ public:
+  Housekeeping(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
+               PartitionHost& host, ImageApplier& applier, ReplicaMoves& moves);
+
+  /// Begins to watch the free space. Call it when the data directories are open.
+  void watch_disks();
+  /// Starts all other work. Call it once, when the broker has registered.
+  void start();
+  /// Asks for the checkpoints to be written soon. From any loop.
+  void request_checkpoint();
+  /// Call it when a view is published in which these topics have changed.
+  void on_applied(const std::vector<Uuid>& topics);
+  /// Which topics refuse writes on this broker, as text for the operator; empty if none does.
+  std::string refused_writes() const { return write_refusals_.text(); }
+
+  // The steps of the stop, in order.
+  /// No retention and no checkpoint begins from now on.
+  void begin_stop() { stopping_ = true; }
+  /// Ends the other work; `done` runs when the last step of a compaction is finished.
+  void stop(std::function<void()> done);
+  /// Calls `then` when the running checkpoint is written, at once if there is none.
+  void after_checkpoint(std::function<void()> then);
+
+ private:
+  Cleaner::Environment cleaner_environment();
+  Scrubber::Settings scrubber_settings() const;
+  void step();
+  void run_retention();
+  void run_checkpoint();
+  void resume_moves();
+  void note_full_directories();
+  void make_room(const std::string& directory);
+
+  const BrokerEnvironment& env_;
+  const BrokerConfig& config_;
+  const Trace trace_ = env_.trace.named("broker");
+  const ViewPublisher& views_;
+  PartitionHost& host_;
+  ImageApplier& applier_;
+  ReplicaMoves& moves_;
+  Cleaner cleaner_;
+  Scrubber scrubber_;
+  DiskWatch disk_watch_;
+  WriteRefusals write_refusals_;
+  int64_t retention_due_ms_ = 0;   // monotonic
+  int64_t checkpoint_due_ms_ = 0;  // monotonic
+  bool checkpoint_wanted_ = false;
+  bool checkpointing_ = false;
+  std::function<void()> after_checkpoint_;
+  bool making_room_ = false;
+  bool stopping_ = false;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,107 @@
+// Turns committed metadata into partitions and roles, one image at a time. Each change is planned on the control
+// loop; partitions are removed, opened and made leaders on the disk's thread pool; then the result is published
+// as a View. Runs on the control loop.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "broker/broker_config.h"
+#include "broker/view.h"
+
+namespace millrace::broker {
+
+class Membership;
+class PartitionHost;
+class Peers;
+class ReplicaMoves;
+class Replication;
+class ViewPublisher;
+
+class ImageApplier {
+ public:
+  struct Events {
+    /// The work on this image begins.
+    std::function<void(const meta::Image&)> on_begin;
+    /// Its view is published. `topics`: those that were changed or deleted.
+    std::function<void(const std::vector<Uuid>& topics)> on_applied;
+  };
+
+  ImageApplier(const BrokerEnvironment& env, const BrokerConfig& config, ViewPublisher& views,
+               PartitionHost& host, Peers& peers, const Membership& membership, Replication& replication,
+               const ReplicaMoves& moves, Events events);
+
+  /// Queues an image; `delta` is what changed since the one before. `published` is called when the view has
+  /// been posted to every loop.
+  void on_committed(std::shared_ptr<const meta::Image> image, meta::Delta delta,
+                    std::function<void()> published);
+  /// Tries again to open partitions for which there was no space, or which start again from empty.
+  void retry_unopened();
+  /// Call it when a replica has moved to another data directory.
+  void on_moved(const partition::Partition& partition);
+  /// No change begins while ReplicaMoves::exchanging(). Call this when the exchange has ended.
+  void resume() {
+    if (!changing_) next_change();
+  }
+  /// Calls `done` when the running change has ended, at once if there is none. Images that are committed after
+  /// that are dropped.
+  void stop(std::function<void()> done);
+
+  /// Whether partitions are being opened, removed or given a role.
+  bool changing() const { return changing_; }
+  /// Whether it is known which partitions belong here: the broker is registered, and no topic or change waits.
+  bool settled() const;
+  /// Whether a topic was deleted since the last call.
+  bool take_partitions_gone() { return std::exchange(partitions_gone_, false); }
+
+ private:
+  struct Change;
+
+  void next_change();
+  void plan_topic(Change& change, const Uuid& id);
+  partition::Partition::Leadership leadership_of(const meta::Image& image,
+                                                 const meta::Partition& state) const;
+  void retry_role_of(const partition::Partition& partition);
+  void settle_role(const PartitionRef& partition, const meta::Partition& state);
+  /// Another broker leads the partition, and the replica here is neither in the ISR nor in the ELR.
+  bool is_expendable(const meta::Partition& state) const;
+  bool may_put_aside(const partition::Partition& partition, const meta::Partition& state) const;
+  void put_aside(Change& change, PartitionRef& partition);
+  void tell_leaders_of_brokers(const meta::Image& image);
+  void run_change(std::shared_ptr<Change> change);
+  void open_and_lead(const std::shared_ptr<Change>& change);
+  void run_jobs(const std::shared_ptr<Change>& change, size_t jobs, std::function<void(size_t)> one,
+                std::function<void()> done);
+  void finish_change(const std::shared_ptr<Change>& change);
+  void note_departures(const Change& change, View& next) const;
+  void note_addresses(const Change& change);
+  partition::PartitionConfig partition_config(const meta::Image& image, std::string_view topic) const;
+
+  const BrokerEnvironment& env_;
+  const BrokerConfig& config_;
+  const Trace trace_ = env_.trace.named("broker");
+  ViewPublisher& views_;
+  PartitionHost& host_;
+  Peers& peers_;
+  const Membership& membership_;
+  Replication& replication_;
+  const ReplicaMoves& moves_;
+  const Events events_;
+  std::deque<std::shared_ptr<Change>> changes_;
+  bool changing_ = false;
+  std::set<Uuid> withheld_;  // topics whose roles wait for the registration
+  bool strays_reported_ = false;
+  // Partitions that could not be opened for lack of space, or were put aside; tried again.
+  std::map<Uuid, std::set<int32_t>> unopened_;
+  bool partitions_gone_ = false;
+  std::function<void()> stop_wanted_;  // continues stop() after the running change
+  bool stopped_ = false;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,290 @@
+#include "broker/quorum.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/seat.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr int64_t kJoinEveryMs = 500;
+// Election timeouts without a message, after which a voter sends a join request: it may have been removed.
+constexpr int64_t kForgottenElections = 4;
+constexpr int64_t kLearnerSilenceMs = 10'000;
+constexpr size_t kJoinedMax = 10'000;
+constexpr int64_t kJoinTimeoutMs = 2'000;
+constexpr int64_t kHandOverTimeoutMs = 1'500;
+constexpr int64_t kHandOverStepMs = 20;
+constexpr int64_t kVoterChangeTimeoutMs = 10'000;
+
+}  // namespace
+
+Quorum::Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
+               MetadataLedger& metadata)
+    : env_(env), config_(config), seat_(seat), peers_(peers), ledger_(metadata) {}
+
+void Quorum::start(Events events) {
+  if (stopping_) return;
+  const ledger::Founding& founding = seat_.founding();
+  seat_.settle();
+  MetadataLedger::Start start;
+  start.quorum.self = config_.node_id;
+  start.quorum.initial = founding.membership();
+  start.quorum.may_vote = founding.may_vote;
+  start.quorum.directory = seat_.directory();
+  start.quorum.election_timeout_ms = config_.election_timeout_ms;
+  start.quorum.append_bytes_max = config_.metadata_append_bytes;
+  start.quorum.heartbeat_ms = std::max<int64_t>(config_.election_timeout_ms / 5, 1);
+  start.quorum.trailing_entries = config_.metadata_log.trailing_entries;
+  start.quorum.snapshot_chunk_bytes = config_.metadata_log.snapshot_chunk_bytes;
+  start.snapshot_every_bytes = config_.metadata_log.snapshot_every_bytes;
+  start.cluster_id = founding.cluster_id;
+  start.settings = config_.settings;
+  start.on_committed = std::move(events.on_committed);
+  start.on_leader = [this, then = std::move(events.on_leader)](BrokerId leader) {
+    note_leader(leader);
+    then(leader);
+  };
+  start.on_failure = std::move(events.on_failure);
+  leader_heard_ms_ = env_.clock->now().mono_ms;
+  ledger_.start(std::move(start));
+  keep_joined();
+}
+
+// Hands the metadata log to the voter that has most of it: then the next election does not wait for a
+// timeout.
+void Quorum::hand_over(std::function<void()> done) {
+  BrokerId to = kNoBroker;
+  if (ledger_.leading()) {
+    LogIndex best{-1};
+    for (const raft::PeerStatus& p : ledger_.runner().peers()) {
+      if (!ledger_.runner().membership().is_voter(p.node) || p.match <= best) continue;
+      best = p.match;
+      to = p.node;
+    }
+  }
+  if (to == kNoBroker || !ledger_.runner().transfer_leadership(to).ok()) return done();
+  const int64_t until_ms = env_.clock->now().mono_ms + kHandOverTimeoutMs;
+  auto wait = std::make_shared<std::function<void()>>();
+  *wait = [this, until_ms, done = std::move(done), weak = std::weak_ptr<std::function<void()>>(wait)] {
+    const auto self = weak.lock();
+    if (!ledger_.leading() || env_.clock->now().mono_ms >= until_ms || !self) return done();
+    env_.control_loop->call_after(kHandOverStepMs, [self] { (*self)(); });
+  };
+  env_.control_loop->call_after(kHandOverStepMs, [wait] { (*wait)(); });
+}
+
+Uuid Quorum::id() const {
+  return seat_.known() ? seat_.founding().quorum_id() : Uuid();
+}
+
+void Quorum::note_leader(BrokerId leader) {
+  leader_ = leader;
+  told_leader_ = kNoBroker;
+  joined_directories_.clear();  // nodes send their ids to each new leader
+  leader_heard_ms_ = env_.clock->now().mono_ms;
+  if (leader != kNoBroker) trace_.info("node {} leads the metadata log", leader.v);
+}
+
+// A node that is not a member of the quorum asks to be admitted, and asks again if no messages arrive. A node
+// that does not vote sends each new leader the directory id with which it follows; so does a voter that has
+// lost its directory. A voter without messages for a long time asks, too: it may have been removed, and a
+// removed node is not notified.
+void Quorum::keep_joined() {
+  if (stopping_ || !ledger_.runner().started()) return;
+  env_.control_loop->call_after(kJoinEveryMs, [this] { keep_joined(); });
+  forget_silent_learners();
+  seat_.note_others_vote();
+  const raft::Membership& members = ledger_.runner().membership();
+  const int64_t silent_ms = env_.clock->now().mono_ms - leader_heard_ms_;
+  const bool outside = !members.contains(config_.node_id);
+  const bool votes = members.is_voter(config_.node_id) && ledger_.runner().may_vote();
+  const bool forgotten = votes && silent_ms >= kForgottenElections * config_.election_timeout_ms;
+  if ((votes && !forgotten) || joining_ || !config_.internal || leader_ == config_.node_id) return;
+  // A node that leads again, in a new term, does not have the directory id any more.
+  const Term term = ledger_.runner().term();
+  const bool untold = leader_ != kNoBroker && (told_leader_ != leader_ || told_term_ != term);
+  const bool silent = silent_ms >= config_.election_timeout_ms;
+  if (!outside && !untold && !silent) return;
+  std::vector<ledger::NodeAddress> known = peers_.addresses();
+  // If the leader is silent, another node is asked.
+  if (silent && known.size() > 1) {
+    std::erase_if(known, [this](const ledger::NodeAddress& a) { return a.node == leader_; });
+  }
+  BrokerId ask = join_hint_.value_or(untold && !silent ? leader_ : kNoBroker);
+  join_hint_.reset();
+  if (ask == kNoBroker && !known.empty()) ask = known[env_.random->next_u64() % known.size()].node;
+  if (ask == kNoBroker) return;
+  ledger::JoinRequest request;
+  request.cluster_id = seat_.founding().cluster_id;
+  request.quorum_id = seat_.founding().quorum_id();
+  request.directory = seat_.directory();
+  request.address = {config_.node_id, {config_.internal->host, config_.internal->port}};
+  joining_ = true;
+  peers_.ask(ask, ledger::kJoinApi, ledger::encode(request), kJoinTimeoutMs,
+             [this, ask, term](Result<MutableByteView> answer) {
+               joining_ = false;
+               if (!answer.ok()) return;
+               const Result<ledger::JoinReply> reply = ledger::decode_join_reply(*answer);
+               if (!reply.ok()) return;
+               if (reply->error == ErrorCode::none) {
+                 told_leader_ = ask;
+                 told_term_ = term;
+                 return;
+               }
+               if (reply->error == ErrorCode::not_controller && reply->leader != kNoBroker) {
+                 join_hint_ = reply->leader;
+               } else if (reply->error != ErrorCode::not_controller) {
+                 trace_.warn("the quorum does not let this node in: {}", reply->message);
+               }
+             });
+}
+
+// A member that neither votes nor is registered as a broker, and is silent, is removed. If it comes back, it
+// asks to be admitted again.
+void Quorum::forget_silent_learners() {
+  if (!ledger_.leading()) return;
+  const int64_t now_ms = env_.clock->now().mono_ms;
+  const raft::Membership& members = ledger_.runner().membership();
+  for (const raft::PeerStatus& p : ledger_.runner().peers()) {
+    if (!members.is_learner(p.node) || now_ms - p.last_heard_mono_ms < kLearnerSilenceMs) continue;
+    if (ledger_.controller()->image().broker(p.node) != nullptr) continue;
+    trace_.info("node {} follows the metadata log no more", p.node.v);
+    (void)ledger_.runner().change_membership(raft::ChangeKind::remove, p.node);  // if it fails: next time
+    return;                                                                      // one change at a time
+  }
+}
+
+void Quorum::on_raft_message(raft::Message message) {
+  if (stopping_ || !ledger_.runner().started()) return;
+  if (message.from == leader_) leader_heard_ms_ = env_.clock->now().mono_ms;
+  ledger_.runner().step(std::move(message));
+}
+
+ledger::HelloReply Quorum::on_hello() const {
+  return seat_.hello(leader_);
+}
+
+ledger::JoinReply Quorum::on_join(const ledger::JoinRequest& request) {
+  if (!seat_.known() || !ledger_.leading()) return {ErrorCode::not_controller, "not the leader", leader_};
+  if (request.cluster_id != seat_.founding().cluster_id) {
+    return {ErrorCode::inconsistent_cluster_id, "this is cluster " + seat_.founding().cluster_id.to_string(),
+            config_.node_id};
+  }
+  if (!request.quorum_id.is_zero() && request.quorum_id != seat_.founding().quorum_id()) {
+    return {ErrorCode::inconsistent_cluster_id, "this is another quorum, though of the same cluster id",
+            config_.node_id};
+  }
+  const BrokerId node = request.address.node;
+  if (node == config_.node_id) return {ErrorCode::invalid_request, "the leader has this node id", node};
+  peers_.set_address(node, request.address.endpoint);
+  if (joined_directories_.size() < kJoinedMax) joined_directories_[node] = request.directory;
+  if (ledger_.runner().membership().contains(node)) {
+    ledger_.runner().restart_peer(node);
+    return {};
+  }
+  const Result<LogIndex> added = ledger_.runner().change_membership(raft::ChangeKind::add_learner, node);
+  if (!added.ok() && added.code() != ErrorCode::concurrent_transactions) {
+    return {added.code(), added.error().message, config_.node_id};
+  }
+  return {};
+}
+
+Result<QuorumDescription> Quorum::describe() const {
+  if (!ledger_.leading()) return Error(ErrorCode::not_controller, "this node does not lead the metadata log");
+  const ledger::RaftRunner& raft = ledger_.runner();
+  QuorumDescription q;
+  q.leader = config_.node_id;
+  q.term = raft.term();
+  q.committed = raft.commit_index();
+  const Now now = env_.clock->now();
+  const std::vector<raft::PeerStatus> peers = raft.peers();
+  const std::vector<ledger::NodeAddress> addresses = peers_.addresses();
+  const auto add = [&](BrokerId node, bool voter, const Uuid& directory, bool heard) {
+    QuorumDescription::Replica& r = q.replicas.emplace_back();
+    r.node = node;
+    r.voter = voter;
+    r.directory = directory;
+    if (node == config_.node_id) {
+      r.end = raft.end_index();
+      r.heard_wall_ms = now.wall_ms;
+      r.endpoint = config_.internal;
+      return;
+    }
+    for (const raft::PeerStatus& p : peers) {
+      if (p.node != node || !heard) continue;
+      r.end = p.match;
+      if (p.last_heard_mono_ms > 0) r.heard_wall_ms = now.wall_ms - (now.mono_ms - p.last_heard_mono_ms);
+    }
+    for (const ledger::NodeAddress& a : addresses) {
+      if (a.node != node || !config_.internal) continue;
+      r.endpoint = *config_.internal;
+      r.endpoint->host = a.endpoint.host;
+      r.endpoint->port = a.endpoint.port;
+    }
+  };
+  // A voter that follows with another directory is listed twice: as a silent voter, and as a node without a
+  // vote.
+  for (const BrokerId v : raft.membership().voters) {
+    const Uuid directory = voting_directory(v);
+    const auto joined = joined_directories_.find(v);
+    const bool lost =
+        joined != joined_directories_.end() && joined->second != directory && v != config_.node_id;
+    add(v, true, directory, !lost);
+    if (lost) add(v, false, joined->second, true);
+  }
+  for (const BrokerId l : raft.membership().learners) {
+    const auto joined = joined_directories_.find(l);
+    add(l, false, joined == joined_directories_.end() ? Uuid{} : joined->second, true);
+  }
+  return q;
+}
+
+Uuid Quorum::voting_directory(BrokerId node) const {
+  if (const Uuid* directory = ledger_.runner().membership().directory_of(node)) return *directory;
+  for (const ledger::FoundingVoter& v : seat_.founding().voters) {
+    if (v.node == node) return v.directory;
+  }
+  return {};
+}
+
+void Quorum::change_voters(raft::ChangeKind kind, BrokerId node, const Uuid& directory,
+                           const std::function<void(Status)>& done) {
+  if (!ledger_.leading()) return done(Error(ErrorCode::not_controller, "this node does not lead the log"));
+  const raft::Membership& members = ledger_.runner().membership();
+  Uuid votes_with;
+  if (kind == raft::ChangeKind::promote_learner) {
+    if (members.is_voter(node)) return done(Error(ErrorCode::duplicate_voter, "it votes already"));
+    if (!members.is_learner(node)) {
+      return done(Error(ErrorCode::invalid_request, "no such node follows the metadata log: start it first"));
+    }
+    const auto joined = joined_directories_.find(node);
+    if (joined == joined_directories_.end()) {
+      return done(Error(ErrorCode::invalid_request,
+                        "the node has not said yet which directory it follows with: try again"));
+    }
+    if (!directory.is_zero() && joined->second != directory) {
+      return done(
+          Error(ErrorCode::invalid_request, "the node follows with directory " + joined->second.to_string()));
+    }
+    votes_with = joined->second;
+  } else if (!members.is_voter(node)) {
+    return done(Error(ErrorCode::voter_not_found, "it does not vote"));
+  } else if (!directory.is_zero() && voting_directory(node) != directory) {
+    return done(
+        Error(ErrorCode::voter_not_found, "it votes with directory " + voting_directory(node).to_string()));
+  }
+  const Result<LogIndex> changed = ledger_.runner().change_membership(kind, node, votes_with);
+  if (!changed.ok()) {
+    const ErrorCode code =
+        changed.code() == ErrorCode::invalid_argument ? ErrorCode::invalid_request : changed.code();
+    return done(Error(code, changed.error().message));
+  }
+  ledger_.when_published(*changed, kVoterChangeTimeoutMs, [this, index = *changed, done] {
+    if (ledger_.committed() >= index) return done({});
+    done(Error(ErrorCode::request_timed_out, "the change is not committed yet"));
+  });
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,78 @@
+// This node as a member of the metadata quorum, once it has a seat (broker/seat.h). It tracks the leader of the
+// metadata log and asks to be admitted. While this node is the leader, it admits and removes other nodes and
+// changes the voters. Runs on the control loop.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+
+#include "broker/broker_config.h"
+#include "broker/metadata_ledger.h"
+#include "broker/quorum_description.h"
+
+namespace millrace::broker {
+
+class Seat;
+
+class Quorum {
+ public:
+  /// As in MetadataLedger::Start.
+  struct Events {
+    MetadataLedger::OnCommitted on_committed;
+    std::function<void(BrokerId leader)> on_leader;
+    std::function<void(const Error&)> on_failure;
+  };
+
+  Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
+         MetadataLedger& metadata);
+
+  /// Starts the metadata log. The seat must be recorded.
+  void start(Events events);
+  /// If this node leads the metadata log, makes another voter the leader. Calls `done` after that, or after a
+  /// short timeout.
+  void hand_over(std::function<void()> done);
+  /// Raft messages are dropped from now on, and no join request is sent.
+  void begin_stop() { stopping_ = true; }
+
+  /// Zero until the quorum is known.
+  Uuid id() const;
+  /// The leader of the metadata log, or kNoBroker.
+  BrokerId leader() const { return leader_; }
+  /// Error: not_controller, unless this node is the leader.
+  Result<QuorumDescription> describe() const;
+  /// Promotes a follower of the metadata log to voter, or removes a voter; `done` runs when the change is
+  /// committed. Errors: not_controller, duplicate_voter, voter_not_found, invalid_request,
+  /// concurrent_transactions, request_timed_out.
+  void change_voters(raft::ChangeKind kind, BrokerId node, const Uuid& directory,
+                     const std::function<void(Status)>& done);
+
+  // Requests of other nodes (broker/internal_service.h).
+  void on_raft_message(raft::Message message);
+  ledger::HelloReply on_hello() const;
+  ledger::JoinReply on_join(const ledger::JoinRequest& request);
+
+ private:
+  void note_leader(BrokerId leader);
+  void keep_joined();
+  void forget_silent_learners();
+  /// The directory id with which `node` votes, as far as the quorum knows.
+  Uuid voting_directory(BrokerId node) const;
+
+  const BrokerEnvironment& env_;
+  const BrokerConfig& config_;
+  const Trace trace_ = env_.trace.named("broker");
+  Seat& seat_;
+  Peers& peers_;
+  MetadataLedger& ledger_;
+  BrokerId leader_ = kNoBroker;                  // of the metadata log
+  int64_t leader_heard_ms_ = 0;                  // when something last arrived from the leader
+  std::optional<BrokerId> join_hint_;            // the leader as another node named it
+  BrokerId told_leader_ = kNoBroker;             // the leader that has this node's directory id
+  Term told_term_{0};                            // the term in which it was told
+  std::map<BrokerId, Uuid> joined_directories_;  // of the nodes that joined while this one led
+  bool joining_ = false;
+  bool stopping_ = false;
+};
+
+}  // namespace millrace::broker
