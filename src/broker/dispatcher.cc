@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "broker/append_queue.h"
 #include "broker/broker.h"
 #include "broker/broker_loggers.h"
 #include "broker/forwarding.h"
@@ -222,8 +223,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   if (handler == nullptr || !api->served()) return refuse(*api, "is not served");
   const int64_t start_ns = broker_.environment().clock->mono_ns();
   // A request that follows a produce on the same connection must see the produced records.
-  if (api->key != wire::ApiKey::produce && shard.gathered && shard.gathered->any_of(*context))
-    shard.gathered->append_now();
+  if (api->key != wire::ApiKey::produce && shard.appends->any_of(*context)) shard.appends->append_now();
   if (!api->serves(version)) {
     if (api->key == wire::ApiKey::api_versions) {
       wire::Writer writer;

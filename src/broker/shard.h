@@ -15,11 +15,11 @@
 #include "broker/refused_batches.h"
 #include "broker/view.h"
 #include "io/loop.h"
-#include "link/connection_context.h"
 #include "record/codec.h"
 
 namespace millrace::broker {
 
+class AppendQueue;
 class HandlerContext;
 
 inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
@@ -45,16 +45,6 @@ class ParkedFetch {
  public:
   virtual ~ParkedFetch() = default;
   virtual void answer_now() = 0;
-};
-
-/// Produce requests whose batches are not appended yet; they are appended at the end of the tick.
-class GatheredProduces {
- public:
-  virtual ~GatheredProduces() = default;
-  /// Whether one of them arrived on this connection.
-  virtual bool any_of(const link::ConnectionContext& connection) const = 0;
-  /// Appends them at once, because another operation must come after them.
-  virtual void append_now() = 0;
 };
 
 /// The callbacks that wait on a loop for the next view. Each is called once.
@@ -94,7 +84,7 @@ struct Shard {
   FetchSessions fetch_sessions{};
   std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};  // the latest of each broker id
   ViewWaits view_waits{};
-  std::shared_ptr<GatheredProduces> gathered{};  // null before the first Produce
+  std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};
 };
 

@@ -3,7 +3,7 @@
 // small batch, and with many producers, or one that does not wait for replies, a tick often has several
 // batches for a partition.
 //
-// Owned by a loop's Shard and used on that loop. No collected batch outlives the tick.
+// Owned by a loop's AppendQueue and used on that loop. No collected batch outlives the tick.
 #pragma once
 
 #include <cstdint>

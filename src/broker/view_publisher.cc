@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "broker/append_queue.h"
 #include "broker/handler_context.h"
 #include "broker/shard.h"
 
@@ -18,6 +19,7 @@ ViewPublisher::~ViewPublisher() = default;
 Shard& ViewPublisher::add_loop(io::Loop& loop, HandlerContext& context) {
   shards_.push_back(std::unique_ptr<Shard>(
       new Shard{context, shards_.size(), &loop, view_, {}, {}, context.environment().trace.named("broker")}));
+  shards_.back()->appends = std::make_shared<AppendQueue>(loop);
   return *shards_.back();
 }
 

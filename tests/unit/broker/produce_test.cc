@@ -2,6 +2,7 @@
 // batches.
 #include <deque>
 
+#include "broker/append_queue.h"
 #include "broker/tick_appends.h"
 #include "broker_rig.h"
 #include "support/partition_rig.h"
@@ -335,7 +336,7 @@ TEST_CASE("what was gathered can be appended before the tick ends") {
   link::ConnectionContext other;
   rig.loop.in_tick([&] {
     const ProduceRig::Answer answer = rig.produce({{0, {}}});
-    GatheredProduces& gathered = *rig.broker.shard(0).gathered;
+    AppendQueue& gathered = *rig.broker.shard(0).appends;
     CHECK(gathered.any_of(*rig.connection));
     CHECK_FALSE(gathered.any_of(other));
     gathered.append_now();

@@ -1,0 +1,138 @@
+#include "broker/append_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/pending_produce.h"
+
+namespace millrace::broker {
+namespace {
+
+void append_alone(Produce& produce, const AcceptedBatch& batch, Now now) {
+  produce.on_append(
+      batch.what, batch.partition,
+      batch.partition->append(batch.valid.bytes, produce.acks_all(), produce.call().loop(), now));
+}
+
+}  // namespace
+
+void AppendQueue::submit(Call call, wire::ProduceRequest& request) {
+  Request& last = requests_.emplace_back(Request{Produce(std::move(call), request)});
+  const Now now = last.produce.call().now();
+  for (wire::ProduceRequest::TopicProduceData& topic : request.topic_data) {
+    const meta::Topic* known = last.produce.call().view().image->topic(topic.name);
+    last.produce.add_topic(std::move(topic.name), topic.partition_data.size());
+    for (const wire::ProduceRequest::PartitionProduceData& p : topic.partition_data)
+      add(known, p.index, p.records, now);
+  }
+  // Held batches begin to wait now, so that later requests for their partitions queue behind them.
+  if (!last.held.empty()) return append_now();
+  if (last.collected) return;
+  Request done = std::move(last);
+  requests_.pop_back();
+  finish(std::move(done));
+}
+
+void AppendQueue::add(const meta::Topic* known, int32_t index, const wire::Records& records, Now now) {
+  Produce& produce = requests_.back().produce;
+  const uint64_t tag = produce.add_partition(index);
+  const PartitionRef* p = known == nullptr ? nullptr : produce.call().view().partition(known->id, index);
+  // Records that are too large are refused below, not copied.
+  if (p != nullptr && !(*p)->awake_for(loop_) && !records.null &&
+      records.view.size() <= (*p)->config()->validation.max_message_bytes) {
+    requests_.back().held.push_back({*p, tag, to_bytes(records.view)});
+    return produce.on_held(tag, records.view.size());
+  }
+  const std::optional<AcceptedBatch> batch = produce.accept(known, tag, records, now);
+  if (!batch) return;
+  ASSERT(known != nullptr);
+  if (batch->what.bytes <= TickAppends::kBatchBytesMax) return collect(known->id, index, *batch);
+  if (appends_.holds(known->id, index)) {
+    append_collected();  // they arrived earlier, and one of them may be refused
+    if (produce.refuse_if_behind(tag, records.view)) return;
+  }
+  append_alone(produce, *batch, now);
+}
+
+void AppendQueue::collect(const Uuid& topic, int32_t index, const AcceptedBatch& batch) {
+  if (!appends_.has_room(batch.what.bytes)) append_collected();
+  Request& request = requests_.back();
+  request.collected = true;
+  appends_.add(batch.partition, topic,
+               {.bytes = batch.valid.bytes,
+                .partition = index,
+                .last_offset_delta = batch.last_offset_delta,
+                .log_append_time_ms = batch.valid.log_append_time_ms,
+                .acks_all = request.produce.acks_all(),
+                .ticket = tickets_.size()});
+  tickets_.push_back({requests_.size() - 1, batch.what});
+  if (scheduled_) return;
+  scheduled_ = true;
+  loop_.at_end_of_tick([self = shared_from_this()] {
+    self->scheduled_ = false;
+    self->append_now();
+  });
+}
+
+bool AppendQueue::any_of(const link::ConnectionContext& connection) const {
+  return std::any_of(requests_.begin(), requests_.end(),
+                     [&](const Request& r) { return &r.produce.call().connection() == &connection; });
+}
+
+void AppendQueue::append_now() {
+  append_collected();
+  std::vector<Request> done = std::exchange(requests_, std::exchange(spare_, {}));
+  for (Request& r : done) finish(std::move(r));
+  done.clear();
+  spare_ = std::move(done);
+}
+
+void AppendQueue::append_collected() {
+  if (appends_.empty()) return;
+  const Now now = requests_.back().produce.call().now();
+  appends_.run(
+      loop_, now,
+      [this](uint64_t ticket) {
+        const Ticket& t = tickets_[ticket];
+        return requests_[t.request].produce.error_behind_refused(t.batch.tag, t.batch.number);
+      },
+      [this](uint64_t ticket, const PartitionRef& partition, const Result<partition::Appended>& r) {
+        const Ticket& t = tickets_[ticket];
+        requests_[t.request].produce.on_append(t.batch, partition, r);
+      });
+  tickets_.clear();
+}
+
+// No batch of the request waits for the end of the tick any more.
+void AppendQueue::finish(Request request) {
+  if (request.produce.awaited().empty() && request.held.empty()) return request.produce.answer();
+  auto pending = std::make_shared<PendingProduce>(std::move(request.produce), request.held.size());
+  for (const Held& h : request.held) pending->expect_held(h.tag, number_of(h.records));
+  pending->await_commits();
+  for (Held& h : request.held) {
+    auto kept = std::make_shared<Held>(std::move(h));
+    const auto go_on = [pending, kept](const Status& ready) { append_held(*pending, *kept, ready); };
+    if (kept->partition->wake(loop_, go_on)) go_on({});
+  }
+  pending->start_timeout();
+}
+
+// `ready` is an error if the partition's log could not be opened.
+void AppendQueue::append_held(PendingProduce& pending, Held& held, const Status& ready) {
+  if (pending.answered()) return;  // timed out: these records are not appended any more
+  Produce& produce = pending.produce();
+  if (produce.abandoned()) {
+    // Earlier batches may have timed out: the producer sends all of them again.
+  } else if (ready.ok()) {
+    const Now now = produce.call().now();
+    const meta::Topic* known = produce.call().view().image->topic(produce.topic_of(held.tag));
+    const wire::Records records{MutableByteView(held.records)};
+    if (const auto batch = produce.accept(known, held.tag, records, now)) append_alone(produce, *batch, now);
+  } else {
+    produce.refuse(held.tag, held.records, ready.code(), ready.error().message);
+  }
+  produce.on_released(held.records.size());
+  pending.on_held_done(held.tag);
+}
+
+}  // namespace millrace::broker

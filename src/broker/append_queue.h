@@ -1,0 +1,66 @@
+// Decides when each produced batch of one loop is appended. This is the only place where a batch waits before its
+// append:
+//
+//   held       The partition cannot append now: its log is at rest and must be opened, its leadership is moving
+//              to another broker, or its log to another directory. The batch is copied, and is validated and
+//              appended when the partition is ready.
+//   collected  The batch is small. It is appended at the end of the tick, in one write with the other batches
+//              for its partition (broker/tick_appends.h).
+//
+// Any other batch is appended at once. The batches for one partition keep their order. A request is then
+// answered, or becomes a PendingProduce if its reply has to wait. Used only on its loop.
+#pragma once
+
+#include <vector>
+
+#include "broker/produce.h"
+#include "broker/tick_appends.h"
+
+namespace millrace::broker {
+
+class PendingProduce;
+
+class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
+ public:
+  explicit AppendQueue(io::Loop& loop) : loop_(loop) {}
+
+  /// Takes all batches of `request`, and answers `call` now or later. Nothing refers to `request` afterwards.
+  void submit(Call call, wire::ProduceRequest& request);
+  /// Whether a request of this connection waits for the end of the tick.
+  bool any_of(const link::ConnectionContext& connection) const;
+  /// Appends the collected batches at once, because another operation must come after them.
+  void append_now();
+
+ private:
+  struct Held {
+    PartitionRef partition;
+    uint64_t tag;
+    Bytes records;
+  };
+  struct Request {
+    Produce produce;
+    std::vector<Held> held{};
+    bool collected = false;  // at least one of its batches
+  };
+  struct Ticket {
+    size_t request = 0;  // position in requests_
+    ProducedBatch batch;
+  };
+
+  // For a batch of the last request in requests_.
+  void add(const meta::Topic* known, int32_t index, const wire::Records& records, Now now);
+  void collect(const Uuid& topic, int32_t index, const AcceptedBatch& batch);
+
+  void append_collected();
+  void finish(Request request);
+  static void append_held(PendingProduce& pending, Held& held, const Status& ready);
+
+  io::Loop& loop_;
+  TickAppends appends_;
+  std::vector<Ticket> tickets_;  // one for each batch in appends_
+  std::vector<Request> requests_;
+  std::vector<Request> spare_;  // empty; kept for its memory
+  bool scheduled_ = false;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,112 @@
+// One produce request that is being answered: validates its batches, and collects their results in the response.
+// It never waits: broker/append_queue.h holds it before the appends, broker/pending_produce.h after them. Used
+// on the loop of its connection.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/call.h"
+#include "broker/refused_batches.h"
+#include "record/validate.h"
+#include "wire/messages/produce.h"
+
+namespace millrace::broker {
+
+/// The producer's number of a batch that is not validated yet; the default if its header cannot be parsed.
+BatchNumber number_of(ByteView records);
+
+/// What is remembered of a valid batch until its append has a result.
+struct ProducedBatch {
+  uint64_t tag = 0;  // from Produce::add_partition()
+  size_t bytes = 0;
+  uint32_t records = 0;
+  BatchNumber number{};
+};
+
+/// A batch that may be appended.
+struct AcceptedBatch {
+  const PartitionRef& partition;  // in the loop's current view
+  record::ValidatedBatch valid;
+  ProducedBatch what;
+  int32_t last_offset_delta = 0;
+};
+
+/// A batch that was appended, and must be committed or synced before the reply.
+struct AwaitedCommit {
+  PartitionRef partition;
+  Offset committed_at;
+  uint64_t tag;
+  BatchNumber number;
+  partition::Awaited what;
+};
+
+class Produce {
+ public:
+  Produce(Call call, const wire::ProduceRequest& request);
+
+  const Call& call() const { return call_; }
+  bool acks_all() const { return acks_ == -1; }
+  int32_t timeout_ms() const { return timeout_ms_; }
+  /// Whether the client waited for a reply, and has disconnected.
+  bool abandoned() const { return acks_ != 0 && !call_.connected(); }
+
+  /// Adds a topic to the response, with room for this many partitions.
+  void add_topic(std::string name, size_t partitions);
+  /// Adds a partition to the last topic. Returns the tag that names its batch in all other functions.
+  uint64_t add_partition(int32_t index);
+  const std::string& topic_of(uint64_t tag) const { return response_.responses[tag >> 32].name; }
+  int32_t partition_of(uint64_t tag) { return at(tag).index; }
+
+  /// Validates a batch for the topic `known` (null: there is no such topic). Nullopt: the batch is refused, and
+  /// the response has the error.
+  std::optional<AcceptedBatch> accept(const meta::Topic* known, uint64_t tag, const wire::Records& records,
+                                      Now now);
+  /// Refuses a batch. If the error is temporary, the producer's next batches are refused, too
+  /// (broker/refused_batches.h). Returns nullopt, for accept().
+  std::nullopt_t refuse(uint64_t tag, ByteView records, ErrorCode code, std::string message = {});
+  /// The error with which the batch must be refused, because it comes behind one that was refused; or none.
+  ErrorCode error_behind_refused(uint64_t tag, const BatchNumber& number);
+  /// Refuses the batch with that error. False: there is no such error.
+  bool refuse_if_behind(uint64_t tag, ByteView records);
+
+  /// A copy of the batch, of this size, waits for its partition. It counts as memory of the request until
+  /// on_released(). The batch is answered with request_timed_out unless it gets another result.
+  void on_held(uint64_t tag, size_t bytes);
+  void on_released(size_t bytes);
+  /// Handles the result of a batch's append. If the reply has to wait for the batch, awaited() gets an entry.
+  void on_append(const ProducedBatch& batch, const PartitionRef& partition,
+                 const Result<partition::Appended>& appended);
+  const std::vector<AwaitedCommit>& awaited() const { return awaited_; }
+  std::vector<AwaitedCommit> take_awaited() { return std::exchange(awaited_, {}); }
+  /// The wait for a batch has ended. `appended`: the batch is in the log.
+  void on_commit(uint64_t tag, const BatchNumber& number, ErrorCode outcome, bool appended);
+  void on_timeout(uint64_t tag, const BatchNumber& number, bool appended);
+
+  /// Sends the response; with acks=0 it sends nothing, and closes the connection after an error. Call it once.
+  void answer();
+
+ private:
+  using PartitionResponse = wire::ProduceResponse::PartitionProduceResponse;
+
+  // A tag is the position of the topic in the response << 32 | the position of the partition in the topic.
+  PartitionResponse& at(uint64_t tag) {
+    return response_.responses[tag >> 32].partition_responses[tag & 0xffffffff];
+  }
+  void fail(uint64_t tag, PartitionResponse why);
+  void note_refused(uint64_t tag, const BatchNumber& number, ErrorCode why, bool appended = false);
+  void note_acknowledged(uint64_t tag, const BatchNumber& number);
+
+  Call call_;
+  int16_t acks_;
+  int32_t timeout_ms_;
+  size_t inflation_left_;  // bytes that may still be decompressed
+  wire::ProduceResponse response_;
+  std::vector<AwaitedCommit> awaited_;
+  size_t held_bytes_ = 0;
+  bool failed_ = false;
+};
+
+}  // namespace millrace::broker
