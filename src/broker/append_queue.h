@@ -1,9 +1,9 @@
-// Decides when each produced batch of one loop is appended. This is the only place where a batch waits before its
-// append:
+// Decides when each produced batch of one loop is appended. This is the only place where a batch waits before
+// its append:
 //
-//   held       The partition cannot append now: its log is at rest and must be opened, its leadership is moving
-//              to another broker, or its log to another directory. The batch is copied, and is validated and
-//              appended when the partition is ready.
+//   held       The partition cannot append now: its log is at rest and must be opened, its leadership is
+//              moving to another broker, or its log to another directory. The batch is copied, and is
+//              validated and appended when the partition is ready.
 //   collected  The batch is small. It is appended at the end of the tick, in one write with the other batches
 //              for its partition (broker/tick_appends.h).
 //

@@ -1,5 +1,5 @@
-// The names and descriptions of a broker's metrics. Call each function before the broker starts; the arguments
-// must exist as long as the metrics are exported.
+// The names and descriptions of a broker's metrics. Call each function before the broker starts; the
+// arguments must exist as long as the metrics are exported.
 #pragma once
 
 #include "base/metrics.h"

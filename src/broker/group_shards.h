@@ -50,8 +50,8 @@ GroupRunner::Inform inform_group(group::GroupLimits limits, const partition::Par
                                  std::shared_ptr<const GroupNews> news);
 
 /// Brings `view.groups` up to date: starts a coordinator for each partition of __consumer_offsets that is led
-/// here, informs those that continue and stops the others. `delta`: what changed from `before` to `view.image`.
-/// `registered`: `view.image` has the registration of this process. On the control loop.
+/// here, informs those that continue and stops the others. `delta`: what changed from `before` to
+/// `view.image`. `registered`: `view.image` has the registration of this process. On the control loop.
 void update_groups(const BrokerEnvironment& env, const BrokerConfig& config, const meta::Delta& delta,
                    const meta::Image& before, bool registered, View& view);
 

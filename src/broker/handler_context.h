@@ -1,6 +1,6 @@
-// Everything of the broker that a handler may use, apart from the state of its own loop; Call::broker() returns
-// it. Unless a comment says otherwise, the functions may be called from any loop: those that need the control
-// loop post their work there, and run `done` on `home`.
+// Everything of the broker that a handler may use, apart from the state of its own loop; Call::broker()
+// returns it. Unless a comment says otherwise, the functions may be called from any loop: those that need the
+// control loop post their work there, and run `done` on `home`.
 #pragma once
 
 #include <functional>

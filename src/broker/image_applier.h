@@ -1,6 +1,6 @@
-// Turns committed metadata into partitions and roles, one image at a time. Each change is planned on the control
-// loop; partitions are removed, opened and made leaders on the disk's thread pool; then the result is published
-// as a View. Runs on the control loop.
+// Turns committed metadata into partitions and roles, one image at a time. Each change is planned on the
+// control loop; partitions are removed, opened and made leaders on the disk's thread pool; then the result is
+// published as a View. Runs on the control loop.
 #pragma once
 
 #include <deque>
@@ -49,13 +49,14 @@ class ImageApplier {
   void resume() {
     if (!changing_) next_change();
   }
-  /// Calls `done` when the running change has ended, at once if there is none. Images that are committed after
-  /// that are dropped.
+  /// Calls `done` when the running change has ended, at once if there is none. Images that are committed
+  /// after that are dropped.
   void stop(std::function<void()> done);
 
   /// Whether partitions are being opened, removed or given a role.
   bool changing() const { return changing_; }
-  /// Whether it is known which partitions belong here: the broker is registered, and no topic or change waits.
+  /// Whether it is known which partitions belong here: the broker is registered, and no topic or change
+  /// waits.
   bool settled() const;
   /// Whether a topic was deleted since the last call.
   bool take_partitions_gone() { return std::exchange(partitions_gone_, false); }

@@ -1,6 +1,6 @@
-// This broker as a member of the cluster: the contents of its registration and heartbeats, its broker epoch, its
-// session with the controller, and its departure. broker/lifecycle.h decides when each request is sent. Runs on
-// the control loop.
+// This broker as a member of the cluster: the contents of its registration and heartbeats, its broker epoch,
+// its session with the controller, and its departure. broker/lifecycle.h decides when each request is sent.
+// Runs on the control loop.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,6 @@
 // A produce request whose reply waits: until its records are committed (acks=all) or synced (flush.messages),
-// and until each of its held batches (broker/append_queue.h) has a result. Runs on the loop of its connection.
+// and until each of its held batches (broker/append_queue.h) has a result. Runs on the loop of its
+// connection.
 //
 // timeout_ms is the time that the producer allows the other replicas. The wait for the disk here may be
 // longer: until it has synced the records, it is not known whether they are stored, and a producer that is

@@ -1,6 +1,6 @@
-// One produce request that is being answered: validates its batches, and collects their results in the response.
-// It never waits: broker/append_queue.h holds it before the appends, broker/pending_produce.h after them. Used
-// on the loop of its connection.
+// One produce request that is being answered: validates its batches, and collects their results in the
+// response. It never waits: broker/append_queue.h holds it before the appends, broker/pending_produce.h after
+// them. Used on the loop of its connection.
 #pragma once
 
 #include <optional>
@@ -60,8 +60,8 @@ class Produce {
   const std::string& topic_of(uint64_t tag) const { return response_.responses[tag >> 32].name; }
   int32_t partition_of(uint64_t tag) { return at(tag).index; }
 
-  /// Validates a batch for the topic `known` (null: there is no such topic). Nullopt: the batch is refused, and
-  /// the response has the error.
+  /// Validates a batch for the topic `known` (null: there is no such topic). Nullopt: the batch is refused,
+  /// and the response has the error.
   std::optional<AcceptedBatch> accept(const meta::Topic* known, uint64_t tag, const wire::Records& records,
                                       Now now);
   /// Refuses a batch. If the error is temporary, the producer's next batches are refused, too
@@ -85,7 +85,8 @@ class Produce {
   void on_commit(uint64_t tag, const BatchNumber& number, ErrorCode outcome, bool appended);
   void on_timeout(uint64_t tag, const BatchNumber& number, bool appended);
 
-  /// Sends the response; with acks=0 it sends nothing, and closes the connection after an error. Call it once.
+  /// Sends the response; with acks=0 it sends nothing, and closes the connection after an error. Call it
+  /// once.
   void answer();
 
  private:

@@ -1,6 +1,6 @@
-// This node as a member of the metadata quorum, once it has a seat (broker/seat.h). It tracks the leader of the
-// metadata log and asks to be admitted. While this node is the leader, it admits and removes other nodes and
-// changes the voters. Runs on the control loop.
+// This node as a member of the metadata quorum, once it has a seat (broker/seat.h). It tracks the leader of
+// the metadata log and asks to be admitted. While this node is the leader, it admits and removes other nodes
+// and changes the voters. Runs on the control loop.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
-// Reacts when a connection to another broker is lost or refused: marks the broker in the view (View::gone), and
-// asks the controller to fence a broker that refuses connections. Runs on the control loop.
+// Reacts when a connection to another broker is lost or refused: marks the broker in the view (View::gone),
+// and asks the controller to fence a broker that refuses connections. Runs on the control loop.
 #pragma once
 
 #include <map>
@@ -21,8 +21,8 @@ class Reachability {
 
   /// A connection to `node` was made, refused or lost.
   void on_peer_news(BrokerId node, link::PeerNews news);
-  /// Reports recent refusals to the controller, if it is in this process. Call it when the metadata log gets a
-  /// new leader.
+  /// Reports recent refusals to the controller, if it is in this process. Call it when the metadata log gets
+  /// a new leader.
   void report_refusals();
   /// Connections are ignored from now on.
   void begin_stop() { stopping_ = true; }

@@ -1,6 +1,7 @@
 // This node's seat in the metadata quorum: to which quorum it belongs, whether it may vote, and with which
-// directory id. The seat is stored in a file beside the metadata log; a node without that file finds or founds
-// a quorum (broker/founding.h). Used on the control loop; "blocking" functions run on the disk's thread pool.
+// directory id. The seat is stored in a file beside the metadata log; a node without that file finds or
+// founds a quorum (broker/founding.h). Used on the control loop; "blocking" functions run on the disk's
+// thread pool.
 #pragma once
 
 #include <functional>
@@ -35,8 +36,8 @@ class Seat {
   Status load(Stored& stored);
   /// Takes over what load() has read, also after an error.
   void adopt(Stored stored);
-  /// Gives up the vote if the metadata log is lost, and prepares the search for the quorum. Errors: corrupt (the
-  /// only copy of the metadata is lost), invalid_config.
+  /// Gives up the vote if the metadata log is lost, and prepares the search for the quorum. Errors: corrupt
+  /// (the only copy of the metadata is lost), invalid_config.
   Status prepare();
   /// Calls `done` when the quorum is known, at once if it was stored. Errors: corrupt, invalid_config,
   /// inconsistent_cluster_id.

@@ -1,4 +1,5 @@
-// Limits for handlers that copy a list of partitions from a client's request into a request for the controller.
+// Limits for handlers that copy a list of partitions from a client's request into a request for the
+// controller.
 #pragma once
 
 #include <algorithm>
