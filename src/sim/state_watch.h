@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "meta/image.h"
+#include "raft/raft.h"
 #include "sim/client_process.h"
 #include "sim/node.h"
 #include "sim/sim_member.h"

@@ -4,6 +4,7 @@
 // broker has no replica of the partition; if it gets one later, the replica is created in that directory.
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "log/checkpoints.h"
 #include "wire/messages/alter_replica_log_dirs.h"
 
 namespace millrace::broker {
