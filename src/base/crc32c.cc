@@ -30,7 +30,7 @@ constexpr auto kTables = make_tables();
 
 #if defined(__x86_64__)
 
-// Appending `bytes` zero bytes is linear in the crc, so four byte-indexed tables compute it. Joins the lanes.
+// Appending `bytes` zero bytes is linear in the crc, so four byte-indexed tables compute it. Joins the stripes.
 struct ShiftTable {
   std::array<std::array<uint32_t, 256>, 4> t{};
 };
@@ -55,11 +55,11 @@ constexpr ShiftTable make_shift(size_t bytes) {
   return s;
 }
 
-// Bytes per lane, with three lanes per round: long lanes first, then short ones for small batches.
-constexpr size_t kLongLane = 1024;
-constexpr size_t kShortLane = 128;
-const ShiftTable kShiftLong = make_shift(kLongLane);
-const ShiftTable kShiftShort = make_shift(kShortLane);
+// Bytes per stripe, with three stripes per round: long stripes first, then short ones for small batches.
+constexpr size_t kLongStripe = 1024;
+constexpr size_t kShortStripe = 128;
+const ShiftTable kShiftLong = make_shift(kLongStripe);
+const ShiftTable kShiftShort = make_shift(kShortStripe);
 
 uint32_t shift(const ShiftTable& s, uint32_t crc) {
   return s.t[0][crc & 0xff] ^ s.t[1][(crc >> 8) & 0xff] ^ s.t[2][(crc >> 16) & 0xff] ^ s.t[3][crc >> 24];
@@ -73,21 +73,21 @@ uint64_t load_word(const uint8_t* p) {
 
 // Three independent streams hide the instruction's latency of three cycles. Processes whole rounds only, and
 // advances `p` and `n`.
-template <size_t lane>
-__attribute__((target("sse4.2"))) uint64_t three_lanes(const ShiftTable& by_lane, uint64_t a,
-                                                       const uint8_t*& p, size_t& n) {
-  while (n >= 3 * lane) {
+template <size_t stripe>
+__attribute__((target("sse4.2"))) uint64_t three_stripes(const ShiftTable& by_stripe, uint64_t a,
+                                                         const uint8_t*& p, size_t& n) {
+  while (n >= 3 * stripe) {
     uint64_t b = 0;
     uint64_t c = 0;
-    for (size_t i = 0; i < lane; i += 8) {
+    for (size_t i = 0; i < stripe; i += 8) {
       a = _mm_crc32_u64(a, load_word(p + i));
-      b = _mm_crc32_u64(b, load_word(p + lane + i));
-      c = _mm_crc32_u64(c, load_word(p + 2 * lane + i));
+      b = _mm_crc32_u64(b, load_word(p + stripe + i));
+      c = _mm_crc32_u64(c, load_word(p + 2 * stripe + i));
     }
-    a = shift(by_lane, shift(by_lane, static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b)) ^
+    a = shift(by_stripe, shift(by_stripe, static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b)) ^
         static_cast<uint32_t>(c);
-    p += 3 * lane;
-    n -= 3 * lane;
+    p += 3 * stripe;
+    n -= 3 * stripe;
   }
   return a;
 }
@@ -95,8 +95,8 @@ __attribute__((target("sse4.2"))) uint64_t three_lanes(const ShiftTable& by_lane
 __attribute__((target("sse4.2"))) uint32_t crc32c_sse42(ByteView data, uint32_t crc) {
   const uint8_t* p = data.data();
   size_t n = data.size();
-  uint64_t a = three_lanes<kLongLane>(kShiftLong, static_cast<uint32_t>(~crc), p, n);
-  a = three_lanes<kShortLane>(kShiftShort, a, p, n);
+  uint64_t a = three_stripes<kLongStripe>(kShiftLong, static_cast<uint32_t>(~crc), p, n);
+  a = three_stripes<kShortStripe>(kShiftShort, a, p, n);
   for (; n >= 8; p += 8, n -= 8) a = _mm_crc32_u64(a, load_word(p));
   auto tail = static_cast<uint32_t>(a);
   for (; n > 0; ++p, --n) tail = _mm_crc32_u8(tail, *p);

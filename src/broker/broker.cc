@@ -170,8 +170,8 @@ const std::string& Broker::cluster_id() const {
   return host_->cluster_id();
 }
 
-Shard& Broker::shard(size_t loop_index) {
-  return views_->shard(loop_index);
+LoopState& Broker::loop_state(size_t loop_index) {
+  return views_->loop_state(loop_index);
 }
 
 // --- start ---

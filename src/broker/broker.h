@@ -31,7 +31,7 @@ class ReplicaMoves;
 class Replication;
 class Seat;
 class ViewPublisher;
-struct Shard;
+struct LoopState;
 
 class Broker {
  public:
@@ -57,7 +57,7 @@ class Broker {
   const std::string& cluster_id() const;
 
   // For broker/dispatcher.h and broker/internal_service.h, which bring the requests.
-  Shard& shard(size_t loop_index);
+  LoopState& loop_state(size_t loop_index);
   Quorum& quorum() { return *quorum_; }
   ControllerChannel& controller() { return *controller_; }
   Forwarding& forwarding() { return *forwarding_; }

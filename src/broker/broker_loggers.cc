@@ -45,7 +45,7 @@ Status alter(const Call& call, const Resource& resource, bool validate_only) {
   for (const auto& c : resource.configs) {
     const bool set = static_cast<control::AlterOp>(c.config_operation) == control::AlterOp::set;
     TRY(levels->set(c.name, set ? c.value : std::nullopt));
-    call.shard().trace.info("log level of {}: {}", c.name, levels->level(c.name));
+    call.loop_state().trace.info("log level of {}: {}", c.name, levels->level(c.name));
   }
   return {};
 }
@@ -115,7 +115,7 @@ Status alter_loggers_first(Call&& call, MutableByteView body,
   wire::Writer writer;
   encode(writer, whole->version(), parts->rest);
   Bytes rest = writer.take_bytes();
-  return run(Call(whole->shard(), whole->shared_connection(), whole->api(), std::move(header),
+  return run(Call(whole->loop_state(), whole->shared_connection(), whole->api(), std::move(header),
                   std::move(sink), whole->start_ns()),
              rest);
 }

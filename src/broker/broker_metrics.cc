@@ -2,8 +2,8 @@
 
 #include "broker/broker_config.h"
 #include "broker/disk_watch.h"
+#include "broker/loop_state.h"
 #include "broker/partition_host.h"
-#include "broker/shard.h"
 #include "broker/view_publisher.h"
 #include "wire/api_table.h"
 
@@ -118,8 +118,8 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
   }
 }
 
-ShardMetrics register_loop_metrics(MetricsRegistry& m) {
-  ShardMetrics s;
+LoopMetrics register_loop_metrics(MetricsRegistry& m) {
+  LoopMetrics s;
   s.bytes_in = &m.counter("millrace_produced_bytes_total", "Record batch bytes accepted from producers.");
   s.bytes_out = &m.counter("millrace_fetched_bytes_total", "Record batch bytes sent to consumers.");
   s.records_in = &m.counter("millrace_produced_records_total", "Records accepted from producers.");

@@ -54,7 +54,7 @@ void Call::finish(Payload framed, int64_t mute_ms) {
 }
 
 void Call::record_latency() {
-  const ApiMetrics& m = shard_->metrics.apis[static_cast<size_t>(api_->key)];
+  const ApiMetrics& m = loop_state_->metrics.apis[static_cast<size_t>(api_->key)];
   if (m.requests == nullptr) return;
   m.requests->add();
   m.latency->observe_ns(broker().environment().clock->mono_ns() - start_ns_);

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/time.h"
-#include "broker/shard.h"
+#include "broker/loop_state.h"
 #include "link/service.h"
 #include "wire/api_table.h"
 #include "wire/headers.h"
@@ -40,18 +40,18 @@ class ForwardSink {
 
 class Call {
  public:
-  Call(Shard& shard, std::shared_ptr<link::ConnectionContext> connection, const wire::ApiInfo& api,
+  Call(LoopState& state, std::shared_ptr<link::ConnectionContext> connection, const wire::ApiInfo& api,
        wire::RequestHeader header, link::Responder responder, int64_t start_ns)
-      : shard_(&shard),
+      : loop_state_(&state),
         connection_(std::move(connection)),
         api_(&api),
         header_(std::move(header)),
         responder_(std::move(responder)),
         start_ns_(start_ns) {}
   /// For a request that another node forwarded.
-  Call(Shard& shard, std::shared_ptr<link::ConnectionContext> connection, const wire::ApiInfo& api,
+  Call(LoopState& state, std::shared_ptr<link::ConnectionContext> connection, const wire::ApiInfo& api,
        wire::RequestHeader header, ForwardSink sink, int64_t start_ns)
-      : shard_(&shard),
+      : loop_state_(&state),
         connection_(std::move(connection)),
         api_(&api),
         header_(std::move(header)),
@@ -69,10 +69,10 @@ class Call {
   link::ConnectionContext& connection() const { return *connection_; }
   const std::shared_ptr<link::ConnectionContext>& shared_connection() const { return connection_; }
   int64_t start_ns() const { return start_ns_; }
-  Shard& shard() const { return *shard_; }
-  HandlerContext& broker() const { return shard_->broker; }
-  const View& view() const { return *shard_->view; }
-  io::Loop& loop() const { return *shard_->loop; }
+  LoopState& loop_state() const { return *loop_state_; }
+  HandlerContext& broker() const { return loop_state_->broker; }
+  const View& view() const { return *loop_state_->view; }
+  io::Loop& loop() const { return *loop_state_->loop; }
   Now now() const;
   /// Whether the client is still connected.
   bool connected() const;
@@ -102,7 +102,7 @@ class Call {
   void finish_forwarded(Bytes body);
   void record_latency();
 
-  Shard* shard_;
+  LoopState* loop_state_;
   std::shared_ptr<link::ConnectionContext> connection_;
   const wire::ApiInfo* api_;
   wire::RequestHeader header_;

@@ -189,17 +189,17 @@ bool is_handled(int16_t api_key) {
 }
 
 void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& context, link::Request request) {
-  Shard& shard = broker_.shard(context->loop_index);
+  LoopState& state = broker_.loop_state(context->loop_index);
   const int16_t key = request.header.request_api_key;
   const int16_t version = request.header.request_api_version;
   const wire::ApiInfo* api = wire::find_api(key);
   const Invoke handler = find_handler(key);
   const auto complain = [&](std::string_view what, std::string_view why, bool closing = true) {
-    shard.metrics.requests_refused->add();
+    state.metrics.requests_refused->add();
     uint64_t held_back = 0;
     const uint64_t kind = uint64_t{static_cast<uint16_t>(key)} << 16 | static_cast<uint16_t>(version);
-    if (shard.complaints.admit(kind, broker_.environment().clock->now().mono_ms, held_back)) {
-      shard.trace.warn("{} {}:{} on {}: {} v{} {} ({} such lines held back)",
+    if (state.complaints.admit(kind, broker_.environment().clock->now().mono_ms, held_back)) {
+      state.trace.warn("{} {}:{} on {}: {} v{} {} ({} such lines held back)",
                        closing ? "closing the connection from" : "refusing a request from",
                        context->peer.host, context->peer.port, context->listener, what, version, why,
                        held_back);
@@ -223,7 +223,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   if (handler == nullptr || !api->served()) return refuse(*api, "is not served");
   const int64_t start_ns = broker_.environment().clock->mono_ns();
   // A request that follows a produce on the same connection must see the produced records.
-  if (api->key != wire::ApiKey::produce && shard.appends->any_of(*context)) shard.appends->append_now();
+  if (api->key != wire::ApiKey::produce && state.appends->any_of(*context)) state.appends->append_now();
   if (!api->serves(version)) {
     if (api->key == wire::ApiKey::api_versions) {
       wire::Writer writer;
@@ -236,7 +236,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   }
   const MutableByteView body = request.body;
   const auto call = [&] {
-    return Call(shard, context, *api, std::move(request.header), std::move(request.responder), start_ns);
+    return Call(state, context, *api, std::move(request.header), std::move(request.responder), start_ns);
   };
   Status done;
   if (api->key == wire::ApiKey::incremental_alter_configs) {
@@ -251,7 +251,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   if (!done.ok()) complain(api->name, done.error().message);  // the dropped Call closes the connection
 }
 
-void run_forwarded(Shard& shard, const ledger::ForwardRequest& request, ForwardSink sink) {
+void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink) {
   const wire::ApiInfo* api = wire::find_api(request.api_key);
   const Invoke handler = find_handler(request.api_key);
   if (api == nullptr || handler == nullptr || !api->serves(request.api_version) ||
@@ -259,26 +259,27 @@ void run_forwarded(Shard& shard, const ledger::ForwardRequest& request, ForwardS
     return;
   }
   auto context = std::make_shared<link::ConnectionContext>();
-  context->loop = shard.loop;
-  context->loop_index = shard.index;
+  context->loop = state.loop;
+  context->loop_index = state.index;
   context->listener = request.listener;
   wire::RequestHeader header;
   header.request_api_key = request.api_key;
   header.request_api_version = request.api_version;
   header.client_id = request.client_id;
   Bytes body(request.body.view().begin(), request.body.view().end());
-  const int64_t start_ns = shard.broker.environment().clock->mono_ns();
-  (void)handler(Call(shard, std::move(context), *api, std::move(header), std::move(sink), start_ns),
+  const int64_t start_ns = state.broker.environment().clock->mono_ns();
+  (void)handler(Call(state, std::move(context), *api, std::move(header), std::move(sink), start_ns),
                 body);  // an error drops the sink, which reports it
 }
 
 size_t Dispatcher::connections_wanted(size_t loop_index) const {
-  const int64_t all = broker_.config().setting_int(*broker_.shard(loop_index).view->image, "max.connections");
+  const int64_t all =
+      broker_.config().setting_int(*broker_.loop_state(loop_index).view->image, "max.connections");
   return std::max<size_t>(static_cast<size_t>(all) / broker_.environment().loops.size(), 1);
 }
 
 void Dispatcher::on_connection_closed(const link::ConnectionContext& context) {
-  broker_.shard(context.loop_index).refused_batches.forget(context.id);
+  broker_.loop_state(context.loop_index).refused_batches.forget(context.id);
 }
 
 }  // namespace millrace::broker

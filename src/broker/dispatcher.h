@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "broker/call.h"
-#include "broker/shard.h"
+#include "broker/loop_state.h"
 #include "ledger/quorum_messages.h"
 #include "link/service.h"
 
@@ -29,10 +29,10 @@ class Dispatcher final : public link::Service {
 /// megabytes.
 inline constexpr size_t kForwardBytesMax = size_t{8} << 20;
 
-/// Runs a request that another node forwarded, on `shard`'s loop: the handler is the same, and `sink` gets
+/// Runs a request that another node forwarded, on `state`'s loop: the handler is the same, and `sink` gets
 /// the body of the response. If the request is of a kind that is not forwarded, cannot be decoded or has a
 /// version that is not served, the sink is dropped.
-void run_forwarded(Shard& shard, const ledger::ForwardRequest& request, ForwardSink sink);
+void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink);
 
 /// Whether the API has a handler; ApiVersions advertises only those.
 bool is_handled(int16_t api_key);

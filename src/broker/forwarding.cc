@@ -109,7 +109,7 @@ void Forwarding::on_forward(ledger::ForwardRequest request,
     done(reply);
     return;
   }
-  Shard& shard = views_.shard(next_forward_loop_++ % env_.loops.size());
+  LoopState& state = views_.loop_state(next_forward_loop_++ % env_.loops.size());
   // If another node becomes the controller meanwhile, this one answers "not the controller" for what it could
   // not finish. The client does not get this answer: the request is sent to the new controller. (A change of
   // voters keeps its answer, because removing the leader's own vote ends its leadership.)
@@ -118,9 +118,9 @@ void Forwarding::on_forward(ledger::ForwardRequest request,
   auto shared = std::make_shared<ledger::ForwardRequest>(std::move(request));
   // When the loops end, dropped calls run this after the broker is gone: then `home` runs nothing any more.
   io::Loop* const home = env_.control_loop;
-  shard.loop->post([this, &shard, home, shared, outlives, term = ledger_.runner().term(),
+  state.loop->post([this, &state, home, shared, outlives, term = ledger_.runner().term(),
                     done = std::move(done)] {
-    run_forwarded(shard, *shared, ForwardSink([this, home, outlives, term, done](std::optional<Bytes> body) {
+    run_forwarded(state, *shared, ForwardSink([this, home, outlives, term, done](std::optional<Bytes> body) {
                     auto reply = std::make_shared<ledger::ForwardReply>();
                     if (body) {
                       reply->body = Slice::copy_of(*body);

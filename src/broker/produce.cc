@@ -89,7 +89,7 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   record::ValidationRules rules = config->validation;
   rules.produce_version = call_.version();
   std::vector<record::RecordError> record_errors;
-  record::Codecs& codecs = call_.shard().codecs;
+  record::Codecs& codecs = call_.loop_state().codecs;
   if (inflation_left_ == 0 && is_compressed(records.view))
     return refuse(tag, records.view, ErrorCode::kafka_storage_error,
                   "the request inflates to too much: repeat the rest");
@@ -132,14 +132,14 @@ std::nullopt_t Produce::refuse(uint64_t tag, ByteView records, ErrorCode code, s
 }
 
 ErrorCode Produce::error_behind_refused(uint64_t tag, const BatchNumber& number) {
-  RefusedBatches& refused = call_.shard().refused_batches;
+  RefusedBatches& refused = call_.loop_state().refused_batches;
   if (refused.empty()) return ErrorCode::none;
   return refused.refuse_behind(call_.connection().id, topic_of(tag), at(tag).index, number,
                                call_.now().mono_ms);
 }
 
 bool Produce::refuse_if_behind(uint64_t tag, ByteView records) {
-  if (call_.shard().refused_batches.empty()) return false;
+  if (call_.loop_state().refused_batches.empty()) return false;
   const ErrorCode behind = error_behind_refused(tag, number_of(records));
   if (behind == ErrorCode::none) return false;
   fail(tag, produce_refused(partition_of(tag), behind, "the batch before it was refused"));
@@ -166,7 +166,7 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
     fail(tag, produce_refused(r.index, appended.code(), appended.error().message));
     return;
   }
-  ShardMetrics& metrics = call_.shard().metrics;
+  LoopMetrics& metrics = call_.loop_state().metrics;
   metrics.bytes_in->add(batch.bytes);
   metrics.batches_in->add();
   metrics.records_in->add(batch.records);
@@ -220,17 +220,17 @@ void Produce::answer() {
 void Produce::fail(uint64_t tag, PartitionResponse why) {
   at(tag) = std::move(why);
   failed_ = true;
-  call_.shard().metrics.produce_rejected->add();
+  call_.loop_state().metrics.produce_rejected->add();
 }
 
 void Produce::note_refused(uint64_t tag, const BatchNumber& number, ErrorCode why, bool appended) {
   if (!call_.connected()) return;
-  call_.shard().refused_batches.note(call_.connection().id, topic_of(tag), at(tag).index, number,
-                                     wire_code(why), appended, call_.now().mono_ms);
+  call_.loop_state().refused_batches.note(call_.connection().id, topic_of(tag), at(tag).index, number,
+                                          wire_code(why), appended, call_.now().mono_ms);
 }
 
 void Produce::note_acknowledged(uint64_t tag, const BatchNumber& number) {
-  RefusedBatches& refused = call_.shard().refused_batches;
+  RefusedBatches& refused = call_.loop_state().refused_batches;
   if (!refused.empty())
     refused.note_acknowledged(call_.connection().id, topic_of(tag), at(tag).index, number);
 }

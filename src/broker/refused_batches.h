@@ -8,7 +8,7 @@
 // has no state of the producer would accept any first batch: there the second would even be stored before the
 // first, or without it.
 //
-// Owned by a loop's Shard, which gets all requests of a connection in their order.
+// Owned by a loop's LoopState, which gets all requests of a connection in their order.
 #pragma once
 
 #include <cstdint>

@@ -54,119 +54,119 @@ void Scrubber::tick() {
     // Divided first: the rate may be the largest integer.
     const int64_t share = std::max<int64_t>(settings.bytes_per_second / 1000, 1);
     const int64_t grant = share > kStepBytesMax ? kStepBytesMax * 64 : share * passed;
-    for (const std::shared_ptr<Lane>& lane : lanes_) {
-      if (!lane->in_pass) continue;
-      lane->allowance = std::min(lane->allowance + grant, kStepBytesMax * 64);
-      run_lane(lane);
+    for (const std::shared_ptr<Scan>& scan : scans_) {
+      if (!scan->in_pass) continue;
+      scan->allowance = std::min(scan->allowance + grant, kStepBytesMax * 64);
+      run_scan(scan);
     }
   }
-  const bool in_pass = std::any_of(lanes_.begin(), lanes_.end(), [](const auto& l) { return l->in_pass; });
+  const bool in_pass = std::any_of(scans_.begin(), scans_.end(), [](const auto& l) { return l->in_pass; });
   env_.loop->call_after(in_pass ? kScrubTickMs : kRestMs, [this] { tick(); });
 }
 
 // A pass reads the partitions that are there when it begins, from a random one on: otherwise frequent
 // restarts would always favour the first.
 void Scrubber::begin_passes(int64_t now_ms, const Settings& settings) {
-  const bool due = lanes_.empty() || std::any_of(lanes_.begin(), lanes_.end(), [&](const auto& lane) {
-                     return !lane->in_pass && now_ms >= lane->next_pass_ms;
+  const bool due = scans_.empty() || std::any_of(scans_.begin(), scans_.end(), [&](const auto& scan) {
+                     return !scan->in_pass && now_ms >= scan->next_pass_ms;
                    });
   if (!due) return;
   const std::vector<PartitionRef> all = partitions_();
   for (const PartitionRef& p : all) {
-    const bool known = std::any_of(lanes_.begin(), lanes_.end(),
-                                   [&](const auto& lane) { return lane->directory == p->directory(); });
+    const bool known = std::any_of(scans_.begin(), scans_.end(),
+                                   [&](const auto& scan) { return scan->directory == p->directory(); });
     if (known) continue;
-    lanes_.push_back(std::make_shared<Lane>());
-    lanes_.back()->directory = p->directory();
+    scans_.push_back(std::make_shared<Scan>());
+    scans_.back()->directory = p->directory();
   }
-  for (const std::shared_ptr<Lane>& lane : lanes_) {
-    if (lane->in_pass || now_ms < lane->next_pass_ms) continue;
-    lane->to_do.clear();
+  for (const std::shared_ptr<Scan>& scan : scans_) {
+    if (scan->in_pass || now_ms < scan->next_pass_ms) continue;
+    scan->to_do.clear();
     for (const PartitionRef& p : all) {
-      if (p->directory() == lane->directory) lane->to_do.push_back(p);
+      if (p->directory() == scan->directory) scan->to_do.push_back(p);
     }
-    if (lane->to_do.empty()) continue;
-    const auto first = static_cast<std::ptrdiff_t>(env_.random->next_u64() % lane->to_do.size());
-    std::rotate(lane->to_do.begin(), lane->to_do.begin() + first, lane->to_do.end());
-    lane->next_pass_ms = saturating_add(now_ms, settings.interval_ms);
-    lane->in_pass = true;
-    lane->allowance = 0;
+    if (scan->to_do.empty()) continue;
+    const auto first = static_cast<std::ptrdiff_t>(env_.random->next_u64() % scan->to_do.size());
+    std::rotate(scan->to_do.begin(), scan->to_do.begin() + first, scan->to_do.end());
+    scan->next_pass_ms = saturating_add(now_ms, settings.interval_ms);
+    scan->in_pass = true;
+    scan->allowance = 0;
   }
 }
 
-void Scrubber::run_lane(const std::shared_ptr<Lane>& lane) {
-  if (stopping_ || lane->running || !lane->in_pass || lane->allowance <= 0) return;
-  lane->running = true;
+void Scrubber::run_scan(const std::shared_ptr<Scan>& scan) {
+  if (stopping_ || scan->running || !scan->in_pass || scan->allowance <= 0) return;
+  scan->running = true;
   auto outcome = std::make_shared<Outcome>();
   env_.disk->run(
-      *env_.loop, [disk = env_.disk, lane, outcome] { step(*disk, *lane, *outcome); },
-      [this, lane, outcome] { end_step(lane, *outcome); });
+      *env_.loop, [disk = env_.disk, scan, outcome] { step(*disk, *scan, *outcome); },
+      [this, scan, outcome] { end_step(scan, *outcome); });
 }
 
-// On the disk's pool. While `running` is set, only this job uses the lane.
-void Scrubber::step(io::Disk& disk, Lane& lane, Outcome& out) {
-  const uint64_t budget = static_cast<uint64_t>(std::min(lane.allowance, kStepBytesMax));
+// On the disk's pool. While `running` is set, only this job uses the scan.
+void Scrubber::step(io::Disk& disk, Scan& scan, Outcome& out) {
+  const uint64_t budget = static_cast<uint64_t>(std::min(scan.allowance, kStepBytesMax));
   for (size_t segments = 0; out.bytes < budget && segments < kSegmentsPerStep;) {
-    if (!lane.segment) {
-      if (!lane.partition) {
-        if (lane.to_do.empty()) {
+    if (!scan.segment) {
+      if (!scan.partition) {
+        if (scan.to_do.empty()) {
           out.pass_done = true;
           return;
         }
-        lane.partition = std::move(lane.to_do.back());
-        lane.to_do.pop_back();
-        lane.from = Offset(0);
+        scan.partition = std::move(scan.to_do.back());
+        scan.to_do.pop_back();
+        scan.from = Offset(0);
       }
-      std::optional<log::ScrubTarget> target = lane.partition->scrub_target(lane.from);
+      std::optional<log::ScrubTarget> target = scan.partition->scrub_target(scan.from);
       if (!target) {
-        lane.partition.reset();
+        scan.partition.reset();
         ++segments;  // a partition costs something, too
         continue;
       }
-      lane.from = target->next_base;
-      lane.segment = std::make_unique<log::SegmentScrub>(disk, std::move(*target));
-      lane.told = 0;
+      scan.from = target->next_base;
+      scan.segment = std::make_unique<log::SegmentScrub>(disk, std::move(*target));
+      scan.told = 0;
       ++segments;
     }
-    log::SegmentScrub& s = *lane.segment;
+    log::SegmentScrub& s = *scan.segment;
     const uint64_t before = s.bytes_read();
     const Result<bool> done = s.step(static_cast<size_t>(budget - out.bytes));
     out.bytes += s.bytes_read() - before;
-    for (; lane.told < s.damaged().size(); ++lane.told) {
-      const log::DamagedRange& range = s.damaged()[lane.told];
-      if (!lane.partition->note_damage(range, s.target().file)) continue;
+    for (; scan.told < s.damaged().size(); ++scan.told) {
+      const log::DamagedRange& range = s.damaged()[scan.told];
+      if (!scan.partition->note_damage(range, s.target().file)) continue;
       ++out.damaged;
       out.errors.push_back(range.what);
     }
     if (!done.ok()) {
-      out.errors.push_back(lane.partition->name().text() + ": " + done.error().message);
+      out.errors.push_back(scan.partition->name().text() + ": " + done.error().message);
     } else if (!*done) {
       continue;
     } else if (!s.index_problem().empty()) {
-      const Status rebuilt = lane.partition->rebuild_indexes_of(s.target().base);
+      const Status rebuilt = scan.partition->rebuild_indexes_of(s.target().base);
       out.warnings.push_back(s.index_problem() + (rebuilt.ok() ? "; the indexes were made anew"
                                                                : "; " + rebuilt.error().message));
       if (rebuilt.ok()) ++out.rebuilt;
     }
-    lane.segment.reset();
+    scan.segment.reset();
   }
 }
 
-void Scrubber::end_step(const std::shared_ptr<Lane>& lane, const Outcome& out) {
-  lane->running = false;
-  lane->allowance -= static_cast<int64_t>(out.bytes);
+void Scrubber::end_step(const std::shared_ptr<Scan>& scan, const Outcome& out) {
+  scan->running = false;
+  scan->allowance -= static_cast<int64_t>(out.bytes);
   bytes_->add(out.bytes);
   damaged_->add(out.damaged);
   rebuilt_->add(out.rebuilt);
   for (const std::string& e : out.errors) env_.trace.error("scrub: {}", e);
   for (const std::string& w : out.warnings) env_.trace.warn("scrub: {}", w);
   if (out.pass_done) {
-    lane->in_pass = false;
+    scan->in_pass = false;
     passes_->add();
-    env_.trace.info("scrub: a pass over {} is done", lane->directory);
+    env_.trace.info("scrub: a pass over {} is done", scan->directory);
     return;
   }
-  run_lane(lane);
+  run_scan(scan);
 }
 
 }  // namespace millrace::broker

@@ -1,8 +1,8 @@
 // The background scrub: slowly reads the closed segments of every partition again, to find bytes that a disk
-// has changed before a client needs them. Each data directory has one lane, which reads at most
+// has changed before a client needs them. Each data directory has one scan, which reads at most
 // log.scrub.bytes.per.second and begins a pass every log.scrub.interval.ms. Damage is reported to the
 // partition, which then refuses reads of the damaged place; an index that does not match its segment is
-// rebuilt. Runs on the control loop; the reads run on the disk's thread pool, one bounded step of a lane at a
+// rebuilt. Runs on the control loop; the reads run on the disk's thread pool, one bounded step of a scan at a
 // time.
 #pragma once
 
@@ -47,7 +47,7 @@ class Scrubber {
   void stop() { stopping_ = true; }
 
  private:
-  struct Lane {
+  struct Scan {
     std::string directory;
     std::vector<PartitionRef> to_do;  // the last one is next
     Offset from{0};                   // in the partition that is being read
@@ -63,14 +63,14 @@ class Scrubber {
 
   void tick();
   void begin_passes(int64_t now_ms, const Settings& settings);
-  void run_lane(const std::shared_ptr<Lane>& lane);
-  static void step(io::Disk& disk, Lane& lane, Outcome& outcome);
-  void end_step(const std::shared_ptr<Lane>& lane, const Outcome& outcome);
+  void run_scan(const std::shared_ptr<Scan>& scan);
+  static void step(io::Disk& disk, Scan& scan, Outcome& outcome);
+  void end_step(const std::shared_ptr<Scan>& scan, const Outcome& outcome);
 
   Environment env_;
   std::function<std::vector<PartitionRef>()> partitions_;
   std::function<Settings()> settings_;
-  std::vector<std::shared_ptr<Lane>> lanes_;
+  std::vector<std::shared_ptr<Scan>> scans_;
   Counter* bytes_ = nullptr;
   Counter* passes_ = nullptr;
   Counter* damaged_ = nullptr;

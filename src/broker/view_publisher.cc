@@ -4,7 +4,7 @@
 
 #include "broker/append_queue.h"
 #include "broker/handler_context.h"
-#include "broker/shard.h"
+#include "broker/loop_state.h"
 
 namespace millrace::broker {
 
@@ -16,17 +16,17 @@ ViewPublisher::ViewPublisher(std::function<void()> on_published) : on_published_
 
 ViewPublisher::~ViewPublisher() = default;
 
-Shard& ViewPublisher::add_loop(io::Loop& loop, HandlerContext& context) {
-  shards_.push_back(std::unique_ptr<Shard>(
-      new Shard{context, shards_.size(), &loop, view_, {}, {}, context.environment().trace.named("broker")}));
-  shards_.back()->appends = std::make_shared<AppendQueue>(loop);
-  return *shards_.back();
+LoopState& ViewPublisher::add_loop(io::Loop& loop, HandlerContext& context) {
+  loop_states_.push_back(std::unique_ptr<LoopState>(new LoopState{
+      context, loop_states_.size(), &loop, view_, {}, {}, context.environment().trace.named("broker")}));
+  loop_states_.back()->appends = std::make_shared<AppendQueue>(loop);
+  return *loop_states_.back();
 }
 
 void ViewPublisher::publish(std::shared_ptr<const View> view) {
   view_ = view;
-  for (const std::unique_ptr<Shard>& shard : shards_) {
-    shard->loop->post([s = shard.get(), view] { s->show(view); });
+  for (const std::unique_ptr<LoopState>& state : loop_states_) {
+    state->loop->post([s = state.get(), view] { s->show(view); });
   }
   on_published_();
 }

@@ -12,7 +12,7 @@
 namespace millrace::broker {
 
 class HandlerContext;
-struct Shard;
+struct LoopState;
 
 class ViewPublisher {
  public:
@@ -21,9 +21,9 @@ class ViewPublisher {
   ~ViewPublisher();
 
   /// Creates the state of the next data loop. Call it before the broker starts.
-  Shard& add_loop(io::Loop& loop, HandlerContext& context);
+  LoopState& add_loop(io::Loop& loop, HandlerContext& context);
   /// From any thread, but only that loop may use the contents.
-  Shard& shard(size_t loop_index) const { return *shards_[loop_index]; }
+  LoopState& loop_state(size_t loop_index) const { return *loop_states_[loop_index]; }
 
   /// Both references are valid until the next publish().
   const View& newest() const { return *view_; }
@@ -32,7 +32,7 @@ class ViewPublisher {
 
  private:
   const std::function<void()> on_published_;
-  std::vector<std::unique_ptr<Shard>> shards_;
+  std::vector<std::unique_ptr<LoopState>> loop_states_;
   std::shared_ptr<const View> view_;
 };
 

@@ -34,8 +34,9 @@ void Client::close_connections() {
   for (auto& [key, link] : std::exchange(links_, {})) link->close();
 }
 
-std::shared_ptr<link::BrokerLink> Client::link_to(int32_t broker, Lane lane, const io::Endpoint& endpoint) {
-  std::shared_ptr<link::BrokerLink>& link = links_[{broker, lane}];
+std::shared_ptr<link::BrokerLink> Client::link_to(int32_t broker, Purpose purpose,
+                                                  const io::Endpoint& endpoint) {
+  std::shared_ptr<link::BrokerLink>& link = links_[{broker, purpose}];
   if (link == nullptr || link->endpoint().host != endpoint.host || link->endpoint().port != endpoint.port) {
     link::BrokerLink::Options o;
     o.client_id = options_.client_id;
@@ -96,7 +97,7 @@ void Client::reach(const Target& target, int64_t deadline_ms, LinkDone done) {
     case Target::Kind::any:
       return reach_any(std::move(done));
     case Target::Kind::broker:
-      return reach_broker(target.number, target.lane, deadline_ms, std::move(done));
+      return reach_broker(target.number, target.purpose, deadline_ms, std::move(done));
     case Target::Kind::leader:
       return reach_leader(target, deadline_ms, std::move(done));
     case Target::Kind::group_coordinator:
@@ -106,7 +107,7 @@ void Client::reach(const Target& target, int64_t deadline_ms, LinkDone done) {
         const int32_t id = view_.controller_id();
         // Other brokers forward requests to the controller, or answer that they know none.
         if (view_.broker(id) == nullptr) return reach_any(std::move(then));
-        reach_broker(id, Lane::general, deadline_ms, std::move(then));
+        reach_broker(id, Purpose::general, deadline_ms, std::move(then));
       };
       if (view_.controller_id() >= 0) return go(std::move(done));
       refresh(std::vector<std::string>{}, false, deadline_ms - now_ms(),
@@ -120,11 +121,11 @@ void Client::reach(const Target& target, int64_t deadline_ms, LinkDone done) {
   }
 }
 
-void Client::reach_broker(int32_t id, Lane lane, int64_t deadline_ms, LinkDone done) {
+void Client::reach_broker(int32_t id, Purpose purpose, int64_t deadline_ms, LinkDone done) {
   const BrokerInfo* broker = view_.broker(id);
   if (broker == nullptr) {
     refresh(std::vector<std::string>{}, false, deadline_ms - now_ms(),
-            [this, life = life(), id, lane, done = std::move(done)](Status s) {
+            [this, life = life(), id, purpose, done = std::move(done)](Status s) {
               if (life.expired()) return;
               if (!s.ok()) return done(std::move(s).error());
               const BrokerInfo* found = view_.broker(id);
@@ -132,7 +133,7 @@ void Client::reach_broker(int32_t id, Lane lane, int64_t deadline_ms, LinkDone d
                 return done(Error(ErrorCode::broker_not_available,
                                   "broker " + std::to_string(id) + " is not part of the cluster now"));
               }
-              auto link = link_to(id, lane, found->endpoint);
+              auto link = link_to(id, purpose, found->endpoint);
               link->when_ready([link, done](Status ready) {
                 if (!ready.ok()) return done(std::move(ready).error());
                 done(link);
@@ -140,7 +141,7 @@ void Client::reach_broker(int32_t id, Lane lane, int64_t deadline_ms, LinkDone d
             });
     return;
   }
-  auto link = link_to(id, lane, broker->endpoint);
+  auto link = link_to(id, purpose, broker->endpoint);
   link->when_ready([link, id, done = std::move(done)](Status ready) {
     if (!ready.ok()) {
       return done(Error(ErrorCode::closed, "broker " + std::to_string(id) + " advertises " + link->name() +
@@ -153,15 +154,15 @@ void Client::reach_broker(int32_t id, Lane lane, int64_t deadline_ms, LinkDone d
 void Client::reach_any(LinkDone done) {
   auto candidates = std::make_shared<std::vector<std::shared_ptr<link::BrokerLink>>>();
   for (const auto& [key, link] : links_) {
-    if (key.second != Lane::general || !link->ready()) continue;
+    if (key.second != Purpose::general || !link->ready()) continue;
     return done(link);
   }
   for (const auto& [id, broker] : view_.brokers()) {
-    candidates->push_back(link_to(id, Lane::general, broker.endpoint));
+    candidates->push_back(link_to(id, Purpose::general, broker.endpoint));
   }
   int32_t id = kFirstBootstrapId;
   for (const io::Endpoint& endpoint : options_.bootstrap) {
-    candidates->push_back(link_to(id--, Lane::general, endpoint));
+    candidates->push_back(link_to(id--, Purpose::general, endpoint));
   }
   try_candidates(std::move(candidates), 0, {}, std::move(done));
 }
@@ -198,7 +199,7 @@ void Client::reach_leader(const Target& target, int64_t deadline_ms, LinkDone do
           Error(ErrorCode::leader_not_available,
                 "partition " + target.name + "-" + std::to_string(target.number) + " has no leader now"));
     }
-    reach_broker(partition->leader, target.lane, deadline_ms, std::move(then));
+    reach_broker(partition->leader, target.purpose, deadline_ms, std::move(then));
   };
   if (const TopicInfo* known = view_.topic(target.name)) return go(*known, std::move(done));
   with_topic(target.name, false, deadline_ms - now_ms(),
@@ -212,7 +213,7 @@ void Client::reach_leader(const Target& target, int64_t deadline_ms, LinkDone do
 void Client::reach_coordinator(const Target& target, int64_t deadline_ms, LinkDone done) {
   if (const auto known = coordinators_.find(target.name);
       known != coordinators_.end() && view_.broker(known->second) != nullptr) {
-    return reach_broker(known->second, target.lane, deadline_ms, std::move(done));
+    return reach_broker(known->second, target.purpose, deadline_ms, std::move(done));
   }
   wire::FindCoordinatorRequest request;
   request.key = target.name;
@@ -253,7 +254,7 @@ void Client::reach_coordinator(const Target& target, int64_t deadline_ms, LinkDo
         coordinators_[target.name] = broker.id;
         const int32_t id = broker.id;
         if (view_.broker(id) == nullptr) view_.add_broker(std::move(broker));
-        reach_broker(id, target.lane, deadline_ms, done);
+        reach_broker(id, target.purpose, deadline_ms, done);
       });
 }
 

@@ -43,24 +43,26 @@ struct ClientOptions {
 };
 
 /// Requests that the broker holds (long polls, joins) use connections of their own: responses come in order.
-enum class Lane : uint8_t { general, fetch, group };
+enum class Purpose : uint8_t { general, fetch, group };
 
 /// Where a request goes.
 struct Target {
   enum class Kind : uint8_t { any, controller, broker, leader, group_coordinator };
   Kind kind = Kind::any;
-  Lane lane = Lane::general;
+  Purpose purpose = Purpose::general;
   int32_t number = -1;  // broker id, or partition
   std::string name;     // topic, or group
 
   static Target any() { return {}; }
-  static Target controller() { return {Kind::controller, Lane::general, -1, {}}; }
-  static Target broker(int32_t id, Lane lane = Lane::general) { return {Kind::broker, lane, id, {}}; }
-  static Target leader(std::string topic, int32_t partition, Lane lane = Lane::general) {
-    return {Kind::leader, lane, partition, std::move(topic)};
+  static Target controller() { return {Kind::controller, Purpose::general, -1, {}}; }
+  static Target broker(int32_t id, Purpose purpose = Purpose::general) {
+    return {Kind::broker, purpose, id, {}};
   }
-  static Target coordinator(std::string group, Lane lane = Lane::general) {
-    return {Kind::group_coordinator, lane, -1, std::move(group)};
+  static Target leader(std::string topic, int32_t partition, Purpose purpose = Purpose::general) {
+    return {Kind::leader, purpose, partition, std::move(topic)};
+  }
+  static Target coordinator(std::string group, Purpose purpose = Purpose::general) {
+    return {Kind::group_coordinator, purpose, -1, std::move(group)};
   }
 };
 
@@ -160,7 +162,7 @@ class Client {
     Retry retry;
     Done<TopicInfo> done;
   };
-  using LinkKey = std::pair<int32_t, Lane>;
+  using LinkKey = std::pair<int32_t, Purpose>;
   using LinkDone = Done<std::shared_ptr<link::BrokerLink>>;
 
   template <class Request>
@@ -217,8 +219,8 @@ class Client {
   /// Runs `again` after a pause. Returns false if the error is final or the deadline too near.
   bool repeat_later(Retry& retry, const Target& target, ErrorCode code, bool allowed,
                     std::function<void()> again);
-  std::shared_ptr<link::BrokerLink> link_to(int32_t broker, Lane lane, const io::Endpoint& endpoint);
-  void reach_broker(int32_t id, Lane lane, int64_t deadline_ms, LinkDone done);
+  std::shared_ptr<link::BrokerLink> link_to(int32_t broker, Purpose purpose, const io::Endpoint& endpoint);
+  void reach_broker(int32_t id, Purpose purpose, int64_t deadline_ms, LinkDone done);
   void reach_any(LinkDone done);
   void try_candidates(std::shared_ptr<std::vector<std::shared_ptr<link::BrokerLink>>> candidates, size_t next,
                       std::string complaints, LinkDone done);

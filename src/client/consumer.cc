@@ -268,7 +268,7 @@ void Consumer::fetch_from(int32_t leader, std::vector<TopicPartition> partitions
   }
   leaders_busy_[leader] = true;
   client_.call<wire::FetchRequest>(
-      Target::broker(leader, Lane::fetch), std::move(request), options, nullptr,
+      Target::broker(leader, Purpose::fetch), std::move(request), options, nullptr,
       [this, life = std::weak_ptr<void>(life_), leader, mine = assignment_, names = std::move(names),
        asked = std::move(partitions)](Result<wire::FetchResponse> response) {
         if (life.expired()) return;

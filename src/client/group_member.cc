@@ -55,7 +55,7 @@ void GroupMember::join() {
   options.request_timeout_ms = options_.rebalance_timeout_ms + kJoinSlackMs;
   options.timeout_ms = options.request_timeout_ms;
   client_.call<wire::JoinGroupRequest>(
-      Target::coordinator(options_.group, Lane::group), std::move(request), options,
+      Target::coordinator(options_.group, Purpose::group), std::move(request), options,
       [](const wire::JoinGroupResponse& r) { return error_from_wire(r.error_code); },
       [this, life = std::weak_ptr<void>(life_)](Result<wire::JoinGroupResponse> response) {
         if (!life.expired()) joined(std::move(response));
@@ -162,7 +162,7 @@ void GroupMember::sync(std::vector<wire::SyncGroupRequest::SyncGroupRequestAssig
   options.request_timeout_ms = options_.rebalance_timeout_ms + kJoinSlackMs;
   options.timeout_ms = options.request_timeout_ms;
   client_.call<wire::SyncGroupRequest>(
-      Target::coordinator(options_.group, Lane::group), std::move(request), options,
+      Target::coordinator(options_.group, Purpose::group), std::move(request), options,
       [](const wire::SyncGroupResponse& r) { return error_from_wire(r.error_code); },
       [this, life = std::weak_ptr<void>(life_)](Result<wire::SyncGroupResponse> response) {
         if (!life.expired()) synced(std::move(response));
@@ -206,7 +206,7 @@ void GroupMember::beat() {
   options.request_timeout_ms = options_.session_timeout_ms;
   const int32_t generation = generation_;
   client_.call<wire::HeartbeatRequest>(
-      Target::coordinator(options_.group, Lane::group), std::move(request), options,
+      Target::coordinator(options_.group, Purpose::group), std::move(request), options,
       [](const wire::HeartbeatResponse& r) { return error_from_wire(r.error_code); },
       [this, life = std::weak_ptr<void>(life_), generation](Result<wire::HeartbeatResponse> response) {
         if (life.expired() || state_ != State::stable || generation != generation_) return;

@@ -219,7 +219,7 @@ void commit_offsets(Client& client, const GroupIdentity& identity,
     return ErrorCode::none;
   };
   client.call<wire::OffsetCommitRequest>(
-      Target::coordinator(identity.group, Lane::group), std::move(request), options, first_error,
+      Target::coordinator(identity.group, Purpose::group), std::move(request), options, first_error,
       [done = std::move(done)](Result<wire::OffsetCommitResponse> response) {
         if (!response.ok()) return done(std::move(response).error());
         std::map<TopicPartition, ErrorCode> out;

@@ -471,7 +471,7 @@ void Node::resume() {
 std::shared_ptr<const broker::View> Node::view(std::chrono::milliseconds timeout) {
   auto seen = std::make_shared<std::promise<std::shared_ptr<const broker::View>>>();
   auto outcome = seen->get_future();
-  loops_->at(0).post([this, seen] { seen->set_value(server_->broker().shard(0).view); });
+  loops_->at(0).post([this, seen] { seen->set_value(server_->broker().loop_state(0).view); });
   return outcome.wait_for(timeout) == std::future_status::ready ? outcome.get() : nullptr;
 }
 

@@ -72,7 +72,7 @@ class SimNode final : private io::Host {
   const NodePlan& plan() const { return plan_; }
   /// Only while it runs.
   broker::Broker& broker() { return process_->server->broker(); }
-  const broker::View& view() { return *broker().shard(0).view; }
+  const broker::View& view() { return *broker().loop_state(0).view; }
   SimDisk& disk() { return disk_; }
   const SimDisk& disk() const { return disk_; }
   /// The directory of the metadata log.

@@ -165,8 +165,8 @@ void SimReader::fetch(int32_t broker, const std::vector<Place>& places) {
   o.position_reset = std::exchange(reset_, false);
   o.isolation = committed_only_ ? check::Isolation::read_committed : check::Isolation::read_uncommitted;
   const Recorder::Id operation = world_.recorder.invoke(o);
-  client().call<wire::FetchRequest>(client::Target::broker(broker, client::Lane::fetch), std::move(request),
-                                    options, nullptr,
+  client().call<wire::FetchRequest>(client::Target::broker(broker, client::Purpose::fetch),
+                                    std::move(request), options, nullptr,
                                     [this, broker, operation, places](Result<wire::FetchResponse> response) {
                                       answered(broker, operation, places, std::move(response));
                                     });

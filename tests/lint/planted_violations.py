@@ -98,7 +98,7 @@ PLANTED = [
     ("src/log/segment.h", '#include "proto/metadata.pb.h"', "pb-header", "only in .cc"),
     ("src/record/batch.cc", '#include "proto/x.h"', "ladder", "proto is not on its list"),
     ("src/partition/partition.h", '#include "millrace/cluster.h"', "ladder", "include is not on its list"),
-    ("include/millrace/cluster.h", '#include "broker/shard.h"', "ladder", "room include may not"),
+    ("include/millrace/cluster.h", '#include "broker/loop_state.h"', "ladder", "room include may not"),
     ("src/log/segment.h", '#include "../base/bytes.h"', "include", "relative"),
     ("src/log/segment.h", '#include "index.h"', "include", "has no room"),
     ("src/log/segment.h", '#include "cellar/x.h"', "include", "no room is called"),

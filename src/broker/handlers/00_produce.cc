@@ -13,7 +13,7 @@
 namespace millrace::broker {
 
 void handle(Call call, wire::ProduceRequest& request) {
-  AppendQueue& appends = *call.shard().appends;
+  AppendQueue& appends = *call.loop_state().appends;
   appends.submit(std::move(call), request);
 }
 

@@ -205,7 +205,7 @@ class FetchRun final : public partition::DataWaiter,
         e.watch = replica_ >= 0 ? e.partition->watch_as_replica(shared_from_this(), i)
                                 : e.partition->watch(shared_from_this(), i);
       }
-      if (replica_ >= 0) call_.shard().parked_replicas[replica_] = weak_from_this();
+      if (replica_ >= 0) call_.loop_state().parked_replicas[replica_] = weak_from_this();
       look_at_all();  // for what changed before the watch
       go_on();
       return;
@@ -612,7 +612,7 @@ class FetchRun final : public partition::DataWaiter,
       if (e.error == ErrorCode::none) {
         attach(e, p);
       } else {
-        call_.shard().metrics.fetch_rejected->add();
+        call_.loop_state().metrics.fetch_rejected->add();
         const meta::Image& image = *call_.view().image;
         const Topic& t = topics_[e.topic];
         const meta::Topic* topic = t.id.is_zero() ? image.topic(t.name) : image.topic(t.id);
@@ -620,7 +620,7 @@ class FetchRun final : public partition::DataWaiter,
                     response_);
       }
     }
-    call_.shard().metrics.bytes_out->add(total_);
+    call_.loop_state().metrics.bytes_out->add(total_);
     response_.session_id = session_ ? session_->id : 0;
     call_.reply(response_);
   }
@@ -741,7 +741,7 @@ void handle(Call call, wire::FetchRequest& request) {
   } else {
     if (replica >= 0) call.broker().standing().note_fetch(BrokerId(replica), call.now().mono_ms);
     if (replica >= 0 && request.topics.empty() && request.session_epoch < 0) {
-      if (const auto parked = call.shard().parked_replicas[replica].lock()) parked->answer_now();
+      if (const auto parked = call.loop_state().parked_replicas[replica].lock()) parked->answer_now();
       call.reply(refusal);
       return;
     }
@@ -751,8 +751,8 @@ void handle(Call call, wire::FetchRequest& request) {
     // Any number will do, as long as the id of an old session is not used again soon.
     const auto fresh =
         static_cast<uint64_t>(call.broker().environment().clock->mono_ns()) * 0x9E3779B97F4A7C15u;
-    opened =
-        call.shard().fetch_sessions.open(request, call.version(), fresh >> 16, settings, call.now().mono_ms);
+    opened = call.loop_state().fetch_sessions.open(request, call.version(), fresh >> 16, settings,
+                                                   call.now().mono_ms);
     refusal.error_code = static_cast<int16_t>(wire_code(opened.error));
   }
   if (refusal.error_code != 0) {

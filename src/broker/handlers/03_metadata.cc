@@ -185,14 +185,14 @@ class WaitingMetadata : public std::enable_shared_from_this<WaitingMetadata> {
                                        self->timer_ = 0;
                                        self->look();
                                      });
-    wait_ = call_.shard().view_waits.add([weak = weak_from_this()] {
+    wait_ = call_.loop_state().view_waits.add([weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->look();
     });
   }
 
  private:
   void look() {
-    call_.shard().view_waits.remove(wait_);
+    call_.loop_state().view_waits.remove(wait_);
     if (timer_ != 0) call_.loop().cancel(std::exchange(timer_, 0));
     MetadataRun run(call_, request_);
     const wire::MetadataResponse response = run.run();

@@ -114,7 +114,7 @@ void handle(Call call, wire::DeleteRecordsRequest& request) {
   auto job = std::make_shared<DeleteRecordsJob>();
   job->deadline_ms = call.now().mono_ms + std::max(request.timeout_ms, 0);
   job->request = std::move(request);
-  job->view = call.shard().view;
+  job->view = call.loop_state().view;
   job->call = share(std::move(call));
   std::make_shared<EndWait>(job->call, job->deadline_ms, [job] {
     delete_and_answer(job);

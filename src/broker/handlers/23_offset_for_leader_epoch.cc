@@ -75,7 +75,7 @@ bool run_epoch_ends(EpochEndsJob& job, bool may_block) {
 
 void handle(Call call, wire::OffsetForLeaderEpochRequest& request) {
   auto job = std::make_shared<EpochEndsJob>();
-  job->view = call.shard().view;
+  job->view = call.loop_state().view;
   job->request = std::move(request);
   job->call = share(std::move(call));
   if (run_epoch_ends(*job, false)) return job->call->reply(job->response);

@@ -42,9 +42,9 @@ void note_without_effect(const Call& call, const meta::ConfigResource& resource,
   const meta::OptionDef* option = meta::find_broker_option(key);
   if (resource.type != meta::ResourceType::broker || (option != nullptr && option->used)) return;
   uint64_t held_back = 0;
-  Shard& shard = call.shard();
-  if (shard.complaints.admit(std::hash<std::string>()(key), call.now().mono_ms, held_back))
-    shard.trace.warn("broker config {}: without effect here", key);
+  LoopState& state = call.loop_state();
+  if (state.complaints.admit(std::hash<std::string>()(key), call.now().mono_ms, held_back))
+    state.trace.warn("broker config {}: without effect here", key);
 }
 
 }  // namespace

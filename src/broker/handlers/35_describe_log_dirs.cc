@@ -88,7 +88,7 @@ void handle(Call call, wire::DescribeLogDirsRequest& request) {
     for (const auto& t : *request.topics)
       (*job->wanted)[t.topic].insert(t.partitions.begin(), t.partitions.end());
   }
-  job->view = call.shard().view;
+  job->view = call.loop_state().view;
   job->call = share(std::move(call));
   HandlerContext& broker = job->call->broker();
   broker.environment().control_loop->post([&broker, job] {

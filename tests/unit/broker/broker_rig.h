@@ -28,7 +28,7 @@ struct BrokerRig {
   test::SeededRandom random;
   MetricsRegistry metrics;
   Broker broker{environment(), config()};
-  HandlerContext& context = broker.shard(0).broker;
+  HandlerContext& context = broker.loop_state(0).broker;
   std::shared_ptr<link::ConnectionContext> connection = std::make_shared<link::ConnectionContext>();
   const Uuid topic{{7}};
   std::vector<meta::Record> records;
@@ -86,7 +86,7 @@ struct BrokerRig {
     return v;
   }
   void show(std::shared_ptr<const View> v) {
-    loop.in_tick([&] { broker.shard(0).show(std::move(v)); });
+    loop.in_tick([&] { broker.loop_state(0).show(std::move(v)); });
   }
   /// The answer, when it has come.
   template <class Request>
@@ -106,7 +106,7 @@ struct BrokerRig {
       *out = std::move(response);
     });
     loop.in_tick([&] {
-      handle(Call(broker.shard(0), connection, *api, std::move(header), std::move(sink), 0), request);
+      handle(Call(broker.loop_state(0), connection, *api, std::move(header), std::move(sink), 0), request);
     });
     return out;
   }

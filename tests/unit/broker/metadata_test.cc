@@ -79,7 +79,7 @@ TEST_CASE("a first question for topics is answered at once, a second waits for n
   CHECK_FALSE(*second);
   rig.loop.advance(1);
   REQUIRE(*second);
-  CHECK(rig.broker.shard(0).view_waits.size() == 0);
+  CHECK(rig.broker.loop_state(0).view_waits.size() == 0);
   // Of all topics, nobody asks because of a death.
   CHECK(*rig.everything());
 }
@@ -119,7 +119,7 @@ TEST_CASE("who waits for a leader that nobody decides about is told that there i
   REQUIRE(*answer);
   CHECK(rig.partition(**answer).leader_id == -1);
   CHECK(rig.partition(**answer).error_code == static_cast<int16_t>(ErrorCode::leader_not_available));
-  CHECK(rig.broker.shard(0).view_waits.size() == 0);
+  CHECK(rig.broker.loop_state(0).view_waits.size() == 0);
   // Later questions do not wait for what was not decided in time.
   CHECK(*rig.everything());
 }

@@ -192,8 +192,8 @@ TEST_CASE("a gap that nobody here made is told as one") {
   rig.serve(false, 4);
   CHECK(ProduceRig::error_of(rig.produce({{0, sent_by(1, 1)}}, -1)) == ErrorCode::not_leader_or_follower);
   rig.serve(true, 5);
-  rig.broker.shard(0).refused_batches.forget(rig.connection->id);
-  CHECK(rig.broker.shard(0).refused_batches.empty());
+  rig.broker.loop_state(0).refused_batches.forget(rig.connection->id);
+  CHECK(rig.broker.loop_state(0).refused_batches.empty());
   CHECK(ProduceRig::error_of(rig.produce({{0, sent_by(1, 2)}}, -1)) ==
         ErrorCode::out_of_order_sequence_number);
 }
@@ -336,7 +336,7 @@ TEST_CASE("what was gathered can be appended before the tick ends") {
   link::ConnectionContext other;
   rig.loop.in_tick([&] {
     const ProduceRig::Answer answer = rig.produce({{0, {}}});
-    AppendQueue& gathered = *rig.broker.shard(0).appends;
+    AppendQueue& gathered = *rig.broker.loop_state(0).appends;
     CHECK(gathered.any_of(*rig.connection));
     CHECK_FALSE(gathered.any_of(other));
     gathered.append_now();

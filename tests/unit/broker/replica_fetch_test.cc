@@ -103,7 +103,7 @@ struct FollowedRig : BrokerRig {
       for (const auto& p : t.partitions) out.push_back(p.partition_index);
     return out;
   }
-  uint64_t looks() { return broker.shard(0).fetch_sessions.looks(session); }
+  uint64_t looks() { return broker.loop_state(0).fetch_sessions.looks(session); }
   partition::rig::Rig& door(int i) { return doors[static_cast<size_t>(i)]; }
 };
 

@@ -29,7 +29,7 @@ struct ApiMetrics {
   Histogram* latency = nullptr;
 };
 
-struct ShardMetrics {
+struct LoopMetrics {
   std::array<ApiMetrics, kApiSlots> apis;
   Counter* bytes_in = nullptr;   // produced record bytes accepted
   Counter* bytes_out = nullptr;  // fetched record bytes
@@ -66,8 +66,8 @@ class ViewWaits {
   uint64_t last_ = 0;
 };
 
-struct Shard {
-  /// Installs the next view. Call it on the shard's loop.
+struct LoopState {
+  /// Installs the next view. Call it on `loop`.
   void show(std::shared_ptr<const View> next) {
     view = std::move(next);
     view_waits.tell();
@@ -78,7 +78,7 @@ struct Shard {
   io::Loop* loop;
   std::shared_ptr<const View> view;
   record::Codecs codecs;
-  ShardMetrics metrics;
+  LoopMetrics metrics;
   Trace trace;
   TraceLimits complaints{5, 10'000};
   FetchSessions fetch_sessions{};
