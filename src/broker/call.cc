@@ -1,8 +1,16 @@
 #include "broker/call.h"
 
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 
 namespace millrace::broker {
+
+Call::Call(Call&&) noexcept = default;
+Call& Call::operator=(Call&&) noexcept = default;
+Call::~Call() = default;
+
+SharedCall share(Call call) {
+  return std::make_shared<Call>(std::move(call));
+}
 
 Now Call::now() const {
   return broker().environment().clock->now();
@@ -46,7 +54,7 @@ void Call::finish(Payload framed, int64_t mute_ms) {
 }
 
 void Call::record_latency() {
-  const ApiMetrics& m = shard_->metrics.apis[static_cast<size_t>(api_->key)];
+  const ApiMetrics& m = loop_state_->metrics.apis[static_cast<size_t>(api_->key)];
   if (m.requests == nullptr) return;
   m.requests->add();
   m.latency->observe_ns(broker().environment().clock->mono_ns() - start_ns_);

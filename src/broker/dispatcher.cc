@@ -2,10 +2,55 @@
 
 #include <array>
 
+#include "broker/append_queue.h"
 #include "broker/broker.h"
 #include "broker/broker_loggers.h"
+#include "broker/forwarding.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/unserved.h"
+#include "wire/messages/add_raft_voter.h"
+#include "wire/messages/alter_configs.h"
+#include "wire/messages/alter_partition_reassignments.h"
+#include "wire/messages/alter_replica_log_dirs.h"
+#include "wire/messages/api_versions.h"
+#include "wire/messages/create_acls.h"
+#include "wire/messages/create_partitions.h"
+#include "wire/messages/create_topics.h"
+#include "wire/messages/delete_acls.h"
+#include "wire/messages/delete_groups.h"
+#include "wire/messages/delete_records.h"
+#include "wire/messages/delete_topics.h"
+#include "wire/messages/describe_acls.h"
+#include "wire/messages/describe_cluster.h"
+#include "wire/messages/describe_configs.h"
+#include "wire/messages/describe_groups.h"
+#include "wire/messages/describe_log_dirs.h"
+#include "wire/messages/describe_producers.h"
+#include "wire/messages/describe_quorum.h"
+#include "wire/messages/describe_topic_partitions.h"
+#include "wire/messages/elect_leaders.h"
+#include "wire/messages/fetch.h"
+#include "wire/messages/find_coordinator.h"
+#include "wire/messages/heartbeat.h"
+#include "wire/messages/incremental_alter_configs.h"
+#include "wire/messages/init_producer_id.h"
+#include "wire/messages/join_group.h"
+#include "wire/messages/leave_group.h"
+#include "wire/messages/list_config_resources.h"
+#include "wire/messages/list_groups.h"
+#include "wire/messages/list_offsets.h"
+#include "wire/messages/list_partition_reassignments.h"
+#include "wire/messages/metadata.h"
+#include "wire/messages/offset_commit.h"
+#include "wire/messages/offset_delete.h"
+#include "wire/messages/offset_fetch.h"
+#include "wire/messages/offset_for_leader_epoch.h"
+#include "wire/messages/produce.h"
+#include "wire/messages/remove_raft_voter.h"
+#include "wire/messages/sync_group.h"
+#include "wire/messages/unregister_broker.h"
+#include "wire/messages/update_features.h"
 #include "wire/reader.h"
 
 namespace millrace::broker {
@@ -117,10 +162,10 @@ Invoke find_handler(int16_t key) {
 }
 
 // Runs the request on the active controller's node: on this one, if there are no others.
-Status run_at_controller(Call&& call, MutableByteView body) {
+Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView body) {
   const auto key = static_cast<int16_t>(call.api().key);
   const Invoke handler = find_handler(key);
-  if (!call.broker().has_peers()) return handler(std::move(call), body);
+  if (!call.broker().config().has_peers()) return handler(std::move(call), body);
   if (body.size() > kForwardBytesMax)
     return Error(ErrorCode::limit_exceeded, "is too large to be passed on to the controller");
   ledger::ForwardRequest passed;
@@ -130,7 +175,7 @@ Status run_at_controller(Call&& call, MutableByteView body) {
   passed.listener = call.connection().listener;
   passed.body = Slice::copy_of(body);
   const SharedCall shared = share(std::move(call));
-  shared->broker().pass_on(std::move(passed), shared, [handler, shared](const ledger::ForwardRequest& r) {
+  forwarding.pass_on(std::move(passed), shared, [handler, shared](const ledger::ForwardRequest& r) {
     Bytes copy(r.body.view().begin(), r.body.view().end());
     (void)handler(std::move(*shared), copy);  // the dropped Call closes the connection
   });
@@ -144,17 +189,17 @@ bool is_handled(int16_t api_key) {
 }
 
 void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& context, link::Request request) {
-  Shard& shard = broker_.shard(context->loop_index);
+  LoopState& state = broker_.loop_state(context->loop_index);
   const int16_t key = request.header.request_api_key;
   const int16_t version = request.header.request_api_version;
   const wire::ApiInfo* api = wire::find_api(key);
   const Invoke handler = find_handler(key);
   const auto complain = [&](std::string_view what, std::string_view why, bool closing = true) {
-    shard.metrics.requests_refused->add();
+    state.metrics.requests_refused->add();
     uint64_t held_back = 0;
     const uint64_t kind = uint64_t{static_cast<uint16_t>(key)} << 16 | static_cast<uint16_t>(version);
-    if (shard.complaints.admit(kind, broker_.environment().clock->now().mono_ms, held_back)) {
-      shard.trace.warn("{} {}:{} on {}: {} v{} {} ({} such lines held back)",
+    if (state.complaints.admit(kind, broker_.environment().clock->now().mono_ms, held_back)) {
+      state.trace.warn("{} {}:{} on {}: {} v{} {} ({} such lines held back)",
                        closing ? "closing the connection from" : "refusing a request from",
                        context->peer.host, context->peer.port, context->listener, what, version, why,
                        held_back);
@@ -178,8 +223,7 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   if (handler == nullptr || !api->served()) return refuse(*api, "is not served");
   const int64_t start_ns = broker_.environment().clock->mono_ns();
   // A request that follows a produce on the same connection must see the produced records.
-  if (api->key != wire::ApiKey::produce && shard.gathered && shard.gathered->any_of(*context))
-    shard.gathered->append_now();
+  if (api->key != wire::ApiKey::produce && state.appends->any_of(*context)) state.appends->append_now();
   if (!api->serves(version)) {
     if (api->key == wire::ApiKey::api_versions) {
       wire::Writer writer;
@@ -192,20 +236,22 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
   }
   const MutableByteView body = request.body;
   const auto call = [&] {
-    return Call(shard, context, *api, std::move(request.header), std::move(request.responder), start_ns);
+    return Call(state, context, *api, std::move(request.header), std::move(request.responder), start_ns);
   };
   Status done;
   if (api->key == wire::ApiKey::incremental_alter_configs) {
-    done = alter_loggers_first(call(), body, run_at_controller);
+    done = alter_loggers_first(call(), body, [this](Call&& rest, MutableByteView rest_body) {
+      return run_at_controller(broker_.forwarding(), std::move(rest), rest_body);
+    });
   } else if (kIsForController[static_cast<size_t>(key)]) {
-    done = run_at_controller(call(), body);
+    done = run_at_controller(broker_.forwarding(), call(), body);
   } else {
     done = handler(call(), body);
   }
   if (!done.ok()) complain(api->name, done.error().message);  // the dropped Call closes the connection
 }
 
-void run_forwarded(Shard& shard, const ledger::ForwardRequest& request, ForwardSink sink) {
+void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink) {
   const wire::ApiInfo* api = wire::find_api(request.api_key);
   const Invoke handler = find_handler(request.api_key);
   if (api == nullptr || handler == nullptr || !api->serves(request.api_version) ||
@@ -213,26 +259,27 @@ void run_forwarded(Shard& shard, const ledger::ForwardRequest& request, ForwardS
     return;
   }
   auto context = std::make_shared<link::ConnectionContext>();
-  context->loop = shard.loop;
-  context->loop_index = shard.index;
+  context->loop = state.loop;
+  context->loop_index = state.index;
   context->listener = request.listener;
   wire::RequestHeader header;
   header.request_api_key = request.api_key;
   header.request_api_version = request.api_version;
   header.client_id = request.client_id;
   Bytes body(request.body.view().begin(), request.body.view().end());
-  const int64_t start_ns = shard.broker.environment().clock->mono_ns();
-  (void)handler(Call(shard, std::move(context), *api, std::move(header), std::move(sink), start_ns),
+  const int64_t start_ns = state.broker.environment().clock->mono_ns();
+  (void)handler(Call(state, std::move(context), *api, std::move(header), std::move(sink), start_ns),
                 body);  // an error drops the sink, which reports it
 }
 
 size_t Dispatcher::connections_wanted(size_t loop_index) const {
-  const int64_t all = broker_.setting_int(*broker_.shard(loop_index).view->image, "max.connections");
+  const int64_t all =
+      broker_.config().setting_int(*broker_.loop_state(loop_index).view->image, "max.connections");
   return std::max<size_t>(static_cast<size_t>(all) / broker_.environment().loops.size(), 1);
 }
 
 void Dispatcher::on_connection_closed(const link::ConnectionContext& context) {
-  broker_.shard(context.loop_index).refused_batches.forget(context.id);
+  broker_.loop_state(context.loop_index).refused_batches.forget(context.id);
 }
 
 }  // namespace millrace::broker

@@ -1,8 +1,9 @@
 // OffsetForLeaderEpoch (23), versions 2-4: the end offset of an epoch, for a client that checks for
 // truncation (KIP-320). If a log is at rest, its old epochs are only in its files: then the request runs on
 // the disk's thread pool.
-#include "broker/broker.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "wire/messages/offset_for_leader_epoch.h"
 
 namespace millrace::broker {
 namespace {
@@ -74,7 +75,7 @@ bool run_epoch_ends(EpochEndsJob& job, bool may_block) {
 
 void handle(Call call, wire::OffsetForLeaderEpochRequest& request) {
   auto job = std::make_shared<EpochEndsJob>();
-  job->view = call.shard().view;
+  job->view = call.loop_state().view;
   job->request = std::move(request);
   job->call = share(std::move(call));
   if (run_epoch_ends(*job, false)) return job->call->reply(job->response);

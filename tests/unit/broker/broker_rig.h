@@ -9,10 +9,12 @@
 
 #include "broker/broker.h"
 #include "broker/call.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"
 #include "support/memory_disk.h"
+#include "wire/reader.h"
 
 namespace millrace::broker::test_rig {
 
@@ -26,6 +28,7 @@ struct BrokerRig {
   test::SeededRandom random;
   MetricsRegistry metrics;
   Broker broker{environment(), config()};
+  HandlerContext& context = broker.loop_state(0).broker;
   std::shared_ptr<link::ConnectionContext> connection = std::make_shared<link::ConnectionContext>();
   const Uuid topic{{7}};
   std::vector<meta::Record> records;
@@ -83,7 +86,7 @@ struct BrokerRig {
     return v;
   }
   void show(std::shared_ptr<const View> v) {
-    loop.in_tick([&] { broker.shard(0).show(std::move(v)); });
+    loop.in_tick([&] { broker.loop_state(0).show(std::move(v)); });
   }
   /// The answer, when it has come.
   template <class Request>
@@ -103,7 +106,7 @@ struct BrokerRig {
       *out = std::move(response);
     });
     loop.in_tick([&] {
-      handle(Call(broker.shard(0), connection, *api, std::move(header), std::move(sink), 0), request);
+      handle(Call(broker.loop_state(0), connection, *api, std::move(header), std::move(sink), 0), request);
     });
     return out;
   }

@@ -1,5 +1,6 @@
 // Metadata while leaders are in doubt: what waits, for what, and how long; what a broker that is cut off says
 // of itself.
+#include "wire/messages/metadata.h"
 #include "broker_rig.h"
 #include "support/partition_rig.h"
 
@@ -78,7 +79,7 @@ TEST_CASE("a first question for topics is answered at once, a second waits for n
   CHECK_FALSE(*second);
   rig.loop.advance(1);
   REQUIRE(*second);
-  CHECK(rig.broker.shard(0).view_waits.size() == 0);
+  CHECK(rig.broker.loop_state(0).view_waits.size() == 0);
   // Of all topics, nobody asks because of a death.
   CHECK(*rig.everything());
 }
@@ -118,7 +119,7 @@ TEST_CASE("who waits for a leader that nobody decides about is told that there i
   REQUIRE(*answer);
   CHECK(rig.partition(**answer).leader_id == -1);
   CHECK(rig.partition(**answer).error_code == static_cast<int16_t>(ErrorCode::leader_not_available));
-  CHECK(rig.broker.shard(0).view_waits.size() == 0);
+  CHECK(rig.broker.loop_state(0).view_waits.size() == 0);
   // Later questions do not wait for what was not decided in time.
   CHECK(*rig.everything());
 }
@@ -166,7 +167,7 @@ TEST_CASE("a leader that is cut off names neither its partitions' leader nor its
   CHECK(rig.partition(**doubted).error_code == static_cast<int16_t>(ErrorCode::leader_not_available));
   CHECK((*doubted)->brokers.size() == 3);
 
-  rig.broker.standing().set_aside(true);
+  rig.context.standing().set_aside(true);
   const auto aside = rig.everything();
   REQUIRE(*aside);
   CHECK((*aside)->brokers.size() == 2);

@@ -15,12 +15,12 @@
 #include "broker/refused_batches.h"
 #include "broker/view.h"
 #include "io/loop.h"
-#include "link/connection_context.h"
 #include "record/codec.h"
 
 namespace millrace::broker {
 
-class Broker;
+class AppendQueue;
+class HandlerContext;
 
 inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
 
@@ -29,7 +29,7 @@ struct ApiMetrics {
   Histogram* latency = nullptr;
 };
 
-struct ShardMetrics {
+struct LoopMetrics {
   std::array<ApiMetrics, kApiSlots> apis;
   Counter* bytes_in = nullptr;   // produced record bytes accepted
   Counter* bytes_out = nullptr;  // fetched record bytes
@@ -45,16 +45,6 @@ class ParkedFetch {
  public:
   virtual ~ParkedFetch() = default;
   virtual void answer_now() = 0;
-};
-
-/// Produce requests whose batches are not appended yet; they are appended at the end of the tick.
-class GatheredProduces {
- public:
-  virtual ~GatheredProduces() = default;
-  /// Whether one of them arrived on this connection.
-  virtual bool any_of(const link::ConnectionContext& connection) const = 0;
-  /// Appends them at once, because another operation must come after them.
-  virtual void append_now() = 0;
 };
 
 /// The callbacks that wait on a loop for the next view. Each is called once.
@@ -76,25 +66,25 @@ class ViewWaits {
   uint64_t last_ = 0;
 };
 
-struct Shard {
-  /// Installs the next view. Call it on the shard's loop.
+struct LoopState {
+  /// Installs the next view. Call it on `loop`.
   void show(std::shared_ptr<const View> next) {
     view = std::move(next);
     view_waits.tell();
   }
 
-  Broker& broker;
+  HandlerContext& broker;
   size_t index;
   io::Loop* loop;
   std::shared_ptr<const View> view;
   record::Codecs codecs;
-  ShardMetrics metrics;
+  LoopMetrics metrics;
   Trace trace;
   TraceLimits complaints{5, 10'000};
   FetchSessions fetch_sessions{};
   std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};  // the latest of each broker id
   ViewWaits view_waits{};
-  std::shared_ptr<GatheredProduces> gathered{};  // null before the first Produce
+  std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};
 };
 
