@@ -549,7 +549,11 @@ Status PartitionHost::complete(OpenPlan& plan) {
       plan.log_start = *known->log_start;
   } else {
     // If the partition has data somewhere, it never starts again from empty in another directory.
-    const bool elsewhere = !spec.directory.is_zero() && !has_directory(spec.directory);
+    bool elsewhere = !spec.directory.is_zero() && !has_directory(spec.directory);
+    // A directory may have gone offline at the start after its checkpoints were read.
+    for (size_t i = 0; i < checkpoints_.size(); ++i) {
+      if (directories_[i] == nullptr && checkpoints_[i].reached_disk(key, spec.topic_id)) elsewhere = true;
+    }
     if (!plan.anew && (elsewhere || (spec.existing && !missing_ids_.empty()))) missed_.insert(identity);
     // Other replicas have the data. If its directory was replaced, the partition is copied again; a directory
     // that only cannot be read now may come back.
@@ -567,7 +571,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
                                            " is not there, but was when the broker stopped");
     }
     for (size_t i = 0; i < checkpoints_.size(); ++i) {
-      if (!checkpoints_[i].reached_disk(key, spec.topic_id)) continue;
+      if (directories_[i] == nullptr || !checkpoints_[i].reached_disk(key, spec.topic_id)) continue;
       return Error(ErrorCode::corrupt, directories_[i]->partition_path(spec.name.topic, spec.name.partition) +
                                            " is not there, but records of it were on disk");
     }

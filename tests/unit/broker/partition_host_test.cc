@@ -107,6 +107,35 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   CHECK((*fresh)->directory() == "/a");
 }
 
+TEST_CASE("a directory goes offline at the start after its checkpoints were read", "[broker]") {
+  HostRig r;
+  const std::vector<Uuid> ids = r.populate();
+  r.note_what_is_served();
+  bool topic_ids_read = false;
+  r.files.fault = [&](test::DiskOp, const std::string& path) {
+    if (path == io::join_path("/b", log::kTopicIdCheckpoint)) {
+      topic_ids_read = true;
+      return ErrorCode::none;
+    }
+    return topic_ids_read && path.starts_with("/b") ? ErrorCode::io_error : ErrorCode::none;
+  };
+  REQUIRE(r.open({"/new", "/b"}).ok());
+  r.files.fault = nullptr;
+  REQUIRE(r.host->states()[1]->failed());
+  r.host->expect(ids);
+
+  SECTION("a partition that other replicas have is copied again") {
+    PartitionHost::Spec spec = r.spec(1, true);
+    spec.expendable = true;
+    const Result<PartitionHost::OpenPlan> plan = r.host->plan(spec);
+    REQUIRE(plan.ok());
+    CHECK(plan->path == "/new/t-1");
+  }
+  SECTION("any other partition with records there stays offline") {
+    CHECK(r.place(1, false).code() == ErrorCode::kafka_storage_error);
+  }
+}
+
 TEST_CASE("what was moved away while the broker was down is removed, and nothing else", "[broker]") {
   HostRig r;
   (void)r.populate();
