@@ -56,7 +56,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
                            ask(std::move(request), std::move(done));
                          }) {
   ASSERT(!env_.loops.empty() && env_.control_loop != nullptr && config_.settings != nullptr);
-  host_.set_loop(*env_.control_loop);
+  host_.data_directories().set_loop(*env_.control_loop);
   host_.set_standing(standing_);
   auto first = std::make_shared<View>();
   first->image = std::make_shared<meta::Image>();
@@ -142,10 +142,10 @@ void Broker::start(std::function<void(Status)> ready) {
             TRY(opened);
             // From here on files are written: after a crash the next start must not take them for cleanly
             // closed.
-            TRY(host_.begin_serving());
+            TRY(host_.data_directories().begin_serving());
             TRY_ASSIGN(found->seat, read_seat());
-            found->has_served = env_.disk->exists(
-                io::join_path(host_.metadata_directory().path(), log::kRecoveryPointCheckpoint));
+            found->has_served = env_.disk->exists(io::join_path(
+                host_.data_directories().metadata_directory().path(), log::kRecoveryPointCheckpoint));
             return open_metadata_log(found->seat);
           }();
         },
@@ -158,7 +158,7 @@ void Broker::start(std::function<void(Status)> ready) {
 }
 
 Result<std::optional<ledger::QuorumSeat>> Broker::read_seat() const {
-  const std::string path = io::join_path(host_.metadata_directory().path(), kFoundingFile);
+  const std::string path = io::join_path(host_.data_directories().metadata_directory().path(), kFoundingFile);
   if (!env_.disk->exists(path)) return std::optional<ledger::QuorumSeat>();
   TRY_ASSIGN(const Bytes bytes, env_.disk->read_file(path, kFoundingFileMax));
   Result<ledger::QuorumSeat> seat = ledger::decode_quorum_seat(bytes);
@@ -167,7 +167,7 @@ Result<std::optional<ledger::QuorumSeat>> Broker::read_seat() const {
 }
 
 Status Broker::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
-  const std::string path = host_.metadata_path();
+  const std::string path = host_.data_directories().metadata_path();
   const bool alone = seat && seat->votes_alone(config_.node_id);
   Status opened = ledger_.open(path, alone);
   if (opened.code() != ErrorCode::corrupt || !seat || alone) return opened;
@@ -389,15 +389,17 @@ void Broker::finish_stop(const std::shared_ptr<Closing>& closing) {
   }
   env_.disk->run(
       *env_.control_loop,
-      [this, closing, status, begun = seat_.has_value(), known = host_.checkpoints()] {
+      [this, closing, status, begun = seat_.has_value(), known = host_.recorded().checkpoints()] {
         // Without a quorum nothing was opened, and the next start must still count as the first.
-        if (const Status s = begun ? host_.write_checkpoints(closing->partitions, known) : Status(); !s.ok())
+        if (const Status s =
+                begun ? host_.recorded().write_checkpoints(closing->partitions, known) : Status();
+            !s.ok())
           *status = s;
         if (const Status s = ledger_.close(); !s.ok()) *status = s;
         // A broker that never registered has appended nothing: the epoch of the last clean stop is still
         // valid.
         const std::optional<BrokerEpoch> epoch =
-            broker_epoch_.v >= 0 ? std::optional(broker_epoch_) : host_.clean_epoch();
+            broker_epoch_.v >= 0 ? std::optional(broker_epoch_) : host_.data_directories().clean_epoch();
         if (status->ok() && epoch) *status = host_.write_clean_markers(closing->partitions, *epoch);
       },
       [closing, status] { closing->done(*status); });

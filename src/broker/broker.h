@@ -128,7 +128,7 @@ class Broker {
   }
   /// For small reads of consumers when cold_reads() has no room left.
   const std::shared_ptr<ColdReadBudget>& last_cold_reads() const { return last_cold_reads_; }
-  const std::string& cluster_id() const { return host_.cluster_id(); }
+  const std::string& cluster_id() const { return host_.data_directories().cluster_id(); }
   /// This broker's session with the controller, and which replicas fetch from it. From any loop.
   partition::Standing& standing() { return *standing_; }
   /// Limits what throttled replicas fetch from this broker. From any loop.

@@ -27,11 +27,11 @@ struct Broker::Change {
   meta::Delta delta;
   std::function<void()> published;
 
-  std::vector<PartitionHost::OpenPlan> to_open;
+  std::vector<OpenPlan> to_open;
   std::vector<Result<PartitionRef>> opened;  // as to_open
   std::vector<PartitionRef> to_remove;
   std::vector<std::string> tombstones;  // as to_remove
-  std::vector<PartitionHost::Stray> strays;
+  std::vector<FoundPartitions::Stray> strays;
   std::vector<std::pair<PartitionRef, partition::Partition::Leadership>> to_lead;
   std::vector<std::pair<PartitionRef, meta::Partition>> to_wake;  // at rest, and has other replicas now
   std::map<Uuid, std::vector<PartitionRef>> topics;               // new contents
@@ -80,14 +80,14 @@ void Broker::next_change() {
   }
   // Nothing is served before this broker has registered: the registration begins new leader epochs.
   if (const meta::Broker* self = change->image->broker(config_.node_id)) {
-    if (!is_registered(*change->image)) host_.expect(self->log_dirs);
+    if (!is_registered(*change->image)) host_.missing().expect(self->log_dirs);
     if (is_registered(*change->image)) {
       for (const Uuid& id : std::exchange(withheld_, {})) change->delta.topics.insert(id);
     }
     for (const Uuid& id : change->delta.topics) plan_topic(*change, id);
     if (is_registered(*change->image)) {
-      change->strays = host_.take_strays(*change->image);
-      if (!std::exchange(strays_reported_, true)) host_.report_strays(*change->image);
+      change->strays = host_.found().take_strays(*change->image);
+      if (!std::exchange(strays_reported_, true)) host_.found().report_strays(*change->image);
     }
     if (!change->delta.brokers.empty()) tell_leaders_of_brokers(*change->image);
   } else {
@@ -131,7 +131,7 @@ void Broker::plan_topic(Change& change, const Uuid& id) {
       change.to_remove.push_back(row[i]);
       change.tombstones.push_back(host_.tombstone(*row[i]));
       host_.forget(*row[i]);
-      host_.forget_checkpoints({topic->name, PartitionId(static_cast<int32_t>(i))});
+      host_.recorded().forget_checkpoints({topic->name, PartitionId(static_cast<int32_t>(i))});
       row[i] = nullptr;
       continue;
     }
@@ -159,17 +159,17 @@ void Broker::plan_topic(Change& change, const Uuid& id) {
       }
       continue;
     }
-    PartitionHost::Spec spec{{topic->name, PartitionId(static_cast<int32_t>(i))},
-                             id,
-                             config,
-                             std::move(leadership),
-                             !is_registered(*change.image)};
+    PartitionSpec spec{{topic->name, PartitionId(static_cast<int32_t>(i))},
+                       id,
+                       config,
+                       std::move(leadership),
+                       !is_registered(*change.image)};
     spec.leads = leads;
     spec.directory = state.directory_of(config_.node_id);
     spec.expendable = !withheld && is_expendable(state);
     const log::CommitKey key{id, PartitionId(static_cast<int32_t>(i))};
     const bool may_begin_anew = spec.expendable && !host_.damaged().contains(key);
-    Result<PartitionHost::OpenPlan> plan = host_.plan(std::move(spec));
+    Result<OpenPlan> plan = host_.plan(std::move(spec));
     if (plan.code() == ErrorCode::unknown_topic_id) {
       // Either these metadata or the data here are old; the newest metadata will show which.
       trace_.info("{}-{}: {}", topic->name, i, plan.error().message);
@@ -207,7 +207,7 @@ bool Broker::may_put_aside(const partition::Partition& partition, const meta::Pa
 
 std::vector<control::DamagedReplica> Broker::damaged_replicas() const {
   std::vector<control::DamagedReplica> damaged;
-  const auto& states = host_.states();
+  const auto& states = host_.data_directories().states();
   if (std::none_of(states.begin(), states.end(), [](const auto& s) { return s->damaged(); })) return damaged;
   for (const PartitionRef& p : hosted_partitions()) {
     if (!p->damaged()) continue;
@@ -334,7 +334,7 @@ void Broker::run_change(std::shared_ptr<Change> change) {
           trace_.error("{}", removed.error().message);
           return;
         }
-        const PartitionHost::Stray& stray = change->strays[i - change->to_remove.size()];
+        const FoundPartitions::Stray& stray = change->strays[i - change->to_remove.size()];
         Status renamed = env_.disk->rename(stray.path, stray.tombstone);
         if (renamed.ok()) renamed = env_.disk->sync_directory(io::parent_path(stray.path));
         if (renamed.ok()) return;
@@ -389,7 +389,7 @@ void Broker::run_jobs(const std::shared_ptr<Change>& change, size_t jobs, std::f
 
 void Broker::finish_change(const std::shared_ptr<Change>& change) {
   for (size_t i = 0; i < change->to_open.size(); ++i) {
-    const PartitionHost::Spec& spec = change->to_open[i].spec;
+    const PartitionSpec& spec = change->to_open[i].spec;
     if (!change->opened[i].ok()) {
       trace_.error("{}: {}; the partition is offline", spec.name.text(), change->opened[i].error().message);
       if (change->to_open[i].create) host_.abandon(change->to_open[i]);
@@ -438,15 +438,15 @@ void Broker::finish_change(const std::shared_ptr<Change>& change) {
   // The trees of deleted topics are removed in the background.
   std::vector<std::string> trees = std::move(change->tombstones);
   std::erase_if(trees, [](const std::string& t) { return t.ends_with(kPutAside); });
-  for (PartitionHost::Stray& stray : change->strays) trees.push_back(std::move(stray.tombstone));
-  for (std::string& leftover : host_.take_leftovers()) trees.push_back(std::move(leftover));
+  for (FoundPartitions::Stray& stray : change->strays) trees.push_back(std::move(stray.tombstone));
+  for (std::string& leftover : host_.found().take_leftovers()) trees.push_back(std::move(leftover));
   if (!trees.empty()) {
     env_.disk->run(
         *env_.control_loop,
         [this, trees] {
           // When a tree is gone, nothing shows that it was deleted and not lost. So the commit files are
           // written first.
-          host_.flush_journals();
+          host_.data_directories().flush_journals();
           for (const std::string& t : trees) {
             if (const Status s = env_.disk->remove_tree(t); !s.ok())
               trace_.warn("{}: {}", t, s.error().message);

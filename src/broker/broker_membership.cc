@@ -132,13 +132,13 @@ control::RegisterBroker Broker::registration() const {
   request.features = control::supported_features();
   request.rack = config_.rack;
   // Failed directories are left out: other brokers lead the partitions in them and have their records.
-  for (const PartitionHost::DirectoryInfo& d : host_.directories()) {
+  for (const DirectoryInfo& d : host_.data_directories().describe()) {
     if (!d.state->failed() && !d.id.is_zero()) request.log_dirs.push_back(d.id);
   }
   // Other brokers take over the leadership of these partitions, which are then copied from there.
   for (const log::CommitKey& k : host_.damaged()) request.damaged.push_back({k.topic_id, k.partition});
   for (const log::CommitKey& k : host_.unsynced()) request.unsynced.push_back({k.topic_id, k.partition});
-  request.clean_epoch = host_.clean_epoch();
+  request.clean_epoch = host_.data_directories().clean_epoch();
   // From the properties file, or the default: values that the cluster sets are the same on every broker.
   const meta::Image no_settings;
   request.min_insync_replicas = static_cast<int32_t>(setting_int(no_settings, meta::kMinInsyncReplicas));
@@ -149,7 +149,7 @@ control::RegisterBroker Broker::registration() const {
 void Broker::register_alone() {
   control::RegisterBroker request = registration();
   request.alone = true;
-  request.log_dirs = host_.ids_to_register();
+  request.log_dirs = host_.missing().ids_to_register();
   ledger_.submit(std::move(request), [this](Result<control::RegisterBrokerReply> r) {
     if (!r.ok() || !r->outcome.ok()) {
       started(r.ok() ? Error(r->outcome.error, r->outcome.message) : r.error());
@@ -195,7 +195,7 @@ Lifecycle::Links Broker::lifecycle_links() {
   links.published = [this] { return ledger_.published(); };
   links.offline_log_dirs = [this] {
     std::vector<Uuid> offline;
-    for (const PartitionHost::DirectoryInfo& d : host_.directories()) {
+    for (const DirectoryInfo& d : host_.data_directories().describe()) {
       if (d.state->failed() && !d.id.is_zero()) offline.push_back(d.id);
     }
     return offline;
@@ -216,7 +216,7 @@ void Broker::on_registered(BrokerEpoch epoch) {
   directory_reports_.send(config_.node_id, epoch);
   replication_.set_broker_epoch(epoch);
   if (!first) return;
-  host_.forget_manifests();
+  host_.recorded().forget_manifests();
   arm_housekeeping();
   cleaner_.start();
   scrubber_->start();
@@ -268,7 +268,7 @@ void Broker::watch_standing() {
 void Broker::report_directories(const Change& change) {
   if (!has_peers() || config_.log_dirs.size() < 2 || !is_registered(*change.image)) return;
   std::map<std::string, Uuid> ids;
-  for (const PartitionHost::DirectoryInfo& d : host_.directories()) ids[d.path] = d.id;
+  for (const DirectoryInfo& d : host_.data_directories().describe()) ids[d.path] = d.id;
   for (const auto& [id, row] : change.topics) {
     const meta::Topic* topic = change.image->topic(id);
     const HostedTopic* hosted = view_->hosted_topic(id);

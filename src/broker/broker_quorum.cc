@@ -25,17 +25,18 @@ void Broker::on_directories_open(const Status& status) {
   QuorumFounding::Params params;
   params.self = config_.node_id;
   params.directory = quorum_directory();
-  if (!host_.cluster_id().empty()) {
-    const Result<Uuid> id = Uuid::parse(host_.cluster_id());
+  if (!host_.data_directories().cluster_id().empty()) {
+    const Result<Uuid> id = Uuid::parse(host_.data_directories().cluster_id());
     if (!id.ok()) {
-      return started(Error(ErrorCode::invalid_config,
-                           "cluster.id " + host_.cluster_id() + " is not a 22-character uuid"));
+      return started(Error(ErrorCode::invalid_config, "cluster.id " + host_.data_directories().cluster_id() +
+                                                          " is not a 22-character uuid"));
     }
     params.configured_cluster = *id;
   }
   watch_disks();
-  params.proposed_cluster =
-      host_.metadata_directory().id();  // does not change if the node crashes while it founds
+  params.proposed_cluster = host_.data_directories()
+                                .metadata_directory()
+                                .id();  // does not change if the node crashes while it founds
   params.voters = config_.voters;
   params.bootstrap = config_.bootstrap;
   params.may_found = config_.is_controller;
@@ -49,14 +50,14 @@ void Broker::on_directories_open(const Status& status) {
 Status Broker::leave_lost_seat() {
   if (!seat_ || !seat_->begun || !ledger_.runner().is_blank()) return {};
   if (seat_->votes_alone(config_.node_id)) {
-    return Error(ErrorCode::corrupt, host_.metadata_path() +
+    return Error(ErrorCode::corrupt, host_.data_directories().metadata_path() +
                                          ": the metadata log is missing; without it the partitions in "
                                          "the data directories belong to no topic");
   }
   trace_.warn(
       "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
       "been replaced (millrace cluster replace {})",
-      host_.metadata_path(), config_.node_id.v);
+      host_.data_directories().metadata_path(), config_.node_id.v);
   if (planted(Plant::vote_after_lost_log)) return {};
   seat_->founding.may_vote = false;
   seat_->directory = env_.random->uuid();
@@ -66,7 +67,7 @@ Status Broker::leave_lost_seat() {
 
 Uuid Broker::quorum_directory() const {
   const Uuid& own = seat_ ? seat_->directory : new_directory_;
-  return own.is_zero() ? host_.metadata_directory().id() : own;
+  return own.is_zero() ? host_.data_directories().metadata_directory().id() : own;
 }
 
 void Broker::find_quorum() {
@@ -74,7 +75,7 @@ void Broker::find_quorum() {
     const ledger::Founding& founding = seat_->founding;
     if (founding.may_vote && contains(founding.nodes(), config_.node_id) &&
         !founding.names(config_.node_id, quorum_directory())) {
-      return started(Error(ErrorCode::invalid_config, host_.metadata_directory().path() +
+      return started(Error(ErrorCode::invalid_config, host_.data_directories().metadata_directory().path() +
                                                           " is not the directory that node " +
                                                           std::to_string(config_.node_id.v) + " votes with"));
     }
@@ -84,9 +85,9 @@ void Broker::find_quorum() {
     return founds || knows_others() ? take_part() : find_others();
   }
   if (!ledger_.runner().is_blank()) {
-    return started(
-        Error(ErrorCode::corrupt, io::join_path(host_.metadata_directory().path(), kFoundingFile) +
-                                      " is missing: nobody knows to which quorum the metadata log belongs"));
+    return started(Error(ErrorCode::corrupt,
+                         io::join_path(host_.data_directories().metadata_directory().path(), kFoundingFile) +
+                             " is missing: nobody knows to which quorum the metadata log belongs"));
   }
   finding_->begin([this](Result<ledger::Founding> found) {
     if (!found.ok()) return started(found.error());
@@ -108,7 +109,7 @@ void Broker::find_others() {
     if (!found.ok()) return started(found.error());
     if (knows_others()) return take_part();
     started(Error(ErrorCode::invalid_config,
-                  host_.metadata_path() +
+                  host_.data_directories().metadata_path() +
                       ": the metadata log is missing, and nobody is known who has the metadata: name other "
                       "nodes in controller.quorum.bootstrap.servers"));
   });
@@ -120,9 +121,10 @@ void Broker::take_part() {
   auto status = std::make_shared<Status>();
   run_at_start(
       [this, seat = *seat_, status]() mutable {
-        const std::string path = io::join_path(host_.metadata_directory().path(), kFoundingFile);
+        const std::string path =
+            io::join_path(host_.data_directories().metadata_directory().path(), kFoundingFile);
         *status = [&]() -> Status {
-          TRY(host_.claim(seat.founding.cluster_id.to_string()));
+          TRY(host_.data_directories().claim(seat.founding.cluster_id.to_string()));
           TRY(env_.disk->replace_file(path, ledger::encode(seat)));
           if (ledger_.runner().is_blank()) TRY(ledger_.runner().take_part());
           seat.begun = true;
@@ -233,7 +235,8 @@ void Broker::note_others_vote() {
   env_.disk->run(
       *env_.control_loop,
       [this, seat, written] {
-        const std::string path = io::join_path(host_.metadata_directory().path(), kFoundingFile);
+        const std::string path =
+            io::join_path(host_.data_directories().metadata_directory().path(), kFoundingFile);
         *written = env_.disk->replace_file(path, ledger::encode(*seat));
       },
       [this, seat, written] {

@@ -34,14 +34,14 @@ PartitionRef Broker::hosted(const log::TopicPartition& partition) const {
 }
 
 ErrorCode Broker::change_directory(const log::TopicPartition& partition, const std::string& path) {
-  const std::optional<size_t> directory = host_.directory_named(path);
+  const std::optional<size_t> directory = host_.data_directories().directory_named(path);
   if (!directory) return ErrorCode::log_dir_not_found;
-  if (host_.states()[*directory]->failed()) return ErrorCode::kafka_storage_error;
+  if (host_.data_directories().states()[*directory]->failed()) return ErrorCode::kafka_storage_error;
   if (log::future_directory_name(partition.topic, partition.partition, Uuid()).size() > kNameBytesMax)
     return ErrorCode::invalid_topic_exception;
   const PartitionRef here = hosted(partition);
   if (!here) {
-    host_.prefer(partition, *directory);
+    host_.placement().prefer(partition, *directory);
     return ErrorCode::replica_not_available;
   }
   if (here->offline()) return ErrorCode::kafka_storage_error;
@@ -122,11 +122,11 @@ void Broker::run_checkpoint(std::function<void()> done) {
   for (const PartitionRef& p : *all) changed = p->take_changed() || changed;
   env_.disk->run(
       *env_.control_loop,
-      [this, all, changed, known = host_.checkpoints()] {
+      [this, all, changed, known = host_.recorded().checkpoints()] {
         // This writes indexes, which is too slow for the loop that votes and sends heartbeats.
         for (const PartitionRef& p : *all) p->checkpoint(*env_.control_loop);
         if (!changed) return;
-        if (const Status s = host_.write_checkpoints(*all, known); !s.ok())
+        if (const Status s = host_.recorded().write_checkpoints(*all, known); !s.ok())
           trace_.error("checkpoints: {}", s.error().message);
       },
       [this, done = std::move(done)] {
@@ -142,12 +142,12 @@ void Broker::watch_disks() {
   DiskWatch::Handlers handlers;
   handlers.floor_setting = [this] { return setting_int(*view_->image, "log.dirs.free.bytes.min"); };
   handlers.on_low = [this](const std::string& directory) { make_room(directory); };
-  disk_watch_.start(host_.states(), std::move(handlers));
+  disk_watch_.start(host_.data_directories().states(), std::move(handlers));
 }
 
 void Broker::note_full_directories() {
   std::set<std::string> full;
-  for (const auto& state : host_.states())
+  for (const auto& state : host_.data_directories().states())
     if (state->full()) full.insert(state->path());
   if (write_refusals_.note_full(std::move(full))) write_refusals_.look_at_all(*view_);
 }
@@ -168,7 +168,7 @@ void Broker::make_room(const std::string& directory) {
 
 void Broker::on_storage_failure(const std::string& path, const Error& error) {
   if (planted(Plant::retry_failed_sync) || planted(Plant::ignore_failed_sync)) return;
-  const std::shared_ptr<partition::DirectoryState> state = host_.state_of(path);
+  const std::shared_ptr<partition::DirectoryState> state = host_.data_directories().state_of(path);
   // From here on nothing in the directory is appended or acknowledged; the rest is cleanup.
   if (state == nullptr || !state->fail(error)) return;
   trace_.error("{} is offline: {}", state->path(), error.message);
@@ -186,7 +186,7 @@ void Broker::take_offline(const std::string& directory) {
         runner->loop().post([runner] { runner->stop(ErrorCode::not_coordinator); });
     }
   }
-  const auto& states = host_.states();
+  const auto& states = host_.data_directories().states();
   if (states.front()->failed()) ledger_.abandon(states.front()->usable().error());
   const bool all = std::all_of(states.begin(), states.end(), [](const auto& s) { return s->failed(); });
   if (all && !stopping_ && env_.on_all_directories_failed)
@@ -195,7 +195,7 @@ void Broker::take_offline(const std::string& directory) {
 
 std::string Broker::ailment() const {
   std::string text;
-  for (const auto& state : host_.states()) {
+  for (const auto& state : host_.data_directories().states()) {
     if (state->failed()) text += (text.empty() ? "" : "; ") + state->usable().error().message;
   }
   if (!ledger_.failure().empty())
@@ -275,7 +275,7 @@ void Broker::register_metrics() {
           [this](Samples& s) {
             s.push_back({{}, setting(*view_->image, "log.durability") == "fsync" ? 1.0 : 0.0});
           });
-  register_directory_metrics(m, [this] { return host_.states(); });
+  register_directory_metrics(m, [this] { return host_.data_directories().states(); });
   for (const std::string& directory : config_.log_dirs) {
     const Labels labels{{"directory", directory}};
     partition::SyncMetrics sync;
@@ -289,7 +289,7 @@ void Broker::register_metrics() {
         &m.counter("millrace_synced_batches_total", "Batches made durable by group commit.", labels);
     sync.damages = &m.counter("millrace_damaged_batches_total",
                               "Places in log files that reading found damaged; the log names them.", labels);
-    host_.set_sync_metrics(directory, sync);
+    host_.data_directories().set_sync_metrics(directory, sync);
   }
   for (const std::unique_ptr<Shard>& shard : shards_) {
     ShardMetrics& s = shard->metrics;

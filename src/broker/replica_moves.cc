@@ -34,7 +34,7 @@ struct ReplicaMoves::Move {
 };
 
 void ReplicaMoves::move(const PartitionRef& partition, size_t directory) {
-  const std::string path = env_.host->home_at(directory).path;
+  const std::string path = env_.host->data_directories().home_at(directory).path;
   for (const auto& m : moves_) {
     if (m->partition != partition || m->given_up) continue;
     if (m->directory == directory) return;
@@ -55,7 +55,7 @@ void ReplicaMoves::move(const PartitionRef& partition, size_t directory) {
 
 void ReplicaMoves::resume(const std::function<PartitionRef(const log::TopicPartition&)>& hosted) {
   std::vector<std::string> void_copies;
-  for (PartitionHost::FutureCopy& c : env_.host->take_future_copies()) {
+  for (FoundPartitions::FutureCopy& c : env_.host->found().take_future_copies()) {
     if (const PartitionRef partition = hosted(c.key)) move(partition, c.directory);
     void_copies.push_back(std::move(c.path));
   }
@@ -83,12 +83,13 @@ std::vector<ReplicaMoves::Copy> ReplicaMoves::copies() const {
 
 void ReplicaMoves::begin_more() {
   if (stopping_) return;
-  const size_t most = std::min(moves_.size(), env_.host->states().size());
+  const size_t most = std::min(moves_.size(), env_.host->data_directories().states().size());
   for (size_t i = 0; i < most; ++i) {
     const std::shared_ptr<Move> m = moves_[i];
     if (m->copy) continue;
     m->copy = std::make_unique<partition::LogCopy>(*env_.disk, *env_.clock, env_.trace, m->partition,
-                                                   env_.host->home_at(m->directory), env_.random->uuid());
+                                                   env_.host->data_directories().home_at(m->directory),
+                                                   env_.random->uuid());
     step(m);
   }
 }
@@ -174,7 +175,7 @@ void ReplicaMoves::on_exchange(const std::shared_ptr<Move>& m) {
   if (again) return;
   if (!done) return m->outcome.ok() && !m->given_up && !stopping_ ? later(m, kMoveRetryMs) : on_step(m);
   env_.trace.info("{} lies in {} now", m->partition->name().text(), m->path);
-  env_.host->moved(m->from, m->path);
+  env_.host->placement().moved(m->from, m->path);
   env_.on_moved(m->partition);
   m->running = true;
   env_.disk->run(

@@ -430,7 +430,7 @@ void Nemesis::disk_full(SimNode& node) {
     d.capacity = UINT64_MAX;
     if (node.life() != life || !node.runs()) return;
     if (node.disk().counters.short_writes != before) world_.meet(rare("disk-full"));
-    const auto state = node.broker().host().state_of(d.root);
+    const auto state = node.broker().host().data_directories().state_of(d.root);
     if (!state || !state->full()) return;
     world_.scheduler.at(world_.scheduler.now_us() + 3'000'000, kFaultEvent, [this, &node, life] {
       if (node.life() == life && node.state() == SimNode::State::serving && node.broker().ailment().empty())

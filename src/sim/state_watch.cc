@@ -213,7 +213,7 @@ void StateWatch::look_at_partitions(SimNode& node) {
   std::set<std::string> newly_dead;
   for (size_t i = 0; i < node.disk().devices(); ++i) {
     const std::string& root = node.disk().device(i).root;
-    const auto state = node.broker().host().state_of(root);
+    const auto state = node.broker().host().data_directories().state_of(root);
     if (!state || !state->failed()) {
       offline_.erase(root);
       continue;

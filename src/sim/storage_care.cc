@@ -89,7 +89,7 @@ void StorageSim::checkpoint() {
         loop_,
         [this, all] {
           if (!host_) return;
-          const Status s = host_->write_checkpoints(*all, host_->checkpoints());
+          const Status s = host_->recorded().write_checkpoints(*all, host_->recorded().checkpoints());
           if (!s.ok()) say("  checkpoints: {}", s.error().message);
         },
         [this] { checkpointing_ = false; });
@@ -154,10 +154,10 @@ void StorageSim::recreate_topic(Slot& chosen) {
       if (disk_.power_is_out()) return;
     }
     ++slot.leader_epoch;
-    Result<PartitionHost::OpenPlan> plan = host_->plan({{slot.topic, PartitionId(slot.number)},
-                                                        slot.id,
-                                                        given_config(slot),
-                                                        {LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1}});
+    Result<OpenPlan> plan = host_->plan({{slot.topic, PartitionId(slot.number)},
+                                         slot.id,
+                                         given_config(slot),
+                                         {LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1}});
     if (!plan.ok()) {
       if (plan.code() != ErrorCode::kafka_storage_error) fail("{}: {}", slot.name(), plan.error().message);
       continue;

@@ -16,7 +16,7 @@ constexpr int kStartsMax = 12;  // in a row that may be disturbed by faults
 // As the broker does it: the directory is marked at once, its partitions are stopped on the loop.
 void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
   if (disk_.power_is_out() || !host_) return;
-  const std::shared_ptr<partition::DirectoryState> state = host_->state_of(path);
+  const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
   if (!state || !state->fail(why)) return;
   saw("directory fenced");
   const std::string directory = state->path();
@@ -85,7 +85,9 @@ void StorageSim::clean_stop() {
     disk_.run(
         loop_,
         [this, all, closed] {
-          if (const Status s = host_->write_checkpoints(*all, host_->checkpoints()); !s.ok()) *closed = s;
+          if (const Status s = host_->recorded().write_checkpoints(*all, host_->recorded().checkpoints());
+              !s.ok())
+            *closed = s;
           if (closed->ok()) *closed = host_->write_clean_markers(*all, BrokerEpoch(1));
         },
         [finished] { *finished = true; });
@@ -291,9 +293,9 @@ bool StorageSim::start_once(Stop after) {
       disk_, clock_, random_, trace_.named("host"),
       [this](const std::string& path, const Error& why) { on_storage_failure(path, why); });
   disk_.watch_failures([this](const std::string& path, const Error& why) { on_storage_failure(path, why); });
-  host_->set_loop(loop_);
+  host_->data_directories().set_loop(loop_);
   for (const auto& slot : slots_) slot->failed = false;
-  PartitionHost::Params params;
+  DataDirectories::Params params;
   params.log_dirs = roots_;
   params.cluster_id = kClusterId;
   params.node_id = BrokerId(1);
@@ -304,8 +306,8 @@ bool StorageSim::start_once(Stop after) {
   }
   Status status = host_->open_directories(params);
   if (status.ok()) {
-    host_->expect(registered_);
-    status = host_->begin_serving();
+    host_->missing().expect(registered_);
+    status = host_->data_directories().begin_serving();
   }
   if (disk_.power_is_out()) return false;
   if (!status.ok()) {
@@ -317,7 +319,7 @@ bool StorageSim::start_once(Stop after) {
     open_slot(*slot, after);
     if (!ok() || disk_.power_is_out()) return false;
   }
-  registered_ = host_->ids_to_register();
+  registered_ = host_->missing().ids_to_register();
   return true;
 }
 
@@ -325,15 +327,15 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
   if (slot.follows && dice_.percent(40)) slot.follows = false;
   if (!slot.follows) ++slot.leader_epoch;
   const auto plan_it = [&](bool existing) {
-    PartitionHost::Spec spec{{slot.topic, PartitionId(slot.number)},
-                             slot.id,
-                             given_config(slot),
-                             {LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1}};
+    PartitionSpec spec{{slot.topic, PartitionId(slot.number)},
+                       slot.id,
+                       given_config(slot),
+                       {LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1}};
     spec.existing = existing;
     spec.leads = !slot.follows;
     return host_->plan(std::move(spec));
   };
-  Result<PartitionHost::OpenPlan> plan = plan_it(!registered_.empty());
+  Result<OpenPlan> plan = plan_it(!registered_.empty());
   // The broker then tries again with the newest metadata, received when it registers. Here they are the same.
   if (plan.code() == ErrorCode::unknown_topic_id || plan.code() == ErrorCode::kafka_storage_error)
     plan = plan_it(false);
@@ -359,7 +361,7 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
   }
   if (plan->rest && !plan->create) saw("log at rest at the start");
   slot.path = plan->path;
-  slot.failed = host_->state_of(slot.path)->failed();
+  slot.failed = host_->data_directories().state_of(slot.path)->failed();
   say("  {}: recovery point {}, durable end {}, log start {}{}{}{}", slot.name(), plan->recovery_point.v,
       plan->durable_end.v, plan->log_start.v, plan->log_start_exact ? " exactly" : "",
       plan->clean ? ", clean" : "",

@@ -29,8 +29,11 @@
 
 namespace millrace::sim {
 
+using broker::DataDirectories;
+using broker::OpenPlan;
 using broker::PartitionHost;
 using broker::PartitionRef;
+using broker::PartitionSpec;
 using partition::Partition;
 
 /// A client's batch, kept for retries.

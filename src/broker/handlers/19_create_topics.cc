@@ -47,7 +47,8 @@ CreateResponse::CreatableTopicResult created_topic(control::CreatedTopic& t) {
 
 void handle(Call call, wire::CreateTopicsRequest& request) {
   // If this is the only broker, a topic that it cannot place is refused before anything is recorded.
-  const Status room = call.broker().has_peers() ? Status() : call.broker().host().may_place();
+  const Status room =
+      call.broker().has_peers() ? Status() : call.broker().host().data_directories().may_place();
   if (!room.ok()) {
     CreateResponse response;
     for (auto& t : request.topics) {

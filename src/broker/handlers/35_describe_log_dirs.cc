@@ -16,7 +16,7 @@ namespace {
 struct LogDirsJob {
   SharedCall call;
   std::shared_ptr<const View> view;
-  std::vector<PartitionHost::DirectoryInfo> directories;
+  std::vector<DirectoryInfo> directories;
   std::vector<ReplicaMoves::Copy> copies;
   std::optional<std::map<std::string, std::set<int32_t>>> wanted;
   wire::DescribeLogDirsResponse response;
@@ -25,7 +25,7 @@ struct LogDirsJob {
 void run_log_dirs(LogDirsJob& job) {
   io::Disk& disk = *job.call->broker().environment().disk;
   std::map<std::string, wire::DescribeLogDirsResponse::DescribeLogDirsResult> results;
-  for (const PartitionHost::DirectoryInfo& d : job.directories) {
+  for (const DirectoryInfo& d : job.directories) {
     auto& r = results[d.path];
     r.log_dir = d.path;
     if (d.state->failed()) {
@@ -89,7 +89,7 @@ void handle(Call call, wire::DescribeLogDirsRequest& request) {
   job->call = share(std::move(call));
   Broker& broker = job->call->broker();
   broker.environment().control_loop->post([&broker, job] {
-    job->directories = broker.host().directories();
+    job->directories = broker.host().data_directories().describe();
     job->copies = broker.moves().copies();
     job->call->loop().post([&broker, job] {
       broker.environment().disk->run(

@@ -27,17 +27,17 @@ struct HostRig {
     host = nullptr;  // its locks go first
     host = std::make_unique<PartitionHost>(files, clock, random, Trace(),
                                            [this](const std::string& path, const Error& error) {
-                                             if (const auto state = host->state_of(path))
+                                             if (const auto state = host->data_directories().state_of(path))
                                                (void)state->fail(error);
                                            });
     return host->open_directories({std::move(dirs), cluster.to_string(), BrokerId(1), {}});
   }
-  PartitionHost::Spec spec(int32_t partition, bool existing) const {
+  PartitionSpec spec(int32_t partition, bool existing) const {
     auto config = std::make_shared<const partition::PartitionConfig>();
     return {{"t", PartitionId(partition)}, topic, config, {LeaderEpoch(1), {BrokerId(1)}, 1}, existing};
   }
   Result<PartitionRef> place(int32_t partition, bool existing = false) {
-    const Result<PartitionHost::OpenPlan> plan = host->plan(spec(partition, existing));
+    const Result<OpenPlan> plan = host->plan(spec(partition, existing));
     if (!plan.ok()) return plan.error();
     return host->open(*plan);
   }
@@ -55,14 +55,14 @@ struct HostRig {
       (*p)->stop(ErrorCode::not_leader_or_follower);
       REQUIRE((*p)->close().ok());
     }
-    return host->ids_to_register();
+    return host->missing().ids_to_register();
   }
   /// Checkpoints of what populate() wrote.
   void note_what_is_served() {
     REQUIRE(open().ok());
     std::vector<PartitionRef> served;
     for (int32_t i = 0; i < 4; ++i) served.push_back(*place(i, true));
-    REQUIRE(host->write_checkpoints(served, host->checkpoints()).ok());
+    REQUIRE(host->recorded().write_checkpoints(served, host->recorded().checkpoints()).ok());
     for (const PartitionRef& p : served) {
       p->stop(ErrorCode::not_leader_or_follower);
       REQUIRE(p->close().ok());
@@ -82,10 +82,10 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   REQUIRE(ids.size() == 2);
   r.fail_reads_below("/b");
   REQUIRE(r.open().ok());
-  REQUIRE(r.host->begin_serving().ok());
-  CHECK_FALSE(r.host->states()[0]->failed());
-  CHECK(r.host->states()[1]->failed());
-  r.host->expect(ids);
+  REQUIRE(r.host->data_directories().begin_serving().ok());
+  CHECK_FALSE(r.host->data_directories().states()[0]->failed());
+  CHECK(r.host->data_directories().states()[1]->failed());
+  r.host->missing().expect(ids);
   // What lies there is not begun anew next door.
   int served = 0;
   for (int32_t i = 0; i < 4; ++i) {
@@ -100,7 +100,7 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   CHECK(served == 2);
   // Asked again later it is the same, and the directory's id stays registered.
   CHECK(r.place(1, false).code() == r.place(1, true).code());
-  CHECK(r.host->ids_to_register() == std::vector<Uuid>{ids[0], ids[1]});
+  CHECK(r.host->missing().ids_to_register() == std::vector<Uuid>{ids[0], ids[1]});
   // A new partition finds a place.
   const Result<PartitionRef> fresh = r.place(4);
   REQUIRE(fresh.ok());
@@ -121,13 +121,13 @@ TEST_CASE("a directory goes offline at the start after its checkpoints were read
   };
   REQUIRE(r.open({"/new", "/b"}).ok());
   r.files.fault = nullptr;
-  REQUIRE(r.host->states()[1]->failed());
-  r.host->expect(ids);
+  REQUIRE(r.host->data_directories().states()[1]->failed());
+  r.host->missing().expect(ids);
 
   SECTION("a partition that other replicas have is copied again") {
-    PartitionHost::Spec spec = r.spec(1, true);
+    PartitionSpec spec = r.spec(1, true);
     spec.expendable = true;
-    const Result<PartitionHost::OpenPlan> plan = r.host->plan(spec);
+    const Result<OpenPlan> plan = r.host->plan(spec);
     REQUIRE(plan.ok());
     CHECK(plan->path == "/new/t-1");
   }
@@ -157,23 +157,23 @@ TEST_CASE("what was moved away while the broker was down is removed, and nothing
   r.note_what_is_served();
   // A metadata log that was begun anew knows no topic: that says nothing.
   REQUIRE(r.open().ok());
-  CHECK(r.host->take_strays({}).empty());
+  CHECK(r.host->found().take_strays({}).empty());
   // 1 could not be opened, 3 has a number that the topic has not.
   REQUIRE(r.open().ok());
-  const auto strays = r.host->take_strays(moved);
+  const auto strays = r.host->found().take_strays(moved);
   REQUIRE(strays.size() == 2);
   CHECK(strays[0].path.ends_with("/t-0"));
   CHECK(strays[1].path.ends_with("/t-2"));
   CHECK(io::parent_path(strays[0].tombstone) == io::parent_path(strays[0].path));
   CHECK(strays[0].tombstone.ends_with("-delete"));
-  CHECK(r.host->take_strays(moved).empty());
+  CHECK(r.host->found().take_strays(moved).empty());
   // Moved in by hand, never served here: it may be the only copy.
   for (const std::string directory : {"/a", "/b"}) {
     r.files.erase(directory + "/commit-file");
     r.files.erase(directory + "/topic-id-checkpoint");
   }
   REQUIRE(r.open().ok());
-  CHECK(r.host->take_strays(moved).empty());
+  CHECK(r.host->found().take_strays(moved).empty());
 }
 
 TEST_CASE("without the metadata log's directory nothing starts, and it says so", "[broker]") {
@@ -191,26 +191,26 @@ TEST_CASE("an empty disk in the place of a full one: its partitions are missed, 
   r.host = nullptr;
   REQUIRE(r.files.remove_tree("/b").ok());
   REQUIRE(r.open().ok());
-  r.host->expect(ids);
+  r.host->missing().expect(ids);
   int missed = 0;
   for (int32_t i = 0; i < 4; ++i) missed += r.place(i, true).ok() ? 0 : 1;
   CHECK(missed == 2);
   // What others have is copied from them.
   for (int32_t i = 0; i < 4; ++i) {
     if (r.host->plan(r.spec(i, true)).ok()) continue;
-    PartitionHost::Spec spec = r.spec(i, false);
+    PartitionSpec spec = r.spec(i, false);
     spec.expendable = true;
     spec.leads = false;
     CHECK(r.host->plan(spec).ok());
     break;
   }
   // For as long as they are missed the old id is remembered.
-  std::vector<Uuid> registered = r.host->ids_to_register();
+  std::vector<Uuid> registered = r.host->missing().ids_to_register();
   REQUIRE(registered.size() == 3);
   // What was known of the metadata was older: since then the cluster counts on the empty one.
   registered.pop_back();
-  r.host->expect(registered);
-  CHECK(r.host->ids_to_register() == registered);
+  r.host->missing().expect(registered);
+  CHECK(r.host->missing().ids_to_register() == registered);
   for (int32_t i = 0; i < 4; ++i) CHECK(r.place(i, false).ok());
 }
 
@@ -224,19 +224,19 @@ TEST_CASE("what lies in a missing directory is not begun anew beside a directory
     REQUIRE(log::write_partition_metadata(r.files, "/a/t-1", r.random.uuid()).ok());
     r.fail_reads_below("/b");
     REQUIRE(r.open().ok());
-    r.host->expect(ids);
+    r.host->missing().expect(ids);
     // Or a newer one's: the newest metadata will tell.
     CHECK(r.host->plan(r.spec(1, true)).code() == ErrorCode::unknown_topic_id);
-    CHECK(r.host->ids_to_register() == ids);
+    CHECK(r.host->missing().ids_to_register() == ids);
   }
   SECTION("one that does not say whose it is") {
     r.files.put("/a/t-1/partition.metadata", to_bytes("version: 0"));
     r.fail_reads_below("/b");
     REQUIRE(r.open().ok());
-    r.host->expect(ids);
+    r.host->missing().expect(ids);
     CHECK(r.host->plan(r.spec(1, true)).code() == ErrorCode::kafka_storage_error);
   }
-  const Result<PartitionHost::OpenPlan> plan = r.host->plan(r.spec(1, false));
+  const Result<OpenPlan> plan = r.host->plan(r.spec(1, false));
   REQUIRE(plan.code() == ErrorCode::kafka_storage_error);
   CHECK(plan.error().message.find("/b") != std::string::npos);
 }
@@ -247,12 +247,12 @@ TEST_CASE("a directory without a name belongs to the topic that it was opened fo
   REQUIRE(r.files.remove("/a/t-0/partition.metadata").ok());
   r.files.erase("/a/commit-file");
   REQUIRE(r.open().ok());
-  const Result<PartitionHost::OpenPlan> first = r.host->plan(r.spec(0, true));
+  const Result<OpenPlan> first = r.host->plan(r.spec(0, true));
   REQUIRE(first.ok());
   CHECK(first->path == "/a/t-0");
   // Whatever came of it, a topic that has the name later does not get these records.
   r.topic = r.random.uuid();
-  const Result<PartitionHost::OpenPlan> second = r.host->plan(r.spec(0, false));
+  const Result<OpenPlan> second = r.host->plan(r.spec(0, false));
   REQUIRE(second.ok());
   CHECK(second->create);
   CHECK(second->stale == std::vector<std::string>{"/a/t-0"});
@@ -268,7 +268,7 @@ TEST_CASE("a replica whose log at rest turns out to be damaged does not open", "
     p->stop(ErrorCode::not_leader_or_follower);
     REQUIRE(p->close().ok());
   }
-  REQUIRE(r.host->write_checkpoints(served, r.host->checkpoints()).ok());
+  REQUIRE(r.host->recorded().write_checkpoints(served, r.host->recorded().checkpoints()).ok());
   REQUIRE(r.host->write_clean_markers(served, BrokerEpoch(3)).ok());
   served.clear();
   const std::string log = "/a/t-0/00000000000000000000.log";
@@ -279,9 +279,9 @@ TEST_CASE("a replica whose log at rest turns out to be damaged does not open", "
     r.files.put(log, content);
   }
   REQUIRE(r.open().ok());
-  PartitionHost::Spec spec = r.spec(0, true);
+  PartitionSpec spec = r.spec(0, true);
   spec.leads = false;
-  const Result<PartitionHost::OpenPlan> plan = r.host->plan(spec);
+  const Result<OpenPlan> plan = r.host->plan(spec);
   REQUIRE(plan.ok());
   REQUIRE(plan->rest);
   // So the controller hears of it, and it is copied anew once others lead.
@@ -318,7 +318,7 @@ TEST_CASE("a directory that lost its name is not given to the next topic of its 
   REQUIRE(r.files.remove("/a/t-0/partition.metadata").ok());
   REQUIRE(r.open().ok());
   r.topic = r.random.uuid();
-  const Result<PartitionHost::OpenPlan> plan = r.host->plan(r.spec(0, false));
+  const Result<OpenPlan> plan = r.host->plan(r.spec(0, false));
   REQUIRE(plan.ok());
   CHECK(plan->create);
   CHECK(plan->stale == std::vector<std::string>{"/a/t-0"});
@@ -328,8 +328,8 @@ TEST_CASE("a damaged partition is copied anew once others have it, and what was 
   HostRig r;
   r.populate();
   REQUIRE(r.open().ok());
-  PartitionHost::Spec spec = r.spec(0, false);
-  const Result<PartitionHost::OpenPlan> as_it_is = r.host->plan(spec);
+  PartitionSpec spec = r.spec(0, false);
+  const Result<OpenPlan> as_it_is = r.host->plan(spec);
   REQUIRE(as_it_is.ok());
   CHECK(as_it_is->stale.empty());
   CHECK_FALSE(as_it_is->create);
@@ -339,7 +339,7 @@ TEST_CASE("a damaged partition is copied anew once others have it, and what was 
   // Nobody else vouches for it: it stays what it is.
   CHECK_FALSE(r.host->plan(spec)->create);
   spec.expendable = true;
-  const Result<PartitionHost::OpenPlan> anew = r.host->plan(spec);
+  const Result<OpenPlan> anew = r.host->plan(spec);
   REQUIRE(anew.ok());
   CHECK(anew->create);
   CHECK(anew->stale == std::vector<std::string>{path});
@@ -359,7 +359,7 @@ TEST_CASE("a log that ends before what was committed is told to the controller",
   r.populate();  // one record each
   REQUIRE(r.open().ok());
   const auto open_with = [&](int32_t partition, int64_t committed, bool clean) {
-    Result<PartitionHost::OpenPlan> plan = r.host->plan(r.spec(partition, false));
+    Result<OpenPlan> plan = r.host->plan(r.spec(partition, false));
     REQUIRE(plan.ok());
     plan->high_watermark = Offset(committed);  // as the checkpoint had it
     plan->clean = clean;
@@ -386,9 +386,9 @@ TEST_CASE("the checkpoint of a partition that does not open answers the cap of i
   const std::pair<log::CommitKey, Offset> cap{{r.topic, PartitionId(0)}, Offset(23)};
   r.files.put("/a/commit-file", log::CommitFile::encode_caps({&cap, 1}));
   REQUIRE(r.open().ok());
-  r.host->expect(ids);
-  REQUIRE(r.host->begin_serving().ok());
-  REQUIRE(r.host->write_checkpoints({}, r.host->checkpoints()).ok());
+  r.host->missing().expect(ids);
+  REQUIRE(r.host->data_directories().begin_serving().ok());
+  REQUIRE(r.host->recorded().write_checkpoints({}, r.host->recorded().checkpoints()).ok());
   CHECK(r.files.content("/a/recovery-point-offset-checkpoint") ==
         to_bytes(log::encode_checkpoint({{key, Offset(23)}})));
 }
@@ -396,16 +396,16 @@ TEST_CASE("the checkpoint of a partition that does not open answers the cap of i
 TEST_CASE("new partitions go where there is room", "[broker]") {
   HostRig r;
   REQUIRE(r.open().ok());
-  CHECK(r.host->may_place().ok());
-  (void)r.host->states()[0]->note_room(1, 1000, 100);
+  CHECK(r.host->data_directories().may_place().ok());
+  (void)r.host->data_directories().states()[0]->note_room(1, 1000, 100);
   for (int32_t i = 0; i < 3; ++i) {
     const Result<PartitionRef> p = r.place(i);
     REQUIRE(p.ok());
     CHECK((*p)->directory() == "/b");
   }
-  CHECK(r.host->may_place().ok());
-  (void)r.host->states()[1]->note_room(2, 1000, 100);
-  const Status full = r.host->may_place();
+  CHECK(r.host->data_directories().may_place().ok());
+  (void)r.host->data_directories().states()[1]->note_room(2, 1000, 100);
+  const Status full = r.host->data_directories().may_place();
   CHECK(full.code() == ErrorCode::kafka_storage_error);
   CHECK(full.error().message.find("2 bytes free") != std::string::npos);
 }
@@ -415,17 +415,17 @@ TEST_CASE("a new partition whose directory fails as it is opened finds another",
     CAPTURE(leads);
     HostRig r;
     REQUIRE(r.open().ok());
-    PartitionHost::Spec spec = r.spec(0, false);
+    PartitionSpec spec = r.spec(0, false);
     spec.leadership.replicas = 2;
     spec.leads = leads;
-    const Result<PartitionHost::OpenPlan> first = r.host->plan(spec);
+    const Result<OpenPlan> first = r.host->plan(spec);
     REQUIRE(first.ok());
     r.files.fault = [](test::DiskOp, const std::string& path) {
       return path.starts_with("/a/t-") ? ErrorCode::io_error : ErrorCode::none;
     };
     CHECK(r.host->open(*first).code() == ErrorCode::io_error);
     r.host->abandon(*first);
-    const Result<PartitionHost::OpenPlan> second = r.host->plan(spec);
+    const Result<OpenPlan> second = r.host->plan(spec);
     REQUIRE(second.ok());
     CHECK(second->path == "/b/t-0");
     CHECK(r.host->open(*second).ok());
@@ -446,10 +446,10 @@ TEST_CASE("what was being deleted when the broker died is not missed", "[broker]
 TEST_CASE("a file belongs to the directory that holds it", "[broker]") {
   HostRig r;
   REQUIRE(r.open({"/a", "/ab"}).ok());
-  CHECK(r.host->state_of("/a/t-0/0.log") == r.host->states()[0]);
-  CHECK(r.host->state_of("/ab/t-0/0.log") == r.host->states()[1]);
-  CHECK(r.host->state_of("/ab") == r.host->states()[1]);
-  CHECK(r.host->state_of("/abc/x") == nullptr);
+  CHECK(r.host->data_directories().state_of("/a/t-0/0.log") == r.host->data_directories().states()[0]);
+  CHECK(r.host->data_directories().state_of("/ab/t-0/0.log") == r.host->data_directories().states()[1]);
+  CHECK(r.host->data_directories().state_of("/ab") == r.host->data_directories().states()[1]);
+  CHECK(r.host->data_directories().state_of("/abc/x") == nullptr);
 }
 
 TEST_CASE("a partition that nobody wrote to leaves nothing on the disk", "[broker]") {
@@ -477,14 +477,14 @@ TEST_CASE("what power took half of when a replica was begun anew does not hinder
   r.files.put("/a/t-0/partition.metadata", to_bytes("version: 0"));
   r.files.erase("/a/commit-file");
   REQUIRE(r.open().ok());
-  PartitionHost::Spec spec = r.spec(0, true);
-  const Result<PartitionHost::OpenPlan> kept = r.host->plan(spec);  // the checkpoints know of records
+  PartitionSpec spec = r.spec(0, true);
+  const Result<OpenPlan> kept = r.host->plan(spec);  // the checkpoints know of records
   REQUIRE(kept.ok());
   CHECK_FALSE(kept->create);
   CHECK(kept->stale.empty());
   r.host->found_damaged({r.topic, PartitionId(0)});
   spec.expendable = true;
-  const Result<PartitionHost::OpenPlan> plan = r.host->plan(spec);
+  const Result<OpenPlan> plan = r.host->plan(spec);
   REQUIRE(plan.ok());
   CHECK(plan->create);
   CHECK(plan->stale == std::vector<std::string>{"/a/t-0"});
@@ -496,7 +496,7 @@ TEST_CASE("a flipped bit in its topic id does not make a partition another topic
   r.files.flip_bit("/a/t-0/partition.metadata", 24, 1);
   r.files.erase("/a/commit-file");
   REQUIRE(r.open().ok());
-  const Result<PartitionHost::OpenPlan> plan = r.host->plan(r.spec(0, true));
+  const Result<OpenPlan> plan = r.host->plan(r.spec(0, true));
   REQUIRE(plan.ok());
   CHECK_FALSE(plan->create);
   const Result<PartitionRef> p = r.host->open(*plan);
@@ -519,14 +519,14 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
   };
   const auto start = [&] {
     REQUIRE(r.open().ok());
-    r.host->expect(ids);
-    REQUIRE(r.host->begin_serving().ok());
+    r.host->missing().expect(ids);
+    REQUIRE(r.host->data_directories().begin_serving().ok());
     for (int32_t i = 1; i < 4; ++i) CHECK(r.place(i, true).ok());
     return r.host->plan(r.spec(0, true));
   };
   SECTION("one does not say whose it is, the other does") {
     copy_to_b(std::nullopt);
-    const Result<PartitionHost::OpenPlan> plan = start();
+    const Result<OpenPlan> plan = start();
     REQUIRE(plan.ok());
     CHECK(plan->path == "/a/t-0");
     CHECK(plan->stale == std::vector<std::string>{"/b/t-0"});
@@ -536,7 +536,7 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
     copy_to_b(older);
     // Or a newer one's: the newest metadata will tell.
     REQUIRE(start().code() == ErrorCode::unknown_topic_id);
-    const Result<PartitionHost::OpenPlan> plan = r.host->plan(r.spec(0, false));
+    const Result<OpenPlan> plan = r.host->plan(r.spec(0, false));
     REQUIRE(plan.ok());
     CHECK(plan->path == "/a/t-0");
     CHECK(plan->stale == std::vector<std::string>{"/b/t-0"});
@@ -546,7 +546,7 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
     r.files.erase("/a/commit-file");
     copy_to_b(older);
     REQUIRE(start().code() == ErrorCode::unknown_topic_id);
-    const Result<PartitionHost::OpenPlan> plan = r.host->plan(r.spec(0, false));
+    const Result<OpenPlan> plan = r.host->plan(r.spec(0, false));
     REQUIRE(plan.ok());
     CHECK(plan->create);
     CHECK(plan->stale == std::vector<std::string>{"/a/t-0", "/b/t-0"});
@@ -556,21 +556,21 @@ TEST_CASE("two directories of one name do not keep the broker from starting", "[
   SECTION("both are this topic's, and one was begun where the disk then failed") {
     copy_to_b(r.topic);
     r.files.put("/b/t-0" + log, {});
-    const Result<PartitionHost::OpenPlan> plan = start();
+    const Result<OpenPlan> plan = start();
     REQUIRE(plan.ok());
     CHECK(plan->path == "/a/t-0");
     CHECK(plan->stale == std::vector<std::string>{"/b/t-0"});
   }
   SECTION("both are this topic's: this partition alone is offline") {
     copy_to_b(r.topic);
-    const Result<PartitionHost::OpenPlan> plan = start();
+    const Result<OpenPlan> plan = start();
     REQUIRE_FALSE(plan.ok());
     CHECK(plan.code() == ErrorCode::corrupt);
     CHECK(plan.error().message.find("/a/t-0 and in /b/t-0") != std::string::npos);
     // Others have it and count on neither: both are put aside, and it is copied.
-    PartitionHost::Spec spec = r.spec(0, true);
+    PartitionSpec spec = r.spec(0, true);
     spec.expendable = true;
-    const Result<PartitionHost::OpenPlan> anew = r.host->plan(spec);
+    const Result<OpenPlan> anew = r.host->plan(spec);
     REQUIRE(anew.ok());
     CHECK(anew->create);
     CHECK(anew->stale.size() == 2);

@@ -30,13 +30,13 @@ struct MoveRig {
     host = nullptr;  // its locks go first
     host = std::make_unique<PartitionHost>(files, clock, random, Trace(),
                                            [this](const std::string& path, const Error& error) {
-                                             if (const auto state = host->state_of(path))
+                                             if (const auto state = host->data_directories().state_of(path))
                                                (void)state->fail(error);
                                            });
     REQUIRE(host->open_directories({{"/a", "/b"}, cluster.to_string(), BrokerId(1), {}}).ok());
     auto config = std::make_shared<partition::PartitionConfig>();
     config->log.segment_bytes = 4'096;
-    const Result<PartitionHost::OpenPlan> plan = host->plan(
+    const Result<OpenPlan> plan = host->plan(
         {{"t", PartitionId(0)}, topic, config, {LeaderEpoch(existing ? 2 : 1), {BrokerId(1)}, 1}, existing});
     INFO((plan.ok() ? std::string() : plan.error().message));
     REQUIRE(plan.ok());

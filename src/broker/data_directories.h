@@ -1,0 +1,126 @@
+// The data directories of this broker (log.dirs): their locks, ids and states, and the commit file and
+// journal of each. A directory is named by its position in log.dirs. Used on the control loop; the functions
+// marked "blocking" run on the disk's thread pool. The list does not change after open().
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/trace.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "io/random.h"
+#include "log/data_directory.h"
+#include "partition/log_home.h"
+
+namespace millrace::broker {
+
+inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
+
+struct DirectoryInfo {
+  std::string path;
+  Uuid id;
+  std::shared_ptr<partition::DirectoryState> state;
+  /// Median time of an fdatasync in this directory since the start; before the first one, the result of a
+  /// probe at the start. -1: unknown.
+  int64_t sync_us = -1;
+};
+
+class DataDirectories {
+ public:
+  struct Params {
+    std::vector<std::string> log_dirs;
+    std::string cluster_id;  // empty: taken from the directories
+    BrokerId node_id;
+    partition::SharedSync::Options shared_sync;
+  };
+
+  DataDirectories(io::Disk& disk, const io::Clock& clock, io::Random& random, Trace trace,
+                  std::function<void(const std::string& path, const Error&)> on_storage_failure);
+
+  /// The loop whose timers the commit files use. Set it before open().
+  void set_loop(io::Loop& loop) { loop_ = &loop; }
+  /// The metrics of group commit in one data directory. Set them before open().
+  void set_sync_metrics(const std::string& directory, partition::SyncMetrics metrics) {
+    sync_metrics_[directory] = metrics;
+  }
+  /// Locks each directory, checks that it belongs to this node and cluster, and calls `read_contents` for it.
+  /// Blocking; call once. A directory that cannot be read is offline, unless it holds the metadata log: then
+  /// the call fails. Errors: those of log::DataDirectory::open and of `read_contents`;
+  /// inconsistent_cluster_id if a directory belongs to another cluster.
+  Status open(const Params& params, const std::function<Status(size_t directory)>& read_contents);
+  /// Records the cluster id in directories that are new. Blocking. Errors: inconsistent_cluster_id, those of
+  /// writing.
+  Status claim(const std::string& cluster_id);
+  /// The broker epoch of the last stop, if it was clean in every directory.
+  std::optional<BrokerEpoch> clean_epoch() const;
+  /// Removes the clean-shutdown markers; needed before the first append. Blocking.
+  Status begin_serving();
+
+  BrokerId node_id() const { return node_id_; }
+  /// Empty until the cluster is known.
+  const std::string& cluster_id() const { return cluster_id_; }
+  /// The directory that holds the metadata log.
+  const log::DataDirectory& metadata_directory() const { return *directories_.front(); }
+  /// The path of the metadata log, in the first directory.
+  std::string metadata_path() const {
+    return io::join_path(states_.front()->path(), std::string(kMetadataTopic) + "-0");
+  }
+
+  size_t size() const { return directories_.size(); }
+  /// Whether a directory with this id was opened.
+  bool has(const Uuid& id) const;
+  /// Position of `path` in log.dirs; nullopt if it is not one of them.
+  std::optional<size_t> directory_named(std::string_view path) const;
+  /// Position of the directory that holds `path`; size() if none does.
+  size_t index_of(const std::string& path) const;
+  /// Null if the directory could not be opened.
+  log::DataDirectory* files(size_t directory) const { return directories_[directory].get(); }
+  /// Only for a directory that was opened.
+  partition::LogHome home_at(size_t directory) const;
+  std::vector<DirectoryInfo> describe() const;
+  /// A new path in `directory`, to which a partition's directory is renamed before it is removed.
+  std::string tombstone(const std::string& directory, const log::TopicPartition& key);
+
+  const partition::DirectoryState& state(size_t directory) const { return *states_[directory]; }
+  const std::vector<std::shared_ptr<partition::DirectoryState>>& states() const { return states_; }
+  /// The state of the directory that holds `path`, or null. Any thread, after open().
+  std::shared_ptr<partition::DirectoryState> state_of(const std::string& path) const;
+  /// Ok if a new partition can be placed: one directory accepts writes. Otherwise kafka_storage_error with
+  /// the reason. Any thread, after open().
+  Status may_place() const;
+
+  /// The commit file of a directory; null if the directory could not be opened.
+  partition::CommitJournal* journal(size_t directory) const { return journals_[directory].get(); }
+  const std::vector<std::shared_ptr<partition::CommitJournal>>& journals() const { return journals_; }
+  /// Writes the pending changes of all commit files, and logs failures. Blocking.
+  void flush_journals() const;
+
+ private:
+  Status agree_on_cluster(const Params& params);
+  Status open_directory(const Params& params, size_t index);
+  int64_t probe_sync_us(const std::string& directory) const;
+
+  io::Disk& disk_;
+  const io::Clock& clock_;
+  io::Random& random_;
+  io::Loop* loop_ = nullptr;
+  Trace trace_;
+  std::function<void(const std::string&, const Error&)> on_storage_failure_;
+  std::string cluster_id_;
+  BrokerId node_id_;
+  std::map<std::string, partition::SyncMetrics> sync_metrics_;
+  // By position in log.dirs. Null where the directory could not be opened; its state is failed.
+  std::vector<std::unique_ptr<log::DataDirectory>> directories_;
+  std::vector<std::shared_ptr<partition::DirectoryState>> states_;
+  std::vector<std::shared_ptr<partition::CommitJournal>> journals_;
+  std::vector<std::shared_ptr<partition::SharedSync>> shared_syncs_;
+  std::vector<int64_t> probed_us_;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,112 @@
+// The partition directories that the start found on disk and that are not open yet. Decides which one holds a
+// partition's data if several have its name, and which ones are to be removed. Used on the control loop; the
+// functions marked "blocking" run on the disk's thread pool.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/trace.h"
+#include "log/commit_file.h"
+#include "log/data_directory.h"
+#include "meta/image.h"
+
+namespace millrace::broker {
+
+class DataDirectories;
+class PartitionPlacement;
+class RecordedOffsets;
+struct OpenPlan;
+
+class FoundPartitions {
+ public:
+  /// A copy that was unfinished when the broker ended.
+  struct FutureCopy {
+    log::TopicPartition key;
+    size_t directory = 0;
+    std::string path;
+  };
+
+  struct Stray {
+    std::string path;
+    std::string tombstone;  // `path` is renamed to it, then removed
+  };
+
+  FoundPartitions(io::Disk& disk, DataDirectories& directories, RecordedOffsets& recorded,
+                  PartitionPlacement& placement, Trace trace)
+      : disk_(disk),
+        directories_(directories),
+        recorded_(recorded),
+        placement_(placement),
+        trace_(std::move(trace)) {}
+
+  /// Adds the contents of the data directory at position `index` in log.dirs. Blocking.
+  void add(size_t index, const log::DirectoryListing& listing);
+  /// Call it after the last add(): complete copies that did not replace their original become leftovers.
+  /// Blocking.
+  void drop_unconfirmed_copies();
+
+  /// Corrects a topic id that was read with a flipped bit; opening the partition writes it again.
+  void recognise(const log::TopicPartition& key, const Uuid& topic_id);
+  /// Whether a directory of this name belongs to another topic.
+  bool holds_another(const log::TopicPartition& key, const Uuid& topic_id) const;
+  /// Chooses among the directories with this partition name; the others are added to plan.stale. If two may
+  /// hold the partition's records, it is damaged: the result is true if `expendable`, else the error corrupt.
+  Result<bool> choose_directory(const log::TopicPartition& key, const Uuid& topic_id, bool expendable,
+                                OpenPlan& plan);
+  /// Adds the chosen directory to plan.stale, too.
+  void give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
+  /// Sets plan.directory and plan.path to the chosen directory. False if there is none.
+  bool claim(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
+  void opened(const log::TopicPartition& key) { found_.erase(key); }
+  /// Drops the claimed directory of a partition that is removed.
+  void forget(const log::TopicPartition& key, const Uuid& topic_id);
+  /// Whether the last stop interrupted the deletion of the partition.
+  bool was_being_deleted(const log::CommitKey& key) const { return being_deleted_.contains(key); }
+  /// The path of a partition in this data directory that is not one of `open`; null if there is none.
+  const std::string* other_than(const std::set<log::TopicPartition>& open, size_t directory) const;
+
+  std::vector<FutureCopy> take_future_copies() { return std::exchange(future_copies_, {}); }
+  /// Directories of deleted topics that were found at start, to be removed.
+  std::vector<std::string> take_leftovers() { return std::exchange(leftovers_, {}); }
+  /// Directories of partitions that are not open and do not belong here any more: their topic was deleted, or
+  /// their replica was moved to other brokers, while this broker was down or could not open them. A directory
+  /// that this broker never served is left alone, as it may come from another place. So is one whose topic
+  /// the image did not have at the start: the metadata log may have been created anew. `image`: not older
+  /// than this broker's registration.
+  std::vector<Stray> take_strays(const meta::Image& image);
+  /// Call it after the first take_strays(): logs which directories are left alone, and drops the durable ends
+  /// of topics that do not exist.
+  void report_strays(const meta::Image& image);
+
+ private:
+  struct Found {
+    size_t directory = 0;
+    std::string path;
+    std::optional<Uuid> topic_id;
+    bool claimed = false;
+    bool metadata_torn = false;
+    // No segment has a byte. Only determined if another directory has a partition of the same name.
+    bool empty = false;
+  };
+  bool has_no_record(const std::string& path) const;
+
+  io::Disk& disk_;
+  DataDirectories& directories_;
+  RecordedOffsets& recorded_;
+  PartitionPlacement& placement_;
+  Trace trace_;
+  std::map<log::TopicPartition, Found> found_;
+  /// More directories with the same partition name. Example: a directory failed, its topic was created again
+  /// in another one, and the failed directory came back.
+  std::multimap<log::TopicPartition, Found> rivals_;
+  std::vector<std::string> leftovers_;
+  std::vector<FutureCopy> future_copies_;
+  std::set<log::CommitKey> being_deleted_;  // at the last stop; their directories are in leftovers_
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,47 @@
+// The data directories that this broker registered earlier and does not have now, and the partitions whose
+// data may be in them. Such a partition must not start again from empty in another directory. Used on the
+// control loop.
+#pragma once
+
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "base/uuid.h"
+#include "log/checkpoints.h"
+
+namespace millrace::broker {
+
+class DataDirectories;
+struct OpenPlan;
+
+class MissingDirectories {
+ public:
+  explicit MissingDirectories(const DataDirectories& directories) : directories_(directories) {}
+
+  /// The directories that this broker registered last time. Those that are not there any more, or were
+  /// replaced, count as missing, together with the partitions in them. Call before the first plan is made.
+  void expect(const std::vector<Uuid>& registered);
+  /// The ids to register: those of the directories, and those of missing ones while a partition is missed.
+  std::vector<Uuid> ids_to_register() const;
+  /// For a partition that was not found: ok if it may start empty. `in_offline_directory`: an offline
+  /// directory is known to have records of it. Error: kafka_storage_error; the partition is then missed.
+  Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
+  /// The partition counts as missed if any directory is missing.
+  void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);
+  /// The partition is not missed any more: it was found or removed.
+  void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
+
+ private:
+  /// The paths of the directories that could not be opened, separated by commas.
+  std::string unreadable_paths() const;
+
+  const DataDirectories& directories_;
+  std::vector<Uuid> missing_ids_;                          // registered, but not there
+  bool all_missing_ = false;                               // none of the registered directories is there
+  std::set<std::pair<log::TopicPartition, Uuid>> missed_;  // partitions whose data were not found
+};
+
+}  // namespace millrace::broker

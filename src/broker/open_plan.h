@@ -1,0 +1,50 @@
+// What the metadata says about a partition of this broker, and the plan by which PartitionHost opens it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+#include "log/resting_log.h"
+#include "partition/partition.h"
+
+namespace millrace::broker {
+
+/// What a partition should be, according to the image.
+struct PartitionSpec {
+  partition::PartitionName name;
+  Uuid topic_id;
+  std::shared_ptr<const partition::PartitionConfig> config;
+  partition::Partition::Leadership leadership;
+  /// The metadata assigned it to this broker before this start. If a directory is missing, its data may be
+  /// there.
+  bool existing = false;
+  bool leads = true;  // false: opened as a follower that does not know its leader yet
+  /// Other replicas have the data, and this one is neither in the ISR nor in the ELR: it may start empty.
+  bool expendable = false;
+  /// Its data directory according to the metadata; zero: not recorded.
+  Uuid directory = {};
+};
+
+/// Everything that PartitionHost::open() needs, so that many partitions can be opened at the same time.
+struct OpenPlan {
+  PartitionSpec spec;
+  size_t directory = 0;  // position in log.dirs
+  std::string path;
+  std::vector<std::string> stale;  // of another topic of this name, or damaged: renamed before the open
+  bool anew = false;               // the data here are given up, as other replicas have them
+  bool create = false;
+  bool clean = false;
+  std::optional<log::RestingLog> rest;  // the log is at rest: no file is opened
+  Offset recovery_point{0};
+  Offset log_start{0};
+  Offset cleaned_end{0};
+  bool log_start_exact = false;  // if the log begins later, segments are missing
+  Offset durable_end{0};         // synced up to here, according to the commit file
+  Offset high_watermark{0};      // from the checkpoint
+};
+
+}  // namespace millrace::broker
