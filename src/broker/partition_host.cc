@@ -223,7 +223,8 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   log::RecoveryStats stats;
   TRY_ASSIGN(std::unique_ptr<log::Log> log,
              log::Log::open(disk_, std::move(params), trace_.named("log"), &stats));
-  if (plan.spec.leads && log->latest_epoch() > plan.spec.leadership.epoch) return ahead(log->latest_epoch());
+  if (plan.spec.leads && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
+    return ahead(log->epochs().latest_epoch());
   if (stats.segments_scanned > 0) {
     trace_.info("{}: recovered, {} bytes scanned, {} cut{}{}", plan.spec.name.text(), stats.bytes_scanned,
                 stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);

@@ -104,7 +104,7 @@ Status RaftStore::open(const std::string& directory, bool alone) {
   log::RecoveryStats stats;
   TRY_ASSIGN(log_, log::Log::open(disk_, std::move(params), trace_, &stats));
   if (stats.bytes_cut > 0) trace_.warn("{}: {} bytes of an unfinished entry cut", directory, stats.bytes_cut);
-  TRY(log_->flush());
+  TRY(log_->sync().flush());
   const Status known = read_hard_state();
   TRY(read_snapshot());
   TRY(read_entries());
@@ -174,7 +174,7 @@ Status RaftStore::join_snapshot() {
 Status RaftStore::restart_log(Offset at) {
   TRY(note_durable(Offset(0), true));
   TRY(log_->truncate_fully_and_start_at(at, clock_.now()));
-  TRY(log_->flush());
+  TRY(log_->sync().flush());
   return note_durable(at, true);
 }
 
@@ -192,8 +192,8 @@ Status RaftStore::read_hard_state() {
 Status RaftStore::read_entries() {
   Offset at = log_->log_start_offset();
   while (at < log_->log_end_offset()) {
-    TRY_ASSIGN(const log::ReadResult step, log_->read(at, kReadStep, log_->log_end_offset(), true));
-    TRY_ASSIGN(const Bytes bytes, log::Log::read_bytes(step));
+    TRY_ASSIGN(const log::ReadResult step, log_->reader().read(at, kReadStep, log_->log_end_offset(), true));
+    TRY_ASSIGN(const Bytes bytes, log::read_bytes(step));
     record::BatchIterator batches(bytes);
     while (true) {
       TRY_ASSIGN(const std::optional<record::BatchView> batch, batches.next());
@@ -250,9 +250,9 @@ Status RaftStore::append(const std::vector<raft::Entry>& entries) {
   }
   TRY_ASSIGN(const log::AppendResult appended, log_->append_as_follower(bytes, now));
   (void)appended;
-  TRY_ASSIGN(const log::SyncPlan plan, log_->plan_sync(log::SyncScope::records));
+  TRY_ASSIGN(const log::SyncPlan plan, log_->sync().plan_sync(log::SyncScope::records));
   const Status synced = plan.run(disk_);
-  log_->synced(plan, synced);
+  log_->sync().synced(plan, synced);
   TRY(synced);
   // If the disk is full, the durable end is recorded with a later entry: the entries themselves are already
   // synced.
@@ -293,10 +293,11 @@ Status RaftStore::write_snapshot(const raft::Snapshot& snapshot, LogIndex entrie
   const Offset keep(std::max<int64_t>(entries_from.v - 1, 0));
   if (keep <= log_->log_start_offset()) return {};
   const Now now = clock_.now();
-  TRY(log_->advance_log_start(std::min(keep, log_->log_end_offset())));
-  TRY_ASSIGN(const log::DeletedSegments gone, log_->delete_old_segments(now, log_->log_end_offset()));
+  TRY(log_->retention().advance_log_start(std::min(keep, log_->log_end_offset())));
+  TRY_ASSIGN(const log::DeletedSegments gone,
+             log_->retention().delete_old_segments(now, log_->log_end_offset()));
   if (!gone.empty()) trace_.debug("{}: {} bytes behind the snapshot dropped", directory_, gone.bytes);
-  (void)log_->remove_pending(now, true);
+  (void)log_->files().remove_pending(now, true);
   return {};
 }
 

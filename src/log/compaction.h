@@ -1,12 +1,12 @@
 // One compaction run over one log (cleanup.policy=compact), in bounded steps, outside the partition's lock.
 //
-//   plan      Log::plan_compaction, called on a copy of the log, lists the closed segments below everything
-//             that may still change, and takes shared references to their files
+//   plan      LogCompactor::plan_compaction, called on a copy of the log, lists the closed segments below
+//             everything that may still change, and takes shared references to their files
 //   map       reads the dirty part: last offset of every key, for as many keys as the memory limit allows
 //   decide    only if there are transactions: reads all headers to find out which of them were aborted
 //   clean     from the front: groups of segments become one .cleaned segment each (see cleaned_batch.h)
-//   swap      Log::begin_swap renames to .swap (lock), the directory is synced (no lock), Log::finish_swap
-//             puts the segment in place and retires its sources (lock)
+//   swap      LogCompactor::begin_swap renames to .swap (lock), the directory is synced (no lock),
+//             finish_swap puts the segment in place and retires its sources (lock)
 //
 // After a crash the next open finds either the old or the new content. It removes .cleaned files. It
 // completes the swap for a .swap file: the name and the content of that file are on disk before any source is

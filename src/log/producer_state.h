@@ -7,7 +7,7 @@
 //     0 producer id i64 | 8 epoch i16 | 10 last sequence i32 | 14 last offset i64 | 22 offset delta i32
 //     26 timestamp i64 | 34 coordinator epoch i32 | 38 first offset of the open transaction i64 or -1
 // The file has only the last batch of each producer. After a restart the log reads the earlier ones from its
-// segments, as far back as it searches (Log::recall_in_flight).
+// segments, as far back as it searches (ProducerHistory::recall_in_flight).
 #pragma once
 
 #include <array>

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "log/file_names.h"
-#include "log/log.h"
 #include "log/verify.h"
 
 namespace millrace::log {
@@ -14,7 +13,6 @@ namespace {
 
 constexpr size_t kScrubIndexBytesMax = 64u << 20;
 constexpr size_t kScrubPiece = 256 * 1024;
-constexpr size_t kDamagedRangesMax = 1000;  // per log; beyond that, one per segment covers several
 
 /// Reads a file without changing the page cache: bytes that had to come from the disk are dropped from the
 /// cache after the read.
@@ -159,89 +157,6 @@ void SegmentScrub::finish() {
   }
   if (pending_ || next_offset_entry_ < offsets_.size()) blame_index("the offset index goes beyond the end");
   if (next_time_entry_ < times_.size()) blame_index("the time index goes beyond the end");
-}
-
-// --- functions of Log ---
-
-std::optional<ScrubTarget> Log::scrub_target(Offset from) const {
-  if (closed_ || failed_) return std::nullopt;
-  for (size_t i = 0; i + 1 < segments_.size(); ++i) {
-    const Segment& s = *segments_[i];
-    if (s.base_offset() < from || s.empty()) continue;
-    return ScrubTarget{s.base_offset(), segments_[i + 1]->base_offset(), s.file(), s.size_bytes(),
-                       directory_};
-  }
-  return std::nullopt;
-}
-
-bool Log::note_damage(DamagedRange range, const std::shared_ptr<const io::File>& file) {
-  for (size_t i = 0; i + 1 < segments_.size(); ++i) {
-    if (segments_[i]->base_offset() != range.segment || segments_[i]->file() != file) continue;
-    for (const DamagedRange& known : damaged_) {
-      if (known.file == file && known.position <= range.position && range.end <= known.end) return false;
-    }
-    range.file = file;
-    const auto same = std::find_if(damaged_.begin(), damaged_.end(),
-                                   [&](const DamagedRange& known) { return known.file == file; });
-    if (damaged_.size() < kDamagedRangesMax || same == damaged_.end()) {
-      damaged_.push_back(std::move(range));
-    } else {
-      // The list is full: one range covers several, and what lies between them is not served either.
-      same->position = std::min(same->position, range.position);
-      same->end = std::max(same->end, range.end);
-    }
-    return true;
-  }
-  return false;  // retention or compaction has removed the segment
-}
-
-size_t Log::damaged_ranges() {
-  std::erase_if(damaged_, [&](const DamagedRange& range) {
-    return std::none_of(segments_.begin(), segments_.end(),
-                        [&](const auto& s) { return s->file() == range.file; });
-  });
-  return damaged_.size();
-}
-
-Status Log::check_undamaged(const Segment& segment, const Place& start, Place& end, ReadMode mode,
-                            bool& would_block) {
-  for (const DamagedRange& range : damaged_) {
-    if (range.file != segment.file() || range.end <= start.position) continue;
-    if (range.position <= start.position) return Error(ErrorCode::corrupt, range.what);
-    if (range.position >= end.position) continue;
-    // The bytes before the damage may be served. They end at a batch boundary.
-    BatchScanner scanner(*segment.file(), start.position, range.position, scratch_, 8192, mode);
-    Offset next = start.offset;
-    while (true) {
-      TRY_ASSIGN(const bool more, scanner.next());
-      if (scanner.would_block()) would_block = true;
-      if (!more) break;
-      next = scanner.header().next_offset();
-    }
-    end = {range.position, next};
-  }
-  return {};
-}
-
-Status Log::rebuild_indexes_of(Offset base) {
-  const ScratchLease lease(scratch_);
-  for (size_t i = 0; i + 1 < segments_.size(); ++i) {
-    Segment& s = *segments_[i];
-    if (s.base_offset() != base) continue;
-    TRY(s.rebuild_indexes(scratch_, config_.index_interval_bytes));
-    note_index_use(s);
-  }
-  return {};
-}
-
-Status Log::replace_index_files_of(Offset base) {
-  Segment& s = *segments_[segment_index_of(base)];
-  return s.base_offset() == base ? s.replace_index_files() : Status();
-}
-
-std::shared_ptr<const io::File> Log::file_of(Offset base) const {
-  const Segment& s = *segments_[segment_index_of(base)];
-  return s.base_offset() == base ? s.file() : nullptr;
 }
 
 }  // namespace millrace::log

@@ -7,9 +7,9 @@
 
 #include "log/epoch_cache.h"
 #include "log/file_names.h"
-#include "log/log.h"
 #include "log/lost_ranges.h"
 #include "log/partition_metadata.h"
+#include "log/producer_history.h"
 #include "record/opened_batch.h"
 
 namespace millrace::log {
@@ -237,7 +237,7 @@ void PartitionVerifier::see_batch(const WalkedBatch& batch, Indexes& indexes) {
   end_ = h.next_offset();
   see_epoch(batch);
   if (h.is_transactional() && h.record_count > 0 && !h.is_control()) has_data_.insert(h.producer_id);
-  if (const std::optional<AbortedTxn> aborted = Log::fold(producers_, h, batch.bytes, 0)) {
+  if (const std::optional<AbortedTxn> aborted = apply_batch(producers_, h, batch.bytes, 0)) {
     // If compaction has removed all data of a transaction, the index need not say how it ended.
     if (check_.holes_are_damage || has_data_.contains(h.producer_id)) indexes.aborted.push_back(*aborted);
   }

@@ -107,7 +107,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
     bytes_ = log_->size_bytes();
     end_ = log_->log_end_offset().v;
   }
-  if (log_ && sync) TRY(log_->flush());
+  if (log_ && sync) TRY(log_->sync().flush());
   return all;
 }
 

@@ -218,10 +218,10 @@ Result<Appended> Partition::append(std::span<const MutableByteView> batches, boo
       // Nothing was appended, and the partly written batch was removed. A smaller batch may fit.
       if (appended.code() == ErrorCode::no_space && home().state) home().state->note_no_space();
       if (log_->failed()) fail_locked(appended.error(), notices);
-      if (!log_->failed() && log_->cut_unsynced()) request_sync_locked(loop, true);
+      if (!log_->failed() && log_->sync().cut_unsynced()) request_sync_locked(loop, true);
       // After a power failure the records could reappear, because their removal may not be on disk: it is
       // unknown whether they survive.
-      if (log_->failed() || log_->append_in_doubt())
+      if (log_->failed() || log_->appender().append_in_doubt())
         result = Error(ErrorCode::request_timed_out, appended.error().message);
     }
   }
@@ -337,7 +337,7 @@ void Partition::begin_sync(io::Loop& loop, log::SyncScope scope) {
       if (!sync->checkpoint) sync_wanted_ = true;
       return false;
     }
-    Result<log::SyncPlan> made = log_->plan_sync(scope);
+    Result<log::SyncPlan> made = log_->sync().plan_sync(scope);
     if (log_->failed()) {
       // Waiting requests are completed; there are no more syncs.
       if (!sync->checkpoint)
@@ -352,7 +352,7 @@ void Partition::begin_sync(io::Loop& loop, log::SyncScope scope) {
     sync->plan = std::move(*made);
     sync->batches = batches_appended_;
     if (sync->plan.empty()) {
-      log_->synced(sync->plan, {});  // already synced: only updates the ends
+      log_->sync().synced(sync->plan, {});  // already synced: only updates the ends
       note_durable_locked();
       on_ends_locked(notices);
       return false;
@@ -444,9 +444,9 @@ void Partition::end_sync(io::Loop& loop, const Sync& sync) {
     const Offset before = log_ ? log_->durable_end() : Offset(0);
     const bool retry = planted(Plant::retry_failed_sync) && !outcome.ok();
     if (log_ && sync.journaled && outcome.ok()) {
-      log_->journaled(sync.plan);
+      log_->sync().journaled(sync.plan);
     } else if (log_ && !retry) {
-      log_->synced(sync.plan, outcome);
+      log_->sync().synced(sync.plan, outcome);
     }
     if (log_ && outcome.ok()) {
       if (home().sync.seconds != nullptr && !sync.checkpoint && !sync.journaled)
@@ -465,8 +465,9 @@ void Partition::end_sync(io::Loop& loop, const Sync& sync) {
       on_ends_locked(notices);
       const bool waited_for = (config_->fsync && !commit_waits_.empty()) || !flush_waits_.empty() ||
                               !flush_commit_waits_.empty() || !late_waits_.empty();
-      again = !sync_running_ && (log_->cut_unsynced() || ((sync_wanted_ || waited_for) &&
-                                                          log_->durable_end() < log_->log_end_offset()));
+      again =
+          !sync_running_ && (log_->sync().cut_unsynced() ||
+                             ((sync_wanted_ || waited_for) && log_->durable_end() < log_->log_end_offset()));
     } else if (retry) {
       again = true;
     } else {
@@ -514,15 +515,15 @@ void Partition::take_back_locked(std::unique_ptr<log::Log> log) {
 // written at the next checkpoint.
 Status Partition::flush(log::Log& log) const {
   TRY(usable());
-  Status flushed = log.flush();
+  Status flushed = log.sync().flush();
   return flushed.code() == ErrorCode::no_space ? sync_records(log) : flushed;
 }
 
 Status Partition::sync_records(log::Log& log) const {
-  TRY_ASSIGN(const log::SyncPlan plan, log.plan_sync(log::SyncScope::records));
+  TRY_ASSIGN(const log::SyncPlan plan, log.sync().plan_sync(log::SyncScope::records));
   Status synced = plan.run(*env_.disk);
   if (synced.ok()) synced = usable();  // another sync may have got the error
-  log.synced(plan, synced);
+  log.sync().synced(plan, synced);
   return synced;
 }
 
@@ -541,7 +542,7 @@ Status Partition::truncate(log::Log& log, Offset offset, Now now, Offset& cut_at
   // The whole batch is removed, so the new end may be below `offset`.
   Offset end{0};
   if (offset >= log.log_start_offset()) {
-    TRY_ASSIGN(const log::ReadResult holds, log.read(offset, 1, log.log_end_offset(), true));
+    TRY_ASSIGN(const log::ReadResult holds, log.reader().read(offset, 1, log.log_end_offset(), true));
     end = std::min(offset, holds.base_offset);
   } else if (const Offset first = log.segments().front().base_offset; offset >= first) {
     end = first;
@@ -566,7 +567,7 @@ Status Partition::cut(std::unique_ptr<log::Log> log, const CutWork& work) {
   Offset cut_at = log->log_end_offset();
   Status done = work(*log, cut_at);
   // A sync that was requested meanwhile found no log: do it here.
-  if (done.ok() && (log->durable_end() < log->log_end_offset() || log->cut_unsynced()))
+  if (done.ok() && (log->durable_end() < log->log_end_offset() || log->sync().cut_unsynced()))
     done = sync_records(*log);
   const std::lock_guard lock(mutex_);
   verified_.forget_from(cut_at);
@@ -672,7 +673,7 @@ Result<log::ReadResult> Partition::read_locked(Offset from, size_t bytes_max, bo
     return at_rest;
   }
   used_ = true;
-  Result<log::ReadResult> read = log_->read_records(from, bytes_max, bound, at_least_one, mode);
+  Result<log::ReadResult> read = log_->reader().read_records(from, bytes_max, bound, at_least_one, mode);
   if (!read.ok() && read.code() == ErrorCode::corrupt) return damaged_locked(read.error().message);
   return read;
 }
@@ -751,7 +752,7 @@ Result<Fetched> Partition::fetch(Offset from, size_t bytes_max, bool at_least_on
   out.offsets = offsets;
   if (read.would_block) forget_verified_locked();
   const bool lacks_aborted = isolation == Isolation::read_committed && !read.empty() &&
-                             !log_->knows_aborted_transactions(read.base_offset);
+                             !log_->reader().knows_aborted_transactions(read.base_offset);
   out.cold = read.would_block || lacks_aborted || (!read.empty() && !may_send_locked(read));
   if (out.cold) return out;
   out.bytes = read.bytes;
@@ -761,7 +762,7 @@ Result<Fetched> Partition::fetch(Offset from, size_t bytes_max, bool at_least_on
   out.more = read.empty() ? !at_least_one && from < visible : read.next_offset < visible;
   out.closed_segment = out.more && !read.empty() && read.base_offset < log_->active_segment().base_offset;
   if (isolation == Isolation::read_committed && !read.empty()) {
-    TRY_ASSIGN(out.aborted, log_->aborted_transactions(read.base_offset, read.next_offset));
+    TRY_ASSIGN(out.aborted, log_->reader().aborted_transactions(read.base_offset, read.next_offset));
   }
   for (io::FileRegion& r : read.regions)
     out.regions.push_back(std::make_shared<const io::FileRegion>(std::move(r)));
@@ -789,18 +790,19 @@ Result<Fetched> Partition::fetch_cold(Offset from, size_t bytes_max, bool at_lea
     } else if (!read.empty() && !cached_locked(read)) {
       forget_neighbours_locked(read);
     }
-    if (read.would_block || (committed && !read.empty() && !log_->knows_aborted_transactions(from))) {
+    if (read.would_block ||
+        (committed && !read.empty() && !log_->reader().knows_aborted_transactions(from))) {
       copy = log_->copy();
       bound = visible_end(isolation, offsets);
     } else if (committed && !read.empty()) {
-      TRY_ASSIGN(aborted, log_->aborted_transactions(read.base_offset, read.next_offset));
+      TRY_ASSIGN(aborted, log_->reader().aborted_transactions(read.base_offset, read.next_offset));
     }
   }
   if (copy) {
     Status found = [&]() -> Status {
-      TRY_ASSIGN(read, copy->read_records(from, bytes_max, bound, at_least_one));
+      TRY_ASSIGN(read, copy->reader().read_records(from, bytes_max, bound, at_least_one));
       if (!committed || read.empty()) return {};
-      TRY_ASSIGN(aborted, copy->aborted_transactions(read.base_offset, read.next_offset));
+      TRY_ASSIGN(aborted, copy->reader().aborted_transactions(read.base_offset, read.next_offset));
       return {};
     }();
     const std::lock_guard lock(mutex_);
@@ -812,7 +814,7 @@ Result<Fetched> Partition::fetch_cold(Offset from, size_t bytes_max, bool at_lea
   Fetched out;
   out.offsets = offsets;
   if (read.empty()) return out;
-  Result<Bytes> bytes = log::Log::read_bytes(read);
+  Result<Bytes> bytes = log::read_bytes(read);
   const io::FileRegion& region = read.regions.front();
   size_t healthy = 0;
   std::string damage;
@@ -920,14 +922,15 @@ Result<Partition::TimestampAnswer> Partition::search(EpochCheck check, const Sea
 Result<Partition::TimestampAnswer> Partition::offset_for_timestamp(int64_t timestamp_ms, Isolation isolation,
                                                                    EpochCheck check) {
   return search(check, [&](log::Log& copy, const Offsets& o) {
-    return copy.offset_for_timestamp(
+    return copy.reader().offset_for_timestamp(
         timestamp_ms, isolation == Isolation::read_committed ? o.last_stable : o.high_watermark);
   });
 }
 
 Result<Partition::TimestampAnswer> Partition::offset_of_max_timestamp(Isolation isolation, EpochCheck check) {
   return search(check, [&](log::Log& copy, const Offsets& o) {
-    Result<std::optional<log::TimestampOffset>> found = copy.offset_of_max_timestamp(o.high_watermark);
+    Result<std::optional<log::TimestampOffset>> found =
+        copy.reader().offset_of_max_timestamp(o.high_watermark);
     // As in Kafka: if the record belongs to an open transaction, no older one is returned instead.
     if (found.ok() && *found && isolation == Isolation::read_committed && (*found)->offset >= o.last_stable)
       found->reset();
@@ -937,7 +940,7 @@ Result<Partition::TimestampAnswer> Partition::offset_of_max_timestamp(Isolation 
 
 LeaderEpoch Partition::epoch_of(Offset offset) const {
   const std::lock_guard lock(mutex_);
-  if (log_) return log_->epoch_of(offset);
+  if (log_) return log_->epochs().epoch_of(offset);
   if (rest_->log_start == rest_->log_end) return leader_ ? leader_->epoch() : kNoLeaderEpoch;
   if (offset >= rest_->last_epoch_start) return rest_->last_epoch;
   return offset == rest_->log_start ? rest_->first_epoch : kNoLeaderEpoch;
@@ -1002,7 +1005,7 @@ Result<Offset> Partition::delete_records(Offset before) {
     }
     if (!log_) return ErrorCode::not_leader_or_follower;
     if (exchanging_) return ErrorCode::not_leader_or_follower;
-    if (before > o.log_start) TRY(log_->advance_log_start(before));
+    if (before > o.log_start) TRY(log_->retention().advance_log_start(before));
     used_ = changed_ = true;
     start = log_->log_start_offset();
     replica_watches_.take_armed(notices.data);
@@ -1029,14 +1032,14 @@ void Partition::keep_house(Now now, bool urgent) {
       env_.trace.error("{}: retention: {}", name_.text(), retained.error().message);
       if (log_ && log_->failed()) fail_locked(retained.error(), notices);
     }
-    if (log_ && !log_->closed() && !offline()) removals = log_->take_removals(now, urgent);
+    if (log_ && !log_->closed() && !offline()) removals = log_->files().take_removals(now, urgent);
     idle = log_ && !std::exchange(used_, false) && stopped_ == ErrorCode::none;
     if (follower_ && log_) on_follower_log_locked(notices);
   }
   tell(std::move(notices));
   // Safe without the lock: even if the partition was removed and created again meanwhile, no log uses files
   // with these names.
-  (void)log::Log::remove_files(*env_.disk, removals, env_.trace);
+  (void)log::remove_files(*env_.disk, removals, env_.trace);
   if (idle) lay_to_rest();
 }
 
@@ -1055,12 +1058,12 @@ Status Partition::sync_held(log::SyncScope scope, Notices& notices) {
   {
     const std::lock_guard lock(mutex_);
     if (!log_) return {};  // at rest: everything is synced
-    TRY_ASSIGN(plan, log_->plan_sync(scope));
+    TRY_ASSIGN(plan, log_->sync().plan_sync(scope));
   }
   Status synced = plan.run(*env_.disk);
   const std::lock_guard lock(mutex_);
   if (synced.ok()) synced = usable();  // another sync may have got the error
-  log_->synced(plan, synced);
+  log_->sync().synced(plan, synced);
   if (!synced.ok() && log_->failed()) fail_locked(synced.error(), notices);
   TRY(synced);
   note_durable_locked();
@@ -1076,21 +1079,21 @@ Status Partition::retain(Now now, Notices& notices) {
   {
     const std::lock_guard lock(mutex_);
     if (hosting_locked() != ErrorCode::none || offline() || !log_ || log_->failed()) return {};
-    (void)log_->expire_producers(now);
+    (void)log_->producer_history().expire_producers(now);
     high_watermark = offsets_locked().high_watermark;
     copy = log_->copy();
   }
-  TRY_ASSIGN(log::ExpiredSegments expired, copy->find_expired(now, high_watermark));
+  TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, high_watermark));
   bool replay = false;
   {
     const std::lock_guard lock(mutex_);
     if (!log_) return {};
     take_over_locked(*copy);
     if (expired.empty()) return {};
-    replay = !log_->knows_producers_at(expired.end);
+    replay = !log_->retention().knows_producers_at(expired.end);
   }
   if (replay) {
-    TRY_ASSIGN(expired.producers, copy->producers_at(expired.end, now.mono_ms));
+    TRY_ASSIGN(expired.producers, copy->producer_history().producers_at(expired.end, now.mono_ms));
   }
   log::Retention retention;
   log::Log::Version version;
@@ -1100,7 +1103,7 @@ Status Partition::retain(Now now, Notices& notices) {
     if (hosting_locked() != ErrorCode::none || offline() || !log_ || exchanging_) return {};
     version = log_->version();
     if (version != copy->version()) return {};
-    TRY_ASSIGN(retention, log_->plan_retention(expired, now));
+    TRY_ASSIGN(retention, log_->retention().plan_retention(expired, now));
     if (retention.empty()) return {};
   }
   TRY(sync_own_files(notices));
@@ -1114,7 +1117,8 @@ Status Partition::retain(Now now, Notices& notices) {
     const std::lock_guard lock(mutex_);
     if (hosting_locked() != ErrorCode::none || offline() || !log_ || log_->version() != version) return {};
     // The files are renamed with the lock held, so that readers that open the log's files by name find them.
-    TRY_ASSIGN(const log::DeletedSegments deleted, log_->retire_below(retention, now, kRetiredAtOnce));
+    TRY_ASSIGN(const log::DeletedSegments deleted,
+               log_->retention().retire_below(retention, now, kRetiredAtOnce));
     retired = deleted.base_offsets.size();
     changed_ = changed_ || !deleted.empty();
     replica_watches_.take_armed(notices.data);  // the log start has advanced
@@ -1177,7 +1181,7 @@ Partition::Usage Partition::usage() const {
   u.commit_waits =
       commit_waits_.size() + flush_waits_.size() + flush_commit_waits_.size() + late_waits_.size();
   u.data_watches = data_watches_.size() + replica_watches_.size();
-  u.cleaned_end = log_ ? log_->cleaned_end() : rest_->cleaned_end;
+  u.cleaned_end = log_ ? log_->compactor().cleaned_end() : rest_->cleaned_end;
   u.damages = damages_.size();
   u.isr_shrinks = isr_shrinks_;
   u.isr_expands = isr_expands_;

@@ -360,7 +360,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// Whether the directory has failed: the partition is offline whatever the metadata say. Any thread.
   bool offline() const { return home().state && home().state->failed(); }
   /// How much of the log waits for compaction. Blocks. Errors: the reason why the partition does not serve,
-  /// and those of log::Log::compaction_need.
+  /// and those of log::LogCompactor::compaction_need.
   Result<log::CompactionNeed> compaction_need(Now now);
   /// Prepares a compaction run for compact(). One run at a time; blocks. The lock is held while files are
   /// renamed, never while data is read or written. nullptr: there is nothing to compact.

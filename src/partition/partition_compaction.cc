@@ -12,11 +12,11 @@ Result<log::CompactionNeed> Partition::compaction_need(Now now) {
     if (const ErrorCode why = hosting_locked(); why != ErrorCode::none) return why;
     // A log at rest that may need compaction is opened by housekeeping (keep_house).
     if (!log_ || compaction_paused_) return log::CompactionNeed();
-    TRY(log_->roll_overdue(now));
+    TRY(log_->compactor().roll_overdue(now));
     stable = log_->last_stable_offset(offsets_locked().high_watermark);
     copy = log_->copy();
   }
-  Result<log::CompactionNeed> need = copy->compaction_need(now, stable);
+  Result<log::CompactionNeed> need = copy->compactor().compaction_need(now, stable);
   const std::lock_guard lock(mutex_);
   if (log_) take_over_locked(*copy);
   return need;
@@ -34,13 +34,13 @@ Result<std::unique_ptr<log::Compaction>> Partition::begin_compaction(const log::
     stable = log_->last_stable_offset(offsets_locked().high_watermark);
     copy = log_->copy();
   }
-  TRY_ASSIGN(log::CompactionPlan plan, copy->plan_compaction(now, stable));
+  TRY_ASSIGN(log::CompactionPlan plan, copy->compactor().plan_compaction(now, stable));
   if (plan.sources.empty()) return std::unique_ptr<log::Compaction>();
   {
     const std::lock_guard lock(mutex_);
     if (!log_) return Error(ErrorCode::cancelled, name_.text() + ": was closed");
     take_over_locked(*copy);
-    TRY(log_->add_producers(plan));
+    TRY(log_->compactor().add_producers(plan));
   }
   return std::make_unique<log::Compaction>(*env_.disk, std::move(plan), limits);
 }
@@ -54,8 +54,8 @@ Result<bool> Partition::compact(log::Compaction& run, uint64_t bytes, Now now) {
   if (state.ok()) {
     if (*state != log::Compaction::State::done) return true;
     const std::lock_guard lock(mutex_);
-    if (log_ && !log_->closed() && log_->generation() == run.plan().generation)
-      log_->set_cleaned_end(run.cleaned_end());
+    if (log_ && !log_->closed() && log_->segment_list().generation() == run.plan().generation)
+      log_->compactor().set_cleaned_end(run.cleaned_end());
     changed_ = true;
     return false;
   }
@@ -65,7 +65,7 @@ Result<bool> Partition::compact(log::Compaction& run, uint64_t bytes, Now now) {
   {
     const std::lock_guard lock(mutex_);
     forget_verified_locked();
-    if (!log_ || log_->closed() || log_->generation() != run.plan().generation) {
+    if (!log_ || log_->closed() || log_->segment_list().generation() != run.plan().generation) {
       // The data that was read may have been truncated meanwhile, so the error says nothing about the log.
       error = Error(ErrorCode::cancelled, name_.text() + ": closed or truncated under compaction");
     } else if (log_->failed() || run.write_failed()) {
@@ -119,7 +119,7 @@ Status Partition::exchange_files(const log::Compaction& run, Now now, Notices& n
     }
     const std::lock_guard lock(mutex_);
     if (!log_) return closed;
-    TRY(log_->begin_swap(run.ready()));
+    TRY(log_->compactor().begin_swap(run.ready()));
   }
   // After a crash from here on, the next start completes the swap. The old segments may be removed only when
   // the new names are on disk.
@@ -129,7 +129,7 @@ Status Partition::exchange_files(const log::Compaction& run, Now now, Notices& n
   const std::lock_guard files(files_mutex_);
   const std::lock_guard lock(mutex_);
   if (!log_) return closed;
-  return log_->finish_swap(run.ready(), synced, now);
+  return log_->compactor().finish_swap(run.ready(), synced, now);
 }
 
 }  // namespace millrace::partition

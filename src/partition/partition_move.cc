@@ -35,7 +35,7 @@ Result<bool> Partition::replace_log(log::Log& copy, const LogHome& to, uint64_t 
   params.clean_shutdown = true;
   params.log_start_exact = true;
   params.topic_id = topic_id_;
-  const std::string copied_to = copy.directory();
+  const std::string copied_to = copy.files().path();
 
   const std::lock_guard files(files_mutex_);
   {
@@ -44,15 +44,15 @@ Result<bool> Partition::replace_log(log::Log& copy, const LogHome& to, uint64_t 
       return Error(ErrorCode::cancelled, name_.text() + " does not serve");
     TRY(usable());
     if (!log_ || log_->failed() || log_->closed() || cuts_ != cuts || compacting_ || sync_scheduled_ ||
-        sync_running_ || checkpoint_running_ || log_->cut_unsynced() ||
+        sync_running_ || checkpoint_running_ || log_->sync().cut_unsynced() ||
         log_->log_end_offset() != copy.log_end_offset())
       return false;
     exchanging_ = true;
     params.config = config_->log;
     params.log_start_offset = log_->log_start_offset();
     params.recovery_point = params.durable_end = log_->log_end_offset();
-    params.cleaned_end = log_->cleaned_end();
-    params.written_wall_ms = log_->last_written_ms();
+    params.cleaned_end = log_->compactor().cleaned_end();
+    params.written_wall_ms = log_->retention().last_written_ms();
   }
   std::unique_ptr<log::Log> other;
   Status done = [&]() -> Status {

@@ -309,7 +309,7 @@ replica::LocalLog Partition::local_log_locked() const {
   local.ends.durable_end =
       config_->fsync ? std::min(durable_end_locked(), local.ends.log_end) : local.ends.log_end;
   if (local.log_start < local.ends.log_end)
-    local.last_epoch = log_ ? log_->epoch_of(local.ends.log_end - 1) : rest_->last_epoch;
+    local.last_epoch = log_ ? log_->epochs().epoch_of(local.ends.log_end - 1) : rest_->last_epoch;
   return local;
 }
 
@@ -408,7 +408,7 @@ Partition::Followed Partition::on_replica_answer(const ReplicaAnswer& answer, io
         }
       }
       if (done.ok() && step.advance_log_start) {
-        done = log_->advance_log_start(*step.advance_log_start);
+        done = log_->retention().advance_log_start(*step.advance_log_start);
         // The leader gets the new log start offset only after it is on disk.
         if (done.ok()) note_durable_locked();
         if (done.ok() && home().journal) {
@@ -472,14 +472,14 @@ void Partition::cut_log(Now now) {
   LeaderEpoch ended_in;
   const auto work = [&](log::Log& l, Offset& cut_at) -> Status {
     before = l.log_end_offset();
-    ended_in = l.latest_epoch();
+    ended_in = l.epochs().latest_epoch();
     TRY(step.reset_to ? restart(l, *step.reset_to, now, cut_at)
                       : truncate(l, *step.truncate_to, now, cut_at));
     if (step.append) {
       TRY(append_followed(l, told->records, now));
       TRY(flush(l));
       if (step.advance_log_start) {
-        TRY(l.advance_log_start(*step.advance_log_start));
+        TRY(l.retention().advance_log_start(*step.advance_log_start));
         if (home().journal) TRY(home().journal->advance_start(commit_key(), l.log_start_offset()));
       }
     }

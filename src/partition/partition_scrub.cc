@@ -11,12 +11,12 @@ std::optional<log::ScrubTarget> Partition::scrub_target(Offset from) {
   if (!open().ok()) return std::nullopt;  // open() has logged the reason
   const std::lock_guard lock(mutex_);
   if (!log_) return std::nullopt;
-  return log_->scrub_target(from);
+  return log_->damage().scrub_target(from);
 }
 
 bool Partition::note_damage(log::DamagedRange range, const std::shared_ptr<const io::File>& file) {
   const std::lock_guard lock(mutex_);
-  const bool noted = log_ && log_->note_damage(std::move(range), file);
+  const bool noted = log_ && log_->damage().note_damage(std::move(range), file);
   if (noted) mark_damaged();
   return noted;
 }
@@ -30,14 +30,15 @@ Status Partition::rebuild_indexes_of(Offset base) {
     if (!log_ || log_->closed()) return {};
     copy = log_->copy();
   }
-  TRY(copy->rebuild_indexes_of(base));
+  TRY(copy->segment_list().rebuild_indexes_of(base));
   const std::lock_guard files(files_mutex_);
   {
     const std::lock_guard lock(mutex_);
-    if (removed_ || !log_ || log_->version() != copy->version() || log_->file_of(base) != copy->file_of(base))
+    if (removed_ || !log_ || log_->version() != copy->version() ||
+        log_->segment_list().file_of(base) != copy->segment_list().file_of(base))
       return {};
   }
-  TRY(copy->replace_index_files_of(base));
+  TRY(copy->segment_list().replace_index_files_of(base));
   const std::lock_guard lock(mutex_);
   if (log_) take_over_locked(*copy);
   return {};
@@ -45,7 +46,7 @@ Status Partition::rebuild_indexes_of(Offset base) {
 
 size_t Partition::damaged_ranges() const {
   const std::lock_guard lock(mutex_);
-  return log_ ? log_->damaged_ranges() : 0;
+  return log_ ? log_->damage().damaged_ranges() : 0;
 }
 
 }  // namespace millrace::partition

@@ -219,10 +219,10 @@ void Partition::lay_to_rest() {
       if (scope == log::SyncScope::everything) {
         if (sync_running_ || checkpoint_running_ || sync_scheduled_ || sync_wanted_) return;
         if (anybody_waits_locked()) return;
-        if (config_->log.compact_policy || log_->has_pending_removals()) return;
+        if (config_->log.compact_policy || log_->files().has_pending_removals()) return;
         if (!log_->prepare_close().ok()) return;
       }
-      Result<log::SyncPlan> made = log_->plan_sync(scope);
+      Result<log::SyncPlan> made = log_->sync().plan_sync(scope);
       if (!made.ok()) return;
       plan = std::move(*made);
       sync_running_ = true;
@@ -246,7 +246,7 @@ void Partition::lay_to_rest() {
         again = std::exchange(sync_wanted_, false);
         changed_ = true;
         if (!log_) return;  // closed meanwhile
-        log_->synced(plan, synced);
+        log_->sync().synced(plan, synced);
         if (!synced.ok() && synced.code() != ErrorCode::no_space) {
           fail_locked(synced.error(), notices);
           again = false;
@@ -291,7 +291,7 @@ Status Partition::put_to_rest(std::unique_ptr<log::Log> log) {
     return closed;
   }
   *rest_ = *rest;
-  last_written_ms_ = log->last_written_ms();
+  last_written_ms_ = log->retention().last_written_ms();
   resting_.store(true, std::memory_order_release);
   asleep_.store(true, std::memory_order_release);
   return {};

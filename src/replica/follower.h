@@ -64,7 +64,7 @@ struct Step {
   std::optional<Offset> reset_to;
   /// Append the answer's records, after reset_to if that is set.
   bool append = false;
-  /// Call Log::advance_log_start.
+  /// Call LogRetention::advance_log_start.
   std::optional<Offset> advance_log_start;
   /// Committed records are removed: an unclean election, or a leader that lost its log. Must be logged.
   bool lost_committed = false;

@@ -38,7 +38,7 @@ TEST_CASE("the leader assigns offsets and epoch in place") {
   CHECK(result->bytes == two_batches.size());
   CHECK_FALSE(result->duplicate);
   CHECK(f.log->log_end_offset() == Offset(4));
-  CHECK(f.log->latest_epoch() == LeaderEpoch(4));
+  CHECK(f.log->epochs().latest_epoch() == LeaderEpoch(4));
   CHECK(f.log->size_bytes() == two_batches.size());
   CHECK(f.everything() == two_batches);
   const Bytes all = f.everything();
@@ -70,8 +70,8 @@ TEST_CASE("batches that lie apart are written at once, all or none") {
   f.disk.fault = nullptr;
   // A power failure would bring back what was written: no other batch may get these offsets before.
   CHECK(f.log->append_as_leader(third, LeaderEpoch(4), at_ms(0)).code() == ErrorCode::no_space);
-  CHECK_FALSE(f.log->append_in_doubt());
-  REQUIRE(f.log->flush().ok());
+  CHECK_FALSE(f.log->appender().append_in_doubt());
+  REQUIRE(f.log->sync().flush().ok());
   f.disk.writes = 0;
   const Result<AppendResult> result = f.log->append_as_leader(pieces, LeaderEpoch(4), at_ms(0));
   REQUIRE(result.ok());
@@ -223,10 +223,11 @@ TEST_CASE("producers expire, unless in a transaction, and their number is bounde
   open_txn.transactional = true;
   f.append(open_txn, 0);
   f.append(idempotent(0, 1, 0, 3), 500);
-  CHECK(f.log->expire_producers(at_ms(999)) == 0);
+  CHECK(f.log->producer_history().expire_producers(at_ms(999)) == 0);
   // A clock that was set forward by years ages nobody: the retry of a write would be appended twice.
-  CHECK(f.log->expire_producers({.mono_ms = 999, .wall_ms = kT0 + int64_t{200'000'000'000}}) == 0);
-  CHECK(f.log->expire_producers(at_ms(1000)) == 1);
+  CHECK(f.log->producer_history().expire_producers(
+            {.mono_ms = 999, .wall_ms = kT0 + int64_t{200'000'000'000}}) == 0);
+  CHECK(f.log->producer_history().expire_producers(at_ms(1000)) == 1);
   CHECK(f.log->producers().find(ProducerId(1)) == nullptr);
   CHECK(f.log->producers().find(ProducerId(2)) != nullptr);
   CHECK(f.log->producers().find(ProducerId(3)) != nullptr);
@@ -271,7 +272,7 @@ TEST_CASE("an aborted transaction that was cut away does not come back with the 
   f.append(open_txn);
   f.append(marker(1, 0, false));  // 2
   REQUIRE(f.log->roll(at_ms(0)).ok());
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   REQUIRE(f.disk.sync_directory("/").ok());
   REQUIRE(f.log->truncate_to(Offset(2), at_ms(0)).ok());
   f.append(marker(1, 0, true));
@@ -285,7 +286,7 @@ TEST_CASE("an aborted transaction that was cut away does not come back with the 
   p.recovery_point = f.log->recovery_point();
   f.open(p);
   CHECK(f.log->log_end_offset() == Offset(3));
-  CHECK(f.log->aborted_transactions(Offset(0), Offset(3))->empty());
+  CHECK(f.log->reader().aborted_transactions(Offset(0), Offset(3))->empty());
 }
 
 TEST_CASE("transactions bound the last stable offset and leave an index of the aborted") {
@@ -308,9 +309,9 @@ TEST_CASE("transactions bound the last stable offset and leave an index of the a
   f.log->on_high_watermark(Offset(6));
   CHECK(f.log->last_stable_offset(Offset(6)) == Offset(6));
   const std::vector<AbortedTxn> expected{{ProducerId(1), Offset(1), Offset(4), Offset(3)}};
-  CHECK(*f.log->aborted_transactions(Offset(0), Offset(6)) == expected);
-  CHECK(f.log->aborted_transactions(Offset(5), Offset(6))->empty());
-  CHECK(f.log->aborted_transactions(Offset(0), Offset(1))->empty());
+  CHECK(*f.log->reader().aborted_transactions(Offset(0), Offset(6)) == expected);
+  CHECK(f.log->reader().aborted_transactions(Offset(5), Offset(6))->empty());
+  CHECK(f.log->reader().aborted_transactions(Offset(0), Offset(1))->empty());
   CHECK(f.log->producers().find(ProducerId(1))->coordinator_epoch == 5);
 
   REQUIRE(f.log->roll(at_ms(0)).ok());
@@ -332,7 +333,7 @@ TEST_CASE("transactions bound the last stable offset and leave an index of the a
     p.clean_shutdown = true;
     f.open(p);
   }
-  CHECK(*f.log->aborted_transactions(Offset(0), Offset(6)) == expected);
+  CHECK(*f.log->reader().aborted_transactions(Offset(0), Offset(6)) == expected);
   CHECK(f.log->last_stable_offset(Offset(6)) == Offset(6));
 }
 
@@ -352,7 +353,7 @@ TEST_CASE("an open transaction survives a restart") {
   f.append(marker(1, 0, false));
   f.log->on_high_watermark(Offset(3));
   CHECK(f.log->last_stable_offset(Offset(3)) == Offset(3));
-  CHECK(f.log->aborted_transactions(Offset(0), Offset(3))->size() == 1);
+  CHECK(f.log->reader().aborted_transactions(Offset(0), Offset(3))->size() == 1);
 }
 
 TEST_CASE("rolling by size") {
@@ -421,8 +422,8 @@ TEST_CASE("a disk that fills up mid-write leaves no torn batch") {
     CHECK(f.log->log_end_offset() == Offset(1));
     CHECK_FALSE(f.log->failed());
     f.disk.capacity = UINT64_MAX;
-    CHECK(f.log->cut_unsynced() == (room > 0));
-    REQUIRE(f.log->flush().ok());
+    CHECK(f.log->sync().cut_unsynced() == (room > 0));
+    REQUIRE(f.log->sync().flush().ok());
     CHECK(f.append(BatchSpec{.count = 2}).base_offset == Offset(1));
     CHECK(base_offsets(f.everything()) == std::vector<Offset>{Offset(0), Offset(1)});
   }
@@ -435,7 +436,7 @@ TEST_CASE("a refused write does not count for its producer") {
   f.disk.capacity = f.disk.used() + 10;
   CHECK(f.append_error(idempotent(1)) == ErrorCode::no_space);
   f.disk.capacity = UINT64_MAX;
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   CHECK_FALSE(f.append(idempotent(1)).duplicate);
 }
 
@@ -468,15 +469,15 @@ TEST_CASE("a write error that cannot be cut fails the log") {
   };
   CHECK(f.append_error({}) == ErrorCode::io_error);
   CHECK_FALSE(f.log->failed());
-  const Result<SyncPlan> plan = f.log->plan_sync(SyncScope::records);
+  const Result<SyncPlan> plan = f.log->sync().plan_sync(SyncScope::records);
   REQUIRE(plan.ok());
-  f.log->synced(*plan, plan->run(f.disk));
+  f.log->sync().synced(*plan, plan->run(f.disk));
   cut_fails = true;
   CHECK(f.append_error({}) == ErrorCode::io_error);
   CHECK(f.log->failed());
   f.disk.fault = nullptr;
   CHECK(f.append_error({}) == ErrorCode::kafka_storage_error);
-  CHECK(f.log->plan_sync(SyncScope::records).code() == ErrorCode::kafka_storage_error);
+  CHECK(f.log->sync().plan_sync(SyncScope::records).code() == ErrorCode::kafka_storage_error);
   CHECK_FALSE(f.read(Offset(0)).empty());
   f.reopen_unclean(Offset(0));
   CHECK(f.stats.bytes_cut == 30);
@@ -487,30 +488,30 @@ TEST_CASE("sync plans: what they cover, and when the ends move") {
   Fixture f;
   f.config.segment_bytes = 300;
   f.open();
-  CHECK(f.log->needs_sync());  // the new names
+  CHECK(f.log->sync().needs_sync());  // the new names
   for (int i = 0; i < 5; ++i) f.append(BatchSpec{});
   REQUIRE(f.log->segment_count() == 2);
-  const Result<SyncPlan> plan = f.log->plan_sync(SyncScope::records);
+  const Result<SyncPlan> plan = f.log->sync().plan_sync(SyncScope::records);
   REQUIRE(plan.ok());
   CHECK(plan->end == Offset(5));
   f.append(BatchSpec{});  // meanwhile
   CHECK(f.log->durable_end() == Offset(0));
-  f.log->synced(*plan, plan->run(f.disk));
+  f.log->sync().synced(*plan, plan->run(f.disk));
   CHECK(f.log->durable_end() == Offset(5));
   CHECK(f.log->recovery_point() == Offset(0));  // the epoch file is not written yet
-  CHECK(f.log->needs_sync());
-  REQUIRE(f.log->flush().ok());
+  CHECK(f.log->sync().needs_sync());
+  REQUIRE(f.log->sync().flush().ok());
   CHECK(f.log->durable_end() == Offset(6));
   CHECK(f.log->recovery_point() == Offset(6));
-  CHECK_FALSE(f.log->needs_sync());
+  CHECK_FALSE(f.log->sync().needs_sync());
   f.append(BatchSpec{});
   f.append(BatchSpec{});
-  const Result<SyncPlan> next = f.log->plan_sync(SyncScope::records);
+  const Result<SyncPlan> next = f.log->sync().plan_sync(SyncScope::records);
   CHECK(next->files.size() == 3);  // the new segment; closing time entry and snapshot of the one before
-  f.log->synced(*next, next->run(f.disk));
+  f.log->sync().synced(*next, next->run(f.disk));
   CHECK(f.log->durable_end() == Offset(8));
   CHECK(f.log->recovery_point() == f.log->segments().back().base_offset);
-  const Result<SyncPlan> nothing = f.log->plan_sync(SyncScope::records);
+  const Result<SyncPlan> nothing = f.log->sync().plan_sync(SyncScope::records);
   CHECK(nothing->empty());
 }
 
@@ -519,8 +520,8 @@ TEST_CASE("what a plan synced survives a power cut, and nothing else needs to") 
   f.config.segment_bytes = 300;
   f.open();
   for (int i = 0; i < 7; ++i) f.append(BatchSpec{});
-  const Result<SyncPlan> plan = f.log->plan_sync(SyncScope::records);
-  f.log->synced(*plan, plan->run(f.disk));
+  const Result<SyncPlan> plan = f.log->sync().plan_sync(SyncScope::records);
+  f.log->sync().synced(*plan, plan->run(f.disk));
   for (int i = 0; i < 4; ++i) f.append(BatchSpec{});
   REQUIRE(f.disk.sync_directory("/").ok());
   f.disk.crash();
@@ -536,10 +537,10 @@ TEST_CASE("a failed sync is never tried again") {
   f.disk.fault = [](test::DiskOp op, const std::string&) {
     return op == test::DiskOp::sync ? ErrorCode::io_error : ErrorCode::none;
   };
-  CHECK(f.log->flush().code() == ErrorCode::io_error);
+  CHECK(f.log->sync().flush().code() == ErrorCode::io_error);
   f.disk.fault = nullptr;
   CHECK(f.log->failed());
-  CHECK(f.log->flush().code() == ErrorCode::kafka_storage_error);
+  CHECK(f.log->sync().flush().code() == ErrorCode::kafka_storage_error);
   CHECK(f.append_error({}) == ErrorCode::kafka_storage_error);
   CHECK(f.log->durable_end() == Offset(0));
 }
@@ -548,11 +549,11 @@ TEST_CASE("a plan from before a truncation counts for nothing") {
   Fixture f;
   f.open();
   for (int i = 0; i < 4; ++i) f.append(BatchSpec{});
-  const Result<SyncPlan> plan = f.log->plan_sync(SyncScope::everything);
+  const Result<SyncPlan> plan = f.log->sync().plan_sync(SyncScope::everything);
   REQUIRE(f.log->truncate_to(Offset(2), at_ms(0)).ok());
   f.append(BatchSpec{});
   f.append(BatchSpec{});
-  f.log->synced(*plan, plan->run(f.disk));
+  f.log->sync().synced(*plan, plan->run(f.disk));
   CHECK(f.log->durable_end() == Offset(0));
 }
 
@@ -564,7 +565,7 @@ TEST_CASE("begin_epoch marks where a leadership starts") {
   f.log->begin_epoch(LeaderEpoch(4));
   f.log->begin_epoch(LeaderEpoch(4));
   f.log->begin_epoch(LeaderEpoch(2));
-  CHECK(f.log->latest_epoch() == LeaderEpoch(4));
+  CHECK(f.log->epochs().latest_epoch() == LeaderEpoch(4));
   CHECK(f.log->end_offset_for_epoch(LeaderEpoch(4)) == EpochEnd{LeaderEpoch(4), Offset(1)});
   CHECK(f.log->end_offset_for_epoch(LeaderEpoch(1)) == EpochEnd{LeaderEpoch(1), Offset(1)});
   f.append(BatchSpec{}, 0, LeaderEpoch(4));

@@ -92,7 +92,7 @@ struct CompactionFixture : Fixture {
   /// Closes the active segment and makes everything durable: all of it may be compacted.
   void settle(int64_t ms = 0) {
     REQUIRE(log->roll(at_ms(ms)).ok());
-    REQUIRE(log->flush().ok());
+    REQUIRE(log->sync().flush().ok());
   }
   CompactionLimits limits() const {
     CompactionLimits l;
@@ -103,7 +103,7 @@ struct CompactionFixture : Fixture {
   Result<CompactionStats> try_compact(int64_t ms, std::optional<Offset> high_watermark = std::nullopt) {
     const Offset hw = high_watermark.value_or(log->log_end_offset());
     log->on_high_watermark(hw);
-    TRY_ASSIGN(CompactionPlan plan, log->plan_compaction(at_ms(ms), hw));
+    TRY_ASSIGN(CompactionPlan plan, log->compactor().plan_compaction(at_ms(ms), hw));
     Compaction run(disk, std::move(plan), limits());
     while (true) {
       const Result<Compaction::State> state = run.step(step_bytes);
@@ -113,12 +113,12 @@ struct CompactionFixture : Fixture {
       }
       if (*state == Compaction::State::done) break;
       if (*state != Compaction::State::group_ready) continue;
-      TRY(log->begin_swap(run.ready()));
+      TRY(log->compactor().begin_swap(run.ready()));
       const Status synced = disk.sync_directory(kDirectory);
-      TRY(log->finish_swap(run.ready(), synced, at_ms(ms)));
+      TRY(log->compactor().finish_swap(run.ready(), synced, at_ms(ms)));
       run.group_swapped();
     }
-    log->set_cleaned_end(run.cleaned_end());
+    log->compactor().set_cleaned_end(run.cleaned_end());
     return run.stats();
   }
   CompactionStats compact(int64_t ms = 0, std::optional<Offset> high_watermark = std::nullopt) {
@@ -170,7 +170,7 @@ struct CompactionFixture : Fixture {
       const ReadResult r = read(at, 700);
       REQUIRE_FALSE(r.empty());
       REQUIRE(r.next_offset > at);
-      const Result<Bytes> bytes = Log::read_bytes(r);
+      const Result<Bytes> bytes = read_bytes(r);
       REQUIRE(bytes.ok());
       record::BatchIterator it(*bytes);
       while (true) {

@@ -146,7 +146,7 @@ class CompactedLife {
   void roll() { REQUIRE(f_.log->roll(at_ms(now_)).ok()); }
 
   void sync() {
-    REQUIRE(f_.log->flush().ok());
+    REQUIRE(f_.log->sync().flush().ok());
     remember();
   }
 
@@ -154,21 +154,21 @@ class CompactedLife {
     recovery_point_ = f_.log->recovery_point();
     durable_end_ = f_.log->durable_end();
     log_start_ = f_.log->log_start_offset();
-    if (below(2) == 0) cleaned_end_ = f_.log->cleaned_end();
+    if (below(2) == 0) cleaned_end_ = f_.log->compactor().cleaned_end();
   }
 
   Offset high_watermark() const { return f_.log->durable_end(); }
 
   void compact() {
     const Offset end = f_.log->log_end_offset();
-    const Offset from = f_.log->cleaned_end();
+    const Offset from = f_.log->compactor().cleaned_end();
     const Result<CompactionStats> r = f_.try_compact(now_, high_watermark());
     INFO((r.ok() ? std::string() : r.error().message));
     REQUIRE(r.ok());
     REQUIRE(f_.log->log_end_offset() == end);
-    REQUIRE(f_.log->cleaned_end() >= from);
-    note_compacted(f_.log->cleaned_end());
-    (void)f_.log->remove_pending(at_ms(now_));
+    REQUIRE(f_.log->compactor().cleaned_end() >= from);
+    note_compacted(f_.log->compactor().cleaned_end());
+    (void)f_.log->files().remove_pending(at_ms(now_));
   }
 
   /// Below it superseded records may be missing from now on.
@@ -237,7 +237,7 @@ class CompactedLife {
     const Offset limit = std::min(f_.log->last_stable_offset(high_watermark()), high_watermark());
     if (limit <= start || below(3) != 0) return;
     const Offset to = start + static_cast<int64_t>(below(static_cast<uint64_t>(limit - start) + 1));
-    REQUIRE(f_.log->advance_log_start(to).ok());
+    REQUIRE(f_.log->retention().advance_log_start(to).ok());
     log_start_ = to;
   }
 
@@ -349,7 +349,7 @@ class CompactedLife {
     // A timestamp leads to the first record that is at least so late.
     if (!there.empty()) {
       const int64_t t = there[below(there.size())].timestamp;
-      const auto found = f_.log->offset_for_timestamp(t, f_.log->log_end_offset());
+      const auto found = f_.log->reader().offset_for_timestamp(t, f_.log->log_end_offset());
       REQUIRE(found.ok());
       REQUIRE(found->has_value());
       REQUIRE((*found)->timestamp >= t);

@@ -64,9 +64,9 @@ TEST_CASE("the last record of each key stays, at its offset, unchanged") {
   CHECK(stats.segments_after == stats.segments_before);
   CHECK(stats.records_dropped == 81 - before.size());
   CHECK(stats.keys == 8);
-  CHECK(f.log->cleaned_end() == Offset(81));
+  CHECK(f.log->compactor().cleaned_end() == Offset(81));
   // Nothing dirty, nothing done.
-  CHECK(f.log->plan_compaction(at_ms(0), Offset(81))->sources.empty());
+  CHECK(f.log->compactor().plan_compaction(at_ms(0), Offset(81))->sources.empty());
   // The same from the files.
   f.reopen_clean();
   CHECK(f.last_of_key() == before);
@@ -128,7 +128,7 @@ TEST_CASE("records without a key go, records below the log start go") {
   f.open();
   f.append_keyed({{"a", "0"}, {std::nullopt, "no key"}, {"b", "2"}, {"c", "3"}});
   f.settle();
-  REQUIRE(f.log->advance_log_start(Offset(1)).ok());
+  REQUIRE(f.log->retention().advance_log_start(Offset(1)).ok());
   f.compact();
   CHECK(f.offsets() == std::vector<int64_t>{2, 3});
   REQUIRE(f.batches().size() == 1);
@@ -193,12 +193,12 @@ TEST_CASE("data of aborted transactions goes; the markers go a retention later")
     if (b.control) control.push_back(b.base.v);
   }
   CHECK(control == std::vector<int64_t>{2, 4, 6});
-  CHECK(f.log->aborted_transactions(Offset(0), Offset(7))->size() == 1);
+  CHECK(f.log->reader().aborted_transactions(Offset(0), Offset(7))->size() == 1);
 
   f.append_keyed({{"c", "7"}});
   f.settle();
   f.compact(10);  // no data is left of the first two: their time begins
-  CHECK(f.log->aborted_transactions(Offset(0), Offset(8))->empty());
+  CHECK(f.log->reader().aborted_transactions(Offset(0), Offset(8))->empty());
   std::vector<bool> horizons;
   for (const BatchFound& b : f.batches()) {
     if (b.control) horizons.push_back(b.horizon);
@@ -275,7 +275,7 @@ TEST_CASE("only what is closed, replicated, durable and old enough is compacted"
   f.config.min_compaction_lag_ms = 500;
   f.open();
   const auto end_of_plan = [&](int64_t ms, Offset hw) {
-    const Result<CompactionPlan> plan = f.log->plan_compaction(at_ms(ms), hw);
+    const Result<CompactionPlan> plan = f.log->compactor().plan_compaction(at_ms(ms), hw);
     REQUIRE(plan.ok());
     return plan->sources.empty() ? Offset(-1) : plan->end();
   };
@@ -291,7 +291,7 @@ TEST_CASE("only what is closed, replicated, durable and old enough is compacted"
   CHECK(end_of_plan(9999, Offset(1)) == Offset(1));  // not replicated
   REQUIRE(f.log->roll(at_ms(0)).ok());
   CHECK(end_of_plan(9999, Offset(3)) == Offset(2));  // not on disk
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   CHECK(end_of_plan(9999, Offset(3)) == Offset(3));
 }
 
@@ -305,16 +305,16 @@ TEST_CASE("need: the share that is dirty, and what is overdue") {
   f.append_keyed({{"a", wide('1')}}, {.timestamp = kT0 + 100}, 100);
   f.append_keyed({{"a", wide('2')}}, {.timestamp = kT0 + 100}, 100);
   f.settle(100);
-  CompactionNeed need = *f.log->compaction_need(at_ms(200), Offset(3));
+  CompactionNeed need = *f.log->compactor().compaction_need(at_ms(200), Offset(3));
   CHECK(need.clean_bytes > 0);
   CHECK(need.dirty_bytes == 2 * need.clean_bytes);
   CHECK(need.dirty_ratio() > 0.66);
   CHECK_FALSE(need.overdue);
-  CHECK(f.log->compaction_need(at_ms(1200), Offset(3))->overdue);
+  CHECK(f.log->compactor().compaction_need(at_ms(1200), Offset(3))->overdue);
   // An active segment that is too old is closed.
   f.append_keyed({{"b", "3"}}, {.timestamp = kT0 + 1200}, 1200);
   CHECK(f.log->segments().back().bytes > 0);
-  REQUIRE(f.log->roll_overdue(at_ms(2300)).ok());
+  REQUIRE(f.log->compactor().roll_overdue(at_ms(2300)).ok());
   CHECK(f.log->segments().back().bytes == 0);
 }
 
@@ -328,11 +328,11 @@ TEST_CASE("a dirty part that does not fit the map is compacted piece by piece") 
   f.settle();
   const auto before = f.last_of_key();
   Offset reached{0};
-  for (int i = 0; f.log->cleaned_end() < Offset(120); ++i) {
+  for (int i = 0; f.log->compactor().cleaned_end() < Offset(120); ++i) {
     REQUIRE(i < 40);
     f.compact();
-    REQUIRE(f.log->cleaned_end() > reached);
-    reached = f.log->cleaned_end();
+    REQUIRE(f.log->compactor().cleaned_end() > reached);
+    reached = f.log->compactor().cleaned_end();
     REQUIRE(f.last_of_key() == before);
   }
   CHECK(f.records().size() <= 120);
@@ -417,14 +417,14 @@ TEST_CASE("consumers are not given batches without records alone, also before th
   const auto records_of = [](const Result<ReadResult>& read) {
     REQUIRE(read.ok());
     REQUIRE_FALSE(read->empty());
-    const Result<Bytes> bytes = Log::read_bytes(*read);
+    const Result<Bytes> bytes = read_bytes(*read);
     REQUIRE(bytes.ok());
     return record::BatchView::parse(*bytes)->record_count();
   };
-  for (const Offset cleaned : {f.log->cleaned_end(), Offset(0)}) {
-    f.log->set_cleaned_end(cleaned);
-    REQUIRE(records_of(f.log->read(Offset(0), 1, end, true)) == 0);
-    CHECK(records_of(f.log->read_records(Offset(0), 1, end, true)) == 1);
+  for (const Offset cleaned : {f.log->compactor().cleaned_end(), Offset(0)}) {
+    f.log->compactor().set_cleaned_end(cleaned);
+    REQUIRE(records_of(f.log->reader().read(Offset(0), 1, end, true)) == 0);
+    CHECK(records_of(f.log->reader().read_records(Offset(0), 1, end, true)) == 1);
   }
 }
 
@@ -439,7 +439,7 @@ TEST_CASE("a batch whose header lost its number of records is not passed over as
   store_be(&content[57], int32_t{0});
   f.disk.put(path, content);
   f.reopen_clean();
-  const Result<ReadResult> read = f.log->read_records(Offset(0), 1, Offset(2), true);
+  const Result<ReadResult> read = f.log->reader().read_records(Offset(0), 1, Offset(2), true);
   REQUIRE(read.ok());
   CHECK(read->base_offset == Offset(0));
 }
@@ -489,14 +489,14 @@ TEST_CASE("offsets in holes are read from what follows; timestamps are found") {
   for (int from = 0; from < 30; ++from) {
     const ReadResult r = f.read(Offset(from), 1);
     const int64_t expected = from == 0 ? 0 : from <= 10 ? 10 : from <= 20 ? 20 : 29;
-    const std::vector<Offset> bases = base_offsets(*Log::read_bytes(r));
+    const std::vector<Offset> bases = base_offsets(*read_bytes(r));
     CHECK(bases.front() == Offset(expected));
-    const auto at = f.log->offset_for_timestamp(kT0 + from, Offset(30));
+    const auto at = f.log->reader().offset_for_timestamp(kT0 + from, Offset(30));
     REQUIRE(at.ok());
     REQUIRE(at->has_value());
     CHECK((*at)->offset == Offset(expected));
   }
-  CHECK((*f.log->offset_of_max_timestamp())->offset == Offset(29));
+  CHECK((*f.log->reader().offset_of_max_timestamp())->offset == Offset(29));
 }
 
 TEST_CASE("the greatest timestamp is that of a record, also when an empty batch has a greater one") {
@@ -508,7 +508,7 @@ TEST_CASE("the greatest timestamp is that of a record, also when an empty batch 
   f.append_keyed({{"b", "2"}}, {.timestamp = kT0 + 7});
   f.settle();
   f.compact();
-  const auto greatest = f.log->offset_of_max_timestamp();
+  const auto greatest = f.log->reader().offset_of_max_timestamp();
   REQUIRE(greatest.ok());
   REQUIRE(greatest->has_value());
   CHECK((*greatest)->offset == Offset(2));
@@ -521,15 +521,15 @@ TEST_CASE("readers of replaced segments go on, the space comes back") {
   for (int i = 0; i < 20; ++i) f.append_keyed({{"a", wide('v') + std::to_string(i)}});
   f.settle();
   const ReadResult held = f.read(Offset(0), 1500);
-  const Bytes before = *Log::read_bytes(held);
+  const Bytes before = *read_bytes(held);
   f.compact();
   CHECK(f.files_named(".deleted") > 0);
-  CHECK(*Log::read_bytes(held) == before);
-  f.log->remove_pending(at_ms(1));
+  CHECK(*read_bytes(held) == before);
+  f.log->files().remove_pending(at_ms(1));
   CHECK(f.files_named(".deleted") == 0);
   CHECK(f.files_named(".cleaned") == 0);
   CHECK(f.files_named(".swap") == 0);
-  CHECK(*Log::read_bytes(held) == before);
+  CHECK(*read_bytes(held) == before);
   CHECK(f.disk.used() < 2000);
 }
 
@@ -546,7 +546,7 @@ TEST_CASE("damage ends the run and changes nothing") {
   CHECK(r.error().message.find("00000000000000000000.log") != std::string::npos);
   CHECK(f.disk.content(f.path(Offset(0), FileKind::log)) == before);
   CHECK(f.log->segment_count() == segments);
-  CHECK(f.log->cleaned_end() == Offset(0));
+  CHECK(f.log->compactor().cleaned_end() == Offset(0));
   CHECK(f.files_named(".cleaned") == 0);
   CHECK_FALSE(f.log->failed());
 }
@@ -585,19 +585,19 @@ TEST_CASE("truncation and retention go first; the run ends") {
   f.open();
   for (int i = 0; i < 30; ++i) f.append_keyed({{"a", wide('v')}});
   f.settle();
-  CompactionPlan plan = *f.log->plan_compaction(at_ms(0), Offset(30));
+  CompactionPlan plan = *f.log->compactor().plan_compaction(at_ms(0), Offset(30));
   Compaction run(f.disk, std::move(plan), f.limits());
   while (*run.step(1 << 20) == Compaction::State::working) {
   }
   SECTION("before the swap") {
     REQUIRE(f.log->truncate_to(Offset(3), at_ms(0)).ok());
-    CHECK(f.log->begin_swap(run.ready()).code() == ErrorCode::cancelled);
+    CHECK(f.log->compactor().begin_swap(run.ready()).code() == ErrorCode::cancelled);
   }
   SECTION("in the middle of it") {
-    REQUIRE(f.log->begin_swap(run.ready()).ok());
-    CHECK(f.log->begin_swap(run.ready()).code() == ErrorCode::cancelled);
+    REQUIRE(f.log->compactor().begin_swap(run.ready()).ok());
+    CHECK(f.log->compactor().begin_swap(run.ready()).code() == ErrorCode::cancelled);
     REQUIRE(f.log->truncate_to(Offset(3), at_ms(0)).ok());
-    CHECK(f.log->finish_swap(run.ready(), {}, at_ms(0)).code() == ErrorCode::cancelled);
+    CHECK(f.log->compactor().finish_swap(run.ready(), {}, at_ms(0)).code() == ErrorCode::cancelled);
   }
   run.abandon();
   CHECK(f.log->log_end_offset() == Offset(3));
@@ -616,18 +616,18 @@ TEST_CASE("compact,delete: retention also applies, not while segments are exchan
   f.compact();
   for (int i = 0; i < 30; ++i) f.append_keyed({{"a", wide('v')}}, {.timestamp = kT0 + 10'000}, 10'000);
   f.settle();
-  CompactionPlan plan = *f.log->plan_compaction(at_ms(0), Offset(60));
+  CompactionPlan plan = *f.log->compactor().plan_compaction(at_ms(0), Offset(60));
   Compaction run(f.disk, std::move(plan), f.limits());
   while (*run.step(1 << 20) == Compaction::State::working) {
   }
-  REQUIRE(f.log->begin_swap(run.ready()).ok());
-  CHECK(f.log->delete_old_segments(at_ms(10'100), Offset(60))->empty());
-  REQUIRE(f.log->finish_swap(run.ready(), {}, at_ms(0)).ok());
+  REQUIRE(f.log->compactor().begin_swap(run.ready()).ok());
+  CHECK(f.log->retention().delete_old_segments(at_ms(10'100), Offset(60))->empty());
+  REQUIRE(f.log->compactor().finish_swap(run.ready(), {}, at_ms(0)).ok());
   run.group_swapped();
   run.abandon();
   f.append_keyed({{"b", "last"}}, {.timestamp = kT0 + 20'000}, 20'000);
   f.settle();
-  CHECK_FALSE(f.log->delete_old_segments(at_ms(20'100), Offset(61))->empty());
+  CHECK_FALSE(f.log->retention().delete_old_segments(at_ms(20'100), Offset(61))->empty());
   CHECK(f.log->log_start_offset() > Offset(30));
   CHECK(f.last_of_key().contains("b"));
 }
@@ -644,7 +644,7 @@ TEST_CASE("a follower takes a compacted log as it is") {
   follower.open();
   for (Offset at{0}; at < leader.log->log_end_offset();) {
     const ReadResult r = leader.read(at, 400);
-    REQUIRE(follower.log->append_as_follower(*Log::read_bytes(r), at_ms(0)).ok());
+    REQUIRE(follower.log->append_as_follower(*read_bytes(r), at_ms(0)).ok());
     at = r.next_offset;
     REQUIRE(follower.log->log_end_offset() <= at);
   }
@@ -684,7 +684,7 @@ TEST_CASE("every crash while segments are exchanged opens to the old or the new 
       for (int i = 0; i < 40; ++i)
         f.append_keyed({{"k" + std::to_string(i % 12), wide('v') + std::to_string(i)}});
       f.settle();
-      REQUIRE(f.log->flush().ok());
+      REQUIRE(f.log->sync().flush().ok());
       const auto before = f.last_of_key();
       int operations = 0;
       bool stopped = false;
@@ -713,7 +713,7 @@ TEST_CASE("every crash while segments are exchanged opens to the old or the new 
       REQUIRE(f.last_of_key() == before);
       REQUIRE(f.files_named(".swap") == 0);
       REQUIRE(f.files_named(".cleaned") == 0);
-      REQUIRE(f.log->flush().ok());
+      REQUIRE(f.log->sync().flush().ok());
       f.compact();
       REQUIRE(f.last_of_key() == before);
       if (whole) break;

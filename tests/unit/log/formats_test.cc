@@ -425,7 +425,7 @@ TEST_CASE("a small log writes the files that its layout says") {
   CHECK(f.disk.content(f.path(Offset(0), FileKind::log)).size() == 4 * s);
   CHECK(f.disk.has(f.path(Offset(8), FileKind::log)));
   CHECK(f.disk.content(f.path(Offset(8), FileKind::snapshot)).size() == 10);
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   CHECK(as_text(f.disk.content(kDirectory + "/leader-epoch-checkpoint")) == "0\n2\n0 0\n1 4\n");
 }
 

@@ -122,7 +122,7 @@ struct Fixture {
   }
   ReadResult read(Offset from, size_t max_bytes = 1 << 20, Offset bound = Offset(INT64_MAX),
                   bool one = true) {
-    Result<ReadResult> result = log->read(from, max_bytes, bound, one);
+    Result<ReadResult> result = log->reader().read(from, max_bytes, bound, one);
     INFO((result.ok() ? std::string() : result.error().message));
     REQUIRE(result.ok());
     return *result;
@@ -133,7 +133,7 @@ struct Fixture {
     for (Offset at = log->log_start_offset(); at < log->log_end_offset();) {
       const ReadResult r = read(at, 100'000);
       REQUIRE_FALSE(r.empty());
-      const Result<Bytes> bytes = Log::read_bytes(r);
+      const Result<Bytes> bytes = read_bytes(r);
       REQUIRE(bytes.ok());
       out.insert(out.end(), bytes->begin(), bytes->end());
       REQUIRE(r.next_offset > at);

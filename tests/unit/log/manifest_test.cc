@@ -173,11 +173,11 @@ TEST_CASE("an epoch begun lazily is not written down before its first record") {
   Fixture f;
   f.open();
   f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
-  CHECK(f.log->settled());
+  REQUIRE(f.log->sync().flush().ok());
+  CHECK(f.log->sync().settled());
   f.log->begin_epoch(LeaderEpoch(9), true);
-  CHECK(f.log->settled());
-  CHECK(f.log->latest_epoch() == LeaderEpoch(9));
+  CHECK(f.log->sync().settled());
+  CHECK(f.log->epochs().latest_epoch() == LeaderEpoch(9));
   const Result<RestingLog> rest = f.log->at_rest();
   REQUIRE(rest.ok());
   CHECK(rest->last_epoch < LeaderEpoch(9));

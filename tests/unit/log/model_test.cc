@@ -74,7 +74,7 @@ class LogModel {
   }
 
   void append() {
-    if (f_.log->cut_unsynced()) sync();
+    if (f_.log->sync().cut_unsynced()) sync();
     const BatchSpec s = spec();
     Bytes bytes = batch(s);
     const Offset end = f_.log->log_end_offset();
@@ -101,7 +101,7 @@ class LogModel {
       REQUIRE(r.empty());
       return;
     }
-    const Bytes bytes = *Log::read_bytes(r);
+    const Bytes bytes = *read_bytes(r);
     REQUIRE(r.base_offset == it->base);
     size_t at = 0;
     for (; it != batches_.end() && at < bytes.size(); ++it) {
@@ -124,7 +124,7 @@ class LogModel {
 
   void look_up_time() {
     const int64_t t = kT0 + static_cast<int64_t>(below(1100));
-    const auto found = f_.log->offset_for_timestamp(t, f_.log->log_end_offset());
+    const auto found = f_.log->reader().offset_for_timestamp(t, f_.log->log_end_offset());
     REQUIRE(found.ok());
     const auto it = std::find_if(batches_.begin(), batches_.end(), [&](const ModelBatch& b) {
       return b.timestamp >= t && b.next > f_.log->log_start_offset();
@@ -141,12 +141,12 @@ class LogModel {
 
   void sync() {
     const SyncScope scope = below(3) == 0 ? SyncScope::everything : SyncScope::records;
-    const Result<SyncPlan> plan = f_.log->plan_sync(scope);
+    const Result<SyncPlan> plan = f_.log->sync().plan_sync(scope);
     REQUIRE(plan.ok());
     if (below(2) == 0) append();  // between plan and run
     const Status ran = plan->run(f_.disk);
     REQUIRE(ran.ok());
-    f_.log->synced(*plan, ran);
+    f_.log->sync().synced(*plan, ran);
     REQUIRE(f_.log->durable_end() >= plan->end);
     remember();
   }
@@ -181,16 +181,16 @@ class LogModel {
     const Offset limit = std::min(f_.log->durable_end(), f_.log->log_end_offset());
     if (limit <= start || below(3) != 0) return;
     const Offset to = start + static_cast<int64_t>(below(static_cast<uint64_t>(limit - start) + 1));
-    REQUIRE(f_.log->advance_log_start(to).ok());
+    REQUIRE(f_.log->retention().advance_log_start(to).ok());
     log_start_ = to;
   }
 
   void retention() {
-    const auto deleted = f_.log->delete_old_segments(at_ms(now_), f_.log->durable_end());
+    const auto deleted = f_.log->retention().delete_old_segments(at_ms(now_), f_.log->durable_end());
     REQUIRE(deleted.ok());
     const Offset first = f_.log->segments().front().base_offset;
     while (!batches_.empty() && batches_.front().base < first) batches_.erase(batches_.begin());
-    f_.log->remove_pending(at_ms(now_));
+    f_.log->files().remove_pending(at_ms(now_));
     log_start_ = f_.log->log_start_offset();
   }
 
@@ -251,7 +251,7 @@ class LogModel {
     LeaderEpoch last = kNoLeaderEpoch;
     for (Offset at = known; at < end;) {
       const ReadResult r = f_.read(at);
-      const Bytes bytes = *Log::read_bytes(r);
+      const Bytes bytes = *read_bytes(r);
       record::BatchIterator it(bytes);
       while (const std::optional<record::BatchView> view = *it.next()) {
         REQUIRE((view->base_offset() == at || batches_.empty()));

@@ -103,11 +103,11 @@ TEST_CASE("a log on a real file system: written, killed, reopened, retired, remo
     REQUIRE(log.ok());
     fill_posix_log(**log);
     REQUIRE((*log)->segment_count() > 3);
-    REQUIRE((*log)->flush().ok());
+    REQUIRE((*log)->sync().flush().ok());
     for (Offset at(0); at < (*log)->log_end_offset();) {
-      const auto r = (*log)->read(at, 10'000, (*log)->log_end_offset(), true);
+      const auto r = (*log)->reader().read(at, 10'000, (*log)->log_end_offset(), true);
       REQUIRE(r.ok());
-      const Bytes bytes = *Log::read_bytes(*r);
+      const Bytes bytes = *read_bytes(*r);
       all.insert(all.end(), bytes.begin(), bytes.end());
       at = r->next_offset;
     }
@@ -130,8 +130,8 @@ TEST_CASE("a log on a real file system: written, killed, reopened, retired, remo
   CHECK(stats.bytes_cut == 77);
   CHECK((*log)->size_bytes() == all.size());
   const Offset end = (*log)->log_end_offset();
-  CHECK_FALSE((*log)->aborted_transactions(Offset(0), end)->empty());
-  CHECK((*(*log)->offset_for_timestamp(kT0 + 1000, end))->timestamp == kT0 + 1000);
+  CHECK_FALSE((*log)->reader().aborted_transactions(Offset(0), end)->empty());
+  CHECK((*(*log)->reader().offset_for_timestamp(kT0 + 1000, end))->timestamp == kT0 + 1000);
   REQUIRE((*log)->close(true).ok());
   const auto verified = verify_partition(disk, p.directory);
   REQUIRE(verified.ok());
@@ -142,13 +142,12 @@ TEST_CASE("a log on a real file system: written, killed, reopened, retired, remo
   p.recovery_point = end;
   log = Log::open(disk, p, Trace(), &stats);
   REQUIRE(log.ok());
-  const auto held = (*log)->read(Offset(0), 10'000, end, true);
-  const auto deleted = (*log)->delete_old_segments(at_ms(10'000'000), end);
+  const auto held = (*log)->reader().read(Offset(0), 10'000, end, true);
+  const auto deleted = (*log)->retention().delete_old_segments(at_ms(10'000'000), end);
   REQUIRE(deleted.ok());
   CHECK(deleted->base_offsets.size() > 3);
-  CHECK((*log)->remove_pending(at_ms(10'000'000)) > 8);
-  CHECK(*Log::read_bytes(*held) ==
-        Bytes(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(held->bytes)));
+  CHECK((*log)->files().remove_pending(at_ms(10'000'000)) > 8);
+  CHECK(*read_bytes(*held) == Bytes(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(held->bytes)));
   CHECK((*log)->truncate_to(Offset(5), at_ms(0)).ok());
   CHECK((*log)->log_end_offset() == Offset(5));
   REQUIRE((*log)->rename_for_removal(directory.at("orders-0.gone-delete")).ok());

@@ -19,13 +19,13 @@ TEST_CASE("reads begin with the batch that holds the offset") {
     CHECK(r.next_offset == Offset(8));
     REQUIRE(r.regions.size() == 1);
     CHECK(r.regions[0].length == r.bytes);
-    CHECK(base_offsets(*Log::read_bytes(r)).front() == expected);
+    CHECK(base_offsets(*read_bytes(r)).front() == expected);
   }
   CHECK(f.read(Offset(8)).empty());
-  CHECK(f.log->read(Offset(9), 100, Offset(100), true).code() == ErrorCode::offset_out_of_range);
-  CHECK(f.log->read(Offset(-1), 100, Offset(100), true).code() == ErrorCode::offset_out_of_range);
-  REQUIRE(f.log->advance_log_start(Offset(4)).ok());
-  CHECK(f.log->read(Offset(3), 100, Offset(100), true).code() == ErrorCode::offset_out_of_range);
+  CHECK(f.log->reader().read(Offset(9), 100, Offset(100), true).code() == ErrorCode::offset_out_of_range);
+  CHECK(f.log->reader().read(Offset(-1), 100, Offset(100), true).code() == ErrorCode::offset_out_of_range);
+  REQUIRE(f.log->retention().advance_log_start(Offset(4)).ok());
+  CHECK(f.log->reader().read(Offset(3), 100, Offset(100), true).code() == ErrorCode::offset_out_of_range);
   CHECK(f.read(Offset(4)).base_offset == Offset(3));
 }
 
@@ -37,7 +37,7 @@ TEST_CASE("no batch reaches the upper bound") {
   f.append(BatchSpec{.count = 3});
   const auto offsets = [&](int from, int bound) {
     const ReadResult r = f.read(Offset(from), 1 << 20, Offset(bound));
-    return r.empty() ? std::vector<Offset>() : base_offsets(*Log::read_bytes(r));
+    return r.empty() ? std::vector<Offset>() : base_offsets(*read_bytes(r));
   };
   for (const bool reopened : {false, true}) {
     if (reopened) f.reopen_clean();  // no landmarks now
@@ -140,7 +140,7 @@ TEST_CASE("a reader goes on from where it stopped without looking for the place"
   CHECK(reads_of([&] { CHECK(f.read(first.next_offset, 1'000).base_offset == first.next_offset); }) < fresh);
   // A batch that does not fit is known not to.
   const auto in_vain = [&] {
-    const Result<ReadResult> r = f.log->read(first.next_offset, 10, Offset(200), false);
+    const Result<ReadResult> r = f.log->reader().read(first.next_offset, 10, Offset(200), false);
     REQUIRE(r.ok());
     CHECK(r->empty());
   };
@@ -150,7 +150,7 @@ TEST_CASE("a reader goes on from where it stopped without looking for the place"
   REQUIRE(f.log->truncate_to(Offset(1), at_ms(0)).ok());
   for (int i = 0; i < 40; ++i) f.append(BatchSpec{.count = 3});
   const ReadResult again = f.read(Offset(4), 1'000);
-  CHECK(base_offsets(*Log::read_bytes(again)).front() == Offset(4));
+  CHECK(base_offsets(*read_bytes(again)).front() == Offset(4));
 }
 
 TEST_CASE("a read of what is not cached says so") {
@@ -160,13 +160,14 @@ TEST_CASE("a read of what is not cached says so") {
   for (int i = 0; i < 20; ++i) f.append(BatchSpec{});
   bool cold = true;
   f.disk.is_cold = [&](const std::string&, uint64_t, size_t) { return cold; };
-  const Result<ReadResult> r = f.log->read(Offset(1), 1000, Offset(20), true, ReadMode::cached_only);
+  const Result<ReadResult> r = f.log->reader().read(Offset(1), 1000, Offset(20), true, ReadMode::cached_only);
   REQUIRE(r.ok());
   CHECK(r->would_block);
   CHECK(r->empty());
   CHECK_FALSE(f.read(Offset(1)).empty());
   cold = false;
-  const Result<ReadResult> warm = f.log->read(Offset(1), 1000, Offset(20), true, ReadMode::cached_only);
+  const Result<ReadResult> warm =
+      f.log->reader().read(Offset(1), 1000, Offset(20), true, ReadMode::cached_only);
   REQUIRE(warm.ok());
   CHECK_FALSE(warm->would_block);
   CHECK_FALSE(warm->empty());
@@ -178,15 +179,15 @@ TEST_CASE("a retired segment can still be read by who holds a region of it") {
   f.config.retention_ms = 0;
   f.open();
   for (int i = 0; i < 20; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const ReadResult r = f.read(Offset(0));
-  const Bytes before = *Log::read_bytes(r);
-  const auto deleted = f.log->delete_old_segments(at_ms(100'000), Offset(20));
+  const Bytes before = *read_bytes(r);
+  const auto deleted = f.log->retention().delete_old_segments(at_ms(100'000), Offset(20));
   REQUIRE(deleted.ok());
   CHECK_FALSE(deleted->empty());
-  CHECK(*Log::read_bytes(r) == before);
-  f.log->remove_pending(at_ms(200'000));
-  CHECK(*Log::read_bytes(r) == before);
+  CHECK(*read_bytes(r) == before);
+  f.log->files().remove_pending(at_ms(200'000));
+  CHECK(*read_bytes(r) == before);
 }
 
 TEST_CASE("bytes missing from a closed segment are an error, never skipped") {
@@ -206,7 +207,8 @@ TEST_CASE("bytes missing from a closed segment are an error, never skipped") {
     content.resize(content.size() - size);
     f.disk.put(victim, content);
     f.open(p);
-    CHECK(f.log->read(segments[2].base_offset - 1, 1000, Offset(100), true).code() == ErrorCode::corrupt);
+    CHECK(f.log->reader().read(segments[2].base_offset - 1, 1000, Offset(100), true).code() ==
+          ErrorCode::corrupt);
     CHECK_FALSE(f.read(segments[2].base_offset).empty());
     f.config.compact_policy = true;  // there, holes are what compaction leaves
     f.log->configure(f.config);
@@ -216,12 +218,14 @@ TEST_CASE("bytes missing from a closed segment are an error, never skipped") {
     content.resize(content.size() - size / 2);
     f.disk.put(victim, content);
     f.open(p);
-    CHECK(f.log->read(segments[2].base_offset - 1, 1000, Offset(100), true).code() == ErrorCode::corrupt);
+    CHECK(f.log->reader().read(segments[2].base_offset - 1, 1000, Offset(100), true).code() ==
+          ErrorCode::corrupt);
   }
   SECTION("the whole file") {
     f.disk.erase(victim);
     f.open(p);
-    CHECK(f.log->read(segments[1].base_offset, 1000, Offset(100), true).code() == ErrorCode::corrupt);
+    CHECK(f.log->reader().read(segments[1].base_offset, 1000, Offset(100), true).code() ==
+          ErrorCode::corrupt);
   }
 }
 
@@ -246,22 +250,22 @@ TEST_CASE("offset for timestamp: the first record at or after it") {
     for (const bool reopened : {false, true}) {
       if (reopened) f.reopen_clean();
       for (const int64_t asked : {int64_t{0}, int64_t{50}}) {
-        REQUIRE(f.log->advance_log_start(Offset(asked)).ok());
+        REQUIRE(f.log->retention().advance_log_start(Offset(asked)).ok());
         const int64_t start = f.log->log_start_offset().v;
         for (int64_t t = kT0 - 600; t < kT0 + 650; t += 7) {
           std::optional<int64_t> expected;
           for (size_t i = static_cast<size_t>(start); i < timestamps.size() && !expected; ++i) {
             if (timestamps[i] >= t) expected = static_cast<int64_t>(i);
           }
-          const auto found = f.log->offset_for_timestamp(t, f.log->log_end_offset());
+          const auto found = f.log->reader().offset_for_timestamp(t, f.log->log_end_offset());
           REQUIRE(found.ok());
           REQUIRE(found->has_value() == expected.has_value());
           if (expected) {
             REQUIRE((*found)->offset == Offset(*expected));
             REQUIRE((*found)->timestamp == timestamps[static_cast<size_t>(*expected)]);
             REQUIRE((*found)->leader_epoch == LeaderEpoch(0));
-            REQUIRE_FALSE(f.log->offset_for_timestamp(t, Offset(*expected))->has_value());
-            REQUIRE(f.log->offset_for_timestamp(t, Offset(*expected + 1))->has_value());
+            REQUIRE_FALSE(f.log->reader().offset_for_timestamp(t, Offset(*expected))->has_value());
+            REQUIRE(f.log->reader().offset_for_timestamp(t, Offset(*expected + 1))->has_value());
           }
         }
       }
@@ -275,18 +279,18 @@ TEST_CASE("LogAppendTime stamps every record with the batch's time") {
   Bytes bytes = batch(BatchSpec{.count = 5});
   record::set_log_append_time(bytes, kT0 + 777);
   f.append(bytes);
-  const auto found = f.log->offset_for_timestamp(kT0 + 100, Offset(5));
+  const auto found = f.log->reader().offset_for_timestamp(kT0 + 100, Offset(5));
   REQUIRE(found.ok());
   CHECK((*found)->offset == Offset(0));
   CHECK((*found)->timestamp == kT0 + 777);
-  CHECK((*f.log->offset_of_max_timestamp())->offset == Offset(0));
+  CHECK((*f.log->reader().offset_of_max_timestamp())->offset == Offset(0));
 }
 
 TEST_CASE("offset of the greatest timestamp") {
   Fixture f;
   f.config.segment_bytes = 500;
   f.open();
-  CHECK_FALSE(f.log->offset_of_max_timestamp()->has_value());
+  CHECK_FALSE(f.log->reader().offset_of_max_timestamp()->has_value());
   for (int b = 0; b < 30; ++b) {
     BatchSpec spec;
     spec.count = 2;
@@ -295,17 +299,17 @@ TEST_CASE("offset of the greatest timestamp") {
   }
   for (const bool reopened : {false, true}) {
     if (reopened) f.reopen_clean();
-    const auto found = f.log->offset_of_max_timestamp();
+    const auto found = f.log->reader().offset_of_max_timestamp();
     REQUIRE(found.ok());
     CHECK((*found)->offset == Offset(21));  // the first of those that share it
     CHECK((*found)->timestamp == kT0 + 5001);
   }
-  REQUIRE(f.log->advance_log_start(Offset(22)).ok());
-  CHECK((*f.log->offset_of_max_timestamp())->offset == Offset(41));
-  REQUIRE(f.log->advance_log_start(Offset(42)).ok());
-  CHECK((*f.log->offset_of_max_timestamp())->offset == Offset(59));
-  REQUIRE(f.log->advance_log_start(Offset(60)).ok());
-  CHECK_FALSE(f.log->offset_of_max_timestamp()->has_value());
+  REQUIRE(f.log->retention().advance_log_start(Offset(22)).ok());
+  CHECK((*f.log->reader().offset_of_max_timestamp())->offset == Offset(41));
+  REQUIRE(f.log->retention().advance_log_start(Offset(42)).ok());
+  CHECK((*f.log->reader().offset_of_max_timestamp())->offset == Offset(59));
+  REQUIRE(f.log->retention().advance_log_start(Offset(60)).ok());
+  CHECK_FALSE(f.log->reader().offset_of_max_timestamp()->has_value());
 }
 
 TEST_CASE("closed segments keep few indexes in memory") {
@@ -314,7 +318,7 @@ TEST_CASE("closed segments keep few indexes in memory") {
   f.config.index_interval_bytes = 50;
   f.open();
   for (int i = 0; i < 200; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const size_t last = f.log->segment_count() - 1;
   REQUIRE(last > 20);
   for (int from = 0; from < 200; ++from) REQUIRE(f.read(Offset(from), 10).base_offset == Offset(from));

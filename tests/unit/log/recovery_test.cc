@@ -99,7 +99,7 @@ TEST_CASE("an opening that finds no room half-way leaves nothing that is taken f
   f.disk.fault = nullptr;
   REQUIRE(f.try_open(p).ok());
   f.append(BatchSpec{.count = 3});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   f.log.reset();
   f.disk.crash();
   const Result<std::optional<PartitionMetadata>> known = read_partition_metadata(f.disk, kDirectory);
@@ -279,11 +279,11 @@ TEST_CASE("an offset index that reached the disk alone does not hide the greates
     f.append(spec);
   };
   for (const int64_t ms : {1, 2, 3, 4, 5, 30}) append(ms);
-  REQUIRE(f.log->flush().ok());  // with the index files
+  REQUIRE(f.log->sync().flush().ok());  // with the index files
   f.config.index_interval_bytes = 100'000;
   f.reopen_unclean(f.log->recovery_point());
   for (int i = 0; i < 6; ++i) append(20);
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const Offset known = f.log->recovery_point();
   REQUIRE(known == Offset(12));
   const std::string times = f.path(Offset(0), FileKind::time_index);
@@ -294,7 +294,7 @@ TEST_CASE("an offset index that reached the disk alone does not hide the greates
   f.log.reset();
   f.disk.put(times, before);
   f.reopen_unclean(known);
-  const auto found = f.log->offset_for_timestamp(kT0 + 30, Offset(12));
+  const auto found = f.log->reader().offset_for_timestamp(kT0 + 30, Offset(12));
   REQUIRE(found.ok());
   REQUIRE(found->has_value());
   CHECK((*found)->offset == Offset(5));
@@ -337,7 +337,7 @@ TEST_CASE("deleted or garbled indexes are made again as they were") {
     CHECK(base_offsets(f.everything()).size() == 60);
     for (int64_t from = segments[1].base_offset.v; from < segments[1].next_offset.v; ++from) {
       REQUIRE(f.read(Offset(from), 10).base_offset == Offset(from));
-      const auto found = f.log->offset_for_timestamp(kT0 + 10 * from, Offset(60));
+      const auto found = f.log->reader().offset_for_timestamp(kT0 + 10 * from, Offset(60));
       REQUIRE(found.ok());
       REQUIRE((*found)->offset == Offset(from));
     }
@@ -386,7 +386,7 @@ TEST_CASE("garbled time indexes never hide a record") {
     p.clean_shutdown = true;
     f.open(p);
     for (int64_t n = 0; n < end.v; ++n) {
-      const auto found = f.log->offset_for_timestamp(kT0 + 10 * n, Offset(40));
+      const auto found = f.log->reader().offset_for_timestamp(kT0 + 10 * n, Offset(40));
       REQUIRE(found.ok());
       REQUIRE((found->has_value() && (*found)->offset == Offset(n)));
     }
@@ -400,7 +400,7 @@ TEST_CASE("the active segment's index on disk need not be complete, nor right be
   f.config.index_interval_bytes = 150;
   f.open();
   for (int i = 0; i < 20; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const std::string path = f.path(Offset(0), FileKind::offset_index);
   const Bytes at_flush = f.disk.content(path);
   for (int i = 0; i < 20; ++i) f.append(BatchSpec{});
@@ -429,7 +429,7 @@ TEST_CASE("the active segment's index on disk need not be complete, nor right be
   CHECK(f.log->log_end_offset() == Offset(40));
   CHECK(base_offsets(f.everything()).size() == 40);
   CHECK(f.stats.segments_scanned == 1);
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   Segment fresh(f.disk, kDirectory, Offset(0),
                 *f.disk.open(f.path(Offset(0), FileKind::log), io::OpenMode::read), f.log->size_bytes());
   fresh.set_closed(Offset(40));
@@ -443,7 +443,7 @@ TEST_CASE("only what lies beyond the recovery point is scanned") {
   f.config.segment_bytes = 3000;
   f.open();
   for (int i = 0; i < 200; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const Offset point = f.log->recovery_point();
   CHECK(point == Offset(200));
   for (int i = 0; i < 3; ++i) f.append(BatchSpec{});
@@ -452,11 +452,11 @@ TEST_CASE("only what lies beyond the recovery point is scanned") {
   CHECK(f.stats.bytes_scanned <= 3000);
   CHECK(f.log->log_end_offset() == Offset(203));
   CHECK(f.log->durable_end() == Offset(200));
-  CHECK(f.log->needs_sync());
+  CHECK(f.log->sync().needs_sync());
   f.reopen_clean();
   CHECK(f.stats.segments_scanned == 0);
   CHECK(f.log->durable_end() == Offset(203));
-  CHECK_FALSE(f.log->needs_sync());
+  CHECK_FALSE(f.log->sync().needs_sync());
 }
 
 TEST_CASE("damage in a closed segment below the recovery point stays where it is") {
@@ -465,12 +465,12 @@ TEST_CASE("damage in a closed segment below the recovery point stays where it is
   f.config.index_interval_bytes = 100;
   f.open();
   for (int i = 0; i < 60; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const auto segments = f.log->segments();
   const std::string victim = f.path(segments[1].base_offset, FileKind::log);
   f.disk.flip_bit(victim, 88 + 16, 0);  // magic of its second batch
   f.reopen_unclean(Offset(60));
-  const auto read = f.log->read(segments[1].base_offset + 1, 10, Offset(60), true);
+  const auto read = f.log->reader().read(segments[1].base_offset + 1, 10, Offset(60), true);
   CHECK(read.code() == ErrorCode::corrupt);
   CHECK(read.error().message.find(victim) != std::string::npos);
   CHECK_FALSE(f.read(segments[2].base_offset).empty());
@@ -482,7 +482,7 @@ auto sixty_batches(Fixture& f) {
   f.config.segment_bytes = 1000;
   f.open();
   for (int i = 0; i < 60; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   return f.log->segments();
 }
 
@@ -572,7 +572,7 @@ TEST_CASE("leader epochs: from the file, from the batches when it is lost") {
   f.config.segment_bytes = 1000;
   f.open();
   for (int i = 0; i < 60; ++i) f.append(BatchSpec{}, 0, LeaderEpoch(i / 13));
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const std::vector<EpochStart> before = f.log->epochs().entries();
   const std::string path = kDirectory + "/leader-epoch-checkpoint";
   SECTION("kept") {}
@@ -591,7 +591,7 @@ TEST_CASE("leader epochs: from the file, from the batches when it is lost") {
     f.reopen_unclean(Offset(60));
   }
   CHECK(f.log->epochs().entries() == before);
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   CHECK(EpochCache::parse(as_text(f.disk.content(path)))->entries() == before);
 }
 
@@ -601,7 +601,7 @@ TEST_CASE("no bit of the leader epochs can flip unnoticed") {
   f.config.segment_bytes = 1000;
   f.open();
   for (int i = 0; i < 60; ++i) f.append(BatchSpec{.count = records}, 0, LeaderEpoch(i / 13));
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const std::vector<EpochStart> before = f.log->epochs().entries();
   const std::string path = kDirectory + "/leader-epoch-checkpoint";
   const Bytes sound = f.disk.content(path);
@@ -619,7 +619,7 @@ TEST_CASE("bytes of an older life of the file do not come back") {
   Fixture f;
   f.open();
   for (int i = 0; i < 10; ++i) f.append(BatchSpec{.fill = 'o'}, 0, LeaderEpoch(1));
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const Bytes old = f.disk.content(f.path(Offset(0), FileKind::log));
   REQUIRE(f.log->truncate_to(Offset(5), at_ms(0)).ok());
   f.append(BatchSpec{.fill = 'n'}, 0, LeaderEpoch(2));
@@ -629,7 +629,7 @@ TEST_CASE("bytes of an older life of the file do not come back") {
   f.disk.put(f.path(Offset(0), FileKind::log), mixed);
   f.reopen_unclean(Offset(5));
   CHECK(f.log->log_end_offset() == Offset(6));
-  CHECK(f.log->latest_epoch() == LeaderEpoch(2));
+  CHECK(f.log->epochs().latest_epoch() == LeaderEpoch(2));
 }
 
 TEST_CASE("snapshots: a damaged one is passed over, one beyond the recovery point is not trusted") {
@@ -643,7 +643,7 @@ TEST_CASE("snapshots: a damaged one is passed over, one beyond the recovery poin
     spec.sequence = i / 4;
     f.append(spec);
   }
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   const auto segments = f.log->segments();
   REQUIRE(segments.size() == 4);
   const Bytes state = f.log->producers().encode_snapshot();
@@ -682,7 +682,7 @@ TEST_CASE("a start knows the last five batches of a producer, whatever segments 
   }
   REQUIRE(f.log->roll(at_ms(0)).ok());
   REQUIRE(f.log->segment_count() == 4);
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   SECTION("after a stop") {
     f.reopen_clean();
   }
@@ -741,7 +741,7 @@ TEST_CASE("what a truncation cut does not come back after a power cut") {
   f.config.segment_bytes = 1000;
   f.open();
   for (int i = 0; i < 40; ++i) f.append(BatchSpec{});
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->sync().flush().ok());
   REQUIRE(f.log->segments().size() > 2);
   REQUIRE(f.disk.sync_directory("/").ok());
   // In the midst of the first segment; the later ones go.

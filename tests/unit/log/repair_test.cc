@@ -59,7 +59,7 @@ struct Repair : Fixture {
     for (Offset at = log->log_start_offset(); at < log->log_end_offset();) {
       const ReadResult r = read(at, 100'000);
       REQUIRE_FALSE(r.empty());
-      const Result<Bytes> bytes = Log::read_bytes(r);
+      const Result<Bytes> bytes = read_bytes(r);
       REQUIRE(bytes.ok());
       for (const Offset o : base_offsets(*bytes)) out.push_back(o);
       at = r.next_offset;
@@ -192,7 +192,7 @@ TEST_CASE("an adopted directory has the new topic's identity and epochs") {
   CHECK(f.disk.content(kDirectory + "/leader-epoch-checkpoint") == to_bytes("0\n1\n0 0\n"));
   REQUIRE(f.reopen(Offset(0)).ok());
   CHECK(f.log->log_end_offset() == Offset(80));
-  CHECK(f.log->latest_epoch() == LeaderEpoch(0));
+  CHECK(f.log->epochs().latest_epoch() == LeaderEpoch(0));
   CHECK(f.readable().size() == 40);
   // Twice is once.
   const auto again = adopt(f.disk, kDirectory, {target, LeaderEpoch(0)});

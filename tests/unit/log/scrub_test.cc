@@ -17,7 +17,7 @@ struct Scrubbed : Fixture {
     config.index_interval_bytes = 200;
     open();
     for (int i = 0; i < 80; ++i) append(BatchSpec{.count = 2, .timestamp = kT0 + 10 * i});
-    REQUIRE(log->flush().ok());
+    REQUIRE(log->sync().flush().ok());
     segments = log->segments();
     REQUIRE(segments.size() > 4);
   }
@@ -30,7 +30,7 @@ struct Scrubbed : Fixture {
   Found scrub(size_t step_bytes) {
     Found found;
     Offset from(0);
-    while (const std::optional<ScrubTarget> target = log->scrub_target(from)) {
+    while (const std::optional<ScrubTarget> target = log->damage().scrub_target(from)) {
       SegmentScrub s(disk, *target);
       while (true) {
         const uint64_t before = s.bytes_read();
@@ -42,7 +42,7 @@ struct Scrubbed : Fixture {
       ++found.scrubbed;
       found.bytes += s.bytes_read();
       for (const DamagedRange& range : s.damaged()) {
-        if (log->note_damage(range, target->file)) found.damaged.push_back(range);
+        if (log->damage().note_damage(range, target->file)) found.damaged.push_back(range);
       }
       if (!s.index_problem().empty()) found.bad_indexes.push_back(target->base);
       from = target->next_base;
@@ -62,7 +62,7 @@ TEST_CASE("scrubbing sound segments finds nothing and reads every closed one") {
     CHECK(found.damaged.empty());
     CHECK(found.bad_indexes.empty());
   }
-  CHECK(f.log->damaged_ranges() == 0);
+  CHECK(f.log->damage().damaged_ranges() == 0);
 }
 
 TEST_CASE("a flipped bit anywhere in a closed segment is found, told once and not served") {
@@ -79,12 +79,13 @@ TEST_CASE("a flipped bit anywhere in a closed segment is found, told once and no
   CHECK(found.damaged[0].end >= 2 * first);
   CHECK(found.damaged[0].what.find(path) != std::string::npos);
   CHECK(f.scrub(1 << 20).damaged.empty());
-  CHECK(f.log->damaged_ranges() == 1);
+  CHECK(f.log->damage().damaged_ranges() == 1);
   // What precedes it is served, it is not, what follows is.
   const ReadResult before = f.read(hurt.base_offset);
   CHECK(before.bytes == first);
   CHECK(before.next_offset == hurt.base_offset + 2);
-  CHECK(f.log->read(hurt.base_offset + 2, 1 << 20, Offset(INT64_MAX), true).code() == ErrorCode::corrupt);
+  CHECK(f.log->reader().read(hurt.base_offset + 2, 1 << 20, Offset(INT64_MAX), true).code() ==
+        ErrorCode::corrupt);
   CHECK_FALSE(f.read(hurt.next_offset).empty());
 }
 
@@ -99,32 +100,32 @@ TEST_CASE("an index that does not fit is made anew") {
   const Scrubbed::Found found = f.scrub(1 << 20);
   CHECK(found.damaged.empty());
   REQUIRE(found.bad_indexes == std::vector<Offset>{hurt.base_offset});
-  REQUIRE(f.log->rebuild_indexes_of(hurt.base_offset).ok());
-  REQUIRE(f.log->flush().ok());
+  REQUIRE(f.log->segment_list().rebuild_indexes_of(hurt.base_offset).ok());
+  REQUIRE(f.log->sync().flush().ok());
   CHECK(f.disk.content(path) == before);
   CHECK(f.scrub(1 << 20).bad_indexes.empty());
 }
 
 TEST_CASE("a segment deleted meanwhile is read to its end and blamed on nobody") {
   Scrubbed f;
-  const std::optional<ScrubTarget> target = f.log->scrub_target(Offset(0));
+  const std::optional<ScrubTarget> target = f.log->damage().scrub_target(Offset(0));
   REQUIRE(target);
   f.disk.flip_bit(f.path(Offset(0), FileKind::log), 70, 1);
   SegmentScrub s(f.disk, *target);
   REQUIRE(s.step(100).ok());
-  REQUIRE(f.log->advance_log_start(f.segments[1].next_offset).ok());
-  REQUIRE(f.log->delete_old_segments(at_ms(0), f.log->log_end_offset()).ok());
+  REQUIRE(f.log->retention().advance_log_start(f.segments[1].next_offset).ok());
+  REQUIRE(f.log->retention().delete_old_segments(at_ms(0), f.log->log_end_offset()).ok());
   const Result<bool> done = s.step(1 << 20);
   REQUIRE(done.ok());
   CHECK(*done);
   REQUIRE_FALSE(s.damaged().empty());
-  CHECK_FALSE(f.log->note_damage(s.damaged()[0], target->file));
-  CHECK(f.log->damaged_ranges() == 0);
+  CHECK_FALSE(f.log->damage().note_damage(s.damaged()[0], target->file));
+  CHECK(f.log->damage().damaged_ranges() == 0);
 }
 
 TEST_CASE("damage that the list has no room for is not served either") {
   Scrubbed f;
-  const std::optional<ScrubTarget> target = f.log->scrub_target(Offset(0));
+  const std::optional<ScrubTarget> target = f.log->damage().scrub_target(Offset(0));
   REQUIRE(target);
   const auto note = [&](uint64_t position) {
     DamagedRange range;
@@ -132,20 +133,20 @@ TEST_CASE("damage that the list has no room for is not served either") {
     range.position = position;
     range.end = position + 1;
     range.what = "damaged";
-    return f.log->note_damage(range, target->file);
+    return f.log->damage().note_damage(range, target->file);
   };
   for (uint64_t i = 0; i < 1000; ++i) REQUIRE(note(target->size + 2 * i));
   const Offset end = f.log->log_end_offset();
-  REQUIRE(f.log->read(Offset(0), 1, end, true).ok());
+  REQUIRE(f.log->reader().read(Offset(0), 1, end, true).ok());
   REQUIRE(note(0));
-  CHECK(f.log->damaged_ranges() == 1000);
-  CHECK(f.log->read(Offset(0), 1, end, true).code() == ErrorCode::corrupt);
+  CHECK(f.log->damage().damaged_ranges() == 1000);
+  CHECK(f.log->reader().read(Offset(0), 1, end, true).code() == ErrorCode::corrupt);
   CHECK_FALSE(note(0));
 }
 
 TEST_CASE("a disk that refuses to read is an error, not damage") {
   Scrubbed f;
-  const std::optional<ScrubTarget> target = f.log->scrub_target(Offset(0));
+  const std::optional<ScrubTarget> target = f.log->damage().scrub_target(Offset(0));
   REQUIRE(target);
   SegmentScrub s(f.disk, *target);
   f.disk.fault = [](test::DiskOp op, const std::string&) {

@@ -157,7 +157,7 @@ TEST_CASE("how a transaction ended must be known as long as data of it are there
   f.append(end_marker(ProducerId(5), false));
   f.append_keyed({{"a", "3"}, {"c", "3"}});
   f.settle();
-  REQUIRE(f.log->aborted_transactions(Offset(0), Offset(4))->size() == 1);
+  REQUIRE(f.log->reader().aborted_transactions(Offset(0), Offset(4))->size() == 1);
   const std::string index = f.path(Offset(0), FileKind::txn_index);
   const bool compacted = GENERATE(true, false);
   if (compacted) {

@@ -1,129 +1,63 @@
-// Reads from the log: finds the bytes for a fetch, and the record for a timestamp.
+#include "log/log_reader.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include "base/plants.h"
-#include "log/log.h"
+#include "log/log_compactor.h"
+#include "log/log_damage.h"
+#include "log/log_directory.h"
+#include "log/producer_history.h"
+#include "log/segment_list.h"
 #include "record/opened_batch.h"
 
 namespace millrace::log {
 
 namespace {
 
-constexpr size_t kLandmarks = 16;
-constexpr size_t kReached = 8;
-constexpr size_t kLoadedIndexesMax = 4;  // of closed segments, per log
 constexpr size_t kReadWindow = 8192;
 constexpr size_t kInflatedMax = 128u << 20;
 
 }  // namespace
 
-size_t Log::segment_index_of(Offset offset) const {
-  const auto after = std::upper_bound(segments_.begin(), segments_.end(), offset,
-                                      [](Offset o, const auto& s) { return o < s->base_offset(); });
-  return after == segments_.begin() ? 0 : static_cast<size_t>(after - segments_.begin()) - 1;
-}
-
-void Log::add_landmark(Offset offset, uint64_t position) {
-  if (landmarks_.size() < kLandmarks) {
-    landmarks_.push_back({position, offset});
-    return;
+Result<ReadResult> LogReader::read(Offset from, size_t max_bytes, Offset upper_bound, bool at_least_one,
+                                   ReadMode mode) {
+  const ScratchLease lease(segments_.scratch());
+  if (files_.closed()) return Error(ErrorCode::closed, fmt::format("{} is closed", files_.path()));
+  if (from < segments_.log_start_offset() || from > segments_.log_end_offset()) {
+    return Error(ErrorCode::offset_out_of_range,
+                 fmt::format("offset {} is not within [{}, {}]", from.v, segments_.log_start_offset().v,
+                             segments_.log_end_offset().v));
   }
-  landmarks_[next_landmark_] = {position, offset};
-  next_landmark_ = (next_landmark_ + 1) % kLandmarks;
-}
-
-std::optional<Place> Log::landmark(Offset offset) const {
-  for (const Place& place : landmarks_) {
-    if (place.offset == offset) return place;
-  }
-  return std::nullopt;
-}
-
-const Log::Reached* Log::reached(Offset offset) const {
-  const auto at = std::find_if(reached_.begin(), reached_.end(),
-                               [offset](const Reached& r) { return r.place.offset == offset; });
-  return at == reached_.end() ? nullptr : &*at;
-}
-
-void Log::note_reached(const Place& place, uint64_t batch_end) {
-  if (reached(place.offset) != nullptr) return;
-  if (reached_.size() < kReached) {
-    reached_.push_back({place, batch_end});
-  } else {
-    reached_[next_reached_] = {place, batch_end};
-    next_reached_ = (next_reached_ + 1) % kReached;
-  }
-}
-
-void Log::forget_places() {
-  landmarks_.clear();
-  next_landmark_ = 0;
-  reached_.clear();
-  next_reached_ = 0;
-  last_bound_ = {};
-}
-
-void Log::note_index_use(const Segment& segment) {
-  std::erase(loaded_, segment.base_offset());
-  loaded_.push_back(segment.base_offset());
-  while (loaded_.size() > kLoadedIndexesMax) {
-    const size_t i = segment_index_of(loaded_.front());
-    if (i + 1 < segments_.size() && segments_[i]->base_offset() == loaded_.front())
-      segments_[i]->unload_indexes();
-    loaded_.erase(loaded_.begin());
-  }
-}
-
-Result<std::optional<Place>> Log::locate(size_t segment, Offset offset, ReadMode mode, bool& would_block) {
-  const bool is_active = segment + 1 == segments_.size();
-  if (is_active) {
-    if (const std::optional<Place> place = landmark(offset)) return place;
-    if (const Reached* known = reached(offset)) return std::optional(known->place);
-  }
-  Result<std::optional<Place>> place =
-      segments_[segment]->locate(offset, scratch_, config_.index_interval_bytes, mode, would_block);
-  if (!is_active && segments_[segment]->indexes_loaded()) note_index_use(*segments_[segment]);
-  return place;
-}
-
-Result<ReadResult> Log::read(Offset from, size_t max_bytes, Offset upper_bound, bool at_least_one,
-                             ReadMode mode) {
-  const ScratchLease lease(scratch_);
-  if (closed_) return Error(ErrorCode::closed, fmt::format("{} is closed", directory_));
-  if (from < log_start_offset_ || from > log_end_offset_) {
-    return Error(ErrorCode::offset_out_of_range, fmt::format("offset {} is not within [{}, {}]", from.v,
-                                                             log_start_offset_.v, log_end_offset_.v));
-  }
-  const Offset bound = std::min(upper_bound, log_end_offset_);
+  const Offset bound = std::min(upper_bound, segments_.log_end_offset());
   ReadResult result;
-  for (size_t i = segment_index_of(from); i < segments_.size(); ++i) {
-    Segment& segment = *segments_[i];
+  for (size_t i = segments_.index_of(from); i < segments_.size(); ++i) {
+    Segment& segment = segments_[i];
     const Offset at = std::max(from, segment.base_offset());
     if (at >= bound || (max_bytes == 0 && !at_least_one)) return result;
-    TRY_ASSIGN(const std::optional<Place> start, locate(i, at, mode, result.would_block));
+    TRY_ASSIGN(const std::optional<Place> start, segments_.locate(i, at, mode, result.would_block));
     if (result.would_block) return result;
     if (!start) {
       // Compaction may have removed the last batches of the segment. Otherwise bytes are missing, and they
       // are never skipped silently.
-      if ((!config_.compact_policy && !given_up(lost_, at, segment.next_offset())) ||
+      if ((!config_.compact_policy && !given_up(damage_.lost(), at, segment.next_offset())) ||
           i + 1 == segments_.size()) {
         return Error(ErrorCode::corrupt,
                      fmt::format("{}: ends before offset {}", segment.file()->path(), at.v));
       }
       continue;
     }
-    if (!damaged_.empty()) {
+    if (damage_.any()) {
       Place here = *start;  // checked first, because a damaged header may have a wrong offset
-      TRY(check_undamaged(segment, *start, here, mode, result.would_block));
+      TRY(damage_.check_undamaged(segment, *start, here, mode, result.would_block));
       if (result.would_block) return result;
     }
     if (start->offset >= bound) return result;
     TRY_ASSIGN(Place end, end_of_read(i, *start, max_bytes, bound, at_least_one, mode, result.would_block));
     if (result.would_block || end.position <= start->position) return result;
-    if (!damaged_.empty()) {
-      TRY(check_undamaged(segment, *start, end, mode, result.would_block));
+    if (damage_.any()) {
+      TRY(damage_.check_undamaged(segment, *start, end, mode, result.would_block));
       if (result.would_block) return result;
     }
     result.bytes = static_cast<size_t>(end.position - start->position);
@@ -135,16 +69,16 @@ Result<ReadResult> Log::read(Offset from, size_t max_bytes, Offset upper_bound, 
   return result;
 }
 
-Result<ReadResult> Log::read_records(Offset from, size_t max_bytes, Offset upper_bound, bool at_least_one,
-                                     ReadMode mode) {
+Result<ReadResult> LogReader::read_records(Offset from, size_t max_bytes, Offset upper_bound,
+                                           bool at_least_one, ReadMode mode) {
   TRY_ASSIGN(ReadResult first, read(from, max_bytes, upper_bound, at_least_one, mode));
   ReadResult found = first;
   // With compact_policy every result is checked, because groups of segments are swapped in before
-  // cleaned_end_ advances.
-  while (!found.empty() && (config_.compact_policy || found.base_offset < cleaned_end_)) {
-    const ScratchLease lease(scratch_);
+  // the cleaned end advances.
+  while (!found.empty() && (config_.compact_policy || found.base_offset < compactor_.cleaned_end())) {
+    const ScratchLease lease(segments_.scratch());
     const io::FileRegion& region = found.regions.front();
-    BatchScanner scanner(*region.file, region.position, region.position + region.length, scratch_,
+    BatchScanner scanner(*region.file, region.position, region.position + region.length, segments_.scratch(),
                          kReadWindow, mode);
     bool any = false;
     while (!any) {
@@ -159,31 +93,31 @@ Result<ReadResult> Log::read_records(Offset from, size_t max_bytes, Offset upper
       if (more && !*more) break;
     }
     if (any) return found;
-    if (found.next_offset >= std::min(upper_bound, log_end_offset_)) return first;
+    if (found.next_offset >= std::min(upper_bound, segments_.log_end_offset())) return first;
     TRY_ASSIGN(found, read(found.next_offset, max_bytes, upper_bound, at_least_one, mode));
     if (found.empty() && !found.would_block) return first;
   }
   return found;
 }
 
-Result<Place> Log::end_of_read(size_t segment, const Place& start, size_t max_bytes, Offset bound,
-                               bool at_least_one, ReadMode mode, bool& would_block) {
-  Segment& s = *segments_[segment];
+Result<Place> LogReader::end_of_read(size_t segment, const Place& start, size_t max_bytes, Offset bound,
+                                     bool at_least_one, ReadMode mode, bool& would_block) {
+  Segment& s = segments_[segment];
   const bool is_active = segment + 1 == segments_.size();
   Place end{s.size_bytes(), s.next_offset()};
   if (bound < s.next_offset()) {
-    if (is_active && last_bound_.bound == bound) {
-      end = last_bound_.place;
+    if (const Place* known = is_active ? segments_.places().place_of_bound(bound) : nullptr) {
+      end = *known;
     } else {
-      TRY_ASSIGN(const std::optional<Place> place, locate(segment, bound, mode, would_block));
+      TRY_ASSIGN(const std::optional<Place> place, segments_.locate(segment, bound, mode, would_block));
       if (would_block) return start;
       if (place) end = *place;
-      if (is_active && place) last_bound_ = {bound, *place};
+      if (is_active && place) segments_.places().note_bound(bound, *place);
     }
     end.offset = std::min(end.offset, bound);
   }
   if (end.position - start.position <= max_bytes) return end;
-  if (const Reached* known = is_active && !at_least_one ? reached(start.offset) : nullptr;
+  if (const auto* known = is_active && !at_least_one ? segments_.places().reached(start.offset) : nullptr;
       known != nullptr && known->batch_end > start.position + max_bytes) {
     return start;
   }
@@ -194,13 +128,13 @@ Result<Place> Log::end_of_read(size_t segment, const Place& start, size_t max_by
       would_block = true;
       return start;
     }
-    TRY(s.load_indexes(scratch_, config_.index_interval_bytes, nullptr));
-    note_index_use(s);
+    TRY(s.load_indexes(segments_.scratch(), config_.index_interval_bytes, nullptr));
+    segments_.note_index_use(s);
   }
-  scratch_.reserve(kReadWindow);  // in one step; near_position() needs less
+  segments_.scratch().reserve(kReadWindow);  // in one step; near_position() needs less
   const uint64_t limit = start.position + max_bytes;
-  const uint64_t position = s.near_position(limit, start.position, scratch_, mode);
-  BatchScanner scanner(*s.file(), position, end.position, scratch_, kReadWindow, mode);
+  const uint64_t position = s.near_position(limit, start.position, segments_.scratch(), mode);
+  BatchScanner scanner(*s.file(), position, end.position, segments_.scratch(), kReadWindow, mode);
   Place last = start;
   while (true) {
     TRY_ASSIGN(const bool more, scanner.next());
@@ -219,11 +153,12 @@ Result<Place> Log::end_of_read(size_t segment, const Place& start, size_t max_by
   }
   // The offset at this position is known only if the scanner has read the batch there: after a hole it begins
   // later.
-  if (is_active && scanner.position() == last.position) note_reached(last, scanner.next_position());
+  if (is_active && scanner.position() == last.position)
+    segments_.places().note_reached(last, scanner.next_position());
   return last;
 }
 
-Result<Bytes> Log::read_bytes(const ReadResult& result) {
+Result<Bytes> read_bytes(const ReadResult& result) {
   Bytes out(result.bytes);
   size_t at = 0;
   for (const io::FileRegion& region : result.regions) {
@@ -237,16 +172,16 @@ Result<Bytes> Log::read_bytes(const ReadResult& result) {
   return out;
 }
 
-bool Log::knows_aborted_transactions(Offset from) const {
-  const auto first = segments_.begin() + static_cast<std::ptrdiff_t>(segment_index_of(from));
+bool LogReader::knows_aborted_transactions(Offset from) const {
+  const auto first = segments_.begin() + static_cast<std::ptrdiff_t>(segments_.index_of(from));
   return std::all_of(first, segments_.end(), [](const auto& s) { return s->txn_index_loaded(); });
 }
 
-Result<std::vector<AbortedTxn>> Log::aborted_transactions(Offset from, Offset upper_bound) {
-  const ScratchLease lease(scratch_);
+Result<std::vector<AbortedTxn>> LogReader::aborted_transactions(Offset from, Offset upper_bound) {
+  const ScratchLease lease(segments_.scratch());
   std::vector<AbortedTxn> out;
-  for (size_t i = segment_index_of(from); i < segments_.size(); ++i) {
-    TRY_ASSIGN(const TxnIndex* const index, txn_index_of(i));
+  for (size_t i = segments_.index_of(from); i < segments_.size(); ++i) {
+    TRY_ASSIGN(const TxnIndex* const index, producers_.txn_index_of(i));
     for (const AbortedTxn& txn : index->entries()) {
       if (txn.last_offset >= from && txn.first_offset < upper_bound) out.push_back(txn);
       // Everything below this last stable offset was decided when the entry was written, so later entries
@@ -257,23 +192,25 @@ Result<std::vector<AbortedTxn>> Log::aborted_transactions(Offset from, Offset up
   return out;
 }
 
-Result<std::optional<TimestampOffset>> Log::find_record(Segment& segment, int64_t timestamp, bool exactly,
-                                                        Offset from) {
+Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, int64_t timestamp,
+                                                              bool exactly, Offset from) {
   using Found = std::optional<TimestampOffset>;
-  TRY(segment.load_indexes(scratch_, config_.index_interval_bytes, nullptr));
+  TRY(segment.load_indexes(segments_.scratch(), config_.index_interval_bytes, nullptr));
   Offset start = std::max(from, segment.base_offset());
   // The entry names the first batch that reached its timestamp: no batch before it has a later one.
   TRY_ASSIGN(const std::optional<TimeIndex::Entry> entry,
-             segment.time_floor(timestamp, scratch_, config_.index_interval_bytes));
+             segment.time_floor(timestamp, segments_.scratch(), config_.index_interval_bytes));
   if (entry) {
     start = std::max(start, segment.base_offset() + int64_t{entry->relative_offset});
   }
   bool would_block = false;
   TRY_ASSIGN(const std::optional<Place> place,
-             segment.locate(start, scratch_, config_.index_interval_bytes, ReadMode::may_block, would_block));
+             segment.locate(start, segments_.scratch(), config_.index_interval_bytes, ReadMode::may_block,
+                            would_block));
   if (!place) return Found();
   record::Codecs codecs;
-  BatchScanner scanner(*segment.file(), place->position, segment.size_bytes(), scratch_, kReadWindow);
+  BatchScanner scanner(*segment.file(), place->position, segment.size_bytes(), segments_.scratch(),
+                       kReadWindow);
   while (true) {
     TRY_ASSIGN(const bool more, scanner.next());
     if (!more) return Found();
@@ -300,47 +237,50 @@ Result<std::optional<TimestampOffset>> Log::find_record(Segment& segment, int64_
   }
 }
 
-Result<std::optional<TimestampOffset>> Log::offset_for_timestamp(int64_t timestamp, Offset upper_bound) {
-  const ScratchLease lease(scratch_);
+Result<std::optional<TimestampOffset>> LogReader::offset_for_timestamp(int64_t timestamp,
+                                                                       Offset upper_bound) {
+  const ScratchLease lease(segments_.scratch());
   using Found = std::optional<TimestampOffset>;
-  for (size_t i = segment_index_of(log_start_offset_); i < segments_.size(); ++i) {
-    Segment& segment = *segments_[i];
+  for (size_t i = segments_.index_of(segments_.log_start_offset()); i < segments_.size(); ++i) {
+    Segment& segment = segments_[i];
     if (segment.base_offset() >= upper_bound) break;
     if (segment.empty()) continue;
-    TRY_ASSIGN(const int64_t greatest, segment.max_timestamp(scratch_, config_.index_interval_bytes));
-    if (i + 1 < segments_.size() && segment.indexes_loaded()) note_index_use(segment);
+    TRY_ASSIGN(const int64_t greatest,
+               segment.max_timestamp(segments_.scratch(), config_.index_interval_bytes));
+    if (i + 1 < segments_.size() && segment.indexes_loaded()) segments_.note_index_use(segment);
     if (greatest < timestamp || (greatest == timestamp && planted(Plant::skip_equal_timestamp))) continue;
-    TRY_ASSIGN(const Found found, find_record(segment, timestamp, false, log_start_offset_));
+    TRY_ASSIGN(const Found found, find_record(segment, timestamp, false, segments_.log_start_offset()));
     if (found) return found->offset < upper_bound ? found : Found();
   }
   return Found();
 }
 
-Result<std::optional<TimestampOffset>> Log::offset_of_max_timestamp(Offset upper_bound) {
-  const ScratchLease lease(scratch_);
+Result<std::optional<TimestampOffset>> LogReader::offset_of_max_timestamp(Offset upper_bound) {
+  const ScratchLease lease(segments_.scratch());
   using Found = std::optional<TimestampOffset>;
-  const size_t first = segment_index_of(log_start_offset_);
+  const size_t first = segments_.index_of(segments_.log_start_offset());
   int64_t greatest = -1;
   size_t where = first;
   for (size_t i = first; i < segments_.size(); ++i) {
-    Segment& segment = *segments_[i];
+    Segment& segment = segments_[i];
     if (segment.base_offset() >= upper_bound) break;
     int64_t candidate = -1;
-    if (i == first && segment.base_offset() < log_start_offset_) {
+    if (i == first && segment.base_offset() < segments_.log_start_offset()) {
       // The greatest timestamp of the segment may belong to a deleted record.
       bool would_block = false;
       TRY_ASSIGN(const std::optional<Place> place,
-                 locate(i, log_start_offset_, ReadMode::may_block, would_block));
+                 segments_.locate(i, segments_.log_start_offset(), ReadMode::may_block, would_block));
       BatchScanner scanner(*segment.file(), place ? place->position : segment.size_bytes(),
-                           segment.size_bytes(), scratch_, 64 * 1024);
+                           segment.size_bytes(), segments_.scratch(), 64 * 1024);
       while (true) {
         TRY_ASSIGN(const bool more, scanner.next());
         if (!more || scanner.header().last_offset() >= upper_bound) break;
         candidate = std::max(candidate, scanner.header().indexed_timestamp());
       }
     } else if (!segment.empty()) {
-      TRY_ASSIGN(candidate, segment.max_timestamp_below(upper_bound, scratch_, config_.index_interval_bytes));
-      if (i + 1 < segments_.size() && segment.indexes_loaded()) note_index_use(segment);
+      TRY_ASSIGN(candidate,
+                 segment.max_timestamp_below(upper_bound, segments_.scratch(), config_.index_interval_bytes));
+      if (i + 1 < segments_.size() && segment.indexes_loaded()) segments_.note_index_use(segment);
     }
     if (candidate > greatest) {
       greatest = candidate;
@@ -348,24 +288,25 @@ Result<std::optional<TimestampOffset>> Log::offset_of_max_timestamp(Offset upper
     }
   }
   if (greatest < 0) return Found();
-  TRY_ASSIGN(const Found found, find_record(*segments_[where], greatest, true, log_start_offset_));
+  TRY_ASSIGN(const Found found, find_record(segments_[where], greatest, true, segments_.log_start_offset()));
   if (found) return found;
   // The greatest timestamp belongs to a batch whose records compaction has removed. Search again among
   // batches with records.
   greatest = -1;
   for (size_t i = first; i < segments_.size(); ++i) {
-    BatchScanner scanner(*segments_[i]->file(), 0, segments_[i]->size_bytes(), scratch_, 64 * 1024);
+    BatchScanner scanner(*segments_[i].file(), 0, segments_[i].size_bytes(), segments_.scratch(), 64 * 1024);
     while (true) {
       TRY_ASSIGN(const bool more, scanner.next());
       if (!more || scanner.header().last_offset() >= upper_bound) break;
       const BatchHeader& h = scanner.header();
-      if (h.record_count == 0 || h.base_offset < log_start_offset_ || h.max_timestamp <= greatest) continue;
+      if (h.record_count == 0 || h.base_offset < segments_.log_start_offset() || h.max_timestamp <= greatest)
+        continue;
       greatest = h.max_timestamp;
       where = i;
     }
   }
   if (greatest < 0) return Found();
-  return find_record(*segments_[where], greatest, true, log_start_offset_);
+  return find_record(segments_[where], greatest, true, segments_.log_start_offset());
 }
 
 }  // namespace millrace::log

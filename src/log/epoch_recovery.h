@@ -1,0 +1,52 @@
+// Restores the leader epochs while a log is opened: from their file as far as it can be trusted, and
+// otherwise from the batches. All calls may wait for the disk.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "log/epoch_cache.h"
+#include "log/open_params.h"
+#include "log/segment.h"
+
+namespace millrace::log {
+
+class LogDirectory;
+class LogEpochs;
+class SegmentList;
+
+class EpochRecovery {
+ public:
+  EpochRecovery(const LogDirectory& files, SegmentList& segments, LogEpochs& epochs, const OpenParams& params)
+      : files_(files), segments_(segments), epochs_(epochs), params_(params) {}
+
+  /// Reads the file. Call it first, when the segments are listed. Errors: those of reading.
+  Status load();
+  /// True if the file is missing or unusable: every batch of the log must then be noted.
+  bool lost() const { return epochs_lost_; }
+  /// Call it for the batches that the recovery reads, in the order of the log.
+  void note_batch(const BatchHeader& batch);
+  /// note_batch() for all batches of a segment. Errors: io_error, corrupt.
+  Status note_segment(const Segment& segment);
+  /// Call it last, when the ends of the log are known. Errors: io_error, corrupt.
+  Status compare_with_batches();
+
+ private:
+  Status read_file();
+  void check_start();
+  void note_epoch(const BatchHeader& batch);
+  bool epoch_fits(Offset at, bool begins = false);
+  Status for_each_batch(const Segment& segment, const std::function<void(const BatchHeader&)>& note);
+  std::string path() const;
+
+  const LogDirectory& files_;
+  SegmentList& segments_;
+  LogEpochs& epochs_;
+  const OpenParams& params_;
+  bool epochs_lost_ = false;
+  std::vector<EpochStart> known_epochs_;  // as read from the file
+  Offset batches_end_{0};                 // end of the batches read so far
+};
+
+}  // namespace millrace::log

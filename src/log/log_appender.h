@@ -1,0 +1,87 @@
+// Appends batches to one log: checks their producers, assigns offsets, rolls the active segment when it is
+// full or old, and writes. A failed write is cut off before anything else is appended. A part of Log: the
+// rules for locks in log.h apply.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "base/time.h"
+#include "log/batch_header.h"
+#include "log/log_config.h"
+#include "log/producer_state.h"
+
+namespace millrace::log {
+
+class LogDirectory;
+class LogEpochs;
+class LogSync;
+class ProducerHistory;
+class SegmentList;
+
+struct AppendResult {
+  Offset base_offset;      // of the first batch
+  Offset last_offset;      // of the last batch
+  int64_t timestamp = -1;  // greatest timestamp of the last batch
+  Offset log_start_offset;
+  uint64_t bytes = 0;
+  size_t batches = 0;
+  bool duplicate = false;  // nothing was appended: these are the original batch's offsets
+  bool rolled = false;
+};
+
+class LogAppender {
+ public:
+  LogAppender(LogDirectory& files, const LogConfig& config, SegmentList& segments, LogEpochs& epochs,
+              ProducerHistory& producers, LogSync& sync)
+      : files_(files),
+        config_(config),
+        segments_(segments),
+        epochs_(epochs),
+        producers_(producers),
+        sync_(sync) {}
+
+  /// Log describes these three calls and their errors.
+  Result<AppendResult> append_as_leader(std::span<const MutableByteView> pieces, LeaderEpoch epoch, Now now);
+  Result<AppendResult> append_as_follower(ByteView batches, Now now);
+  Status roll(Now now);
+  /// True if the last append failed in the middle of its write. The partial write was cut off, but a power
+  /// failure before the next sync can bring it back.
+  bool append_in_doubt() const { return append_in_doubt_; }
+
+  /// Frees the blocks that were reserved beyond the end of the active segment.
+  Status trim_reserved();
+  /// The log was truncated, which has freed the reserved blocks.
+  void truncated() { reserved_until_ = 0; }
+
+ private:
+  struct ParsedBatch {
+    BatchHeader header;
+    ByteView bytes;
+  };
+
+  /// Appends the parsed batches to parsed_.
+  Status parse(ByteView batches);
+  Status check_producers(std::optional<ProducerBatch>& duplicate) const;
+  bool must_roll(uint64_t bytes, Offset last_offset, Now now) const;
+  Status make_room(uint64_t bytes, Offset first_offset, Offset last_offset, Now now, bool& rolled);
+  Status roll_at(Offset base_offset, Now now);
+  Status write_out(std::span<const ByteView> pieces);
+  /// Writes `pieces`, which hold the batches of parsed_.
+  Result<AppendResult> commit_append(std::span<const ByteView> pieces, Now now, bool rolled);
+
+  LogDirectory& files_;
+  const LogConfig& config_;
+  SegmentList& segments_;
+  LogEpochs& epochs_;
+  ProducerHistory& producers_;
+  LogSync& sync_;
+  uint64_t reserved_until_ = 0;      // blocks of the active segment are reserved up to here
+  std::vector<ParsedBatch> parsed_;  // scratch of one append
+  std::vector<ByteView> pieces_;     // scratch of one append
+  bool append_in_doubt_ = false;
+};
+
+}  // namespace millrace::log

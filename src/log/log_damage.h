@@ -1,0 +1,47 @@
+// The parts of one log that cannot be read: bytes that scrubbing found damaged, and offsets that a repair
+// gave up. A part of Log: the rules for locks in log.h apply.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "log/lost_ranges.h"
+#include "log/scrub.h"
+#include "log/segment.h"
+
+namespace millrace::log {
+
+class LogDirectory;
+class SegmentList;
+
+class LogDamage {
+ public:
+  LogDamage(const LogDirectory& files, SegmentList& segments) : files_(files), segments_(segments) {}
+  /// For Log::copy().
+  void copy_from(const LogDamage& other);
+
+  /// The first closed segment that begins at or after `from`; nullopt if there is none or the log is
+  /// unusable.
+  std::optional<ScrubTarget> scrub_target(Offset from) const;
+  /// Records a damaged range. From now on a read ends before these bytes or returns corrupt. Returns true if
+  /// the range still belongs to the log (as bytes of `file`) and was not recorded yet.
+  bool note_damage(DamagedRange range, const std::shared_ptr<const io::File>& file);
+  /// The number of damaged ranges that are recorded for this log.
+  size_t damaged_ranges();
+  bool any() const { return !damaged_.empty(); }
+  /// Lowers `end` to the first damaged byte after `start`. Errors: corrupt (`start` is damaged), io_error.
+  Status check_undamaged(const Segment& segment, const Place& start, Place& end, ReadMode mode,
+                         bool& would_block);
+
+  void note_lost(const LostRange& range) { lost_.push_back(range); }
+  const std::vector<LostRange>& lost() const { return lost_; }
+
+ private:
+  const LogDirectory& files_;
+  SegmentList& segments_;
+  std::vector<DamagedRange> damaged_;  // found by scrubbing
+  std::vector<LostRange> lost_;        // offsets that a repair gave up, from the .lost files
+};
+
+}  // namespace millrace::log

@@ -1,0 +1,105 @@
+// Removes records from the beginning of one log: by retention.ms, retention.bytes and DeleteRecords. A part
+// of Log: the rules for locks in log.h apply.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/time.h"
+#include "log/log_config.h"
+#include "log/producer_state.h"
+#include "log/segment.h"
+
+namespace millrace::log {
+
+class LogAppender;
+class LogCompactor;
+class LogDirectory;
+class LogEpochs;
+class ProducerHistory;
+class SegmentList;
+
+/// The segments that retention may delete: by age, by size, or because they lie below the log start.
+struct ExpiredSegments {
+  Offset end = kNoOffset;  // the segments below it
+  uint64_t generation = 0;
+  std::string reason;                      // "retention.ms", ...: for the trace line
+  std::optional<ProducerState> producers;  // state at `end`, if it had to be replayed from the batches
+  bool empty() const { return end == kNoOffset; }
+};
+
+/// What retention is going to delete: everything below `log_start`.
+struct Retention {
+  Offset log_start = kNoOffset;
+  uint64_t generation = 0;
+  std::string reason;  // "retention.ms", ...: for the trace line
+  bool empty() const { return log_start == kNoOffset; }
+};
+
+struct DeletedSegments {
+  std::vector<Offset> base_offsets;
+  uint64_t bytes = 0;
+  Offset log_start_offset;  // after the deletion
+  std::string reason;       // "retention.ms", ...: for the trace line
+  bool empty() const { return base_offsets.empty(); }
+};
+
+class LogRetention {
+ public:
+  LogRetention(const LogDirectory& files, const LogConfig& config, SegmentList& segments, LogEpochs& epochs,
+               ProducerHistory& producers, LogAppender& appender, const LogCompactor& compactor)
+      : files_(files),
+        config_(config),
+        segments_(segments),
+        epochs_(epochs),
+        producers_(producers),
+        appender_(appender),
+        compactor_(compactor) {}
+  /// For Log::copy().
+  void copy_from(const LogRetention& other) { written_before_ms_ = other.written_before_ms_; }
+
+  /// Finds whole segments that retention may delete, including the active segment if it has expired. Only
+  /// durable segments below the high watermark are found. Changes nothing, so it can run on a copy.
+  Result<ExpiredSegments> find_expired(Now now, Offset high_watermark);
+  /// True if the producer state at offset `at` is known without ProducerHistory::producers_at().
+  bool knows_producers_at(Offset at) const;
+  /// Prepares the deletion of the segments that were found, except those that have changed since. Rolls the
+  /// active segment if it is one of them. The log start advances at once. Before retire_below() is called,
+  /// the new log start must be recorded durably and a sync that was planned after this call must be complete:
+  /// a log that begins after its recorded start counts as damaged, and of the deleted batches only the
+  /// producer snapshot at the new start remains.
+  Result<Retention> plan_retention(const ExpiredSegments& expired, Now now);
+  /// find_expired(), producers_at() and plan_retention() in one call, where blocking is allowed.
+  Result<Retention> plan_retention(Now now, Offset high_watermark);
+  /// Retires the planned segments, at most `segments_max`. Their files are renamed now and removed later.
+  Result<DeletedSegments> retire_below(const Retention& retention, Now now, size_t segments_max = SIZE_MAX);
+  /// plan_retention() and retire_below() in one call, for owners that do not record log starts.
+  Result<DeletedSegments> delete_old_segments(Now now, Offset high_watermark);
+  /// DeleteRecords: advances the log start to `offset`. Does nothing if `offset` is below the current start.
+  /// Errors: offset_out_of_range (beyond the log end).
+  Status advance_log_start(Offset offset);
+
+  /// Sets the wall time of the last append before the log was opened.
+  void set_written_before(int64_t wall_ms) { written_before_ms_ = wall_ms; }
+  /// Wall time of the last append. After an open it may be later than that, if the time is not recorded.
+  int64_t last_written_ms() const;
+  /// Wall time in ms that counts for the age of records without timestamps: the last append to their segment.
+  /// For a segment without an append since the open it is the last known append before that.
+  int64_t written_by(const Segment& segment) const;
+
+ private:
+  bool holds_all_batches() const;
+
+  const LogDirectory& files_;
+  const LogConfig& config_;
+  SegmentList& segments_;
+  LogEpochs& epochs_;
+  ProducerHistory& producers_;
+  LogAppender& appender_;
+  const LogCompactor& compactor_;
+  int64_t written_before_ms_ = 0;  // last append before the open, or the open itself
+};
+
+}  // namespace millrace::log
