@@ -58,8 +58,9 @@ Status Log::truncate_to(Offset offset, Now now) {
   if (offset < segments_.front().base_offset()) return truncate_fully_and_start_at(offset, now);
   const auto cut = [&]() -> Status {
     TRY(compactor_.cancel_swap());
-    // From the end, so that a crash in between leaves a log without holes.
-    while (segments_.size() > 1 && segments_.active().base_offset() >= offset) {
+    // From the end, so that a crash in between leaves a log without holes. A segment that begins at `offset`
+    // is only emptied: if a segment before it was lost, appending to an earlier one would hide that loss.
+    while (segments_.active().base_offset() > offset) {
       TRY(segments_.retire(segments_.active(), now));
       segments_.drop_last();
     }

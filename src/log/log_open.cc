@@ -378,9 +378,9 @@ Status LogOpener::check_ends() {
   } else {
     sync_.opened_unclean(params_.recovery_point, known_durable());
   }
-  if (begins_late && !params_.clean_shutdown) {
-    // A follower was about to restart at a lower offset, and nothing from after the restart was synced. The
-    // records that are here now would follow a hole.
+  if (begins_late && !params_.clean_shutdown && segments_.size_bytes() == 0) {
+    // A follower was about to restart at a lower offset. A log with records stays as it is, because a commit
+    // file that has lost its end looks the same; a follower's leader makes it restart again.
     TRY(log_.truncate_fully_and_start_at(params_.log_start_offset, params_.now));
   } else if (segments_.log_start_offset() > end) {
     // Records up to the log start were deleted, and the tail that reached it was lost: nothing is left.
