@@ -60,7 +60,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
       *env_.disk, *env_.clock, *env_.random, env_.trace.named("storage"),
       [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
   build_metadata_parts();
-  host_->set_loop(*env_.control_loop);
+  host_->data_directories().set_loop(*env_.control_loop);
   host_->set_standing(membership_->standing());
   build_replication();
   build_moves();
@@ -167,7 +167,7 @@ void Broker::build_moves() {
 }
 
 const std::string& Broker::cluster_id() const {
-  return host_->cluster_id();
+  return host_->data_directories().cluster_id();
 }
 
 LoopState& Broker::loop_state(size_t loop_index) {
@@ -194,7 +194,7 @@ void Broker::start(std::function<void(Status)> ready) {
             TRY(opened);
             // From here on files are written: after a crash the next start must not take them for cleanly
             // closed.
-            TRY(host_->begin_serving());
+            TRY(host_->data_directories().begin_serving());
             return seat_->load(found->stored);
           }();
         },
@@ -260,7 +260,7 @@ void Broker::on_registered(BrokerEpoch epoch, bool first) {
   producer_ids_->set_broker_epoch(epoch);
   replication_->set_broker_epoch(epoch);
   if (!first) return;
-  host_->forget_manifests();
+  host_->recorded().forget_manifests();
   housekeeping_->start();
 }
 
@@ -278,7 +278,7 @@ std::string Broker::waiting_for() const {
 
 void Broker::on_storage_failure(const std::string& path, const Error& error) {
   if (planted(Plant::retry_failed_sync) || planted(Plant::ignore_failed_sync)) return;
-  const std::shared_ptr<partition::DirectoryState> state = host_->state_of(path);
+  const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
   // From here on nothing in the directory is appended or acknowledged; the rest is cleanup.
   if (state == nullptr || !state->fail(error)) return;
   trace_.error("{} is offline: {}", state->path(), error.message);
@@ -296,7 +296,7 @@ void Broker::take_offline(const std::string& directory) {
         runner->loop().post([runner] { runner->stop(ErrorCode::not_coordinator); });
     }
   }
-  const auto& states = host_->states();
+  const auto& states = host_->data_directories().states();
   if (states.front()->failed()) ledger_->abandon(states.front()->usable().error());
   const bool all = std::all_of(states.begin(), states.end(), [](const auto& s) { return s->failed(); });
   if (all && !stopping_ && env_.on_all_directories_failed)
@@ -305,7 +305,7 @@ void Broker::take_offline(const std::string& directory) {
 
 std::string Broker::ailment() const {
   std::string text;
-  for (const auto& state : host_->states()) {
+  for (const auto& state : host_->data_directories().states()) {
     if (state->failed()) text += (text.empty() ? "" : "; ") + state->usable().error().message;
   }
   if (!ledger_->failure().empty())
@@ -406,15 +406,15 @@ void Broker::finish_stop(const std::shared_ptr<Closing>& closing) {
   }
   env_.disk->run(
       *env_.control_loop,
-      [this, closing, status, begun = seat_->known(), known = host_->checkpoints()] {
+      [this, closing, status, begun = seat_->known(), known = host_->recorded().checkpoints()] {
         // Without a quorum nothing was opened, and the next start must still count as the first.
-        if (const Status s = begun ? host_->write_checkpoints(closing->partitions, known) : Status(); !s.ok())
+        if (const Status s = begun ? host_->recorded().write_checkpoints(closing->partitions, known) : Status(); !s.ok())
           *status = s;
         if (const Status s = ledger_->close(); !s.ok()) *status = s;
         // A broker that never registered has appended nothing: the epoch of the last clean stop is still
         // valid.
         const std::optional<BrokerEpoch> epoch =
-            membership_->epoch().v >= 0 ? std::optional(membership_->epoch()) : host_->clean_epoch();
+            membership_->epoch().v >= 0 ? std::optional(membership_->epoch()) : host_->data_directories().clean_epoch();
         if (status->ok() && epoch) *status = host_->write_clean_markers(closing->partitions, *epoch);
       },
       [closing, status] { closing->done(*status); });

@@ -100,7 +100,7 @@ void register_partition_metrics(MetricsRegistry& m, const BrokerConfig& config, 
 }
 
 void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, PartitionHost& host) {
-  register_directory_metrics(m, [&] { return host.states(); });
+  register_directory_metrics(m, [&] { return host.data_directories().states(); });
   for (const std::string& directory : config.log_dirs) {
     const Labels labels{{"directory", directory}};
     partition::SyncMetrics sync;
@@ -114,7 +114,7 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
         &m.counter("millrace_synced_batches_total", "Batches made durable by group commit.", labels);
     sync.damages = &m.counter("millrace_damaged_batches_total",
                               "Places in log files that reading found damaged; the log names them.", labels);
-    host.set_sync_metrics(directory, sync);
+    host.data_directories().set_sync_metrics(directory, sync);
   }
 }
 

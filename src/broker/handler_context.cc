@@ -44,7 +44,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
       fetch_session_slots_(config.setting_int(views.image(), "max.incremental.fetch.session.cache.slots")) {}
 
 const std::string& HandlerContext::cluster_id() const {
-  return host_.cluster_id();
+  return host_.data_directories().cluster_id();
 }
 
 void HandlerContext::on_isr_proposal(const PartitionRef& partition) {
@@ -84,14 +84,14 @@ void HandlerContext::request_checkpoint() {
 }
 
 ErrorCode HandlerContext::change_directory(const log::TopicPartition& partition, const std::string& path) {
-  const std::optional<size_t> directory = host_.directory_named(path);
+  const std::optional<size_t> directory = host_.data_directories().directory_named(path);
   if (!directory) return ErrorCode::log_dir_not_found;
-  if (host_.states()[*directory]->failed()) return ErrorCode::kafka_storage_error;
+  if (host_.data_directories().states()[*directory]->failed()) return ErrorCode::kafka_storage_error;
   if (log::future_directory_name(partition.topic, partition.partition, Uuid()).size() > kNameBytesMax)
     return ErrorCode::invalid_topic_exception;
   const PartitionRef here = views_.newest().partition_named(partition);
   if (!here) {
-    host_.prefer(partition, *directory);
+    host_.placement().prefer(partition, *directory);
     return ErrorCode::replica_not_available;
   }
   if (here->offline()) return ErrorCode::kafka_storage_error;

@@ -115,11 +115,11 @@ void Housekeeping::run_checkpoint() {
   for (const PartitionRef& p : *all) changed = p->take_changed() || changed;
   env_.disk->run(
       *env_.control_loop,
-      [this, all, changed, known = host_.checkpoints()] {
+      [this, all, changed, known = host_.recorded().checkpoints()] {
         // This writes indexes, which is too slow for the loop that votes and sends heartbeats.
         for (const PartitionRef& p : *all) p->checkpoint(*env_.control_loop);
         if (!changed) return;
-        if (const Status s = host_.write_checkpoints(*all, known); !s.ok())
+        if (const Status s = host_.recorded().write_checkpoints(*all, known); !s.ok())
           trace_.error("checkpoints: {}", s.error().message);
       },
       [this] {
@@ -141,12 +141,12 @@ void Housekeeping::watch_disks() {
   DiskWatch::Handlers handlers;
   handlers.floor_setting = [this] { return config_.setting_int(views_.image(), "log.dirs.free.bytes.min"); };
   handlers.on_low = [this](const std::string& directory) { make_room(directory); };
-  disk_watch_.start(host_.states(), std::move(handlers));
+  disk_watch_.start(host_.data_directories().states(), std::move(handlers));
 }
 
 void Housekeeping::note_full_directories() {
   std::set<std::string> full;
-  for (const auto& state : host_.states())
+  for (const auto& state : host_.data_directories().states())
     if (state->full()) full.insert(state->path());
   if (write_refusals_.note_full(std::move(full))) write_refusals_.look_at_all(views_.newest());
 }

@@ -87,13 +87,13 @@ control::RegisterBroker Membership::registration() const {
   request.features = control::supported_features();
   request.rack = config_.rack;
   // Failed directories are left out: other brokers lead the partitions in them and have their records.
-  for (const PartitionHost::DirectoryInfo& d : host_.directories()) {
+  for (const DirectoryInfo& d : host_.data_directories().describe()) {
     if (!d.state->failed() && !d.id.is_zero()) request.log_dirs.push_back(d.id);
   }
   // Other brokers take over the leadership of these partitions, which are then copied from there.
   for (const log::CommitKey& k : host_.damaged()) request.damaged.push_back({k.topic_id, k.partition});
   for (const log::CommitKey& k : host_.unsynced()) request.unsynced.push_back({k.topic_id, k.partition});
-  request.clean_epoch = host_.clean_epoch();
+  request.clean_epoch = host_.data_directories().clean_epoch();
   // From the properties file, or the default: values that the cluster sets are the same on every broker.
   const meta::Image no_settings;
   request.min_insync_replicas =
@@ -105,7 +105,7 @@ control::RegisterBroker Membership::registration() const {
 void Membership::register_alone() {
   control::RegisterBroker request = registration();
   request.alone = true;
-  request.log_dirs = host_.ids_to_register();
+  request.log_dirs = host_.missing().ids_to_register();
   ledger_.submit(std::move(request), [this](Result<control::RegisterBrokerReply> r) {
     if (!r.ok() || !r->outcome.ok()) {
       events_.on_started(r.ok() ? Error(r->outcome.error, r->outcome.message) : r.error());
@@ -131,7 +131,7 @@ Lifecycle::Links Membership::lifecycle_links() {
   links.published = [this] { return ledger_.published(); };
   links.offline_log_dirs = [this] {
     std::vector<Uuid> offline;
-    for (const PartitionHost::DirectoryInfo& d : host_.directories()) {
+    for (const DirectoryInfo& d : host_.data_directories().describe()) {
       if (d.state->failed() && !d.id.is_zero()) offline.push_back(d.id);
     }
     return offline;
@@ -149,7 +149,7 @@ Lifecycle::Links Membership::lifecycle_links() {
 
 std::vector<control::DamagedReplica> Membership::damaged_replicas() const {
   std::vector<control::DamagedReplica> damaged;
-  const auto& states = host_.states();
+  const auto& states = host_.data_directories().states();
   if (std::none_of(states.begin(), states.end(), [](const auto& s) { return s->damaged(); })) return damaged;
   for (const PartitionRef& p : views_.newest().hosted_partitions()) {
     if (!p->damaged()) continue;
@@ -220,7 +220,7 @@ void Membership::on_applied(const std::vector<Uuid>& topics) {
 void Membership::report_directories(const std::vector<Uuid>& topics) {
   if (!config_.has_peers() || config_.log_dirs.size() < 2 || !is_registered(views_.image())) return;
   std::map<std::string, Uuid> ids;
-  for (const PartitionHost::DirectoryInfo& d : host_.directories()) ids[d.path] = d.id;
+  for (const DirectoryInfo& d : host_.data_directories().describe()) ids[d.path] = d.id;
   for (const Uuid& id : topics) {
     const meta::Topic* topic = views_.image().topic(id);
     const HostedTopic* hosted = views_.newest().hosted_topic(id);

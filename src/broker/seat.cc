@@ -25,13 +25,13 @@ Seat::Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHo
 Seat::~Seat() = default;
 
 std::string Seat::file_path() const {
-  return io::join_path(host_.metadata_directory().path(), kFoundingFile);
+  return io::join_path(host_.data_directories().metadata_directory().path(), kFoundingFile);
 }
 
 Status Seat::load(Stored& stored) {
   TRY_ASSIGN(stored.seat, read_seat());
   stored.has_served =
-      env_.disk->exists(io::join_path(host_.metadata_directory().path(), log::kRecoveryPointCheckpoint));
+      env_.disk->exists(io::join_path(host_.data_directories().metadata_directory().path(), log::kRecoveryPointCheckpoint));
   return open_metadata_log(stored.seat);
 }
 
@@ -45,7 +45,7 @@ Result<std::optional<ledger::QuorumSeat>> Seat::read_seat() const {
 }
 
 Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
-  const std::string path = host_.metadata_path();
+  const std::string path = host_.data_directories().metadata_path();
   const bool alone = seat && seat->votes_alone(config_.node_id);
   Status opened = ledger_.open(path, alone);
   if (opened.code() != ErrorCode::corrupt || !seat || alone) return opened;
@@ -68,16 +68,16 @@ Status Seat::prepare() {
   QuorumFounding::Params params;
   params.self = config_.node_id;
   params.directory = directory();
-  if (!host_.cluster_id().empty()) {
-    const Result<Uuid> id = Uuid::parse(host_.cluster_id());
+  if (!host_.data_directories().cluster_id().empty()) {
+    const Result<Uuid> id = Uuid::parse(host_.data_directories().cluster_id());
     if (!id.ok()) {
       return Error(ErrorCode::invalid_config,
-                   "cluster.id " + host_.cluster_id() + " is not a 22-character uuid");
+                   "cluster.id " + host_.data_directories().cluster_id() + " is not a 22-character uuid");
     }
     params.configured_cluster = *id;
   }
   params.proposed_cluster =
-      host_.metadata_directory().id();  // does not change if the node crashes while it founds
+      host_.data_directories().metadata_directory().id();  // does not change if the node crashes while it founds
   params.voters = config_.voters;
   params.bootstrap = config_.bootstrap;
   params.may_found = config_.is_controller;
@@ -91,14 +91,14 @@ Status Seat::prepare() {
 Status Seat::leave_lost_seat() {
   if (!seat_ || !seat_->begun || !ledger_.runner().is_blank()) return {};
   if (seat_->votes_alone(config_.node_id)) {
-    return Error(ErrorCode::corrupt, host_.metadata_path() +
+    return Error(ErrorCode::corrupt, host_.data_directories().metadata_path() +
                                          ": the metadata log is missing; without it the partitions in "
                                          "the data directories belong to no topic");
   }
   trace_.warn(
       "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
       "been replaced (millrace cluster replace {})",
-      host_.metadata_path(), config_.node_id.v);
+      host_.data_directories().metadata_path(), config_.node_id.v);
   if (planted(Plant::vote_after_lost_log)) return {};
   seat_->founding.may_vote = false;
   seat_->directory = env_.random->uuid();
@@ -108,7 +108,7 @@ Status Seat::leave_lost_seat() {
 
 Uuid Seat::directory() const {
   const Uuid& own = seat_ ? seat_->directory : new_directory_;
-  return own.is_zero() ? host_.metadata_directory().id() : own;
+  return own.is_zero() ? host_.data_directories().metadata_directory().id() : own;
 }
 
 void Seat::find(const std::function<void(const Status&)>& done) {
@@ -116,7 +116,7 @@ void Seat::find(const std::function<void(const Status&)>& done) {
     const ledger::Founding& founding = seat_->founding;
     if (founding.may_vote && contains(founding.nodes(), config_.node_id) &&
         !founding.names(config_.node_id, directory())) {
-      return done(Error(ErrorCode::invalid_config, host_.metadata_directory().path() +
+      return done(Error(ErrorCode::invalid_config, host_.data_directories().metadata_directory().path() +
                                                        " is not the directory that node " +
                                                        std::to_string(config_.node_id.v) + " votes with"));
     }
@@ -149,7 +149,7 @@ void Seat::find_others(const std::function<void(const Status&)>& done) {
     if (!found.ok()) return done(found.error());
     if (knows_others()) return done({});
     done(Error(ErrorCode::invalid_config,
-               host_.metadata_path() +
+               host_.data_directories().metadata_path() +
                    ": the metadata log is missing, and nobody is known who has the metadata: name other "
                    "nodes in controller.quorum.bootstrap.servers"));
   });
@@ -160,7 +160,7 @@ void Seat::find_others(const std::function<void(const Status&)>& done) {
 Status Seat::record() const {
   ledger::QuorumSeat seat = *seat_;
   const std::string path = file_path();
-  TRY(host_.claim(seat.founding.cluster_id.to_string()));
+  TRY(host_.data_directories().claim(seat.founding.cluster_id.to_string()));
   TRY(env_.disk->replace_file(path, ledger::encode(seat)));
   if (ledger_.runner().is_blank()) TRY(ledger_.runner().take_part());
   seat.begun = true;
