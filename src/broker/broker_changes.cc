@@ -148,8 +148,8 @@ void Broker::plan_topic(Change& change, const Uuid& id) {
     partition::Partition::Leadership leadership = leadership_of(*change.image, state);
     if (row[i]) {
       row[i]->configure(config, state.replicas.size());
-      row[i]->sync_tail(*env_.control_loop);  // fsync may be on now: for earlier records, too
-      if (leads && !row[i]->on_assignment(leadership))
+      row[i]->group_commit().sync_tail(*env_.control_loop);  // fsync may be on now: for earlier records, too
+      if (leads && !row[i]->as_leader().on_assignment(leadership))
         change.to_lead.emplace_back(row[i], std::move(leadership));
       if (withheld) continue;
       if (row[i]->needs_opening() && state.replicas.size() > 1) {
@@ -251,7 +251,7 @@ partition::Partition::Leadership Broker::leadership_of(const meta::Image& image,
 
 // A follower begins here; leading may block and is begun in open_and_lead().
 void Broker::settle_role(const PartitionRef& partition, const meta::Partition& state) {
-  partition->note_in_sync(contains(state.isr, config_.node_id));
+  partition->as_follower().note_in_sync(contains(state.isr, config_.node_id));
   if (state.leader == config_.node_id) {
     if (state.replicas.size() > 1) {
       replication_.lead(partition);
@@ -281,7 +281,7 @@ void Broker::tell_leaders_of_brokers(const meta::Image& image) {
       const meta::Partition& state = topic->partitions[i];
       if (!hosted->partitions[i] || state.leader != config_.node_id || state.replicas.size() < 2) continue;
       // False means a new leader epoch, which plan_topic() handles.
-      (void)hosted->partitions[i]->on_assignment(leadership_of(image, state));
+      (void)hosted->partitions[i]->as_leader().on_assignment(leadership_of(image, state));
     }
   });
 }

@@ -119,12 +119,12 @@ void Broker::run_checkpoint(std::function<void()> done) {
   checkpointing_ = true;
   auto all = std::make_shared<std::vector<PartitionRef>>(hosted_partitions());
   bool changed = std::exchange(partitions_gone_, false);
-  for (const PartitionRef& p : *all) changed = p->take_changed() || changed;
+  for (const PartitionRef& p : *all) changed = p->group_commit().take_changed() || changed;
   env_.disk->run(
       *env_.control_loop,
       [this, all, changed, known = host_.checkpoints()] {
         // This writes indexes, which is too slow for the loop that votes and sends heartbeats.
-        for (const PartitionRef& p : *all) p->checkpoint(*env_.control_loop);
+        for (const PartitionRef& p : *all) p->group_commit().checkpoint(*env_.control_loop);
         if (!changed) return;
         if (const Status s = host_.write_checkpoints(*all, known); !s.ok())
           trace_.error("checkpoints: {}", s.error().message);
@@ -222,7 +222,7 @@ void Broker::register_metrics() {
           "Places in closed segments that are known to be damaged, of partitions that have any.",
           [this](Samples& s) {
             for (const PartitionRef& p : hosted_partitions()) {
-              const size_t count = p->damaged_ranges();
+              const size_t count = p->scrub().damaged_ranges();
               if (count == 0) continue;
               s.push_back({{{"partition", std::to_string(p->name().partition.v)}, {"topic", p->name().topic}},
                            static_cast<double>(count)});

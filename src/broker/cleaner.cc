@@ -120,10 +120,10 @@ void Cleaner::look(bool settle) {
         for (PartitionRef& p : search->candidates) {
           const std::shared_ptr<const partition::PartitionConfig> config = p->config();
           if (!config->log.compact_policy) continue;
-          const Result<log::CompactionNeed> need = p->compaction_need(clock->now());
+          const Result<log::CompactionNeed> need = p->compaction().need(clock->now());
           if (!need.ok()) continue;
           if (settle && need->unsynced) {
-            p->checkpoint(*loop);
+            p->group_commit().checkpoint(*loop);
             search->settling = true;
           }
           if (need->dirty_bytes == 0) continue;
@@ -172,14 +172,15 @@ void Cleaner::step(const std::shared_ptr<Run>& run) {
         const Now now = clock->now();
         run->bytes = 0;
         if (!run->compaction) {
-          Result<std::unique_ptr<log::Compaction>> begun = run->partition->begin_compaction(run->limits, now);
+          Result<std::unique_ptr<log::Compaction>> begun =
+              run->partition->compaction().begin(run->limits, now);
           if (!begun.ok()) run->outcome = begun.error();
           run->more = begun.ok() && *begun != nullptr;
           if (run->more) run->compaction = std::move(*begun);
           return;
         }
         const log::CompactionStats before = run->compaction->stats();
-        const Result<bool> more = run->partition->compact(*run->compaction, kStepBytes, now);
+        const Result<bool> more = run->partition->compaction().compact(*run->compaction, kStepBytes, now);
         run->more = more.ok() && *more;
         if (!more.ok()) run->outcome = more.error();
         const log::CompactionStats& after = run->compaction->stats();

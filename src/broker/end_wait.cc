@@ -23,7 +23,7 @@ void EndWait::start(const std::vector<PartitionRef>& partitions) {
   left_ = awaited_.size();
   for (size_t i = 0; i < awaited_.size(); ++i) {
     awaited_[i].watch = awaited_[i].partition->watch(shared_from_this(), i);
-    awaited_[i].partition->sync_tail(loop());
+    awaited_[i].partition->group_commit().sync_tail(loop());
   }
   for (Awaited& a : awaited_) look_at(a);  // for what changed before the watch
   if (left_ == 0) return finish();

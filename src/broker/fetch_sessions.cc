@@ -66,7 +66,7 @@ void FetchSession::watch(const Key& key, const std::shared_ptr<partition::Partit
   unwatch(p);
   if (p.tag == 0) by_tag_.emplace(p.tag = ++last_tag_, key);
   p.watched = partition;
-  p.watch = partition->watch_as_replica(told, p.tag);
+  p.watch = partition->as_leader().watch_as_replica(told, p.tag);
 }
 
 const FetchSession::Key* FetchSession::note_change(uint64_t tag) {

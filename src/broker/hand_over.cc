@@ -13,7 +13,7 @@ constexpr int64_t kHoldMs = 1'000;  // after that, a refusal costs producers les
 
 void HandOver::begin(const std::vector<PartitionRef>& partitions, std::function<void()> then) {
   for (const PartitionRef& p : partitions)
-    if (p->hold_appends()) held_.push_back(p);
+    if (p->gate().hold_appends()) held_.push_back(p);
   unsettled_ = held_;
   then_ = std::move(then);
   settle_until_ms_ = clock_.now().mono_ms + kSettleMs;
@@ -26,7 +26,7 @@ void HandOver::begin(const std::vector<PartitionRef>& partitions, std::function<
 
 void HandOver::settle() {
   step_ = 0;
-  std::erase_if(unsettled_, [](const PartitionRef& p) { return !p->commits_awaited(); });
+  std::erase_if(unsettled_, [](const PartitionRef& p) { return !p->as_leader().commits_awaited(); });
   if (!unsettled_.empty() && clock_.now().mono_ms < settle_until_ms_) {
     step_ = loop_.call_after(kStepMs, [this] { settle(); });
     return;
@@ -38,13 +38,13 @@ void HandOver::settle() {
 void HandOver::on_published() {
   std::erase_if(held_, [](const PartitionRef& p) {
     if (p->role() == partition::Partition::Role::leader) return false;
-    p->release_appends();
+    p->gate().release_appends();
     return true;
   });
 }
 
 void HandOver::end() {
-  for (const PartitionRef& p : std::exchange(held_, {})) p->release_appends();
+  for (const PartitionRef& p : std::exchange(held_, {})) p->gate().release_appends();
 }
 
 void HandOver::stop() {

@@ -26,7 +26,7 @@ struct ReplicaMoves::Move {
   int64_t held_since_ms = -1;  // when the exchange was first tried; -1: not yet
 
   void release() {
-    if (std::exchange(held, false)) partition->release_appends();
+    if (std::exchange(held, false)) partition->gate().release_appends();
     held_since_ms = -1;
   }
   Result<bool> outcome = false;
@@ -144,7 +144,7 @@ void ReplicaMoves::exchange(const std::shared_ptr<Move>& m) {
   }
   if (m->held_since_ms < 0) {
     m->held_since_ms = now_ms;
-    m->held = m->partition->hold_appends(false);
+    m->held = m->partition->gate().hold_appends(false);
   }
   exchanging_ = m;
   m->running = true;

@@ -122,7 +122,7 @@ void Replication::tick() {
 }
 
 void Replication::collect(const PartitionRef& partition) {
-  std::optional<replica::IsrProposal> proposal = partition->tick(env_.clock->now());
+  std::optional<replica::IsrProposal> proposal = partition->as_leader().tick(env_.clock->now());
   if (!proposal) return;
   proposals_[{partition->topic_id(), partition->name().partition.v}] = {partition, std::move(*proposal)};
   arm_send();
@@ -186,7 +186,7 @@ void Replication::on_answer(const std::map<Key, Proposed>& asked,
       answer.partition_epoch = p.partition_epoch;
       answer.isr = p.isr;
     }
-    proposed.partition->on_isr_answer(answer, now);
+    proposed.partition->as_leader().on_isr_answer(answer, now);
   }
 }
 

@@ -51,7 +51,7 @@ class Replication {
   void lead(const PartitionRef& partition);
   /// The partition is neither led nor followed any more.
   void forget(const PartitionRef& partition);
-  /// Partition::tick() has an ISR proposal for the controller.
+  /// LeaderRole::tick() has an ISR proposal for the controller.
   void propose(const PartitionRef& partition);
   void close();
 

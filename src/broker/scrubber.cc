@@ -117,7 +117,7 @@ void Scrubber::step(io::Disk& disk, Lane& lane, Outcome& out) {
         lane.to_do.pop_back();
         lane.from = Offset(0);
       }
-      std::optional<log::ScrubTarget> target = lane.partition->scrub_target(lane.from);
+      std::optional<log::ScrubTarget> target = lane.partition->scrub().target(lane.from);
       if (!target) {
         lane.partition.reset();
         ++segments;  // a partition costs something, too
@@ -134,7 +134,7 @@ void Scrubber::step(io::Disk& disk, Lane& lane, Outcome& out) {
     out.bytes += s.bytes_read() - before;
     for (; lane.told < s.damaged().size(); ++lane.told) {
       const log::DamagedRange& range = s.damaged()[lane.told];
-      if (!lane.partition->note_damage(range, s.target().file)) continue;
+      if (!lane.partition->scrub().note_damage(range, s.target().file)) continue;
       ++out.damaged;
       out.errors.push_back(range.what);
     }
@@ -143,7 +143,7 @@ void Scrubber::step(io::Disk& disk, Lane& lane, Outcome& out) {
     } else if (!*done) {
       continue;
     } else if (!s.index_problem().empty()) {
-      const Status rebuilt = lane.partition->rebuild_indexes_of(s.target().base);
+      const Status rebuilt = lane.partition->scrub().rebuild_indexes_of(s.target().base);
       out.warnings.push_back(s.index_problem() + (rebuilt.ok() ? "; the indexes were made anew"
                                                                : "; " + rebuilt.error().message));
       if (rebuilt.ok()) ++out.rebuilt;

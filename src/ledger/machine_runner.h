@@ -144,7 +144,7 @@ class MachineRunner final
         done(Error(coordinator_code(open.code())));
       };
       ++opening_;
-      if (!partition_->wake(*env_.loop, then)) return;
+      if (!partition_->gate().wake(*env_.loop, then)) return;
       --opening_;
     }
     accept(request, context, std::move(done));
@@ -349,7 +349,7 @@ class MachineRunner final
         no_tick_before_ms_ = env_.clock->now().mono_ms + kRestartMs;
         if (state_ == State::active) arm_tick();
       };
-      if (!partition_->wake(*env_.loop, then)) return;
+      if (!partition_->gate().wake(*env_.loop, then)) return;
     }
     Output out;
     machine_->tick(env_.clock->now(), out);

@@ -27,11 +27,11 @@ LogCopy::LogCopy(io::Disk& disk, const io::Clock& clock, Trace trace, std::share
       id_(id),
       path_(io::join_path(
           to_.path, log::future_directory_name(partition_->name().topic, partition_->name().partition, id))) {
-  partition_->pause_compaction(true);
+  partition_->compaction().pause(true);
 }
 
 LogCopy::~LogCopy() {
-  partition_->pause_compaction(false);
+  partition_->compaction().pause(false);
 }
 
 // Makes this directory the valid one, even if the partition has another directory of the same name.
@@ -77,7 +77,7 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
   bool all = false;
   for (uint64_t copied = 0; !all && copied < bytes;) {
     if (to_.state) TRY(to_.state->may_append(Origin::client));
-    const uint64_t cuts = partition_->cuts();
+    const uint64_t cuts = partition_->log_exchange().cuts();
     if (log_ && cuts != cuts_) drop();
     Offsets offsets;
     if (!log_) {
@@ -125,7 +125,7 @@ Result<bool> LogCopy::replace() {
   const std::string from = partition_->directory();
   const std::string left = io::join_path(
       from, log::deleted_directory_name(partition_->name().topic, partition_->name().partition, id_));
-  TRY_ASSIGN(const bool replaced, partition_->replace_log(*log_, to_, cuts_, left));
+  TRY_ASSIGN(const bool replaced, partition_->log_exchange().replace_log(*log_, to_, cuts_, left));
   if (!replaced) return false;
   log_.reset();
   left_ = left;

@@ -4,7 +4,7 @@
 // The copy is a separate log in `<topic>-<n>.<id>-future`. It is filled like a follower's log: with whole
 // batches, read up to the log end offset with verified checksums. It is started again if the partition's log
 // is truncated, or if retention removes records that were not copied yet. When the copy is complete,
-// Partition::replace_log() exchanges the two.
+// LogExchange::replace_log() exchanges the two.
 //
 // Every call blocks; call them on the disk's pool, one at a time. bytes() and end() may be called from any
 // thread.

@@ -1,88 +1,92 @@
-// Compaction of one partition: the steps of a run. The lock is held only while files are renamed.
-#include "partition/partition.h"
-#include "partition/partition_notices.h"
+#include "partition/partition_compaction.h"
+
+#include <utility>
+
+#include "partition/group_commit.h"
+#include "partition/local_replica.h"
 
 namespace millrace::partition {
 
-Result<log::CompactionNeed> Partition::compaction_need(Now now) {
+Result<log::CompactionNeed> PartitionCompaction::need(Now now) {
   std::unique_ptr<log::Log> copy;
   Offset stable;
   {
-    const std::lock_guard lock(mutex_);
-    if (const ErrorCode why = hosting_locked(); why != ErrorCode::none) return why;
+    const std::lock_guard lock(local_.mutex());
+    if (const ErrorCode why = local_.hosting_locked(); why != ErrorCode::none) return why;
     // A log at rest that may need compaction is opened by housekeeping (keep_house).
-    if (!log_ || compaction_paused_) return log::CompactionNeed();
+    if (!log_ || paused_) return log::CompactionNeed();
     TRY(log_->roll_overdue(now));
-    stable = log_->last_stable_offset(offsets_locked().high_watermark);
+    stable = log_->last_stable_offset(local_.offsets_locked().high_watermark);
     copy = log_->copy();
   }
-  Result<log::CompactionNeed> need = copy->compaction_need(now, stable);
-  const std::lock_guard lock(mutex_);
-  if (log_) take_over_locked(*copy);
-  return need;
+  Result<log::CompactionNeed> found = copy->compaction_need(now, stable);
+  const std::lock_guard lock(local_.mutex());
+  if (log_) log_.take_over(*copy);
+  return found;
 }
 
-Result<std::unique_ptr<log::Compaction>> Partition::begin_compaction(const log::CompactionLimits& limits,
-                                                                     Now now) {
+Result<std::unique_ptr<log::Compaction>> PartitionCompaction::begin(const log::CompactionLimits& limits,
+                                                                    Now now) {
   std::unique_ptr<log::Log> copy;
   Offset stable;
   {
-    const std::lock_guard lock(mutex_);
-    if (const ErrorCode why = hosting_locked(); why != ErrorCode::none) return why;
-    if (!log_ || compaction_paused_) return std::unique_ptr<log::Compaction>();
-    if (log_->failed()) return Error(ErrorCode::kafka_storage_error, name_.text());
-    stable = log_->last_stable_offset(offsets_locked().high_watermark);
+    const std::lock_guard lock(local_.mutex());
+    if (const ErrorCode why = local_.hosting_locked(); why != ErrorCode::none) return why;
+    if (!log_ || paused_) return std::unique_ptr<log::Compaction>();
+    if (log_->failed()) return Error(ErrorCode::kafka_storage_error, log_.name().text());
+    stable = log_->last_stable_offset(local_.offsets_locked().high_watermark);
     copy = log_->copy();
   }
   TRY_ASSIGN(log::CompactionPlan plan, copy->plan_compaction(now, stable));
   if (plan.sources.empty()) return std::unique_ptr<log::Compaction>();
   {
-    const std::lock_guard lock(mutex_);
-    if (!log_) return Error(ErrorCode::cancelled, name_.text() + ": was closed");
-    take_over_locked(*copy);
+    const std::lock_guard lock(local_.mutex());
+    if (!log_) return Error(ErrorCode::cancelled, log_.name().text() + ": was closed");
+    log_.take_over(*copy);
     TRY(log_->add_producers(plan));
   }
-  return std::make_unique<log::Compaction>(*env_.disk, std::move(plan), limits);
+  return std::make_unique<log::Compaction>(*local_.env().disk, std::move(plan), limits);
 }
 
-Result<bool> Partition::compact(log::Compaction& run, uint64_t bytes, Now now) {
+Result<bool> PartitionCompaction::compact(log::Compaction& run, uint64_t bytes, Now now) {
   Result<log::Compaction::State> state = compact_step(run, bytes, now);
   {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(local_.mutex());
     compacting_ = false;
   }
   if (state.ok()) {
     if (*state != log::Compaction::State::done) return true;
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(local_.mutex());
     if (log_ && !log_->closed() && log_->generation() == run.plan().generation)
       log_->set_cleaned_end(run.cleaned_end());
-    changed_ = true;
+    log_.mark_changed();
     return false;
   }
   run.abandon();
   Notices notices;
   Error error = state.error();
   {
-    const std::lock_guard lock(mutex_);
-    forget_verified_locked();
+    const std::lock_guard lock(local_.mutex());
+    log_.forget_verified();
     if (!log_ || log_->closed() || log_->generation() != run.plan().generation) {
       // The data that was read may have been truncated meanwhile, so the error says nothing about the log.
-      error = Error(ErrorCode::cancelled, name_.text() + ": closed or truncated under compaction");
+      error = Error(ErrorCode::cancelled, log_.name().text() + ": closed or truncated under compaction");
     } else if (log_->failed() || run.write_failed()) {
-      fail_locked(error, notices);
+      local_.fail_locked(error, notices);
     }
   }
-  tell(std::move(notices));
+  local_.notify(std::move(notices));
   return error;
 }
 
-Result<log::Compaction::State> Partition::compact_step(log::Compaction& run, uint64_t bytes, Now now) {
+Result<log::Compaction::State> PartitionCompaction::compact_step(log::Compaction& run, uint64_t bytes,
+                                                                 Now now) {
   {
-    const std::lock_guard lock(mutex_);
-    if (hosting_locked() != ErrorCode::none || !log_ || log_->closed()) {
-      return Error(ErrorCode::cancelled, name_.text() + ": does not serve");
+    const std::lock_guard lock(local_.mutex());
+    if (local_.hosting_locked() != ErrorCode::none || !log_ || log_->closed()) {
+      return Error(ErrorCode::cancelled, log_.name().text() + ": does not serve");
     }
-    if (compaction_paused_) return Error(ErrorCode::cancelled, name_.text() + ": is copied");
+    if (paused_) return Error(ErrorCode::cancelled, log_.name().text() + ": is copied");
     compacting_ = true;
   }
   TRY_ASSIGN(const log::Compaction::State state, run.step(bytes));
@@ -94,42 +98,41 @@ Result<log::Compaction::State> Partition::compact_step(log::Compaction& run, uin
 
 // While files are exchanged, the data directory's journal takes no records of this partition: after a crash
 // it would write them to their old position, where another segment may be by then.
-Status Partition::swap_in(const log::Compaction& run, Now now) {
-  {
-    const std::lock_guard lock(mutex_);
-    out_of_journal_ = true;
-  }
+Status PartitionCompaction::swap_in(const log::Compaction& run, Now now) {
+  commit_.bypass_journal(true);
   Notices notices;
   const Status swapped = exchange_files(run, now, notices);
-  {
-    const std::lock_guard lock(mutex_);
-    out_of_journal_ = false;
-  }
-  tell(std::move(notices));
+  commit_.bypass_journal(false);
+  local_.notify(std::move(notices));
   return swapped;
 }
 
-Status Partition::exchange_files(const log::Compaction& run, Now now, Notices& notices) {
-  const Error closed(ErrorCode::cancelled, name_.text() + ": was closed");
+Status PartitionCompaction::exchange_files(const log::Compaction& run, Now now, Notices& notices) {
+  const Error closed(ErrorCode::cancelled, log_.name().text() + ": was closed");
   {
-    const std::lock_guard files(files_mutex_);
-    if (is_journaled()) {
-      TRY(sync_held(log::SyncScope::records, notices));
-      TRY(home().shared_sync->leave(log::partition_directory_name(name_.topic, name_.partition), {}));
+    const std::lock_guard files(local_.files_mutex());
+    if (log_.is_journaled()) {
+      TRY(commit_.sync_held(log::SyncScope::records, notices));
+      TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));
     }
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(local_.mutex());
     if (!log_) return closed;
     TRY(log_->begin_swap(run.ready()));
   }
   // After a crash from here on, the next start completes the swap. The old segments may be removed only when
   // the new names are on disk.
-  const Status synced = env_.disk->sync_directory(run.plan().directory);
+  const Status synced = local_.env().disk->sync_directory(run.plan().directory);
   // The files are renamed with the lock held, together with the change of the log's segment list: an index
   // that is opened by name must belong to its segment.
-  const std::lock_guard files(files_mutex_);
-  const std::lock_guard lock(mutex_);
+  const std::lock_guard files(local_.files_mutex());
+  const std::lock_guard lock(local_.mutex());
   if (!log_) return closed;
   return log_->finish_swap(run.ready(), synced, now);
+}
+
+void PartitionCompaction::pause(bool paused) {
+  const std::lock_guard lock(local_.mutex());
+  paused_ = paused;
 }
 
 }  // namespace millrace::partition

@@ -1,50 +1,55 @@
-// The part of Partition that the background scrub uses.
-#include "partition/partition.h"
+#include "partition/partition_scrub.h"
+
+#include <utility>
+
+#include "partition/local_replica.h"
+#include "partition/log_rest.h"
 
 namespace millrace::partition {
 
-std::optional<log::ScrubTarget> Partition::scrub_target(Offset from) {
+std::optional<log::ScrubTarget> PartitionScrub::target(Offset from) {
   {
-    const std::lock_guard lock(mutex_);
-    if (rest_ && rest_->segments < 2) return std::nullopt;  // only closed segments are scrubbed
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ && log_.outline().segments < 2) return std::nullopt;  // only closed segments are scrubbed
   }
-  if (!open().ok()) return std::nullopt;  // open() has logged the reason
-  const std::lock_guard lock(mutex_);
+  if (!rest_.open().ok()) return std::nullopt;  // open() has logged the reason
+  const std::lock_guard lock(local_.mutex());
   if (!log_) return std::nullopt;
   return log_->scrub_target(from);
 }
 
-bool Partition::note_damage(log::DamagedRange range, const std::shared_ptr<const io::File>& file) {
-  const std::lock_guard lock(mutex_);
+bool PartitionScrub::note_damage(log::DamagedRange range, const std::shared_ptr<const io::File>& file) {
+  const std::lock_guard lock(local_.mutex());
   const bool noted = log_ && log_->note_damage(std::move(range), file);
-  if (noted) mark_damaged();
+  if (noted) log_.mark_damaged();
   return noted;
 }
 
 // Reads the whole segment from a copy of the log. The index files are replaced only if the segment has not
 // been exchanged meanwhile.
-Status Partition::rebuild_indexes_of(Offset base) {
+Status PartitionScrub::rebuild_indexes_of(Offset base) {
   std::unique_ptr<log::Log> copy;
   {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(local_.mutex());
     if (!log_ || log_->closed()) return {};
     copy = log_->copy();
   }
   TRY(copy->rebuild_indexes_of(base));
-  const std::lock_guard files(files_mutex_);
+  const std::lock_guard files(local_.files_mutex());
   {
-    const std::lock_guard lock(mutex_);
-    if (removed_ || !log_ || log_->version() != copy->version() || log_->file_of(base) != copy->file_of(base))
+    const std::lock_guard lock(local_.mutex());
+    if (log_.removed() || !log_ || log_->version() != copy->version() ||
+        log_->file_of(base) != copy->file_of(base))
       return {};
   }
   TRY(copy->replace_index_files_of(base));
-  const std::lock_guard lock(mutex_);
-  if (log_) take_over_locked(*copy);
+  const std::lock_guard lock(local_.mutex());
+  if (log_) log_.take_over(*copy);
   return {};
 }
 
-size_t Partition::damaged_ranges() const {
-  const std::lock_guard lock(mutex_);
+size_t PartitionScrub::damaged_ranges() const {
+  const std::lock_guard lock(local_.mutex());
   return log_ ? log_->damaged_ranges() : 0;
 }
 

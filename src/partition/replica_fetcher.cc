@@ -46,7 +46,7 @@ void ReplicaFetcher::close() {
     self->closed_ = true;
     if (self->timer_ != 0) self->env_.loop->cancel(self->timer_);
     self->timer_ = 0;
-    for (auto& [tag, e] : self->entries_) e.partition->set_fetcher(nullptr, 0);
+    for (auto& [tag, e] : self->entries_) e.partition->as_follower().set_fetcher(nullptr, 0);
     self->entries_.clear();
     self->tags_.clear();
     self->idle_.clear();
@@ -68,8 +68,8 @@ void ReplicaFetcher::do_follow(const std::shared_ptr<Partition>& partition) {
   e.owes = false;
   owing_.erase(tag);
   std::erase(forgotten_, key);
-  partition->set_fetcher(shared_from_this(), tag);
-  partition->sync_tail(*env_.loop);
+  partition->as_follower().set_fetcher(shared_from_this(), tag);
+  partition->group_commit().sync_tail(*env_.loop);
   if (!e.cutting) idle_.insert(tag);
   kick();
   pump();
@@ -189,7 +189,7 @@ void ReplicaFetcher::add(wire::FetchRequest& request, const Entry& e, bool bytes
 
 // Only replicas outside the ISR are throttled: producers wait for those in the ISR.
 bool ReplicaFetcher::is_throttled(const Entry& e) const {
-  return env_.throttle && env_.throttle->is_limited() && !e.partition->noted_in_sync() &&
+  return env_.throttle && env_.throttle->is_limited() && !e.partition->as_follower().noted_in_sync() &&
          e.partition->config()->throttled_as_follower.contains(e.key.second);
 }
 
@@ -205,10 +205,10 @@ bool ReplicaFetcher::fill(wire::FetchRequest& request) {
     e.throttled = is_throttled(e);
     const bool held_back = e.throttled && !env_.throttle->is_open(now.mono_ms);
     const std::optional<replica::FetchPosition> position =
-        held_back ? std::nullopt : e.partition->next_fetch(now, this);
+        held_back ? std::nullopt : e.partition->as_follower().next_fetch(now, this);
     if (!position) {
       next_ms = std::min(next_ms, held_back ? env_.throttle->open_at_mono_ms(now.mono_ms)
-                                            : e.partition->next_fetch_mono_ms());
+                                            : e.partition->as_follower().next_fetch_mono_ms());
       if (e.in_session) forgotten_.push_back(e.key);
       e.in_session = false;
       ++it;
@@ -223,7 +223,7 @@ bool ReplicaFetcher::fill(wire::FetchRequest& request) {
   for (const uint64_t tag : std::exchange(owing_, {})) {
     Entry& e = entries_.at(tag);
     if (!e.out) continue;
-    if (const auto position = e.partition->owed_durable_end(this)) {
+    if (const auto position = e.partition->as_follower().owed_durable_end(this)) {
       e.position = *position;
       asked.push_back(tag);
     }
@@ -352,14 +352,15 @@ void ReplicaFetcher::answered(uint64_t tag, const ReplicaAnswer& answer) {
   Entry& e = entries_.at(tag);
   e.out = false;
   ErrorCode problem = ErrorCode::none;
-  const auto followed = e.partition->on_replica_answer(answer, *env_.loop, env_.clock->now(), problem);
+  const auto followed =
+      e.partition->as_follower().on_replica_answer(answer, *env_.loop, env_.clock->now(), problem);
   uint64_t held_back = 0;
   if (problem != ErrorCode::none && problem != ErrorCode::network_exception &&
       complaints_.admit(env_.clock->now().mono_ms, held_back)) {
     env_.trace.info("{}: fetching from broker {}: {}", e.partition->name().text(), leader_.v,
                     error_name(problem));
   }
-  if (followed == Partition::Followed::done) {
+  if (followed == Followed::done) {
     idle_.insert(tag);
     return;
   }
@@ -368,7 +369,7 @@ void ReplicaFetcher::answered(uint64_t tag, const ReplicaAnswer& answer) {
   if (std::exchange(e.in_session, false)) forgotten_.push_back(e.key);
   env_.disk->run_in(
       io::Lane::sync, *env_.loop,
-      [partition = e.partition, clock = env_.clock] { partition->cut_log(clock->now()); },
+      [partition = e.partition, clock = env_.clock] { partition->as_follower().cut_log(clock->now()); },
       [self = shared_from_this(), tag] {
         const auto it = self->entries_.find(tag);
         if (it == self->entries_.end()) return;
@@ -394,7 +395,7 @@ void ReplicaFetcher::nudge() {
   for (const uint64_t tag : tags) {
     Entry& e = entries_.at(tag);
     if (!e.out) continue;
-    const auto position = e.partition->owed_durable_end(this);
+    const auto position = e.partition->as_follower().owed_durable_end(this);
     if (!position) continue;
     e.position = *position;
     add(request, e, false);

@@ -41,7 +41,7 @@ void CommittedEnds::learn(const partition::Partition& partition, const Place& pl
   if (usage.role == partition::Partition::Role::leader && mark < committed) {
     // A replica that has everything below this mark, but not everything that was committed, must not join the
     // ISR yet.
-    const std::vector<partition::ReplicaState> replicas = partition.replica_states();
+    const std::vector<partition::ReplicaState> replicas = partition.as_leader().replica_states();
     const bool held_back = std::any_of(replicas.begin(), replicas.end(), [&](const auto& r) {
       return !r.in_sync && r.durable_end.v >= mark && r.durable_end.v < committed;
     });

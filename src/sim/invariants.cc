@@ -204,7 +204,7 @@ void Invariants::look_at_copies(const Reign& reign, const Uuid& topic, size_t nu
         fmt::format("replication: {} is committed up to {} by node {}, which has it on disk up to {}",
                     led.name().text(), committed, reign.leader, held));
   }
-  for (const partition::ReplicaState& r : led.replica_states()) {
+  for (const partition::ReplicaState& r : led.as_leader().replica_states()) {
     SimNode& holder = *nodes_[static_cast<size_t>(r.id.v) - 1];
     if (!r.in_sync || !holder.runs()) continue;
     const broker::PartitionRef* copy = holder.view().partition(topic, static_cast<int32_t>(number));

@@ -20,7 +20,7 @@ void StorageSim::delete_records(Slot& slot) {
     const int64_t low = slot.model.log_start;
     const int64_t before =
         dice_.percent(20) ? -1 : low + dice_.skewed(0, offsets->high_watermark.v + 1 - low);
-    const Result<Offset> start = slot.ref->delete_records(Offset(before));
+    const Result<Offset> start = slot.ref->retention().delete_records(Offset(before));
     say("{}: delete records before {}: {}", slot.name(), before,
         start.ok() ? fmt::format("starts at {}", start->v) : start.error().message);
     if (!start.ok()) {
@@ -82,7 +82,7 @@ void StorageSim::checkpoint() {
   loop_.in_tick([&] {
     for (const auto& slot : slots_) {
       if (!slot->ref) continue;
-      slot->ref->checkpoint(loop_);
+      slot->ref->group_commit().checkpoint(loop_);
       all->push_back(slot->ref);
     }
     disk_.run(
@@ -182,7 +182,7 @@ void StorageSim::compact(Slot& slot) {
   if (!slot.ref || !slot.config->log.compact_policy) return;
   slot.committed = std::max(slot.committed, slot.ref->usage().offsets.high_watermark.v);
   if (!slot.compaction) {
-    const Result<log::CompactionNeed> need = slot.ref->compaction_need(clock_.now());
+    const Result<log::CompactionNeed> need = slot.ref->compaction().need(clock_.now());
     if (!need.ok()) {
       (void)judge_error(slot, need.error(), "looking at what is dirty");
       return;
@@ -191,7 +191,7 @@ void StorageSim::compact(Slot& slot) {
     limits.map_bytes = static_cast<size_t>(dice_.skewed(16 * 1024, 256 * 1024));
     limits.read_bytes = static_cast<size_t>(dice_.skewed(1024, 64 * 1024));
     if (options_.bugs.count_from_writing) slot.ref->configure(given_config(slot), 1);
-    Result<std::unique_ptr<log::Compaction>> begun = slot.ref->begin_compaction(limits, clock_.now());
+    Result<std::unique_ptr<log::Compaction>> begun = slot.ref->compaction().begin(limits, clock_.now());
     if (!begun.ok()) {
       (void)judge_error(slot, begun.error(), "beginning compaction");
       return;
@@ -205,8 +205,8 @@ void StorageSim::compact(Slot& slot) {
   bool swapped = false, done = false;
   for (int64_t steps = dice_.between(1, 12); steps > 0 && slot.compaction; --steps) {
     const uint32_t before = slot.compaction->stats().segments_after;
-    const Result<bool> more =
-        slot.ref->compact(*slot.compaction, static_cast<uint64_t>(dice_.skewed(1, 64 * 1024)), clock_.now());
+    const Result<bool> more = slot.ref->compaction().compact(
+        *slot.compaction, static_cast<uint64_t>(dice_.skewed(1, 64 * 1024)), clock_.now());
     if (!more.ok()) {
       say("{}: compaction: {}", slot.name(), more.error().message);
       slot.compaction = nullptr;
@@ -259,7 +259,7 @@ void StorageSim::scrub(Slot& slot) {
   const bool healthy = !slot.model.damaged && !faulty(slot);
   Offset from(0);
   while (ok() && !disk_.power_is_out()) {
-    const std::optional<log::ScrubTarget> target = slot.ref->scrub_target(from);
+    const std::optional<log::ScrubTarget> target = slot.ref->scrub().target(from);
     if (!target) return;
     from = target->next_base;
     log::SegmentScrub run(disk_, *target);
@@ -276,12 +276,12 @@ void StorageSim::scrub(Slot& slot) {
     for (const log::DamagedRange& range : run.damaged()) {
       if (healthy) fail("{}: scrub: {}", slot.name(), range.what);
       saw("damage found by scrub");
-      (void)slot.ref->note_damage(range, target->file);
+      (void)slot.ref->scrub().note_damage(range, target->file);
     }
     if (run.index_problem().empty()) continue;
     if (healthy && !slot.model.suspect) fail("{}: scrub: {}", slot.name(), run.index_problem());
     saw("index made anew by scrub");
-    if (const Status made = slot.ref->rebuild_indexes_of(target->base); !made.ok())
+    if (const Status made = slot.ref->scrub().rebuild_indexes_of(target->base); !made.ok())
       (void)judge_error(slot, made.error(), "making an index anew");
   }
 }

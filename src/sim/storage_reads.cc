@@ -201,7 +201,7 @@ void StorageSim::look_up(Slot& slot) {
   loop_.in_tick([&] {
     const Result<partition::Offsets> offsets = slot.ref->offsets(check);
     const auto answer =
-        slot.ref->offset_for_timestamp(timestamp, partition::Isolation::read_uncommitted, check);
+        slot.ref->lookup().offset_for_timestamp(timestamp, partition::Isolation::read_uncommitted, check);
     if (!answer.ok()) {
       (void)judge_error(slot, answer.error(), "a look-up by timestamp");
       return;
@@ -226,10 +226,10 @@ void StorageSim::look_up(Slot& slot) {
     // Epochs: every batch of a later epoch lies at or beyond the end of this one.
     if (slot.follows) return;
     const int32_t asked = static_cast<int32_t>(dice_.between(0, slot.leader_epoch));
-    auto end = slot.ref->end_offset_for_epoch(LeaderEpoch(asked), {});
+    auto end = slot.ref->lookup().end_offset_for_epoch(LeaderEpoch(asked), {});
     if (end.ok() && !*end) {
       (void)slot.ref->open();
-      end = slot.ref->end_offset_for_epoch(LeaderEpoch(asked), {});
+      end = slot.ref->lookup().end_offset_for_epoch(LeaderEpoch(asked), {});
     }
     if (!end.ok()) {
       (void)judge_error(slot, end.error(), "a look-up by epoch");

@@ -140,8 +140,9 @@ void StorageSim::replicate(Slot& slot) {
     return;
   }
   if (options_.bugs.cut_to_mark && slot.ref->role() == Partition::Role::follower && dice_.percent(20))
-    (void)slot.ref->truncate_to(slot.ref->usage().offsets.high_watermark, clock_.now());
-  const std::optional<replica::FetchPosition> position = slot.ref->next_fetch(clock_.now(), nullptr);
+    (void)slot.ref->truncation().truncate_to(slot.ref->usage().offsets.high_watermark, clock_.now());
+  const std::optional<replica::FetchPosition> position =
+      slot.ref->as_follower().next_fetch(clock_.now(), nullptr);
   if (!position) return;
   PartitionModel& model = slot.model;
   if (position->fetch_offset.v != model.end()) {
@@ -190,18 +191,19 @@ void StorageSim::replicate(Slot& slot) {
   }
   const bool failed_before = slot.failed;
   ErrorCode problem = ErrorCode::none;
-  Partition::Followed followed = Partition::Followed::done;
-  loop_.in_tick([&] { followed = slot.ref->on_replica_answer(answer, loop_, clock_.now(), problem); });
-  if (followed == Partition::Followed::cut) {
+  partition::Followed followed = partition::Followed::done;
+  loop_.in_tick(
+      [&] { followed = slot.ref->as_follower().on_replica_answer(answer, loop_, clock_.now(), problem); });
+  if (followed == partition::Followed::cut) {
     cut_as_told(slot, answer, given);
     return;
   }
-  if (followed == Partition::Followed::start_moved) {
+  if (followed == partition::Followed::start_moved) {
     const int64_t start = slot.ref->usage().offsets.log_start.v;
     if (start > answer.log_start.v)
       return fail("{}: starts at {}, the leader at {}", slot.name(), start, answer.log_start.v);
     model.log_start = start;  // may not be durable yet
-    slot.ref->cut_log(clock_.now());
+    slot.ref->as_follower().cut_log(clock_.now());
     if (!disk_.power_is_out() && !faulty(slot)) model.promised_start = std::max(model.promised_start, start);
   }
   const Partition::Usage usage = slot.ref->usage();
@@ -276,7 +278,7 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     slot.restarting = true;
     model.promised = model.promised_start = 0;
   }
-  slot.ref->cut_log(clock_.now());
+  slot.ref->as_follower().cut_log(clock_.now());
   if (disk_.power_is_out()) {
     if (given.empty()) return;
     model.restart_at(shared);

@@ -74,7 +74,8 @@ Status StorageSim::wake(Slot& slot) {
   saw("log woken");
   auto told = std::make_shared<std::optional<Status>>();
   bool awake = false;
-  loop_.in_tick([&] { awake = slot.ref->wake(loop_, [told](const Status& outcome) { *told = outcome; }); });
+  loop_.in_tick(
+      [&] { awake = slot.ref->gate().wake(loop_, [told](const Status& outcome) { *told = outcome; }); });
   const int64_t deadline = scheduler_.now_us() + 60'000'000;
   while (!awake && !*told && ok() && !disk_.power_is_out() && scheduler_.run_one(deadline)) {
   }

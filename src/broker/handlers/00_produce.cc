@@ -361,7 +361,7 @@ class ProduceRun {
  private:
   const PartitionRef* sleeping_partition(const meta::Topic* known, int32_t index) const {
     const PartitionRef* p = known == nullptr ? nullptr : call_.view().partition(known->id, index);
-    return p == nullptr || (*p)->awake_for(call_.loop()) ? nullptr : p;
+    return p == nullptr || (*p)->gate().awake_for(call_.loop()) ? nullptr : p;
   }
   bool refused_with_another(uint64_t tag, const wire::ProduceRequest::PartitionProduceData& p) {
     if (call_.shard().refused_batches.empty()) return false;
@@ -408,7 +408,7 @@ class PendingProduce final : public partition::CommitWaiter,
       const PartitionRef partition = s.partition;
       auto kept = std::make_shared<SleepingProduce>(std::move(s));
       const auto go_on = [self = shared_from_this(), kept](const Status& open) { self->go_on(*kept, open); };
-      if (partition->wake(loop(), go_on)) go_on({});
+      if (partition->gate().wake(loop(), go_on)) go_on({});
     }
     if (!answered_) start_timer(std::max(produce_.timeout_ms, 0));
   }

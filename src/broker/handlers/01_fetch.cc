@@ -63,7 +63,7 @@ struct FetchEntry {
   ErrorCode error = ErrorCode::none;
   partition::Offsets offsets{};
   bool known_offsets = false;
-  std::optional<partition::Partition::EpochEnd> diverging;
+  std::optional<log::EpochEnd> diverging;
   partition::Fetched found;
   size_t ready = 0;       // bytes that count towards min_bytes
   size_t cold_limit = 0;  // bytes to read from the medium; 0: none
@@ -200,7 +200,7 @@ class FetchRun final : public partition::DataWaiter,
       for (size_t i = 0; i < entries_.size(); ++i) {
         FetchEntry& e = entries_[i];
         if (!e.partition || e.refused || by_session_) continue;
-        e.watch = replica_ >= 0 ? e.partition->watch_as_replica(shared_from_this(), i)
+        e.watch = replica_ >= 0 ? e.partition->as_leader().watch_as_replica(shared_from_this(), i)
                                 : e.partition->watch(shared_from_this(), i);
       }
       if (replica_ >= 0) call_.shard().parked_replicas[replica_] = weak_from_this();
@@ -411,9 +411,10 @@ class FetchRun final : public partition::DataWaiter,
     fetch.last_fetched_epoch = LeaderEpoch(p.last_fetched_epoch);
     fetch.log_start = Offset(p.log_start_offset);
     // The partition may only just have got other replicas. The follower is refused and asks again.
-    if (e.partition->needs_opening()) (void)e.partition->wake(loop(), [](const Status&) {});
+    if (e.partition->needs_opening()) (void)e.partition->gate().wake(loop(), [](const Status&) {});
     bool proposes = false;
-    const replica::FetchOutcome outcome = e.partition->on_replica_fetch(fetch, call_.now(), proposes);
+    const replica::FetchOutcome outcome =
+        e.partition->as_leader().on_replica_fetch(fetch, call_.now(), proposes);
     if (proposes) call_.broker().on_isr_proposal(e.partition);
     if (outcome.accepted()) return;
     e.refused = true;
@@ -433,7 +434,7 @@ class FetchRun final : public partition::DataWaiter,
   }
 
   void prefer(FetchEntry& e, const meta::Topic& topic) {
-    const std::vector<partition::ReplicaState> states = e.partition->replica_states();
+    const std::vector<partition::ReplicaState> states = e.partition->as_leader().replica_states();
     const auto offsets = e.partition->offsets();
     if (states.empty() || !offsets.ok()) return;
     const meta::Image& image = *call_.view().image;
@@ -504,14 +505,14 @@ class FetchRun final : public partition::DataWaiter,
   bool diverges(FetchEntry& e) {
     // A follower may be behind the leader: epochs that it lacks are no divergence.
     if (e.partition->role() == partition::Partition::Role::follower) return false;
-    const auto known = e.partition->end_offset_for_epoch(e.last_fetched_epoch, e.check);
+    const auto known = e.partition->lookup().end_offset_for_epoch(e.last_fetched_epoch, e.check);
     if (!known.ok()) {
       e.error = known.code();
       return true;
     }
     e.at_rest = !*known;
     if (e.at_rest) return true;
-    const partition::Partition::EpochEnd& end = **known;
+    const log::EpochEnd& end = **known;
     if (end.epoch == kNoLeaderEpoch) {
       e.error = ErrorCode::offset_out_of_range;
       return true;

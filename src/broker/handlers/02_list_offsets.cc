@@ -79,12 +79,13 @@ ListAnswer answer_one(const ListRequest& request, int16_t version, Now now,
   }
   if (asked.timestamp == kEarliest || asked.timestamp == kEarliestLocal) {
     a.offset = offsets->log_start.v;
-    a.leader_epoch = partition->epoch_of(offsets->log_start).v;
+    a.leader_epoch = partition->lookup().epoch_of(offsets->log_start).v;
     return a;
   }
-  const Result<partition::Partition::TimestampAnswer> found =
-      asked.timestamp == kMaxTimestamp ? partition->offset_of_max_timestamp(isolation, check)
-                                       : partition->offset_for_timestamp(asked.timestamp, isolation, check);
+  const Result<partition::TimestampAnswer> found =
+      asked.timestamp == kMaxTimestamp
+          ? partition->lookup().offset_of_max_timestamp(isolation, check)
+          : partition->lookup().offset_for_timestamp(asked.timestamp, isolation, check);
   if (!found.ok()) return list_refused(asked.partition_index, found.code());
   // The record may be one that an earlier leader committed, above the high watermark that this leader knows.
   if (!offsets->end_known && (found->offset < Offset(0) || asked.timestamp == kMaxTimestamp))

@@ -39,7 +39,7 @@ Result<std::pair<PartitionRef, Offset>> delete_one(const DeleteRecordsJob& job, 
   if (is_internal_topic(topic)) return ErrorCode::invalid_topic_exception;
   const std::shared_ptr<const partition::PartitionConfig> config = (*found)->config();
   if (config->log.compact_policy && !config->log.delete_policy) return ErrorCode::policy_violation;
-  TRY_ASSIGN(const Offset start, (*found)->delete_records(Offset(offset)));
+  TRY_ASSIGN(const Offset start, (*found)->retention().delete_records(Offset(offset)));
   return std::pair(*found, start);
 }
 
@@ -67,7 +67,7 @@ void run_delete_records(DeleteRecordsJob& job) {
 void await_replicas(const std::shared_ptr<DeleteRecordsJob>& job) {
   const bool over = !job->call->connected() || job->call->now().mono_ms >= job->deadline_ms;
   std::erase_if(job->awaited, [&](const DeleteRecordsJob::Awaited& a) {
-    const Result<Offset> least = a.replica->log_start_of_isr();
+    const Result<Offset> least = a.replica->as_leader().log_start_of_isr();
     if (least.ok() && *least >= a.start) return true;
     if (least.ok() && !over) return false;
     auto& answer = job->response.topics[a.topic].partitions[a.partition];

@@ -29,8 +29,8 @@ std::optional<EpochEndAnswer> answer_epoch_end(const EpochEndsJob& job, const me
     return answer;
   }
   const auto ask = [&] {
-    return (*found)->end_offset_for_epoch(LeaderEpoch(asked.leader_epoch),
-                                          {LeaderEpoch(asked.current_leader_epoch)});
+    return (*found)->lookup().end_offset_for_epoch(LeaderEpoch(asked.leader_epoch),
+                                                   {LeaderEpoch(asked.current_leader_epoch)});
   };
   auto end = ask();
   if (end.ok() && !*end && may_block) {

@@ -30,13 +30,13 @@ void refuse_producers(ProducersOfPartition& answer, ErrorCode code, std::string 
 void run_describe_producers(ProducersJob& job) {
   for (const ProducersJob::Asked& asked : job.asked) {
     ProducersOfPartition& answer = job.response.topics[asked.topic].partitions[asked.partition];
-    const auto producers = asked.replica->producers();
+    const auto producers = asked.replica->lookup().producers();
     if (!producers.ok()) {
       refuse_producers(answer, producers.code(), producers.error().message);
       continue;
     }
     answer.active_producers.reserve(producers->size());
-    for (const partition::Partition::ActiveProducer& p : *producers) {
+    for (const partition::ActiveProducer& p : *producers) {
       answer.active_producers.push_back({p.id.v, p.epoch.v, p.last_sequence, p.last_timestamp_ms,
                                          p.coordinator_epoch, p.txn_first_offset.v});
     }

@@ -131,7 +131,7 @@ TEST_CASE("an ISR that is too small commits nothing, and is not waited for", "[e
   alone.replicas = 2;
   alone.partition_epoch = 1;
   alone.brokers = {{BrokerId(1), BrokerEpoch(11), true}, {BrokerId(2), BrokerEpoch(12), true}};
-  r.loop.in_tick([&] { REQUIRE(r.doors[0].partition->on_assignment(alone)); });
+  r.loop.in_tick([&] { REQUIRE(r.doors[0].partition->as_leader().on_assignment(alone)); });
   CHECK(r.answer_of(r.list({kLatest})).offset == 0);
 }
 

@@ -24,7 +24,7 @@ struct HandOverRig : partition::rig::Rig {
     loop.in_tick([&] { hand_over.begin({partition}, [this] { ++began; }); });
   }
   void ask() {
-    CHECK_FALSE(partition->wake(loop, [this](const Status& open) { went_on += open.ok() ? 1 : 0; }));
+    CHECK_FALSE(partition->gate().wake(loop, [this](const Status& open) { went_on += open.ok() ? 1 : 0; }));
   }
   void pass(int64_t ms) {
     clock.advance(ms);

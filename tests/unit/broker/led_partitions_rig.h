@@ -64,7 +64,7 @@ struct LedPartitionsRig : BrokerRig {
   void follower_has(Offset end) {
     partition::Partition& p = *doors[0].partition;
     bool proposes = false;
-    const replica::FetchOutcome heard = p.on_replica_fetch(
+    const replica::FetchOutcome heard = p.as_leader().on_replica_fetch(
         {BrokerId(2), BrokerEpoch(12), LeaderEpoch(1), end, end, LeaderEpoch(1)}, clock.now(), proposes);
     REQUIRE(heard.accepted());
     loop.settle();

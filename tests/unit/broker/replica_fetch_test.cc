@@ -168,7 +168,7 @@ TEST_CASE("what moves a log's start, or ends a reign, is told like records", "[f
   REQUIRE(*rig.fetch({{3, 4, 4}}));
   const auto deleted = rig.fetch({});
   CHECK_FALSE(*deleted);
-  REQUIRE(rig.door(3).partition->delete_records(Offset(2)).ok());
+  REQUIRE(rig.door(3).partition->retention().delete_records(Offset(2)).ok());
   rig.loop.settle();
   REQUIRE(*deleted);
   CHECK(rig.named(**deleted) == std::vector<int32_t>{3});

@@ -94,7 +94,7 @@ TEST_CASE("the first fetch of another replica has a log at rest opened on the po
   both.replicas = 2;
   both.partition_epoch = 1;
   both.brokers = {{BrokerId(1), BrokerEpoch(11), true}, {BrokerId(2), BrokerEpoch(12), true}};
-  REQUIRE(r.door.partition->on_assignment(both));
+  REQUIRE(r.door.partition->as_leader().on_assignment(both));
   const auto fetch = [&] {
     wire::FetchRequest request;
     request.replica_state.replica_id = 2;

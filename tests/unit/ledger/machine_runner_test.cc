@@ -248,7 +248,7 @@ TEST_CASE("a log of many steps is read whole, from its start", "[ledger]") {
     CHECK(r.runner->machine()->sums == sums);
   }
   SECTION("what was deleted is not read") {
-    REQUIRE(r.partition->delete_records(Offset(290)).ok());
+    REQUIRE(r.partition->retention().delete_records(Offset(290)).ok());
     r.start();
     int64_t total = 0;
     for (const auto& [name, sum] : r.runner->machine()->sums) total += sum;

@@ -158,7 +158,7 @@ TEST_CASE("a log that is cut while it is read is not damaged", "[cold]") {
     if (op != test::DiskOp::read || path != r.log_file() || ++reads != last) return ErrorCode::none;
     // Another one leads, and this one follows, while the disk is slow.
     r.partition->stop(ErrorCode::not_leader_or_follower);
-    REQUIRE(r.partition->truncate_to(Offset(1), r.clock.now()).ok());
+    REQUIRE(r.partition->truncation().truncate_to(Offset(1), r.clock.now()).ok());
     return ErrorCode::none;
   };
   REQUIRE(r.fetch_cold(Offset(0)).ok());

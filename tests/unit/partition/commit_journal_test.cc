@@ -388,11 +388,11 @@ TEST_CASE("a truncation is recorded before it is done, and appends go on", "[jou
   r.lead();
   for (int i = 0; i < 4; ++i) (void)r.append({.count = 5});
   r.settle_all();
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   r.settle_all();
   r.loop.in_tick([&] { r.partition->stop(ErrorCode::not_leader_or_follower); });
   SECTION("whole") {
-    REQUIRE(r.partition->truncate_to(Offset(12), r.clock.now()).ok());  // inside the third batch
+    REQUIRE(r.partition->truncation().truncate_to(Offset(12), r.clock.now()).ok());  // inside the third batch
     CHECK(r.partition->usage().offsets.log_end == Offset(10));
     r.files.crash();  // at once
     r.partition.reset();
@@ -405,7 +405,7 @@ TEST_CASE("a truncation is recorded before it is done, and appends go on", "[jou
     r.files.fault = [](test::DiskOp op, const std::string& path) {
       return op == test::DiskOp::truncate && path.ends_with(".log") ? ErrorCode::io_error : ErrorCode::none;
     };
-    CHECK_FALSE(r.partition->truncate_to(Offset(12), r.clock.now()).ok());
+    CHECK_FALSE(r.partition->truncation().truncate_to(Offset(12), r.clock.now()).ok());
     r.files.fault = nullptr;
     r.files.crash();
     r.partition.reset();
@@ -414,7 +414,7 @@ TEST_CASE("a truncation is recorded before it is done, and appends go on", "[jou
   SECTION("nothing is cut when the commit file cannot be written") {
     const Bytes before = r.files.content(r.log_file());
     r.files.capacity = r.files.used();
-    CHECK(r.partition->truncate_to(Offset(12), r.clock.now()).code() == ErrorCode::no_space);
+    CHECK(r.partition->truncation().truncate_to(Offset(12), r.clock.now()).code() == ErrorCode::no_space);
     CHECK(r.files.content(r.log_file()) == before);
     CHECK(r.partition->usage().offsets.log_end == Offset(20));
   }
@@ -427,13 +427,13 @@ TEST_CASE("a truncation is recorded before it is done, and appends go on", "[jou
         const bool chosen = op == test::DiskOp::write && path.ends_with("commit-file") && writes++ == failing;
         return chosen ? ErrorCode::no_space : ErrorCode::none;
       };
-      if (r.partition->restart_at(Offset(100), r.clock.now()).ok()) break;
+      if (r.partition->truncation().restart_at(Offset(100), r.clock.now()).ok()) break;
       CHECK(r.partition->usage().offsets.log_end == Offset(20));
     }
     CHECK(r.partition->usage().offsets.log_end == Offset(100));
   }
   SECTION("a fresh start") {
-    REQUIRE(r.partition->restart_at(Offset(100), r.clock.now()).ok());
+    REQUIRE(r.partition->truncation().restart_at(Offset(100), r.clock.now()).ok());
     REQUIRE(r.partition->lead({LeaderEpoch(6), {BrokerId(1)}, 1}).ok());
     CHECK(r.append().base_offset == Offset(100));
   }

@@ -29,7 +29,7 @@ struct CompactionRig : Rig {
     run_all();
   }
   std::unique_ptr<log::Compaction> begin() {
-    Result<std::unique_ptr<log::Compaction>> run = partition->begin_compaction({}, clock.now());
+    Result<std::unique_ptr<log::Compaction>> run = partition->compaction().begin({}, clock.now());
     REQUIRE(run.ok());
     return std::move(*run);
   }
@@ -57,7 +57,7 @@ struct CompactionRig : Rig {
 TEST_CASE("compaction goes step by step while clients write and read") {
   CompactionRig rig;
   rig.write(0, 60, 5);
-  const Result<log::CompactionNeed> need = rig.partition->compaction_need(rig.clock.now());
+  const Result<log::CompactionNeed> need = rig.partition->compaction().need(rig.clock.now());
   REQUIRE(need.ok());
   CHECK(need->dirty_ratio() == 1.0);
   const uint64_t before = rig.partition->usage().bytes;
@@ -65,7 +65,7 @@ TEST_CASE("compaction goes step by step while clients write and read") {
   REQUIRE(run != nullptr);
   int steps = 0;
   while (true) {
-    const Result<bool> more = rig.partition->compact(*run, 500, rig.clock.now());
+    const Result<bool> more = rig.partition->compaction().compact(*run, 500, rig.clock.now());
     REQUIRE(more.ok());
     if (!*more) break;
     rig.write(60 + steps, 61 + steps, 5);
@@ -75,7 +75,7 @@ TEST_CASE("compaction goes step by step while clients write and read") {
   CHECK(steps > 5);
   CHECK(rig.partition->usage().bytes < before);
   CHECK(rig.partition->usage().cleaned_end > Offset(40));
-  CHECK(rig.partition->compaction_need(rig.clock.now())->clean_bytes > 0);
+  CHECK(rig.partition->compaction().need(rig.clock.now())->clean_bytes > 0);
   CHECK(rig.high_watermark() == Offset(60 + steps));
   CHECK(rig.failures.empty());
 }
@@ -88,9 +88,9 @@ TEST_CASE("nothing dirty, nothing to do; not serving, nothing done") {
   const std::unique_ptr<log::Compaction> run = rig.begin();
   REQUIRE(run != nullptr);
   rig.partition->stop(ErrorCode::not_leader_or_follower);
-  CHECK(rig.partition->compact(*run, 1 << 20, rig.clock.now()).code() == ErrorCode::cancelled);
-  CHECK(rig.partition->begin_compaction({}, rig.clock.now()).code() == ErrorCode::not_leader_or_follower);
-  CHECK(rig.partition->compaction_need(rig.clock.now()).code() == ErrorCode::not_leader_or_follower);
+  CHECK(rig.partition->compaction().compact(*run, 1 << 20, rig.clock.now()).code() == ErrorCode::cancelled);
+  CHECK(rig.partition->compaction().begin({}, rig.clock.now()).code() == ErrorCode::not_leader_or_follower);
+  CHECK(rig.partition->compaction().need(rig.clock.now()).code() == ErrorCode::not_leader_or_follower);
 }
 
 TEST_CASE("damage leaves the partition serving") {
@@ -99,7 +99,7 @@ TEST_CASE("damage leaves the partition serving") {
   rig.files.flip_bit(kLogDirectory + "/00000000000000000000.log", 80, 1);
   const std::unique_ptr<log::Compaction> run = rig.begin();
   Result<bool> more = true;
-  while (more.ok() && *more) more = rig.partition->compact(*run, 500, rig.clock.now());
+  while (more.ok() && *more) more = rig.partition->compaction().compact(*run, 500, rig.clock.now());
   CHECK(more.code() == ErrorCode::corrupt);
   CHECK(rig.failures.empty());
   CHECK(rig.partition->offsets().ok());
@@ -115,7 +115,7 @@ TEST_CASE("a sync of compaction that fails takes the directory offline") {
       return at == op ? ErrorCode::io_error : ErrorCode::none;
     };
     Result<bool> more = true;
-    while (more.ok() && *more) more = rig.partition->compact(*run, 500, rig.clock.now());
+    while (more.ok() && *more) more = rig.partition->compaction().compact(*run, 500, rig.clock.now());
     CHECK(more.code() == ErrorCode::io_error);
     REQUIRE(rig.failures.size() == 1);
     CHECK(rig.failures[0].first == kHome);

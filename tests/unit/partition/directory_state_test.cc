@@ -85,7 +85,7 @@ TEST_CASE("a partition in a full directory: clients are refused before anything 
   CHECK(r.files.writes == writes);
   CHECK(r.append_as(Origin::broker).ok());
   CHECK(r.fetch(Offset(0)).size() == 1);
-  CHECK(r.partition->delete_records(Offset(1)).ok());
+  CHECK(r.partition->retention().delete_records(Offset(1)).ok());
   (void)r.state->note_room(1000, 1000, 100);
   CHECK(r.append_as(Origin::client).ok());
 }
@@ -137,12 +137,12 @@ TEST_CASE("a checkpoint that finds no space is made again, and nothing is fenced
   r.append();
   REQUIRE_FALSE(r.await_commit(Offset(2), 7));
   // The sync of everything fails at a small file while somebody waits for the records.
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   r.run_all();
   CHECK(r.waiter->commits == Told{{7, ErrorCode::none}});
   CHECK(r.failures.empty());
   full = false;
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   r.run_all();
   CHECK(r.partition->usage().recovery_point == Offset(2));
 }

@@ -144,7 +144,7 @@ TEST_CASE("durability=replicated: the checkpoint syncs what is dirty", "[flush]"
   (void)r.append();
   r.loop.advance(60'000);
   CHECK(r.partition->usage().durable_end == Offset(0));
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   r.run_all();
   CHECK(r.partition->usage().durable_end == Offset(1));
 }
@@ -153,7 +153,7 @@ TEST_CASE("a checkpoint under way does not hold up a group commit", "[flush]") {
   Rig r;
   r.lead();
   (void)r.append({}, false);
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   CHECK(r.disk.waiting() == 1);
   (void)r.append();
   CHECK_FALSE(r.await_commit(Offset(2), 1));

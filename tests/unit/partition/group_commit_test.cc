@@ -276,8 +276,8 @@ TEST_CASE("a partition that leads again commits what it held", "[partition]") {
   (void)r.append();
   r.run_all();
   CHECK(r.high_watermark() == Offset(2));
-  CHECK(r.partition->epoch_of(Offset(0)) == LeaderEpoch(5));
-  CHECK(r.partition->epoch_of(Offset(1)) == LeaderEpoch(6));
+  CHECK(r.partition->lookup().epoch_of(Offset(0)) == LeaderEpoch(5));
+  CHECK(r.partition->lookup().epoch_of(Offset(1)) == LeaderEpoch(6));
 }
 
 TEST_CASE("a new epoch of the same leader commits what waits", "[partition]") {
@@ -337,10 +337,10 @@ TEST_CASE("a failed sync takes the partition offline, once and for good", "[part
   CHECK(r.try_append({}, false).code() == ErrorCode::kafka_storage_error);
   CHECK(r.try_fetch(Offset(0)).code() == ErrorCode::kafka_storage_error);
   CHECK(r.partition->offsets().code() == ErrorCode::kafka_storage_error);
-  CHECK(r.partition->delete_records(Offset(0)).code() == ErrorCode::kafka_storage_error);
+  CHECK(r.partition->retention().delete_records(Offset(0)).code() == ErrorCode::kafka_storage_error);
   CHECK_FALSE(r.await_commit(Offset(1), 2));
   CHECK(r.waiter->commits.back() == std::pair<uint64_t, ErrorCode>{2, ErrorCode::request_timed_out});
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   r.loop.advance(1'000);
   r.run_all();
   CHECK(r.files.syncs == before + 1);
@@ -408,7 +408,7 @@ TEST_CASE("a checkpoint syncs the indexes too", "[partition]") {
   r.run_all();
   CHECK(r.partition->usage().durable_end == Offset(1));
   CHECK(r.partition->usage().recovery_point.v == 0);
-  r.loop.in_tick([&] { r.partition->checkpoint(r.loop); });
+  r.loop.in_tick([&] { r.partition->group_commit().checkpoint(r.loop); });
   r.run_all();
   CHECK(r.partition->usage().recovery_point.v == 1);
 }

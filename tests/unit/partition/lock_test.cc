@@ -55,7 +55,7 @@ struct LockRig : Rig {
       (void)partition->offsets();
       (void)partition->usage();
       (void)partition->leader_epoch();
-      (void)partition->tick(clock.now());
+      (void)partition->as_leader().tick(clock.now());
     }));
     if (asking_.back().wait_for(kPatience) != std::future_status::ready) held = std::move(operation);
   }
@@ -68,12 +68,13 @@ TEST_CASE("look-ups and reads of a cold log hold up nobody", "[lock]") {
   LockRig r;
   r.begin();
   SECTION("by time") {
-    const auto found = r.partition->offset_for_timestamp(1'700'000'000'000, Isolation::read_uncommitted, {});
+    const auto found =
+        r.partition->lookup().offset_for_timestamp(1'700'000'000'000, Isolation::read_uncommitted, {});
     REQUIRE(found.ok());
     CHECK(found->offset == Offset(0));
   }
   SECTION("of the greatest timestamp") {
-    REQUIRE(r.partition->offset_of_max_timestamp(Isolation::read_committed, {}).ok());
+    REQUIRE(r.partition->lookup().offset_of_max_timestamp(Isolation::read_committed, {}).ok());
   }
   SECTION("of records") {
     const auto read =
@@ -82,7 +83,7 @@ TEST_CASE("look-ups and reads of a cold log hold up nobody", "[lock]") {
     CHECK(read->bytes > 0);
   }
   SECTION("of indexes that are made anew") {
-    REQUIRE(r.partition->rebuild_indexes_of(Offset(0)).ok());
+    REQUIRE(r.partition->scrub().rebuild_indexes_of(Offset(0)).ok());
   }
   CHECK(r.held == "");
 }
@@ -94,7 +95,8 @@ TEST_CASE("what a look-up has loaded is kept", "[lock]") {
   REQUIRE(r.partition->needs_opening());
   REQUIRE(r.partition->open().ok());
   const auto look_up = [&] {
-    REQUIRE(r.partition->offset_for_timestamp(1'700'000'000'000, Isolation::read_uncommitted, {}).ok());
+    REQUIRE(
+        r.partition->lookup().offset_for_timestamp(1'700'000'000'000, Isolation::read_uncommitted, {}).ok());
   };
   look_up();
   std::string index;  // that is read once more
@@ -144,11 +146,11 @@ TEST_CASE("a log that is cut, closed or removed holds up nobody", "[lock]") {
   r.loop.in_tick([&] { r.partition->stop(ErrorCode::not_leader_or_follower); });
   SECTION("cut") {
     r.partition->follow(LeaderEpoch(6), BrokerId(2));
-    REQUIRE(r.partition->truncate_to(Offset(7), r.clock.now()).ok());
+    REQUIRE(r.partition->truncation().truncate_to(Offset(7), r.clock.now()).ok());
     CHECK(r.partition->usage().offsets.log_end == Offset(7));
   }
   SECTION("begun anew") {
-    REQUIRE(r.partition->restart_at(Offset(50), r.clock.now()).ok());
+    REQUIRE(r.partition->truncation().restart_at(Offset(50), r.clock.now()).ok());
     CHECK(r.partition->usage().offsets.log_end == Offset(50));
   }
   SECTION("closed") {
@@ -181,7 +183,7 @@ TEST_CASE("housekeeping holds up nobody", "[lock]") {
   SECTION("a checkpoint") {
     r.begin();
     (void)r.append();
-    r.partition->checkpoint(r.loop);
+    r.partition->group_commit().checkpoint(r.loop);
     r.run_all();
   }
   CHECK(r.held == "");
@@ -193,16 +195,16 @@ TEST_CASE("compaction holds up nobody", "[lock]") {
   r.config.log.delete_policy = false;
   r.share_syncs();  // which has to forget what it would put back
   r.begin();
-  const auto need = r.partition->compaction_need(r.clock.now());
+  const auto need = r.partition->compaction().need(r.clock.now());
   REQUIRE(need.ok());
   CHECK(need->dirty_bytes > 0);
-  auto begun = r.partition->begin_compaction({}, r.clock.now());
+  auto begun = r.partition->compaction().begin({}, r.clock.now());
   REQUIRE(begun.ok());
   REQUIRE(*begun);
   (void)r.append();
   r.run_all();
   while (true) {
-    const auto more = r.partition->compact(**begun, 1 << 20, r.clock.now());
+    const auto more = r.partition->compaction().compact(**begun, 1 << 20, r.clock.now());
     REQUIRE(more.ok());
     if (!*more) break;
   }
@@ -223,8 +225,8 @@ TEST_CASE("a log that is cut is not lost to whoever asks meanwhile", "[lock]") {
     // Another leader is elected, and read from, while the log is away.
     r.partition->follow(LeaderEpoch(7), BrokerId(3));
     CHECK(r.partition->leader_epoch() == LeaderEpoch(7));
-    CHECK_FALSE(r.partition->next_fetch(r.clock.now(), nullptr).has_value());
-    CHECK(r.partition->next_fetch_mono_ms() != kNoDeadline);
+    CHECK_FALSE(r.partition->as_follower().next_fetch(r.clock.now(), nullptr).has_value());
+    CHECK(r.partition->as_follower().next_fetch_mono_ms() != kNoDeadline);
     CHECK_FALSE(r.partition->resting().has_value());
     CHECK(r.partition->usage().recovery_point == Offset(0));  // a checkpoint of now promises nothing
     const EpochCheck any{kNoLeaderEpoch, true};
@@ -233,9 +235,9 @@ TEST_CASE("a log that is cut is not lost to whoever asks meanwhile", "[lock]") {
           ErrorCode::not_leader_or_follower);
     return ErrorCode::none;
   };
-  REQUIRE(r.partition->truncate_to(Offset(2), r.clock.now()).ok());
+  REQUIRE(r.partition->truncation().truncate_to(Offset(2), r.clock.now()).ok());
   REQUIRE(asked);
-  const auto position = r.partition->next_fetch(r.clock.now(), nullptr);
+  const auto position = r.partition->as_follower().next_fetch(r.clock.now(), nullptr);
   REQUIRE(position.has_value());
   CHECK(position->fetch_offset == Offset(2));
   CHECK(position->durable_end == Offset(2));

@@ -15,11 +15,12 @@ TEST_CASE("a partition that does not lead yet serves nothing", "[partition]") {
   CHECK(r.try_append().code() == ErrorCode::not_leader_or_follower);
   CHECK(r.try_fetch(Offset(0)).code() == ErrorCode::not_leader_or_follower);
   CHECK(r.partition->offsets().code() == ErrorCode::not_leader_or_follower);
-  CHECK(r.partition->delete_records(Offset(-1)).code() == ErrorCode::not_leader_or_follower);
-  CHECK(r.partition->end_offset_for_epoch(LeaderEpoch(0), {}).code() == ErrorCode::not_leader_or_follower);
-  CHECK(r.partition->offset_for_timestamp(0, Isolation::read_uncommitted, {}).code() ==
+  CHECK(r.partition->retention().delete_records(Offset(-1)).code() == ErrorCode::not_leader_or_follower);
+  CHECK(r.partition->lookup().end_offset_for_epoch(LeaderEpoch(0), {}).code() ==
         ErrorCode::not_leader_or_follower);
-  CHECK(r.partition->offset_of_max_timestamp(Isolation::read_uncommitted, {}).code() ==
+  CHECK(r.partition->lookup().offset_for_timestamp(0, Isolation::read_uncommitted, {}).code() ==
+        ErrorCode::not_leader_or_follower);
+  CHECK(r.partition->lookup().offset_of_max_timestamp(Isolation::read_uncommitted, {}).code() ==
         ErrorCode::not_leader_or_follower);
 }
 
@@ -67,12 +68,13 @@ TEST_CASE("the epoch a client knows is compared with ours", "[partition]") {
   CHECK(r.try_fetch(Offset(0), 100, true, newer).code() == ErrorCode::unknown_leader_epoch);
   CHECK(r.partition->offsets(older).code() == ErrorCode::fenced_leader_epoch);
   CHECK(r.partition->offsets(newer).code() == ErrorCode::unknown_leader_epoch);
-  CHECK(r.partition->offset_of_max_timestamp(Isolation::read_uncommitted, older).code() ==
+  CHECK(r.partition->lookup().offset_of_max_timestamp(Isolation::read_uncommitted, older).code() ==
         ErrorCode::fenced_leader_epoch);
-  CHECK(r.partition->offset_for_timestamp(0, Isolation::read_uncommitted, newer).code() ==
+  CHECK(r.partition->lookup().offset_for_timestamp(0, Isolation::read_uncommitted, newer).code() ==
         ErrorCode::unknown_leader_epoch);
-  CHECK(r.partition->end_offset_for_epoch(LeaderEpoch(5), older).code() == ErrorCode::fenced_leader_epoch);
-  const auto end = r.partition->end_offset_for_epoch(LeaderEpoch(5), same);
+  CHECK(r.partition->lookup().end_offset_for_epoch(LeaderEpoch(5), older).code() ==
+        ErrorCode::fenced_leader_epoch);
+  const auto end = r.partition->lookup().end_offset_for_epoch(LeaderEpoch(5), same);
   REQUIRE(end.ok());
   REQUIRE(end->has_value());
   CHECK((*end)->end_offset == Offset(1));
@@ -84,18 +86,18 @@ TEST_CASE("the end of an epoch is where the next one began", "[partition]") {
   (void)r.append({.count = 4});
   REQUIRE(r.partition->lead({LeaderEpoch(8), {BrokerId(1)}, 1}).ok());
   (void)r.append({.count = 2});
-  const auto old_end = r.partition->end_offset_for_epoch(LeaderEpoch(5), {});
+  const auto old_end = r.partition->lookup().end_offset_for_epoch(LeaderEpoch(5), {});
   REQUIRE(old_end.ok());
   CHECK((*old_end)->epoch == LeaderEpoch(5));
   CHECK((*old_end)->end_offset == Offset(4));
-  const auto between = r.partition->end_offset_for_epoch(LeaderEpoch(7), {});
+  const auto between = r.partition->lookup().end_offset_for_epoch(LeaderEpoch(7), {});
   REQUIRE(between.ok());
   CHECK((*between)->epoch == LeaderEpoch(5));
   CHECK((*between)->end_offset == Offset(4));
-  const auto present = r.partition->end_offset_for_epoch(LeaderEpoch(8), {});
+  const auto present = r.partition->lookup().end_offset_for_epoch(LeaderEpoch(8), {});
   REQUIRE(present.ok());
   CHECK((*present)->end_offset == Offset(6));
-  const auto unknown = r.partition->end_offset_for_epoch(LeaderEpoch(9), {});
+  const auto unknown = r.partition->lookup().end_offset_for_epoch(LeaderEpoch(9), {});
   REQUIRE(unknown.ok());
   CHECK((*unknown)->end_offset == Offset(-1));
 }
@@ -115,16 +117,17 @@ TEST_CASE("timestamps are looked up below what is visible", "[partition]") {
   Rig r;
   r.lead();
   (void)r.append({.count = 2});
-  const auto hidden = r.partition->offset_for_timestamp(0, Isolation::read_uncommitted, {});
+  const auto hidden = r.partition->lookup().offset_for_timestamp(0, Isolation::read_uncommitted, {});
   REQUIRE(hidden.ok());
   CHECK(hidden->offset == Offset(-1));
   r.run_all();
-  const auto found = r.partition->offset_for_timestamp(1'700'000'000'001, Isolation::read_uncommitted, {});
+  const auto found =
+      r.partition->lookup().offset_for_timestamp(1'700'000'000'001, Isolation::read_uncommitted, {});
   REQUIRE(found.ok());
   CHECK(found->offset == Offset(1));
   CHECK(found->timestamp_ms == 1'700'000'000'001);
   CHECK(found->epoch == LeaderEpoch(5));
-  const auto greatest = r.partition->offset_of_max_timestamp(Isolation::read_uncommitted, {});
+  const auto greatest = r.partition->lookup().offset_of_max_timestamp(Isolation::read_uncommitted, {});
   REQUIRE(greatest.ok());
   CHECK(greatest->offset == Offset(1));
 }
@@ -135,19 +138,20 @@ TEST_CASE("records are deleted up to the high watermark and no further", "[parti
   (void)r.append({.count = 4});
   r.run_all();
   (void)r.append({.count = 4});
-  CHECK(r.partition->delete_records(Offset(5)).code() == ErrorCode::request_timed_out);  // committed soon
-  CHECK(r.partition->delete_records(Offset(9)).code() == ErrorCode::offset_out_of_range);
-  CHECK(r.partition->delete_records(Offset(-2)).code() == ErrorCode::offset_out_of_range);
-  const auto some = r.partition->delete_records(Offset(2));
+  CHECK(r.partition->retention().delete_records(Offset(5)).code() ==
+        ErrorCode::request_timed_out);  // committed soon
+  CHECK(r.partition->retention().delete_records(Offset(9)).code() == ErrorCode::offset_out_of_range);
+  CHECK(r.partition->retention().delete_records(Offset(-2)).code() == ErrorCode::offset_out_of_range);
+  const auto some = r.partition->retention().delete_records(Offset(2));
   REQUIRE(some.ok());
   CHECK(*some == Offset(2));
   CHECK(r.try_fetch(Offset(1)).code() == ErrorCode::offset_out_of_range);
   CHECK(r.seen.log_start == Offset(2));
   CHECK(r.fetch(Offset(2)) == std::vector<int64_t>{0});  // the batch goes on from before
-  const auto lower = r.partition->delete_records(Offset(1));
+  const auto lower = r.partition->retention().delete_records(Offset(1));
   REQUIRE(lower.ok());
   CHECK(*lower == Offset(2));
-  const auto all = r.partition->delete_records(Offset(-1));
+  const auto all = r.partition->retention().delete_records(Offset(-1));
   REQUIRE(all.ok());
   CHECK(*all == Offset(4));
   r.run_all();

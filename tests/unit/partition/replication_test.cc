@@ -33,7 +33,7 @@ struct ReplicaNode : Rig {
   }
   void fetched_by(std::shared_ptr<CountingWaiter> who, uint64_t tag) {
     fetcher = std::move(who);
-    partition->set_fetcher(fetcher, tag);
+    partition->as_follower().set_fetcher(fetcher, tag);
   }
   std::shared_ptr<CountingWaiter> fetcher;  // who follows; nobody: the tests themselves
   Offset durable() const { return partition->usage().durable_end; }
@@ -71,14 +71,14 @@ struct Cluster {
     ReplicaNode& f = node(id);
     ReplicaNode& l = node(from);
     f.clock.advance(5'000);  // any back-off is over
-    const auto position = f.partition->next_fetch(f.clock.now(), f.fetcher.get());
+    const auto position = f.partition->as_follower().next_fetch(f.clock.now(), f.fetcher.get());
     if (!position) return false;
     ReplicaAnswer answer;
     answer.number = position->number;
     answer.leader_epoch = position->leader_epoch;
     bool proposes = false;
     const replica::FetchOutcome heard =
-        l.partition->on_replica_fetch(said(id, *position), l.clock.now(), proposes);
+        l.partition->as_leader().on_replica_fetch(said(id, *position), l.clock.now(), proposes);
     l.loop.settle();
     answer.error = heard.error;
     answer.diverging = heard.diverging;
@@ -106,11 +106,12 @@ struct Cluster {
     answer.records = bytes;
     answer.high_watermark = at.high_watermark;
     answer.log_start = at.log_start;
-    Partition::Followed followed{};
-    f.loop.in_tick(
-        [&] { followed = f.partition->on_replica_answer(answer, f.loop, f.clock.now(), problem); });
-    if (followed == Partition::Followed::cut) {
-      f.partition->cut_log(f.clock.now());
+    Followed followed{};
+    f.loop.in_tick([&] {
+      followed = f.partition->as_follower().on_replica_answer(answer, f.loop, f.clock.now(), problem);
+    });
+    if (followed == Followed::cut) {
+      f.partition->as_follower().cut_log(f.clock.now());
       ++cuts;
     }
     return true;
@@ -187,20 +188,21 @@ TEST_CASE("a durable end that was reached while a fetch is out is owed, once", "
   (void)c.one.append({.count = 2});
   c.one.run_all();
   REQUIRE(c.round(2, 1));
-  const auto parked = c.two.partition->next_fetch(c.two.clock.now(), c.two.fetcher.get());
+  const auto parked = c.two.partition->as_follower().next_fetch(c.two.clock.now(), c.two.fetcher.get());
   REQUIRE(parked.has_value());
   CHECK(parked->durable_end == Offset(0));
   bool proposes = false;
-  (void)c.one.partition->on_replica_fetch(Cluster::said(2, *parked), c.one.clock.now(), proposes);
+  (void)c.one.partition->as_leader().on_replica_fetch(Cluster::said(2, *parked), c.one.clock.now(), proposes);
   CHECK(c.two.waiter->data.empty());
   c.two.run_all();
   CHECK(c.two.waiter->data == std::vector<uint64_t>{9});
-  const auto owed = c.two.partition->owed_durable_end(c.two.fetcher.get());
+  const auto owed = c.two.partition->as_follower().owed_durable_end(c.two.fetcher.get());
   REQUIRE(owed.has_value());
   CHECK(owed->durable_end == Offset(2));
   CHECK(owed->fetch_offset == Offset(2));
-  CHECK_FALSE(c.two.partition->owed_durable_end(c.two.fetcher.get()).has_value());
-  const auto heard = c.one.partition->on_replica_fetch(Cluster::said(2, *owed), c.one.clock.now(), proposes);
+  CHECK_FALSE(c.two.partition->as_follower().owed_durable_end(c.two.fetcher.get()).has_value());
+  const auto heard =
+      c.one.partition->as_leader().on_replica_fetch(Cluster::said(2, *owed), c.one.clock.now(), proposes);
   CHECK(heard.high_watermark_advanced);
   CHECK(c.one.mark() == Offset(2));
 }
@@ -210,7 +212,7 @@ TEST_CASE("a replica's parked fetch is told of appends and of the mark, a consum
   Cluster c;
   REQUIRE(c.lead(1, 1, {1, 2}).ok());
   c.follow(2, 1, 1);
-  const auto replica_watch = c.one.partition->watch_as_replica(c.one.waiter, 1);
+  const auto replica_watch = c.one.partition->as_leader().watch_as_replica(c.one.waiter, 1);
   const auto watch = c.one.partition->watch(c.one.waiter, 2);
   (void)c.one.append();
   c.one.loop.settle();
@@ -245,9 +247,9 @@ TEST_CASE("a follower that has caught up is proposed, and counts from then on", 
   c.one.run_all();
   c.catch_up(2, 1);
   CHECK(c.one.mark() == Offset(3));
-  CHECK_FALSE(c.one.partition->tick(c.one.clock.now()).has_value());
+  CHECK_FALSE(c.one.partition->as_leader().tick(c.one.clock.now()).has_value());
   c.catch_up(3, 1);
-  const auto proposal = c.one.partition->tick(c.one.clock.now());
+  const auto proposal = c.one.partition->as_leader().tick(c.one.clock.now());
   REQUIRE(proposal.has_value());
   CHECK(proposal->isr.size() == 3);
   CHECK(proposal->isr.back().epoch == BrokerEpoch(13));
@@ -261,7 +263,7 @@ TEST_CASE("a follower that has caught up is proposed, and counts from then on", 
   answer.leader_epoch = LeaderEpoch(1);
   answer.partition_epoch = 1;
   answer.isr = {BrokerId(1), BrokerId(2), BrokerId(3)};
-  c.one.partition->on_isr_answer(answer, c.one.clock.now());
+  c.one.partition->as_leader().on_isr_answer(answer, c.one.clock.now());
   CHECK(c.one.partition->usage().isr_expands == 1);
   CHECK_FALSE(c.one.partition->usage().under_replicated);
   c.catch_up(3, 1);
@@ -271,14 +273,14 @@ TEST_CASE("a follower that has caught up is proposed, and counts from then on", 
   (void)c.one.append();
   c.one.run_all();
   c.catch_up(2, 1);
-  const auto shrink = c.one.partition->tick(c.one.clock.now());
+  const auto shrink = c.one.partition->as_leader().tick(c.one.clock.now());
   REQUIRE(shrink.has_value());
   CHECK(shrink->isr.size() == 2);
   CHECK(c.one.mark() == Offset(4));
   answer.number = shrink->number;
   answer.partition_epoch = 2;
   answer.isr = {BrokerId(1), BrokerId(2)};
-  c.one.partition->on_isr_answer(answer, c.one.clock.now());
+  c.one.partition->as_leader().on_isr_answer(answer, c.one.clock.now());
   CHECK(c.one.mark() == Offset(5));
   CHECK(c.one.partition->usage().isr_shrinks == 1);
 }
@@ -301,16 +303,16 @@ TEST_CASE("a follower that comes back from a crash joins without waiting for an 
   c.follow(3, 2, 1);
   c.catch_up(2, 1);
   c.catch_up(3, 1);
-  CHECK_FALSE(c.one.partition->tick(c.one.clock.now()).has_value());
-  c.three.loop.in_tick([&] { c.three.partition->sync_tail(c.three.loop); });
+  CHECK_FALSE(c.one.partition->as_leader().tick(c.one.clock.now()).has_value());
+  c.three.loop.in_tick([&] { c.three.partition->group_commit().sync_tail(c.three.loop); });
   c.three.run_all();
   CHECK(c.three.durable() == Offset(3));
   c.catch_up(3, 1);
-  const auto proposal = c.one.partition->tick(c.one.clock.now());
+  const auto proposal = c.one.partition->as_leader().tick(c.one.clock.now());
   REQUIRE(proposal.has_value());
   CHECK(proposal->isr.size() == 3);
   // All is synced: it does nothing a second time.
-  c.three.loop.in_tick([&] { c.three.partition->sync_tail(c.three.loop); });
+  c.three.loop.in_tick([&] { c.three.partition->group_commit().sync_tail(c.three.loop); });
   CHECK_FALSE(c.three.run_disk());
 }
 
@@ -363,7 +365,7 @@ TEST_CASE("a leader that hears neither the controller nor its ISR takes nothing 
   CHECK(one.try_append().ok());
   CHECK_FALSE(one.await_commit(Offset(3), 8));
   CHECK(one.try_fetch(Offset(9)).code() == ErrorCode::offset_not_available);  // a successor may have it
-  (void)one.partition->tick(now());
+  (void)one.partition->as_leader().tick(now());
   one.loop.settle();
   CHECK(one.waiter->commits.empty());
 
@@ -373,11 +375,11 @@ TEST_CASE("a leader that hears neither the controller nor its ISR takes nothing 
   CHECK(one.try_append({}, false).code() == ErrorCode::not_leader_or_follower);
   CHECK(one.end() == Offset(3));
   CHECK(one.try_fetch(Offset(0)).code() == ErrorCode::not_leader_or_follower);
-  CHECK(one.partition->delete_records(Offset(1)).code() == ErrorCode::not_leader_or_follower);
+  CHECK(one.partition->retention().delete_records(Offset(1)).code() == ErrorCode::not_leader_or_follower);
   Offsets seen;
   CHECK(one.partition->fetch(Offset(0), 1 << 20, true, Isolation::replica, {LeaderEpoch(1)}, seen).ok());
   // What was appended may survive: only that its time is up is true.
-  (void)one.partition->tick(now());
+  (void)one.partition->as_leader().tick(now());
   one.loop.settle();
   CHECK(one.waiter->commits == Told{{8, ErrorCode::request_timed_out}});
 
@@ -418,9 +420,9 @@ TEST_CASE("who was in sync before it might join is proposed without another fetc
   REQUIRE(c.one.partition->lead(fenced).ok());
   c.follow(3, 1, 1);
   c.catch_up(3, 1);
-  CHECK_FALSE(c.one.partition->tick(c.one.clock.now()).has_value());
-  REQUIRE(c.one.partition->on_assignment(c.leadership(1, {1, 2}, 0)));
-  const auto proposal = c.one.partition->tick(c.one.clock.now());
+  CHECK_FALSE(c.one.partition->as_leader().tick(c.one.clock.now()).has_value());
+  REQUIRE(c.one.partition->as_leader().on_assignment(c.leadership(1, {1, 2}, 0)));
+  const auto proposal = c.one.partition->as_leader().tick(c.one.clock.now());
   REQUIRE(proposal.has_value());
   CHECK(proposal->isr.size() == 3);
 }
@@ -432,22 +434,22 @@ TEST_CASE("while a partition is handed over producers wait, then are refused", "
   (void)c.one.append({.count = 2});
   CHECK_FALSE(c.one.await_commit(Offset(2), 3));
   Partition& p = *c.one.partition;
-  CHECK(p.awake_for(c.one.loop));
-  REQUIRE(p.hold_appends());
-  CHECK_FALSE(p.hold_appends());
-  CHECK_FALSE(c.two.partition->hold_appends());  // it leads nothing
-  CHECK_FALSE(p.awake_for(c.one.loop));
+  CHECK(p.gate().awake_for(c.one.loop));
+  REQUIRE(p.gate().hold_appends());
+  CHECK_FALSE(p.gate().hold_appends());
+  CHECK_FALSE(c.two.partition->gate().hold_appends());  // it leads nothing
+  CHECK_FALSE(p.gate().awake_for(c.one.loop));
   std::vector<int> went_on;
   for (int i = 0; i < 2; ++i)
-    CHECK_FALSE(
-        p.wake(c.one.loop, [&went_on, i](const Status& open) { went_on.push_back(open.ok() ? i : -1); }));
+    CHECK_FALSE(p.gate().wake(c.one.loop,
+                              [&went_on, i](const Status& open) { went_on.push_back(open.ok() ? i : -1); }));
 
   // What was appended before is committed meanwhile.
-  CHECK(p.commits_awaited());
+  CHECK(p.as_leader().commits_awaited());
   c.one.run_all();
   c.catch_up(2, 1);
   c.one.loop.settle();
-  CHECK_FALSE(p.commits_awaited());
+  CHECK_FALSE(p.as_leader().commits_awaited());
   CHECK(c.one.waiter->commits == Told{{3, ErrorCode::none}});
   CHECK(went_on.empty());
 
@@ -455,10 +457,10 @@ TEST_CASE("while a partition is handed over producers wait, then are refused", "
   c.follow(1, 2, 2);
   c.one.loop.settle();
   CHECK(went_on.empty());
-  p.release_appends();
+  p.gate().release_appends();
   c.one.loop.settle();
   CHECK(went_on == std::vector<int>{0, 1});
-  CHECK(p.awake_for(c.one.loop));
+  CHECK(p.gate().awake_for(c.one.loop));
   CHECK(c.one.try_append().code() == ErrorCode::not_leader_or_follower);
   CHECK(c.one.end() == Offset(2));
   CHECK(c.two.end() == Offset(2));
@@ -468,17 +470,17 @@ TEST_CASE("a hand-over that comes to nothing lets producers go on", "[replicatio
   Cluster c;
   REQUIRE(c.lead(1, 1, {1, 2}).ok());
   Partition& p = *c.one.partition;
-  p.release_appends();  // of nothing
-  REQUIRE(p.hold_appends());
-  p.release_appends();
-  CHECK(p.awake_for(c.one.loop));
-  REQUIRE(p.hold_appends());
+  p.gate().release_appends();  // of nothing
+  REQUIRE(p.gate().hold_appends());
+  p.gate().release_appends();
+  CHECK(p.gate().awake_for(c.one.loop));
+  REQUIRE(p.gate().hold_appends());
   bool went_on = false;
-  CHECK_FALSE(p.wake(c.one.loop, [&went_on](const Status& open) { went_on = open.ok(); }));
-  p.release_appends();
+  CHECK_FALSE(p.gate().wake(c.one.loop, [&went_on](const Status& open) { went_on = open.ok(); }));
+  p.gate().release_appends();
   c.one.loop.settle();
   CHECK(went_on);
-  CHECK(p.awake_for(c.one.loop));
+  CHECK(p.gate().awake_for(c.one.loop));
   CHECK(c.one.try_append().ok());
 }
 
@@ -629,15 +631,15 @@ TEST_CASE("the fetcher of the leader before does not take the question away", "[
   REQUIRE(c.lead(1, 1, {1, 2, 3}).ok());
   c.follow(2, 1, 1);
   c.two.fetched_by(old, 1);
-  REQUIRE(c.two.partition->next_fetch(c.two.clock.now(), old.get()).has_value());
+  REQUIRE(c.two.partition->as_follower().next_fetch(c.two.clock.now(), old.get()).has_value());
   // Another leads. The fetcher of the first one has not heard of it yet and asks for what is next.
   REQUIRE(c.lead(3, 2, {1, 2, 3}).ok());
   c.follow(2, 2, 3);
-  REQUIRE(c.two.partition->next_fetch(c.two.clock.now(), old.get()).has_value());
+  REQUIRE(c.two.partition->as_follower().next_fetch(c.two.clock.now(), old.get()).has_value());
   c.two.fetched_by(c.two.waiter, 2);
-  CHECK_FALSE(c.two.partition->next_fetch(c.two.clock.now(), old.get()).has_value());
-  CHECK_FALSE(c.two.partition->owed_durable_end(old.get()).has_value());
-  const auto asked = c.two.partition->next_fetch(c.two.clock.now(), c.two.waiter.get());
+  CHECK_FALSE(c.two.partition->as_follower().next_fetch(c.two.clock.now(), old.get()).has_value());
+  CHECK_FALSE(c.two.partition->as_follower().owed_durable_end(old.get()).has_value());
+  const auto asked = c.two.partition->as_follower().next_fetch(c.two.clock.now(), c.two.waiter.get());
   REQUIRE(asked.has_value());
   CHECK(asked->leader_epoch == LeaderEpoch(2));
 }
@@ -648,10 +650,10 @@ TEST_CASE("a fetcher that begins anew in the same epoch asks again, and a late a
   REQUIRE(c.lead(1, 1, {1, 2}).ok());
   c.follow(2, 1, 1);
   c.two.fetched_by(c.two.waiter, 1);
-  const auto first = c.two.partition->next_fetch(c.two.clock.now(), c.two.waiter.get());
+  const auto first = c.two.partition->as_follower().next_fetch(c.two.clock.now(), c.two.waiter.get());
   REQUIRE(first.has_value());
   c.two.fetched_by(c.two.waiter, 1);
-  const auto second = c.two.partition->next_fetch(c.two.clock.now(), c.two.waiter.get());
+  const auto second = c.two.partition->as_follower().next_fetch(c.two.clock.now(), c.two.waiter.get());
   REQUIRE(second.has_value());
   CHECK(second->number > first->number);
   ReplicaAnswer late;
@@ -659,9 +661,9 @@ TEST_CASE("a fetcher that begins anew in the same epoch asks again, and a late a
   late.leader_epoch = first->leader_epoch;
   late.error = ErrorCode::not_leader_or_follower;
   ErrorCode problem = ErrorCode::none;
-  (void)c.two.partition->on_replica_answer(late, c.two.loop, c.two.clock.now(), problem);
+  (void)c.two.partition->as_follower().on_replica_answer(late, c.two.loop, c.two.clock.now(), problem);
   CHECK(problem == ErrorCode::none);
-  CHECK_FALSE(c.two.partition->next_fetch(c.two.clock.now(), c.two.waiter.get()).has_value());
+  CHECK_FALSE(c.two.partition->as_follower().next_fetch(c.two.clock.now(), c.two.waiter.get()).has_value());
 }
 
 TEST_CASE("roles of epochs that are over are refused", "[replication]") {
@@ -673,12 +675,12 @@ TEST_CASE("roles of epochs that are over are refused", "[replication]") {
   REQUIRE(c.lead(1, 6, {1, 2}).ok());
   c.follow(1, 6, 2);
   CHECK(c.one.partition->role() == Partition::Role::leader);
-  CHECK_FALSE(c.one.partition->on_assignment(c.leadership(7, {1, 2}, 3)));
-  CHECK(c.one.partition->on_assignment(c.leadership(6, {1, 2, 3}, 3)));
+  CHECK_FALSE(c.one.partition->as_leader().on_assignment(c.leadership(7, {1, 2}, 3)));
+  CHECK(c.one.partition->as_leader().on_assignment(c.leadership(6, {1, 2, 3}, 3)));
   c.one.partition->stop(ErrorCode::unknown_topic_or_partition);
   c.follow(1, 8, 2);
   CHECK(c.one.partition->role() == Partition::Role::none);
-  CHECK_FALSE(c.one.partition->next_fetch(c.one.clock.now(), nullptr).has_value());
+  CHECK_FALSE(c.one.partition->as_follower().next_fetch(c.one.clock.now(), nullptr).has_value());
 }
 
 TEST_CASE("an empty follower behind retention begins where the leader's log does", "[replication]") {
@@ -689,7 +691,7 @@ TEST_CASE("an empty follower behind retention begins where the leader's log does
   c.one.run_all();
   c.catch_up(2, 1);
   CHECK(c.one.mark() == Offset(5));
-  REQUIRE(c.one.partition->delete_records(Offset(5)).ok());
+  REQUIRE(c.one.partition->retention().delete_records(Offset(5)).ok());
   (void)c.one.append({.count = 1});
   c.one.run_all();
   c.follow(3, 1, 1);
@@ -733,7 +735,7 @@ TEST_CASE("an empty follower takes the batch in whose midst the leader's log beg
   (void)c.one.append({.count = 5});
   c.one.run_all();
   c.catch_up(2, 1);
-  REQUIRE(c.one.partition->delete_records(Offset(3)).ok());
+  REQUIRE(c.one.partition->retention().delete_records(Offset(3)).ok());
   c.follow(3, 1, 1);
   c.catch_up(3, 1);
   CHECK(c.three.end() == Offset(5));

@@ -53,15 +53,15 @@ TEST_CASE("a partition that was never written has nothing on disk", "[partition]
   CHECK(r.offsets().log_end == Offset(0));
   CHECK(r.fetch(Offset(0)).empty());
   CHECK(r.try_fetch(Offset(1)).code() == ErrorCode::offset_out_of_range);
-  CHECK(r.partition->epoch_of(Offset(0)) == LeaderEpoch(5));
-  const auto end = r.partition->end_offset_for_epoch(LeaderEpoch(3), {});
+  CHECK(r.partition->lookup().epoch_of(Offset(0)) == LeaderEpoch(5));
+  const auto end = r.partition->lookup().end_offset_for_epoch(LeaderEpoch(3), {});
   REQUIRE(end.ok());
   REQUIRE(end->has_value());
   CHECK((*end)->end_offset == Offset(0));
   r.partition->keep_house(r.clock.now());
-  r.partition->checkpoint(r.loop);
+  r.partition->group_commit().checkpoint(r.loop);
   r.run_all();
-  CHECK_FALSE(r.partition->take_changed());
+  CHECK_FALSE(r.partition->group_commit().take_changed());
   CHECK(r.partition->usage().segments == 0);
   r.partition->stop(ErrorCode::unknown_topic_or_partition);
   REQUIRE(r.partition->remove("/data/orders-0.x-delete").ok());
@@ -140,10 +140,10 @@ TEST_CASE("a log at rest answers for its ends without a file", "[partition]") {
   CHECK(r.high_watermark() == Offset(3));
   CHECK(r.offsets().last_stable == Offset(3));
   CHECK(r.fetch(Offset(3)).empty());
-  CHECK(r.partition->epoch_of(Offset(0)) == LeaderEpoch(5));
+  CHECK(r.partition->lookup().epoch_of(Offset(0)) == LeaderEpoch(5));
   CHECK(r.partition->usage().bytes == rest.bytes);
-  CHECK_FALSE(r.partition->must_wake_to_read(Offset(3)));
-  CHECK(r.partition->must_wake_to_read(Offset(2)));
+  CHECK(r.partition->fetch_cold(Offset(3), 100, true, Isolation::read_uncommitted, {}, r.seen).ok());
+  CHECK(r.try_fetch(Offset(2))->cold);
   CHECK(r.stop() == rest);  // and a clean stop has nothing to do
   CHECK(touched == 0);
 }
@@ -163,7 +163,7 @@ TEST_CASE("a log at rest is opened by what needs it", "[partition]") {
   CHECK_FALSE(r.partition->resting().has_value());
   r.stop();
   r.open_resting(rest);
-  const auto found = r.partition->offset_of_max_timestamp(Isolation::read_uncommitted, {});
+  const auto found = r.partition->lookup().offset_of_max_timestamp(Isolation::read_uncommitted, {});
   REQUIRE(found.ok());
   CHECK(found->offset == Offset(0));  // all have the same
   r.stop();
@@ -183,19 +183,19 @@ TEST_CASE("waking is done on the pool, and nobody of a loop is overtaken", "[par
       order.push_back(n);
     };
   };
-  CHECK_FALSE(r.partition->awake_for(r.loop));
-  CHECK_FALSE(r.partition->wake(r.loop, note(1)));
-  CHECK_FALSE(r.partition->wake(r.loop, note(2)));
+  CHECK_FALSE(r.partition->gate().awake_for(r.loop));
+  CHECK_FALSE(r.partition->gate().wake(r.loop, note(1)));
+  CHECK_FALSE(r.partition->gate().wake(r.loop, note(2)));
   CHECK(r.disk.waiting() == 1);
   CHECK(order.empty());
   CHECK(r.disk.run_one());
   // Open, but those who asked first go first.
-  CHECK_FALSE(r.partition->awake_for(r.loop));
-  CHECK_FALSE(r.partition->wake(r.loop, note(3)));
+  CHECK_FALSE(r.partition->gate().awake_for(r.loop));
+  CHECK_FALSE(r.partition->gate().wake(r.loop, note(3)));
   r.loop.settle();
   CHECK(order == std::vector<int>{1, 2, 3});
-  CHECK(r.partition->awake_for(r.loop));
-  CHECK(r.partition->wake(r.loop, note(4)));
+  CHECK(r.partition->gate().awake_for(r.loop));
+  CHECK(r.partition->gate().wake(r.loop, note(4)));
   CHECK(order.size() == 3);
 }
 
@@ -206,7 +206,7 @@ TEST_CASE("a log that cannot be made is tried again; nothing was appended", "[pa
     return op == test::DiskOp::make_directories ? ErrorCode::no_space : ErrorCode::none;
   };
   std::optional<Status> told;
-  CHECK_FALSE(r.partition->wake(r.loop, [&](const Status& s) { told = s; }));
+  CHECK_FALSE(r.partition->gate().wake(r.loop, [&](const Status& s) { told = s; }));
   r.run_all();
   REQUIRE(told);
   CHECK(told->code() == ErrorCode::no_space);
@@ -262,7 +262,7 @@ TEST_CASE("a log that nobody uses is laid to rest, and woken again", "[partition
 TEST_CASE("producers are known whether the log is at rest or not", "[partition]") {
   RestingRig r;
   r.open_resting();
-  CHECK(r.partition->producers()->empty());
+  CHECK(r.partition->lookup().producers()->empty());
   CHECK(r.partition->resting());  // never written: nothing is made
   for (const int32_t sequence : {0, 2})
     (void)r.append({.count = 2, .producer = ProducerId(9), .sequence = sequence});
@@ -270,7 +270,7 @@ TEST_CASE("producers are known whether the log is at rest or not", "[partition]"
   (void)r.append();
   r.run_all();
   const auto check = [&] {
-    const auto found = r.partition->producers();
+    const auto found = r.partition->lookup().producers();
     REQUIRE(found.ok());
     REQUIRE(found->size() == 2);
     CHECK(found->front().id == ProducerId(4));
@@ -286,7 +286,7 @@ TEST_CASE("producers are known whether the log is at rest or not", "[partition]"
   REQUIRE(r.partition->resting());
   check();
   r.partition->follow(LeaderEpoch(6), BrokerId(2));
-  CHECK(r.partition->producers().code() == ErrorCode::not_leader_or_follower);
+  CHECK(r.partition->lookup().producers().code() == ErrorCode::not_leader_or_follower);
 }
 
 TEST_CASE("what is appended while a log is laid to rest is synced, and the log stays open", "[partition]") {

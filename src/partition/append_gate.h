@@ -1,0 +1,54 @@
+// Makes appends to one partition wait: while its log at rest is being opened, and while its leadership or its
+// log is being moved. Thread-safe; never blocks.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+
+#include "base/result.h"
+#include "io/loop.h"
+
+namespace millrace::partition {
+
+class LocalReplica;
+class LogRest;
+class PartitionLog;
+
+class AppendGate {
+ public:
+  AppendGate(LocalReplica& local, PartitionLog& log, LogRest& rest);
+  ~AppendGate();
+
+  /// True if Partition::append() can be called at once, without opening files. If false, `then` is called on
+  /// `loop` when it can, or with the error if the log could not be opened (nothing was appended). Callers of
+  /// one loop continue in the order of their calls.
+  bool wake(io::Loop& loop, std::function<void(const Status&)> then);
+  /// Whether wake() would return true.
+  bool awake_for(const io::Loop& loop) const;
+  /// To be called by a leader before leadership moves to another broker or, with `for_others` false, before
+  /// the log moves to another data directory. Callers of wake() then wait until release_appends();
+  /// Partition::append() without wake() still works. A follower whose log moves stops fetching until then.
+  /// False: there is nothing to hold back.
+  bool hold_appends(bool for_others = true);
+  /// Lets the callers of wake() continue. Their appends are refused if another broker leads by now.
+  void release_appends();
+  /// Whether this follower must not fetch now. The caller holds the partition's lock.
+  bool fetch_held_locked() const { return fetch_held_; }
+
+ private:
+  struct Waking;  // callers that wait for the log to be opened, or for release_appends()
+  void begin_waking_locked();
+  void end_waking_locked();
+  void woken(const Status& outcome);
+  void drain_woken(io::Loop& loop);
+
+  LocalReplica& local_;
+  PartitionLog& log_;
+  LogRest& rest_;
+  std::unique_ptr<Waking> waking_;
+  std::atomic<bool> has_waking_ = false;  // waking_ != nullptr; read without the lock
+  bool fetch_held_ = false;               // as a follower, by hold_appends()
+};
+
+}  // namespace millrace::partition

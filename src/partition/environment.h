@@ -1,0 +1,37 @@
+// What a partition gets from its broker. The disk and the clock must outlive the partition.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "base/ids.h"
+#include "base/trace.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "partition/log_home.h"
+#include "partition/standing.h"
+
+namespace millrace::partition {
+
+struct PartitionEnvironment {
+  io::Disk* disk = nullptr;
+  const io::Clock* clock = nullptr;
+  BrokerId self;
+  Trace trace;
+  /// Belongs to the data directory that holds the log, like `journal`, `shared_sync` and `sync`; see
+  /// LogHome.
+  std::shared_ptr<DirectoryState> directory_state;
+  /// Called when a file operation has failed for good and the directory must be fenced. Outside the lock,
+  /// on any thread.
+  std::function<void(const std::string& directory, const Error&)> on_storage_failure;
+  std::shared_ptr<CommitJournal> journal;
+  std::shared_ptr<SharedSync> shared_sync;
+  SyncMetrics sync;
+  std::shared_ptr<const Standing> standing;  // null: no other broker could lead
+  /// Set to true when a compacted log closes a segment. May be null.
+  std::shared_ptr<std::atomic<bool>> closed_compacted;
+};
+
+}  // namespace millrace::partition

@@ -1,0 +1,89 @@
+// The follower's side of one partition's replication. replica/follower.h decides what to fetch, append and
+// truncate; this class applies that to the log. replica_fetcher.h sends the requests. Thread-safe;
+// local_replica.h describes the locks.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <optional>
+
+#include "log/log.h"
+#include "partition/waiters.h"
+#include "replica/follower.h"
+
+namespace millrace::partition {
+
+class AppendGate;
+class GroupCommit;
+class LocalReplica;
+class PartitionLog;
+
+/// The leader's answer to the fetch of this partition with the same `number` (FetchPosition).
+struct ReplicaAnswer {
+  uint64_t number = 0;
+  LeaderEpoch leader_epoch;
+  ErrorCode error = ErrorCode::none;
+  std::optional<log::EpochEnd> diverging;
+  ByteView records;
+  Offset high_watermark{0};
+  Offset log_start = kNoOffset;
+};
+
+/// What FollowerRole::on_replica_answer() has done.
+enum class Followed : uint8_t {
+  done,  // appended, or nothing to append
+  // Call cut_log() where blocking is allowed before the next fetch:
+  cut,         // the log must be truncated
+  start_moved  // appended, and the new log start offset must be recorded
+};
+
+class FollowerRole {
+ public:
+  FollowerRole(LocalReplica& local, PartitionLog& log, GroupCommit& commit, AppendGate& gate)
+      : local_(local), log_(log), commit_(commit), gate_(gate) {}
+
+  /// See Partition::follow().
+  void follow(LeaderEpoch epoch, BrokerId leader);
+  /// Whether the metadata lists this broker's replica in the ISR: if so, it is not throttled. From any loop.
+  void note_in_sync(bool in_sync) { in_sync_.store(in_sync, std::memory_order_relaxed); }
+  bool noted_in_sync() const { return in_sync_.load(std::memory_order_relaxed); }
+
+  /// Sets the fetcher of this partition. It is notified on its loop when there is a durable end that the
+  /// leader has not received. A fetch in flight, perhaps by an earlier fetcher or to an earlier leader, is
+  /// given up and sent again.
+  void set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag);
+  /// The position of the next fetch. Nothing if a fetch is in flight, the back-off is not over, there is no
+  /// leader, or `asker` is not the current fetcher: a fetcher that still follows an earlier leader must not
+  /// take the position from the current one.
+  std::optional<replica::FetchPosition> next_fetch(Now now, const DataWaiter* asker);
+  /// When to call next_fetch() again; kNoDeadline: no timer is needed.
+  int64_t next_fetch_mono_ms() const;
+  /// A durable end that the fetcher has to report at once, in a request beside the fetch in flight.
+  std::optional<replica::FetchPosition> owed_durable_end(const DataWaiter* asker);
+  /// Checks the leader's answer and appends its records. `problem`: the error in the answer, or none.
+  Followed on_replica_answer(const ReplicaAnswer& answer, io::Loop& loop, Now now, ErrorCode& problem);
+  /// Truncates the log or records its new start, as the last answer requires. Does nothing if the role has
+  /// changed meanwhile.
+  void cut_log(Now now);
+  /// Drops the work for cut_log(), because this broker begins to lead.
+  void cancel_cut_locked() { cut_.reset(); }
+
+ private:
+  // The work for cut_log(). Without truncate_to and reset_to, only the new log start offset is recorded.
+  struct Cut {
+    replica::Step step;
+    LeaderEpoch epoch = kNoLeaderEpoch;  // valid only while following in this epoch
+    Bytes records;                       // for step.append
+  };
+  std::optional<Offset> take_moved_start();
+  Result<log::AppendResult> append_followed(log::Log& log, ByteView records, Now now) const;
+
+  LocalReplica& local_;
+  PartitionLog& log_;
+  GroupCommit& commit_;
+  AppendGate& gate_;
+  std::unique_ptr<Cut> cut_;  // the work for cut_log()
+  std::atomic<bool> in_sync_ = false;
+};
+
+}  // namespace millrace::partition

@@ -1,0 +1,79 @@
+// The leader's side of one partition's replication. replica/leader.h decides about the ISR and the high
+// watermark; this class passes it the metadata, the followers' fetches and the controller's answers.
+// Thread-safe; local_replica.h describes the locks. Only lead() blocks.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/result.h"
+#include "partition/waiters.h"
+#include "replica/leader.h"
+
+namespace millrace::partition {
+
+class FollowerRole;
+class GroupCommit;
+class LocalReplica;
+class LogRest;
+class PartitionLog;
+struct Leadership;
+
+/// The leader's view of one replica, for metrics and for choosing the replica that a consumer reads from.
+struct ReplicaState {
+  BrokerId id = kNoBroker;
+  bool in_sync = false;
+  Offset log_end = kNoOffset;  // none: no fetch in this leader epoch yet
+  Offset durable_end = kNoOffset;
+  int64_t behind_ms = 0;  // time since it was last caught up
+};
+
+class LeaderRole {
+ public:
+  LeaderRole(LocalReplica& local, PartitionLog& log, GroupCommit& commit, LogRest& rest,
+             FollowerRole& following)
+      : local_(local), log_(log), commit_(commit), rest_(rest), following_(following) {}
+
+  /// See Partition::lead().
+  Status lead(const Leadership& leadership);
+  /// Applies new metadata of the epoch in which this broker already leads. False: it does not lead in that
+  /// epoch; call lead().
+  bool on_assignment(const Leadership& leadership);
+  /// Records a follower's fetch; to be called once for each request, before Partition::fetch() with
+  /// Isolation::replica. `proposes`: tick() now has an ISR change for the controller.
+  /// not_leader_or_follower while the log is at rest.
+  replica::FetchOutcome on_replica_fetch(const replica::FollowerFetch& fetch, Now now, bool& proposes);
+  /// Checks the followers' lag. Returns the ISR change that is to be proposed to the controller now, if any.
+  std::optional<replica::IsrProposal> tick(Now now);
+  /// Applies the controller's answer to a proposal of tick().
+  void on_isr_answer(const replica::IsrAnswer& answer, Now now);
+  /// Registers a replica's fetch. It is notified of appends and of every other change that its response would
+  /// report.
+  DataWatches::Id watch_as_replica(std::shared_ptr<DataWaiter> waiter, uint64_t tag);
+  /// Whether a produce request waits until its records are committed.
+  bool commits_awaited() const;
+  /// Empty while not leading.
+  std::vector<ReplicaState> replica_states() const;
+  /// The smallest log start offset in the ISR, as reported by the followers' fetches. Errors: the reason why
+  /// this broker does not lead.
+  Result<Offset> log_start_of_isr() const;
+  /// The numbers of ISR changes that the controller has confirmed while this broker led.
+  uint64_t isr_shrinks_locked() const { return isr_shrinks_; }
+  uint64_t isr_expands_locked() const { return isr_expands_; }
+
+ private:
+  void note_isr_locked();
+
+  LocalReplica& local_;
+  PartitionLog& log_;
+  GroupCommit& commit_;
+  LogRest& rest_;
+  FollowerRole& following_;
+  bool doubted_ = false;            // Partition::in_doubt() was true at the last tick()
+  std::vector<BrokerId> told_isr_;  // the ISR when the counts below were last updated
+  uint64_t isr_shrinks_ = 0;
+  uint64_t isr_expands_ = 0;
+};
+
+}  // namespace millrace::partition

@@ -1,0 +1,100 @@
+#include "partition/log_exchange.h"
+
+#include <utility>
+
+#include "partition/group_commit.h"
+#include "partition/local_replica.h"
+#include "partition/log_rest.h"
+#include "partition/partition_compaction.h"
+
+namespace millrace::partition {
+
+uint64_t LogExchange::cuts() const {
+  const std::lock_guard lock(local_.mutex());
+  return log_.cuts();
+}
+
+// After a crash the next start uses the old directory or, if that is already renamed, the new one. While both
+// directories have the partition's name nothing is appended, so both hold the same records.
+Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_t cuts,
+                                      const std::string& left) {
+  TRY(rest_.open());
+  const LogHome& from = log_.home();
+  const std::string name = log_.directory_name();
+  log::OpenParams params;
+  params.directory = io::join_path(to.path, name);
+  params.clean_shutdown = true;
+  params.log_start_exact = true;
+  params.topic_id = log_.topic_id();
+  const std::string copied_to = copy.directory();
+
+  const std::lock_guard files(local_.files_mutex());
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (log_.removed() || local_.hosting_locked() != ErrorCode::none)
+      return Error(ErrorCode::cancelled, log_.name().text() + " does not serve");
+    TRY(log_.usable());
+    if (!log_ || log_->failed() || log_->closed() || log_.cuts() != cuts || compaction_.running_locked() ||
+        commit_.busy_locked() || log_->cut_unsynced() || log_->log_end_offset() != copy.log_end_offset())
+      return false;
+    log_.set_exchanging(true);
+    params.config = log_.config()->log;
+    params.log_start_offset = log_->log_start_offset();
+    params.recovery_point = params.durable_end = log_->log_end_offset();
+    params.cleaned_end = log_->cleaned_end();
+    params.written_wall_ms = log_->last_written_ms();
+  }
+  std::unique_ptr<log::Log> other;
+  Status done = [&]() -> Status {
+    TRY(copy.close(true));
+    // The next start reads the log's start and end from the files of the data directory that holds the log.
+    if (to.journal && params.log_start_offset > Offset(0))
+      TRY(to.journal->advance_start(log_.commit_key(), params.log_start_offset));
+    TRY(local_.env().disk->rename(copied_to, params.directory));
+    TRY(local_.env().disk->sync_directory(to.path));
+    params.now = local_.env().clock->now();
+    TRY_ASSIGN(other, log::Log::open(*local_.env().disk, params, local_.env().trace.named("log")));
+    exchange(other, to);  // from now on readers open the new files
+    return other->rename_for_removal(left);
+  }();
+  const bool exchanged = &log_.home() != &from;
+  Notices notices;
+  {
+    const std::lock_guard lock(local_.mutex());
+    log_.set_exchanging(false);
+    if (done.ok()) {
+      log_.mark_changed();
+      log_.record_durable_end();
+      local_.on_ends_locked(notices);
+    } else if (exchanged) {
+      log_.exchange(other, from);
+      if (log_->closed())
+        local_.fail_locked(done.error(), notices);  // the directory's new name may not be on disk
+    }
+  }
+  local_.notify(std::move(notices));
+  if (!done.ok()) {
+    // If the old directory may already be renamed, the copy keeps its name: the next start needs one of the
+    // two.
+    if (!exchanged) (void)local_.env().disk->rename(params.directory, copied_to);
+    return std::move(done).error();
+  }
+  if (from.shared_sync) (void)from.shared_sync->leave(name, {});  // its records belong to removed files
+  if (from.journal) from.journal->forget(log_.commit_key());
+  return true;
+}
+
+void LogExchange::exchange(std::unique_ptr<log::Log>& other, const LogHome& to) {
+  const std::lock_guard lock(local_.mutex());
+  log_.exchange(other, to);
+  log_->configure(log_.config()->log);
+  if (local_.leader()) {
+    log_->begin_epoch(local_.leader()->epoch(), true);
+    log_->on_high_watermark(local_.leader()->high_watermark());
+  } else if (local_.follower()) {
+    log_->on_high_watermark(local_.follower()->high_watermark());
+  }
+  log_.verified().reset(log_->log_end_offset());
+}
+
+}  // namespace millrace::partition

@@ -1,0 +1,106 @@
+#include "partition/log_lookup.h"
+
+#include <algorithm>
+
+#include "partition/local_replica.h"
+#include "partition/log_rest.h"
+
+namespace millrace::partition {
+
+// Searches a copy of the log without the lock, so that a log of many segments or a slow disk delays no other
+// caller.
+Result<TimestampAnswer> LogLookup::search(EpochCheck check, const Search& find) {
+  TRY(rest_.open());
+  std::unique_ptr<log::Log> copy;
+  Offsets offsets;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (const ErrorCode code = local_.serving_locked(check); code != ErrorCode::none) return code;
+    if (!log_) return ErrorCode::not_leader_or_follower;
+    log_.mark_used();
+    offsets = local_.offsets_locked();
+    copy = log_->copy();
+    log_.verified().begin_unverified_read();
+    log_.forget_verified();
+  }
+  const Result<std::optional<log::TimestampOffset>> found = find(*copy, offsets);
+  const std::lock_guard lock(local_.mutex());
+  log_.verified().end_unverified_read();
+  log_.forget_verified();
+  if (const ErrorCode code = local_.serving_locked(check); code != ErrorCode::none) return code;
+  if (!log_ || log_->version() != copy->version()) return ErrorCode::not_leader_or_follower;  // truncated
+  log_->take_over(*copy);
+  if (!found.ok()) return found.error();
+  TimestampAnswer answer;
+  if (*found) answer = {(*found)->offset, (*found)->timestamp, (*found)->leader_epoch};
+  return answer;
+}
+
+Result<TimestampAnswer> LogLookup::offset_for_timestamp(int64_t timestamp_ms, Isolation isolation,
+                                                        EpochCheck check) {
+  return search(check, [&](log::Log& copy, const Offsets& o) {
+    return copy.offset_for_timestamp(
+        timestamp_ms, isolation == Isolation::read_committed ? o.last_stable : o.high_watermark);
+  });
+}
+
+Result<TimestampAnswer> LogLookup::offset_of_max_timestamp(Isolation isolation, EpochCheck check) {
+  return search(check, [&](log::Log& copy, const Offsets& o) {
+    Result<std::optional<log::TimestampOffset>> found = copy.offset_of_max_timestamp(o.high_watermark);
+    // As in Kafka: if the record belongs to an open transaction, no older one is returned instead.
+    if (found.ok() && *found && isolation == Isolation::read_committed && (*found)->offset >= o.last_stable)
+      found->reset();
+    return found;
+  });
+}
+
+LeaderEpoch LogLookup::epoch_of(Offset offset) const {
+  const std::lock_guard lock(local_.mutex());
+  if (log_) return log_->epoch_of(offset);
+  if (log_.outline().log_start == log_.outline().log_end)
+    return local_.leader() ? local_.leader()->epoch() : kNoLeaderEpoch;
+  if (offset >= log_.outline().last_epoch_start) return log_.outline().last_epoch;
+  return offset == log_.outline().log_start ? log_.outline().first_epoch : kNoLeaderEpoch;
+}
+
+Result<std::optional<log::EpochEnd>> LogLookup::end_offset_for_epoch(LeaderEpoch epoch,
+                                                                     EpochCheck check) const {
+  using Known = std::optional<log::EpochEnd>;
+  const std::lock_guard lock(local_.mutex());
+  if (const ErrorCode code = local_.serving_locked(check); code != ErrorCode::none) return code;
+  if (!local_.leader())
+    return ErrorCode::not_leader_or_follower;  // followers serve reads, but cannot answer this
+  if (epoch == local_.leader()->epoch()) return Known(log::EpochEnd{epoch, log_.end()});
+  if (log_) return Known(log_->end_offset_for_epoch(epoch));
+  if (epoch > local_.leader()->epoch()) return Known(log::EpochEnd{});
+  // The last epoch with records ends where the current leader epoch, still without records, begins.
+  if (log_.outline().last_epoch == kNoLeaderEpoch) return Known(log::EpochEnd{epoch, log_.outline().log_end});
+  if (epoch >= log_.outline().last_epoch)
+    return Known(log::EpochEnd{log_.outline().last_epoch, log_.outline().log_end});
+  return Known();
+}
+
+Result<std::vector<ActiveProducer>> LogLookup::producers() {
+  std::vector<ActiveProducer> found;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (const ErrorCode code = local_.serving_locked({}); code != ErrorCode::none) return code;
+    if (!log_ && !log_.outline().on_disk()) return found;
+  }
+  TRY(rest_.open());
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (const ErrorCode code = local_.serving_locked({}); code != ErrorCode::none) return code;
+    if (!log_) return ErrorCode::not_leader_or_follower;
+    found.reserve(log_->producers().size());
+    log_->producers().for_each([&](const log::ProducerEntry& p) {
+      found.push_back(
+          {p.id, p.epoch, p.last_sequence(), p.last_timestamp, p.coordinator_epoch, p.txn_first_offset});
+    });
+  }
+  std::sort(found.begin(), found.end(),
+            [](const ActiveProducer& a, const ActiveProducer& b) { return a.id < b.id; });
+  return found;
+}
+
+}  // namespace millrace::partition

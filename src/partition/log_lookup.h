@@ -1,0 +1,60 @@
+// Looks up timestamps, leader epochs and producers in the log of one partition, for ListOffsets,
+// OffsetForLeaderEpoch and DescribeProducers. Thread-safe. It has no state; Partition::lookup() creates it.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "log/log.h"
+#include "partition/offsets.h"
+
+namespace millrace::partition {
+
+class LocalReplica;
+class LogRest;
+class PartitionLog;
+
+struct TimestampAnswer {
+  Offset offset{-1};
+  int64_t timestamp_ms = -1;
+  LeaderEpoch epoch = kNoLeaderEpoch;
+};
+
+struct ActiveProducer {
+  ProducerId id;
+  ProducerEpoch epoch;
+  int32_t last_sequence = -1;
+  int64_t last_timestamp_ms = -1;
+  int32_t coordinator_epoch = -1;
+  Offset txn_first_offset = kNoOffset;  // of the open transaction
+};
+
+class LogLookup {
+ public:
+  LogLookup(LocalReplica& local, PartitionLog& log, LogRest& rest) : local_(local), log_(log), rest_(rest) {}
+
+  /// The first record below the visible end with a timestamp of at least `timestamp_ms`. Blocks, without the
+  /// lock.
+  Result<TimestampAnswer> offset_for_timestamp(int64_t timestamp_ms, Isolation isolation, EpochCheck check);
+  /// The first committed record with the greatest timestamp; none if it is beyond the visible end. Blocks.
+  Result<TimestampAnswer> offset_of_max_timestamp(Isolation isolation, EpochCheck check);
+  /// The leader epoch that `offset` belongs to, for ListOffsets v4+ responses.
+  LeaderEpoch epoch_of(Offset offset) const;
+  /// nullopt: the log is at rest and the answer is in its files. Call Partition::open() and try again.
+  Result<std::optional<log::EpochEnd>> end_offset_for_epoch(LeaderEpoch epoch, EpochCheck check) const;
+  /// The idempotent and transactional producers in the leader's producer state, ordered by id. May open the
+  /// log.
+  Result<std::vector<ActiveProducer>> producers();
+
+ private:
+  using Search =
+      std::function<Result<std::optional<log::TimestampOffset>>(log::Log& copy, const Offsets& offsets)>;
+  Result<TimestampAnswer> search(EpochCheck check, const Search& find);
+
+  LocalReplica& local_;
+  PartitionLog& log_;
+  LogRest& rest_;
+};
+
+}  // namespace millrace::partition

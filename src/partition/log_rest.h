@@ -1,0 +1,38 @@
+// Opens a partition's log that is at rest, and closes it again when it is idle. A log at rest has no open
+// file; only its offsets and sizes are in memory (partition_log.h). Thread-safe; local_replica.h describes
+// the locks.
+#pragma once
+
+#include <memory>
+
+#include "log/log.h"
+
+namespace millrace::partition {
+
+class GroupCommit;
+class LocalReplica;
+class PartitionLog;
+
+class LogRest {
+ public:
+  LogRest(LocalReplica& local, PartitionLog& log, GroupCommit& commit)
+      : local_(local), log_(log), commit_(commit) {}
+
+  /// See Partition::open().
+  Status open(bool for_role = false);
+  /// Whether reading at `from` has to open files first.
+  bool must_wake_to_read(Offset from) const;
+  /// Syncs and closes the log, unless it is in use, replicated or compacted. Blocks.
+  void lay_to_rest();
+  /// Closes a log that was taken out; it is then at rest. It is put back instead if it could not be closed,
+  /// or if the next start has to open it. Blocks. The caller holds LocalReplica::files_mutex().
+  Status put_to_rest(std::unique_ptr<log::Log> log);
+
+ private:
+  LocalReplica& local_;
+  PartitionLog& log_;
+  GroupCommit& commit_;
+  int64_t last_written_ms_ = -1;  // time of the last write before the log was closed here
+};
+
+}  // namespace millrace::partition

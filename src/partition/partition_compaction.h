@@ -1,0 +1,48 @@
+// Runs the steps of a compaction (log/compaction.h) on the log of a partition that serves. Thread-safe.
+#pragma once
+
+#include <memory>
+
+#include "log/log.h"
+
+namespace millrace::partition {
+
+class GroupCommit;
+class LocalReplica;
+class PartitionLog;
+struct Notices;
+
+class PartitionCompaction {
+ public:
+  PartitionCompaction(LocalReplica& local, PartitionLog& log, GroupCommit& commit)
+      : local_(local), log_(log), commit_(commit) {}
+
+  /// How much of the log waits for compaction. Blocks. Errors: the reason why the partition does not serve,
+  /// and those of log::Log::compaction_need.
+  Result<log::CompactionNeed> need(Now now);
+  /// Prepares a compaction run for compact(). One run at a time; blocks. The lock is held while files are
+  /// renamed, never while data is read or written. nullptr: there is nothing to compact.
+  Result<std::unique_ptr<log::Compaction>> begin(const log::CompactionLimits& limits, Now now);
+  /// Continues the run for about `bytes` of reading and writing. True: call it again. After an error the run
+  /// is over, its files are removed and the log is unchanged. Errors: cancelled (truncated, closed or stopped
+  /// meanwhile), corrupt (what and where), no_space, io_error, limit_exceeded, kafka_storage_error.
+  Result<bool> compact(log::Compaction& run, uint64_t bytes, Now now);
+  /// Pauses compaction while the log is copied. Otherwise the copy could contain a record, but not the
+  /// tombstone that deletes it.
+  void pause(bool paused);
+  /// Whether compact() is running. The caller holds the partition's lock.
+  bool running_locked() const { return compacting_; }
+
+ private:
+  Result<log::Compaction::State> compact_step(log::Compaction& run, uint64_t bytes, Now now);
+  Status swap_in(const log::Compaction& run, Now now);
+  Status exchange_files(const log::Compaction& run, Now now, Notices& notices);
+
+  LocalReplica& local_;
+  PartitionLog& log_;
+  GroupCommit& commit_;
+  bool paused_ = false;
+  bool compacting_ = false;  // a compaction step is running
+};
+
+}  // namespace millrace::partition

@@ -1,0 +1,105 @@
+#include "partition/partition_log.h"
+
+#include <utility>
+
+#include "log/file_names.h"
+
+namespace millrace::partition {
+
+PartitionLog::PartitionLog(PartitionName name, Uuid topic_id, LogHome home,
+                           std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
+                           const log::RestingLog& rest)
+    : name_(std::move(name)),
+      topic_id_(topic_id),
+      config_(std::move(config)),
+      log_(std::move(log)),
+      rest_(log_ ? nullptr : std::make_unique<log::RestingLog>(rest)),
+      verified_(log_ ? log_->log_end_offset() : rest.log_end),
+      resting_(log_ == nullptr),
+      used_(log_ != nullptr),
+      changed_(log_ != nullptr) {
+  ASSERT(config_ != nullptr);
+  move_home(std::move(home));
+}
+
+std::string PartitionLog::directory_name() const {
+  return log::partition_directory_name(name_.topic, name_.partition);
+}
+
+std::string PartitionLog::path() const {
+  return io::join_path(home().path, directory_name());
+}
+
+bool PartitionLog::is_journaled() const {
+  return home().shared_sync && home().shared_sync->holds(directory_name());
+}
+
+void PartitionLog::mark_damaged() {
+  damaged_.store(true, std::memory_order_relaxed);
+  if (home().state) home().state->note_damage();
+}
+
+void PartitionLog::record_durable_end() {
+  if (log_ && home().journal && !log_->failed() && !removed_)
+    home().journal->note(commit_key(), log_->durable_end(), log_->log_start_offset());
+}
+
+void PartitionLog::configure(std::shared_ptr<const PartitionConfig> config) {
+  config_ = std::move(config);
+  if (log_) log_->configure(config_->log);
+}
+
+void PartitionLog::set_opened(std::unique_ptr<log::Log> log) {
+  install(std::move(log));
+  forget_verified();
+  used_ = true;
+}
+
+std::unique_ptr<log::Log> PartitionLog::take_out(bool to_rest) {
+  rest_ = std::make_unique<log::RestingLog>(log_->outline());
+  if (to_rest) resting_.store(true, std::memory_order_release);
+  return std::move(log_);
+}
+
+void PartitionLog::put_back(std::unique_ptr<log::Log> log) {
+  install(std::move(log));
+  changed_ = true;
+}
+
+void PartitionLog::install(std::unique_ptr<log::Log> log) {
+  log_ = std::move(log);
+  rest_.reset();
+  resting_.store(false, std::memory_order_release);
+  log_->configure(config_->log);  // it may have changed meanwhile
+}
+
+void PartitionLog::set_closed(const log::RestingLog& rest) {
+  *rest_ = rest;
+  resting_.store(true, std::memory_order_release);
+}
+
+void PartitionLog::note_cut(Offset end) {
+  verified_.truncate(end);
+  ++cuts_;
+}
+
+void PartitionLog::exchange(std::unique_ptr<log::Log>& other, const LogHome& to) {
+  std::swap(log_, other);
+  move_home(to);
+}
+
+void PartitionLog::move_home(LogHome to) {
+  homes_.push_back(std::make_unique<const LogHome>(std::move(to)));
+  home_.store(homes_.back().get(), std::memory_order_release);
+}
+
+void PartitionLog::forget_verified() {
+  verified_.forget(log_ ? log_->log_end_offset() : Offset(0));
+}
+
+void PartitionLog::take_over(const log::Log& copy) {
+  forget_verified();
+  log_->take_over(copy);
+}
+
+}  // namespace millrace::partition

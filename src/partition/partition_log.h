@@ -1,0 +1,142 @@
+// Holds the log of one partition, together with its name, configuration and data directory. The log is
+//   - open: this object converts to true, and `->` gives the log::Log; or
+//   - at rest: it was never written, was closed cleanly before the last start, or was closed when idle; or
+//   - taken out: one thread truncates or closes it without the partition's lock.
+// In the last two states only its offsets and sizes are here (outline()).
+//
+// Where the log begins and how far it is durable: the truth is the log::Log. While the log is not here, the
+// outline replaces it; this object never holds both. start() and durable_end() read the one that exists.
+// All other places hold copies:
+//   - replica::Leader and replica::Follower, to calculate the high watermark and the next fetch without I/O.
+//     LocalReplica updates them. With durability=replicated they get the log end as the durable end.
+//   - The commit file (CommitJournal), for the start after a crash. Its durable end may lag behind, and is
+//     lowered before a truncation. Its log start is written before the segments below it are removed.
+//   - Kafka's checkpoint files (log/checkpoints.h). The recovery point says where the scan after a crash
+//     begins. Their log start is used only if the commit file has none.
+//   - The manifest (log/manifest.h): the outlines at a clean stop, so that the next start opens no log.
+//
+// Guarded by the partition's lock, except where a comment says otherwise.
+#pragma once
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+#include "log/log.h"
+#include "partition/log_home.h"
+#include "partition/partition_config.h"
+#include "partition/verified_ranges.h"
+
+namespace millrace::partition {
+
+struct PartitionName {
+  std::string topic;
+  PartitionId partition;
+  std::string text() const { return topic + "-" + std::to_string(partition.v); }
+};
+
+class PartitionLog {
+ public:
+  /// If `log` is null, the log is at rest and `rest` describes it.
+  PartitionLog(PartitionName name, Uuid topic_id, LogHome home, std::shared_ptr<const PartitionConfig> config,
+               std::unique_ptr<log::Log> log, const log::RestingLog& rest);
+
+  // --- any thread, without the lock ---
+  const PartitionName& name() const { return name_; }
+  const Uuid& topic_id() const { return topic_id_; }
+  log::CommitKey commit_key() const { return {topic_id_, name_.partition}; }
+  const LogHome& home() const { return *home_.load(std::memory_order_acquire); }
+  /// The name of the log's directory within the data directory, and its full path.
+  std::string directory_name() const;
+  std::string path() const;
+  /// Whether the data directory has failed. usable() then returns the error.
+  bool offline() const { return home().state && home().state->failed(); }
+  Status usable() const { return home().state ? home().state->usable() : Status(); }
+  /// Whether records of this partition may be durable only in the data directory's journal (SharedSync).
+  bool is_journaled() const;
+  bool at_rest() const { return resting_.load(std::memory_order_acquire); }
+  /// Whether any read has found damage in the log.
+  bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
+  void mark_damaged();
+
+  // --- the log ---
+  explicit operator bool() const { return log_ != nullptr; }
+  log::Log* operator->() const { return log_.get(); }
+  log::Log& operator*() const { return *log_; }
+  /// Only while the log is at rest or taken out.
+  const log::RestingLog& outline() const { return *rest_; }
+  Offset start() const { return log_ ? log_->log_start_offset() : rest_->log_start; }
+  Offset durable_end() const { return log_ ? log_->durable_end() : rest_->log_end; }
+  Offset end() const { return log_ ? log_->log_end_offset() : rest_->log_end; }
+  /// Reports the durable end and the log start for the commit file. Does not wait for the write.
+  void record_durable_end();
+  const std::shared_ptr<const PartitionConfig>& config() const { return config_; }
+  void configure(std::shared_ptr<const PartitionConfig> config);
+
+  // --- changes of state; the caller also holds LocalReplica::files_mutex() ---
+  /// Ends the rest with the log that was just opened.
+  void set_opened(std::unique_ptr<log::Log> log);
+  /// Takes the log out for work that blocks. The caller holds files_mutex() until put_back() or set_closed().
+  /// `to_rest`: at_rest() is true from now on, so that new requests wait and then open the log again.
+  std::unique_ptr<log::Log> take_out(bool to_rest = false);
+  void put_back(std::unique_ptr<log::Log> log);
+  /// The log that was taken out is closed and at rest.
+  void set_closed(const log::RestingLog& rest);
+  /// The records from `end` on were removed. cuts() counts these calls.
+  void note_cut(Offset end);
+  uint64_t cuts() const { return cuts_; }
+  /// Swaps the open log with `other`, which is in the data directory `to`.
+  void exchange(std::unique_ptr<log::Log>& other, const LogHome& to);
+  /// While this is set, the log is being replaced by a copy, and nothing may be appended or deleted.
+  void set_exchanging(bool exchanging) { exchanging_ = exchanging; }
+  void mark_removed() { removed_ = true; }
+
+  // --- with either of the two locks ---
+  bool exchanging() const { return exchanging_; }
+  /// If true, the log's paths may belong to a new partition of the same name.
+  bool removed() const { return removed_; }
+
+  // --- the page cache ---
+  VerifiedRanges& verified() { return verified_; }
+  /// To be called after anything was read from the disk without verification: the read may also have loaded
+  /// pages anew that were verified earlier.
+  void forget_verified();
+  /// Takes over what a copy of the log has loaded. The copy has read from the disk, so this also calls
+  /// forget_verified().
+  void take_over(const log::Log& copy);
+
+  // --- for housekeeping; take_...() returns the flag and clears it ---
+  /// The log was appended to or read, so it is not idle.
+  void mark_used() { used_ = true; }
+  bool used() const { return used_; }
+  bool take_used() { return std::exchange(used_, false); }
+  /// Something that a checkpoint records may have changed.
+  void mark_changed() { changed_ = true; }
+  bool take_changed() { return std::exchange(changed_, false); }
+
+ private:
+  void install(std::unique_ptr<log::Log> log);
+  void move_home(LogHome to);
+
+  const PartitionName name_;
+  const Uuid topic_id_;
+  std::vector<std::unique_ptr<const LogHome>> homes_;  // all so far; threads may still use an older one
+  std::atomic<const LogHome*> home_;                   // the current one
+  std::shared_ptr<const PartitionConfig> config_;
+  std::unique_ptr<log::Log> log_;          // null while at rest (resting_) or taken out
+  std::unique_ptr<log::RestingLog> rest_;  // its offsets and sizes while log_ is null
+  VerifiedRanges verified_;
+  uint64_t cuts_ = 0;
+  std::atomic<bool> resting_;
+  std::atomic<bool> damaged_ = false;
+  bool exchanging_ = false;
+  bool removed_ = false;
+  bool used_;
+  bool changed_;
+};
+
+}  // namespace millrace::partition

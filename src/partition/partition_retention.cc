@@ -1,0 +1,120 @@
+#include "partition/partition_retention.h"
+
+#include <utility>
+
+#include "partition/group_commit.h"
+#include "partition/local_replica.h"
+#include "partition/log_rest.h"
+
+namespace millrace::partition {
+namespace {
+
+constexpr size_t kRetiredAtOnce = 8;  // segments renamed in one go, with the lock held
+
+}  // namespace
+
+Result<Offset> PartitionRetention::delete_records(Offset before) {
+  TRY(rest_.open());
+  Offset start;
+  Notices notices;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (local_.stopped() != ErrorCode::none) return local_.stopped();
+    if (local_.in_doubt_locked(local_.env().clock->now().mono_ms)) return ErrorCode::not_leader_or_follower;
+    TRY(log_.usable());
+    const Offsets o = local_.offsets_locked();
+    if (before == Offset(-1)) before = o.high_watermark;
+    if (before < Offset(0) || before > o.log_end) {
+      return Error(ErrorCode::offset_out_of_range, "beyond the log end " + std::to_string(o.log_end.v));
+    }
+    // Records that are not committed yet can be deleted only later: the client tries again.
+    if (before > o.high_watermark) {
+      return Error(ErrorCode::request_timed_out,
+                   "beyond the high watermark " + std::to_string(o.high_watermark.v));
+    }
+    if (!log_) return ErrorCode::not_leader_or_follower;
+    if (log_.exchanging()) return ErrorCode::not_leader_or_follower;
+    if (before > o.log_start) TRY(log_->advance_log_start(before));
+    log_.mark_used();
+    log_.mark_changed();
+    start = log_->log_start_offset();
+    local_.watches().notify_replicas(notices);
+  }
+  local_.notify(std::move(notices));
+  if (log_.home().journal) TRY(log_.home().journal->advance_start(log_.commit_key(), start));
+  return start;
+}
+
+// Finds the expired segments in a copy of the log, makes the new log start offset durable without the lock,
+// and then removes the segments.
+Status PartitionRetention::retain(Now now, Notices& notices) {
+  std::unique_ptr<log::Log> copy;
+  Offset high_watermark;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_->failed()) return {};
+    (void)log_->expire_producers(now);
+    high_watermark = local_.offsets_locked().high_watermark;
+    copy = log_->copy();
+  }
+  TRY_ASSIGN(log::ExpiredSegments expired, copy->find_expired(now, high_watermark));
+  bool replay = false;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_) return {};
+    log_.take_over(*copy);
+    if (expired.empty()) return {};
+    replay = !log_->knows_producers_at(expired.end);
+  }
+  if (replay) {
+    TRY_ASSIGN(expired.producers, copy->producers_at(expired.end, now.mono_ms));
+  }
+  log::Retention retention;
+  log::Log::Version version;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (replay) log_.forget_verified();
+    if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_.exchanging()) return {};
+    version = log_->version();
+    if (version != copy->version()) return {};
+    TRY_ASSIGN(retention, log_->plan_retention(expired, now));
+    if (retention.empty()) return {};
+  }
+  TRY(commit_.sync_own_files(notices));
+  {
+    const std::lock_guard files(local_.files_mutex());
+    if (log_.removed()) return {};
+  }
+  if (log_.home().journal) TRY(log_.home().journal->advance_start(log_.commit_key(), retention.log_start));
+  for (size_t retired = kRetiredAtOnce; retired == kRetiredAtOnce;) {
+    const std::lock_guard files(local_.files_mutex());
+    const std::lock_guard lock(local_.mutex());
+    if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_->version() != version)
+      return {};
+    // The files are renamed with the lock held, so that readers that open the log's files by name find them.
+    TRY_ASSIGN(const log::DeletedSegments deleted, log_->retire_below(retention, now, kRetiredAtOnce));
+    retired = deleted.base_offsets.size();
+    if (!deleted.empty()) log_.mark_changed();
+    local_.watches().notify_replicas(notices);  // the log start has advanced
+  }
+  return {};
+}
+
+// Whether retention may remove segments of a log that is not open, judged by its oldest segment. A log with
+// cleanup.policy=compact is always opened: only its records show whether there is something to compact.
+bool PartitionRetention::due_locked(Now now) const {
+  const log::LogConfig& config = log_.config()->log;
+  const log::RestingLog& r = log_.outline();
+  if (r.bytes == 0) return false;
+  if (config.compact_policy) return true;
+  if (r.segments > 1 && r.oldest_end <= r.log_start) return true;
+  if (!config.delete_policy) return false;
+  if (config.retention_ms >= 0 && r.oldest_bytes > 0 &&
+      (r.oldest_timestamp < 0 || now.wall_ms - r.oldest_timestamp > config.retention_ms)) {
+    return true;
+  }
+  return config.retention_bytes >= 0 && r.segments > 1 &&
+         r.bytes >= static_cast<uint64_t>(config.retention_bytes) + r.oldest_bytes;
+}
+
+}  // namespace millrace::partition

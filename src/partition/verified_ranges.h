@@ -1,0 +1,46 @@
+// Which records of a log may be sent from the page cache without verifying their checksums: those that this
+// process wrote, and those that it has read and verified. A read from the disk may also load the data behind
+// it (read-ahead), which must then be verified again. Guarded by the partition's lock.
+#pragma once
+
+#include "log/log.h"
+#include "partition/offset_ranges.h"
+
+namespace millrace::partition {
+
+class VerifiedRanges {
+ public:
+  /// Nothing below `log_end` is verified.
+  explicit VerifiedRanges(Offset log_end) : own_from_(log_end) {}
+
+  /// Whether all data of `read`, which is not empty, is in the page cache. If not, the records that reading
+  /// it from the disk may load anew are no longer verified. Never blocks.
+  bool check_cached(const log::Log& log, const log::ReadResult& read);
+  bool covers(const log::ReadResult& read) const {
+    return read.base_offset >= own_from_ || verified_.covers(read.base_offset, read.next_offset);
+  }
+  /// The checksums of the records in [from, to) were verified.
+  void add(Offset from, Offset to) {
+    if (unverified_reads_ == 0) verified_.add(from, to);
+  }
+
+  /// Forgets all verified ranges, and that this process wrote the records below `log_end`.
+  void forget(Offset log_end);
+  /// The records from `end` on were removed.
+  void truncate(Offset end);
+  /// Other files hold the log now; they end at `log_end`.
+  void reset(Offset log_end);
+  /// These two enclose a read from the disk that verifies nothing. add() has no effect meanwhile.
+  void begin_unverified_read() { ++unverified_reads_; }
+  void end_unverified_read() { --unverified_reads_; }
+
+ private:
+  bool cached(const log::Log& log, const log::ReadResult& read) const;
+  void forget_neighbours(const log::Log& log, const log::ReadResult& read);
+
+  Offset own_from_;  // this process wrote the records from here on
+  OffsetRanges verified_;
+  size_t unverified_reads_ = 0;  // in progress
+};
+
+}  // namespace millrace::partition

@@ -1,0 +1,186 @@
+#include "partition/verified_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/plants.h"
+#include "partition/local_replica.h"
+#include "partition/log_rest.h"
+#include "record/batch_iterator.h"
+
+namespace millrace::partition {
+namespace {
+
+constexpr size_t kDamagesMax = 1'000;  // damaged places that are remembered
+
+Offset visible_end(Isolation isolation, const Offsets& offsets) {
+  if (isolation == Isolation::replica || planted(Plant::read_uncommitted_end)) return offsets.log_end;
+  if (isolation != Isolation::read_committed) return offsets.high_watermark;
+  if (planted(Plant::read_past_last_stable)) return std::min(offsets.last_stable + 1, offsets.log_end);
+  return offsets.last_stable;
+}
+
+}  // namespace
+
+// Reads records below the visible end. The result is empty if there are none.
+Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max, bool at_least_one,
+                                                   Isolation isolation, EpochCheck check, log::ReadMode mode,
+                                                   Offsets& offsets) {
+  if (const ErrorCode code = local_.serving_locked(check); code != ErrorCode::none) return code;
+  if (isolation != Isolation::replica && local_.in_doubt_locked(local_.env().clock->now().mono_ms))
+    return ErrorCode::not_leader_or_follower;
+  offsets = local_.offsets_locked();
+  if (from > offsets.log_end) {
+    // A follower may lack records that the leader has already shown to the consumer. So may a leader that was
+    // replaced by another one.
+    const bool may_be_behind =
+        !local_.leader() ||
+        (local_.env().standing && local_.env().standing->session_over(local_.env().clock->now().mono_ms));
+    return Error(may_be_behind ? ErrorCode::offset_not_available : ErrorCode::offset_out_of_range, "");
+  }
+  if (from < offsets.log_start) return Error(ErrorCode::offset_out_of_range, "");
+  const bool all = local_.follower() && planted(Plant::follower_serves_end);
+  const Offset bound = all ? offsets.log_end : visible_end(isolation, offsets);
+  if (from >= bound || bytes_max == 0) return log::ReadResult{};
+  if (!log_) {
+    log::ReadResult at_rest;
+    at_rest.would_block = true;
+    return at_rest;
+  }
+  log_.mark_used();
+  Result<log::ReadResult> read = log_->read_records(from, bytes_max, bound, at_least_one, mode);
+  if (!read.ok() && read.code() == ErrorCode::corrupt) return damaged_locked(read.error().message);
+  return read;
+}
+
+bool VerifiedReads::may_send_locked(const log::ReadResult& read) {
+  return log_.verified().check_cached(*log_, read) && log_.verified().covers(read);
+}
+
+// Each damaged place is logged once; the partition continues to serve its healthy records.
+Error VerifiedReads::damaged_locked(const std::string& what) {
+  if (damages_.size() < kDamagesMax && damages_.insert(what).second) {
+    if (log_.home().sync.damages != nullptr) log_.home().sync.damages->add();
+    log_.mark_damaged();
+    local_.env().trace.error("{}: damaged: {}; readers of it get KAFKA_STORAGE_ERROR", log_.name().text(),
+                             what);
+  }
+  return Error(ErrorCode::kafka_storage_error, what);
+}
+
+Result<Fetched> VerifiedReads::fetch(Offset from, size_t bytes_max, bool at_least_one, Isolation isolation,
+                                     EpochCheck check, Offsets& offsets) {
+  const std::lock_guard lock(local_.mutex());
+  TRY_ASSIGN(log::ReadResult read, read_locked(from, bytes_max, at_least_one, isolation, check,
+                                               log::ReadMode::cached_only, offsets));
+  Fetched out;
+  out.offsets = offsets;
+  if (read.would_block) log_.forget_verified();
+  const bool lacks_aborted = isolation == Isolation::read_committed && !read.empty() &&
+                             !log_->knows_aborted_transactions(read.base_offset);
+  out.cold = read.would_block || lacks_aborted || (!read.empty() && !may_send_locked(read));
+  if (out.cold) return out;
+  out.bytes = read.bytes;
+  const Offset visible = visible_end(isolation, offsets);
+  // An empty result means that the next batch is larger than `bytes_max`, or, with `at_least_one`, that there
+  // is no batch.
+  out.more = read.empty() ? !at_least_one && from < visible : read.next_offset < visible;
+  out.closed_segment = out.more && !read.empty() && read.base_offset < log_->active_segment().base_offset;
+  if (isolation == Isolation::read_committed && !read.empty()) {
+    TRY_ASSIGN(out.aborted, log_->aborted_transactions(read.base_offset, read.next_offset));
+  }
+  for (io::FileRegion& r : read.regions)
+    out.regions.push_back(std::make_shared<const io::FileRegion>(std::move(r)));
+  return out;
+}
+
+Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at_least_one,
+                                          Isolation isolation, EpochCheck check, Offsets& offsets) {
+  if (rest_.must_wake_to_read(from)) TRY(rest_.open());
+  const bool committed = isolation == Isolation::read_committed;
+  log::ReadResult read;
+  std::vector<log::AbortedTxn> aborted;
+  std::unique_ptr<log::Log> copy;  // if index data was not in the page cache
+  log::Log::Version version;
+  Offset bound;
+  {
+    const std::lock_guard lock(local_.mutex());
+    TRY_ASSIGN(read, read_locked(from, bytes_max, at_least_one, isolation, check, log::ReadMode::cached_only,
+                                 offsets));
+    // The log was closed (at rest) or taken out at this moment: the client tries again.
+    if (!log_ && read.would_block) return ErrorCode::not_leader_or_follower;
+    if (log_) version = log_->version();
+    if (read.would_block) {
+      log_.forget_verified();
+    } else if (!read.empty()) {
+      (void)log_.verified().check_cached(*log_, read);  // it is read in either case
+    }
+    if (read.would_block || (committed && !read.empty() && !log_->knows_aborted_transactions(from))) {
+      copy = log_->copy();
+      bound = visible_end(isolation, offsets);
+    } else if (committed && !read.empty()) {
+      TRY_ASSIGN(aborted, log_->aborted_transactions(read.base_offset, read.next_offset));
+    }
+  }
+  if (copy) {
+    Status found = [&]() -> Status {
+      TRY_ASSIGN(read, copy->read_records(from, bytes_max, bound, at_least_one));
+      if (!committed || read.empty()) return {};
+      TRY_ASSIGN(aborted, copy->aborted_transactions(read.base_offset, read.next_offset));
+      return {};
+    }();
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
+    log_.take_over(*copy);
+    if (found.code() == ErrorCode::corrupt) return damaged_locked(found.error().message);
+    TRY(found);
+  }
+  Fetched out;
+  out.offsets = offsets;
+  if (read.empty()) return out;
+  Result<Bytes> bytes = log::Log::read_bytes(read);
+  const io::FileRegion& region = read.regions.front();
+  size_t healthy = 0;
+  std::string damage;
+  Offset expected = read.base_offset;
+  if (bytes.ok()) {
+    record::BatchIterator batches(*bytes);
+    while (damage.empty()) {
+      const auto next = batches.next();
+      if (next.ok() && !*next) break;
+      if (!next.ok()) {
+        damage = next.error().message;
+      } else if (!(*next)->crc_matches() && !planted(Plant::serve_damaged)) {
+        damage = "checksum does not match";
+      } else if ((*next)->base_offset() < expected || (*next)->next_offset() > read.next_offset ||
+                 (healthy == 0 && (*next)->base_offset() != expected)) {
+        damage = "offset out of order";  // the checksum does not cover the offset
+      } else {
+        healthy = batches.position();
+        expected = (*next)->next_offset();
+      }
+    }
+    if (damage.empty() && batches.torn_bytes() != 0) damage = "batch is not whole";
+  } else {
+    damage = bytes.error().message;
+  }
+  {
+    const std::lock_guard lock(local_.mutex());
+    // The log was truncated during the read: the data may no longer belong to it, and an error is no sign of
+    // damage.
+    if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
+    if (healthy > 0) log_.verified().add(read.base_offset, expected);
+    if (!damage.empty()) {
+      const Error error = damaged_locked(region.file->path() + ": " + damage + " at position " +
+                                         std::to_string(region.position + healthy));
+      if (healthy == 0) return error;
+    }
+  }
+  out.aborted = std::move(aborted);
+  out.verified = std::move(*bytes);
+  out.verified.resize(healthy);
+  out.bytes = healthy;
+  return out;
+}
+
+}  // namespace millrace::partition
