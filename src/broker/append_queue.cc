@@ -38,7 +38,7 @@ void AppendQueue::add(const meta::Topic* known, int32_t index, const wire::Recor
   const uint64_t tag = produce.add_partition(index);
   const PartitionRef* p = known == nullptr ? nullptr : produce.call().view().partition(known->id, index);
   // Records that are too large are refused below, not copied.
-  if (p != nullptr && !(*p)->awake_for(loop_) && !records.null &&
+  if (p != nullptr && !(*p)->gate().awake_for(loop_) && !records.null &&
       records.view.size() <= (*p)->config()->validation.max_message_bytes) {
     requests_.back().held.push_back({*p, tag, to_bytes(records.view)});
     return produce.on_held(tag, records.view.size());
@@ -112,7 +112,7 @@ void AppendQueue::finish(Request request) {
   for (Held& h : request.held) {
     auto kept = std::make_shared<Held>(std::move(h));
     const auto go_on = [pending, kept](const Status& ready) { append_held(*pending, *kept, ready); };
-    if (kept->partition->wake(loop_, go_on)) go_on({});
+    if (kept->partition->gate().wake(loop_, go_on)) go_on({});
   }
   pending->start_timeout();
 }

@@ -26,7 +26,7 @@
 namespace millrace::broker {
 namespace {
 
-constexpr size_t kClosersMax = 16;  // partitions closed at a time: their syncs share the disk's journal
+constexpr size_t kClosersMax = 16;  // partitions closed at a time: their syncs share file system commits
 
 partition::ReplicaFetcher::Settings fetcher_settings(const BrokerConfig& config, const meta::Image& image) {
   partition::ReplicaFetcher::Settings s;
@@ -61,7 +61,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
       [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
   build_metadata_parts();
   host_->data_directories().set_loop(*env_.control_loop);
-  host_->set_standing(membership_->standing());
+  host_->set_lease(membership_->lease());
   build_replication();
   build_moves();
 
@@ -79,7 +79,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
   housekeeping_ = std::make_unique<Housekeeping>(env_, config_, *views_, *host_, *applier_, *moves_);
   context_ = std::make_unique<HandlerContext>(env_, config_, *views_, *host_, *quorum_, *controller_,
                                               *automatic_topics_, *producer_ids_, *replication_, *moves_,
-                                              *housekeeping_, *membership_->standing());
+                                              *housekeeping_, *membership_->lease());
 
   register_partition_metrics(*env_.metrics, config_, *views_);
   register_storage_metrics(*env_.metrics, config_, *host_);
@@ -408,13 +408,16 @@ void Broker::finish_stop(const std::shared_ptr<Closing>& closing) {
       *env_.control_loop,
       [this, closing, status, begun = seat_->known(), known = host_->recorded().checkpoints()] {
         // Without a quorum nothing was opened, and the next start must still count as the first.
-        if (const Status s = begun ? host_->recorded().write_checkpoints(closing->partitions, known) : Status(); !s.ok())
+        if (const Status s =
+                begun ? host_->recorded().write_checkpoints(closing->partitions, known) : Status();
+            !s.ok())
           *status = s;
         if (const Status s = ledger_->close(); !s.ok()) *status = s;
         // A broker that never registered has appended nothing: the epoch of the last clean stop is still
         // valid.
-        const std::optional<BrokerEpoch> epoch =
-            membership_->epoch().v >= 0 ? std::optional(membership_->epoch()) : host_->data_directories().clean_epoch();
+        const std::optional<BrokerEpoch> epoch = membership_->epoch().v >= 0
+                                                     ? std::optional(membership_->epoch())
+                                                     : host_->data_directories().clean_epoch();
         if (status->ok() && epoch) *status = host_->write_clean_markers(closing->partitions, *epoch);
       },
       [closing, status] { closing->done(*status); });

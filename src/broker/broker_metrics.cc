@@ -45,7 +45,7 @@ void register_partition_metrics(MetricsRegistry& m, const BrokerConfig& config, 
           "Places in closed segments that are known to be damaged, of partitions that have any.",
           [&](Samples& s) {
             for (const PartitionRef& p : views.newest().hosted_partitions()) {
-              const size_t count = p->damaged_ranges();
+              const size_t count = p->scrub().damaged_ranges();
               if (count == 0) continue;
               s.push_back({{{"partition", std::to_string(p->name().partition.v)}, {"topic", p->name().topic}},
                            static_cast<double>(count)});

@@ -32,7 +32,7 @@ Status DataDirectories::open(const Params& params, const std::function<Status(si
   TRY(agree_on_cluster(params));
   const size_t count = params.log_dirs.size();
   directories_.resize(count);
-  journals_.resize(count);
+  recorders_.resize(count);
   shared_syncs_.resize(count);
   probed_us_.resize(count, -1);
   for (const std::string& path : params.log_dirs)
@@ -50,7 +50,7 @@ Status DataDirectories::open(const Params& params, const std::function<Status(si
     }
     (void)states_[i]->fail(opened.error());
     directories_[i] = nullptr;
-    journals_[i] = nullptr;
+    recorders_[i] = nullptr;
     shared_syncs_[i] = nullptr;
     trace_.error("{} is offline: {}; the partitions in it are, too", path, opened.error().message);
   }
@@ -100,12 +100,12 @@ Status DataDirectories::open_directory(const Params& params, size_t index) {
   if (params.shared_sync.file_bytes > 0)
     shared_syncs_[index] = std::make_shared<partition::SharedSync>(
         partition::SharedSync::Environment{&disk_, trace_, on_storage_failure_}, params.shared_sync, p.path);
-  partition::CommitJournal::Environment environment;
+  partition::CommitRecorder::Environment environment;
   environment.disk = &disk_;
   environment.loop = loop_;
   environment.trace = trace_;
   environment.on_storage_failure = on_storage_failure_;
-  TRY_ASSIGN(journals_[index], partition::CommitJournal::open(std::move(environment), p.path));
+  TRY_ASSIGN(recorders_[index], partition::CommitRecorder::open(std::move(environment), p.path));
   probed_us_[index] = probe_sync_us(p.path);
   if (probed_us_[index] >= 0) {
     trace_.info("data directory {}: fdatasync of 4 KiB takes {} us", p.path, probed_us_[index]);
@@ -190,7 +190,7 @@ size_t DataDirectories::index_of(const std::string& path) const {
 partition::LogHome DataDirectories::home_at(size_t directory) const {
   partition::LogHome home{directories_[directory]->path(),
                           states_[directory],
-                          journals_[directory],
+                          recorders_[directory],
                           shared_syncs_[directory],
                           {}};
   if (const auto m = sync_metrics_.find(home.path); m != sync_metrics_.end()) home.sync = m->second;
@@ -228,9 +228,9 @@ Status DataDirectories::may_place() const {
   return why;
 }
 
-void DataDirectories::flush_journals() const {
-  for (const auto& journal : journals_) {
-    if (const Status written = journal ? journal->flush() : Status(); !written.ok())
+void DataDirectories::flush_commit_files() const {
+  for (const auto& recorder : recorders_) {
+    if (const Status written = recorder ? recorder->flush() : Status(); !written.ok())
       trace_.warn("{}", written.error().message);
   }
 }

@@ -96,10 +96,10 @@ class DataDirectories {
   Status may_place() const;
 
   /// The commit file of a directory; null if the directory could not be opened.
-  partition::CommitJournal* journal(size_t directory) const { return journals_[directory].get(); }
-  const std::vector<std::shared_ptr<partition::CommitJournal>>& journals() const { return journals_; }
+  partition::CommitRecorder* recorder(size_t directory) const { return recorders_[directory].get(); }
+  const std::vector<std::shared_ptr<partition::CommitRecorder>>& recorders() const { return recorders_; }
   /// Writes the pending changes of all commit files, and logs failures. Blocking.
-  void flush_journals() const;
+  void flush_commit_files() const;
 
  private:
   Status agree_on_cluster(const Params& params);
@@ -118,7 +118,7 @@ class DataDirectories {
   // By position in log.dirs. Null where the directory could not be opened; its state is failed.
   std::vector<std::unique_ptr<log::DataDirectory>> directories_;
   std::vector<std::shared_ptr<partition::DirectoryState>> states_;
-  std::vector<std::shared_ptr<partition::CommitJournal>> journals_;
+  std::vector<std::shared_ptr<partition::CommitRecorder>> recorders_;
   std::vector<std::shared_ptr<partition::SharedSync>> shared_syncs_;
   std::vector<int64_t> probed_us_;
 };

@@ -72,7 +72,7 @@ void FoundPartitions::drop_unconfirmed_copies() {
                 first->second.path);
     leftovers_.push_back(gone);
     if (second.topic_id)
-      directories_.journal(second.directory)->forget({*second.topic_id, it->first.partition});
+      directories_.recorder(second.directory)->forget({*second.topic_id, it->first.partition});
     placement_.removed(second.directory);
     it = rivals_.erase(it);
   }
@@ -104,7 +104,7 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, c
   std::vector<Found> mine;
   std::vector<std::string> stale;
   const auto has_records = [&](const Found& f) {
-    const auto known = directories_.journal(f.directory)->known({topic_id, key.partition});
+    const auto known = directories_.recorder(f.directory)->known({topic_id, key.partition});
     if (known && known->durable_end != Offset(0)) return true;
     return f.metadata_torn && recorded_.checkpoints()[f.directory].reached_disk(key, topic_id);
   };
@@ -195,14 +195,14 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
   for (auto it = found_.begin(); it != found_.end();) {
     const auto& [key, f] = *it;
     const RecordedOffsets::Checkpoints& c = recorded_.checkpoints()[f.directory];
-    partition::CommitJournal* journal = directories_.journal(f.directory);
+    partition::CommitRecorder* recorder = directories_.recorder(f.directory);
     // Only for topics that these metadata have, or had since the start, and for partitions that were served
     // here.
     const bool topic_is_gone = f.claimed && f.topic_id && image.topic(*f.topic_id) == nullptr;
     const meta::Partition* known = f.topic_id ? image.partition(*f.topic_id, key.partition) : nullptr;
     const bool moved = known != nullptr && !contains(known->replicas, directories_.node_id()) &&
                        (f.claimed || (c.topic_ids && c.is_of(key, *f.topic_id)) ||
-                        (journal && journal->known({*f.topic_id, key.partition})));
+                        (recorder && recorder->known({*f.topic_id, key.partition})));
     if (!topic_is_gone && !moved) {
       ++it;
       continue;
@@ -219,8 +219,8 @@ std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Ima
 }
 
 void FoundPartitions::report_strays(const meta::Image& image) {
-  for (const auto& journal : directories_.journals())
-    if (journal) journal->keep_only([&](const log::CommitKey& key) { return image.topic(key.topic_id); });
+  for (const auto& recorder : directories_.recorders())
+    if (recorder) recorder->keep_only([&](const log::CommitKey& key) { return image.topic(key.topic_id); });
   for (const auto& [key, f] : found_) {
     if (!f.claimed)
       trace_.warn("{} holds a partition that the cluster does not have here; it is left alone", f.path);

@@ -24,7 +24,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
                                const ViewPublisher& views, PartitionHost& host, Quorum& quorum,
                                ControllerChannel& controller, AutomaticTopics& automatic_topics,
                                ProducerIds& producer_ids, Replication& replication, ReplicaMoves& moves,
-                               Housekeeping& housekeeping, partition::Standing& standing)
+                               Housekeeping& housekeeping, partition::Lease& lease)
     : env_(env),
       config_(config),
       views_(views),
@@ -36,7 +36,7 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
       replication_(replication),
       moves_(moves),
       housekeeping_(housekeeping),
-      standing_(standing),
+      lease_(lease),
       cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
       last_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
       replicas_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),

@@ -37,13 +37,13 @@ class HandlerContext {
   HandlerContext(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
                  PartitionHost& host, Quorum& quorum, ControllerChannel& controller,
                  AutomaticTopics& automatic_topics, ProducerIds& producer_ids, Replication& replication,
-                 ReplicaMoves& moves, Housekeeping& housekeeping, partition::Standing& standing);
+                 ReplicaMoves& moves, Housekeeping& housekeeping, partition::Lease& lease);
 
   const BrokerEnvironment& environment() const { return env_; }
   const BrokerConfig& config() const { return config_; }
   const std::string& cluster_id() const;
   /// This broker's session with the controller, and which replicas fetch from it.
-  partition::Standing& standing() { return standing_; }
+  partition::Lease& lease() { return lease_; }
 
   // Fetches.
   /// Limit of the bytes that fetches hold in memory from cold reads. Replicas have a limit of their own, so
@@ -100,7 +100,7 @@ class HandlerContext {
   Replication& replication_;
   ReplicaMoves& moves_;
   Housekeeping& housekeeping_;
-  partition::Standing& standing_;
+  partition::Lease& lease_;
   const std::shared_ptr<ColdReadBudget> cold_reads_;
   const std::shared_ptr<ColdReadBudget> last_cold_reads_;
   const std::shared_ptr<ColdReadBudget> replicas_cold_reads_;

@@ -112,12 +112,12 @@ void Housekeeping::run_checkpoint() {
   checkpointing_ = true;
   auto all = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
   bool changed = applier_.take_partitions_gone();
-  for (const PartitionRef& p : *all) changed = p->take_changed() || changed;
+  for (const PartitionRef& p : *all) changed = p->group_commit().take_changed() || changed;
   env_.disk->run(
       *env_.control_loop,
       [this, all, changed, known = host_.recorded().checkpoints()] {
         // This writes indexes, which is too slow for the loop that votes and sends heartbeats.
-        for (const PartitionRef& p : *all) p->checkpoint(*env_.control_loop);
+        for (const PartitionRef& p : *all) p->group_commit().checkpoint(*env_.control_loop);
         if (!changed) return;
         if (const Status s = host_.recorded().write_checkpoints(*all, known); !s.ok())
           trace_.error("checkpoints: {}", s.error().message);

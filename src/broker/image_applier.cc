@@ -176,8 +176,8 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
     partition::Partition::Leadership leadership = leadership_of(*change.image, state);
     if (row[i]) {
       row[i]->configure(config, state.replicas.size());
-      row[i]->sync_tail(*env_.control_loop);  // fsync may be on now: for earlier records, too
-      if (leads && !row[i]->on_assignment(leadership))
+      row[i]->group_commit().sync_tail(*env_.control_loop);  // fsync may be on now: for earlier records, too
+      if (leads && !row[i]->as_leader().on_assignment(leadership))
         change.to_lead.emplace_back(row[i], std::move(leadership));
       if (withheld) continue;
       if (row[i]->needs_opening() && state.replicas.size() > 1) {
@@ -188,10 +188,10 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
       continue;
     }
     PartitionSpec spec{{topic->name, PartitionId(static_cast<int32_t>(i))},
-                             id,
-                             config,
-                             std::move(leadership),
-                             !membership_.is_registered(*change.image)};
+                       id,
+                       config,
+                       std::move(leadership),
+                       !membership_.is_registered(*change.image)};
     spec.leads = leads;
     spec.directory = state.directory_of(config_.node_id);
     spec.expendable = !withheld && is_expendable(state);
@@ -265,7 +265,7 @@ partition::Partition::Leadership ImageApplier::leadership_of(const meta::Image& 
 
 // A follower begins here; leading may block and is begun in open_and_lead().
 void ImageApplier::settle_role(const PartitionRef& partition, const meta::Partition& state) {
-  partition->note_in_sync(contains(state.isr, config_.node_id));
+  partition->as_follower().note_in_sync(contains(state.isr, config_.node_id));
   if (state.leader == config_.node_id) {
     if (state.replicas.size() > 1) {
       replication_.lead(partition);
@@ -295,7 +295,7 @@ void ImageApplier::tell_leaders_of_brokers(const meta::Image& image) {
       const meta::Partition& state = topic->partitions[i];
       if (!hosted->partitions[i] || state.leader != config_.node_id || state.replicas.size() < 2) continue;
       // False means a new leader epoch, which plan_topic() handles.
-      (void)hosted->partitions[i]->on_assignment(leadership_of(image, state));
+      (void)hosted->partitions[i]->as_leader().on_assignment(leadership_of(image, state));
     }
   });
 }
@@ -423,7 +423,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
         [this, trees] {
           // When a tree is gone, nothing shows that it was deleted and not lost. So the commit files are
           // written first.
-          host_.data_directories().flush_journals();
+          host_.data_directories().flush_commit_files();
           for (const std::string& t : trees) {
             if (const Status s = env_.disk->remove_tree(t); !s.ok())
               trace_.warn("{}: {}", t, s.error().message);

@@ -15,7 +15,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kLeaveTimeoutMs = 10'000;
-constexpr int64_t kStandingStepMs = 250;
+constexpr int64_t kLeaseStepMs = 250;
 constexpr size_t kDamagedPerBeat = 1'000;
 
 }  // namespace
@@ -111,7 +111,7 @@ void Membership::register_alone() {
       events_.on_started(r.ok() ? Error(r->outcome.error, r->outcome.message) : r.error());
       return;
     }
-    standing_->hold_until(kNoDeadline, 0);
+    lease_->hold_until(kNoDeadline, 0);
     lifecycle_->adopt(r->epoch);
     on_registered(r->epoch);
     events_.on_started({});
@@ -166,7 +166,7 @@ void Membership::on_registered(BrokerEpoch epoch) {
   broker_epoch_ = epoch;
   directory_reports_.send(config_.node_id, epoch);
   events_.on_registered(epoch, first);
-  if (first) watch_standing();
+  if (first) watch_lease();
 }
 
 // Extends the session. An answer counts only when everything that the controller had decided by then is
@@ -181,18 +181,18 @@ void Membership::on_heard(int64_t asked_mono_ms) {
   const int64_t until_ms = asked_mono_ms + session_ms;
   const LogIndex index = controller_.answered_at();
   ledger_.when_published(index, session_ms, [this, until_ms, silence_ms, index] {
-    const int64_t so_far_ms = standing_->session_ends_mono_ms();
+    const int64_t so_far_ms = lease_->session_ends_mono_ms();
     if (ledger_.published() < index || (so_far_ms != kNoDeadline && until_ms <= so_far_ms)) return;
-    standing_->hold_until(until_ms, silence_ms);
+    lease_->hold_until(until_ms, silence_ms);
   });
 }
 
 // A broker that has no session, and leads only partitions that are in doubt, is not named to clients.
-void Membership::watch_standing() {
+void Membership::watch_lease() {
   if (stopping_) return;
-  env_.control_loop->call_after(kStandingStepMs, [this] { watch_standing(); });
+  env_.control_loop->call_after(kLeaseStepMs, [this] { watch_lease(); });
   const Now now = env_.clock->now();
-  const bool over = standing_->session_over(now.mono_ms);
+  const bool over = lease_->session_over(now.mono_ms);
   if (over != std::exchange(session_over_, over)) {
     if (over) {
       trace_.warn(
@@ -209,7 +209,7 @@ void Membership::watch_standing() {
       return p->role() == partition::Partition::Role::leader && !p->in_doubt(now);
     });
   }
-  standing_->set_aside(aside);
+  lease_->set_aside(aside);
 }
 
 void Membership::on_applied(const std::vector<Uuid>& topics) {

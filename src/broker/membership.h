@@ -12,7 +12,7 @@
 #include "broker/directory_reports.h"
 #include "broker/hand_over.h"
 #include "broker/lifecycle.h"
-#include "partition/standing.h"
+#include "partition/lease.h"
 
 namespace millrace::broker {
 
@@ -59,7 +59,7 @@ class Membership {
   /// What the registration is waiting for, as text for the operator; empty if nothing.
   std::string waiting_for() const;
   /// The session, in the form that partitions and handlers read from any loop.
-  const std::shared_ptr<partition::Standing>& standing() const { return standing_; }
+  const std::shared_ptr<partition::Lease>& lease() const { return lease_; }
 
  private:
   bool is_whole_cluster() const;
@@ -68,7 +68,7 @@ class Membership {
   control::RegisterBroker registration() const;
   void on_registered(BrokerEpoch epoch);
   void on_heard(int64_t asked_mono_ms);
-  void watch_standing();
+  void watch_lease();
   void report_directories(const std::vector<Uuid>& topics);
   std::vector<control::DamagedReplica> damaged_replicas() const;
 
@@ -81,7 +81,7 @@ class Membership {
   const Seat& seat_;
   ControllerChannel& controller_;
   const Events events_;
-  const std::shared_ptr<partition::Standing> standing_ = std::make_shared<partition::Standing>();
+  const std::shared_ptr<partition::Lease> lease_ = std::make_shared<partition::Lease>();
   bool session_over_ = false;  // the state that was logged last
   HandOver hand_over_;
   std::unique_ptr<Lifecycle> lifecycle_;  // null until the metadata log has had a leader

@@ -57,7 +57,7 @@ Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& parti
   for (size_t i = 0; i < directories_.size(); ++i) {
     if (directories_.state(i).failed()) continue;
     const partition::LogHome home = directories_.home_at(i);
-    TRY(home.journal->close());
+    TRY(home.recorder->close());
     if (const Status closed = home.shared_sync ? home.shared_sync->close() : Status(); !closed.ok()) {
       trace_.error("{}; no clean-shutdown marker", closed.error().message);
       continue;
@@ -154,8 +154,8 @@ Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
 Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (plan.anew) {
     trace_.warn("{}: what is here is damaged and others have it: it is copied anew", plan.spec.name.text());
-    for (const auto& journal : directories_.journals())
-      if (journal) TRY(journal->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
+    for (const auto& recorder : directories_.recorders())
+      if (recorder) TRY(recorder->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
   if (plan.create && left_behind_.load(std::memory_order_relaxed)) {
@@ -167,7 +167,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   if (plan.create && plan.log_start > Offset(0)) {
     // The directory that had the partition before has the log start recorded. The next start reads it from
     // the new one.
-    TRY(directories_.journal(plan.directory)
+    TRY(directories_.recorder(plan.directory)
             ->advance_start({plan.spec.topic_id, plan.spec.name.partition}, plan.log_start));
   }
   partition::Partition::Environment environment;
@@ -177,11 +177,11 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   environment.trace = trace_.named("partition");
   const partition::LogHome home = directories_.home_at(plan.directory);
   environment.directory_state = home.state;
-  environment.journal = home.journal;
+  environment.recorder = home.recorder;
   environment.shared_sync = home.shared_sync;
   environment.sync = home.sync;
   environment.on_storage_failure = on_storage_failure_;
-  environment.standing = standing_;
+  environment.lease = lease_;
   environment.closed_compacted = closed_compacted_;
   const std::string& directory = home.path;
   const auto ahead = [&](LeaderEpoch epoch) {

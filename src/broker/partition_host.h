@@ -37,7 +37,7 @@ class PartitionHost {
 
   /// The broker's session, which replicated partitions check before an append. Set it before the first
   /// open().
-  void set_standing(std::shared_ptr<const partition::Standing> standing) { standing_ = std::move(standing); }
+  void set_lease(std::shared_ptr<const partition::Lease> lease) { lease_ = std::move(lease); }
   /// Whether a compacted log has closed a segment since the last call. Any thread.
   bool take_closed_compacted() { return closed_compacted_->exchange(false, std::memory_order_relaxed); }
   /// Opens the data directories, reads their checkpoints and lists the partitions. Blocking; call once.
@@ -73,7 +73,7 @@ class PartitionHost {
 
   /// The path to which the directory of a deleted partition is renamed.
   std::string tombstone(const partition::Partition& partition);
-  /// Call it when a partition is removed. DataDirectories::flush_journals() writes the change to disk.
+  /// Call it when a partition is removed. DataDirectories::flush_commit_files() writes the change to disk.
   void forget(const partition::Partition& partition);
   /// Call it when the directory of a removed partition could not be renamed: open() then looks whether one is
   /// in the way of a new partition. From any thread.
@@ -89,7 +89,7 @@ class PartitionHost {
   io::Disk& disk_;
   const io::Clock& clock_;
   io::Random& random_;
-  std::shared_ptr<const partition::Standing> standing_;
+  std::shared_ptr<const partition::Lease> lease_;
   mutable std::atomic<bool> left_behind_ = false;
   const std::shared_ptr<std::atomic<bool>> closed_compacted_ = std::make_shared<std::atomic<bool>>(false);
   Trace trace_;

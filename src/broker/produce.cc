@@ -181,7 +181,7 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
                         appended->last_offset + 1,
                         tag,
                         batch.number,
-                        {acks_all(), appended->flush, appended->tenure}});
+                        {acks_all(), appended->flush, appended->leadership_id}});
   } else {
     note_acknowledged(tag, batch.number);
   }

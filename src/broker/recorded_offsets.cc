@@ -63,9 +63,9 @@ Status RecordedOffsets::write_checkpoints(const std::vector<PartitionRef>& parti
   // before the recovery points below are read are replaced by these recovery points.
   std::vector<uint64_t> serials;
   for (size_t i = 0; i < directories_.size(); ++i) {
-    serials.push_back(directories_.journal(i) == nullptr ? 0 : directories_.journal(i)->serial());
-    if (!directories_.state(i).failed() && directories_.journal(i))
-      (void)directories_.journal(i)->flush();  // reports its failures itself
+    serials.push_back(directories_.recorder(i) == nullptr ? 0 : directories_.recorder(i)->serial());
+    if (!directories_.state(i).failed() && directories_.recorder(i))
+      (void)directories_.recorder(i)->flush();  // reports its failures itself
   }
   std::vector<Checkpoints> sheets(directories_.size());
   for (Checkpoints& sheet : sheets) sheet.topic_ids.emplace();
@@ -95,7 +95,7 @@ Status RecordedOffsets::write_checkpoints(const std::vector<PartitionRef>& parti
       TRY(directories_.files(i)->write_checkpoint(log::kCleanerCheckpoint, sheets[i].cleaned_ends));
       // Last: until then the other files may have entries of an older topic of the same name.
       TRY(directories_.files(i)->write_topic_ids(*sheets[i].topic_ids));
-      return directories_.journal(i)->checkpointed(serials[i]);
+      return directories_.recorder(i)->checkpointed(serials[i]);
     };
     if (Status written = write(); !written.ok()) outcome = std::move(written);
   }
@@ -118,9 +118,9 @@ void RecordedOffsets::keep_absent(size_t directory, const Checkpoints& known, Ch
     if (!known.topic_ids) continue;
     keep(key, *known.topic_ids, *sheet.topic_ids);
     const auto topic = known.topic_ids->find(key);
-    if (topic == known.topic_ids->end() || !directories_.journal(directory)) continue;
+    if (topic == known.topic_ids->end() || !directories_.recorder(directory)) continue;
     // The checkpoint that is written now replaces the cap in the commit file.
-    const auto noted = directories_.journal(directory)->known({topic->second, key.partition});
+    const auto noted = directories_.recorder(directory)->known({topic->second, key.partition});
     if (noted && noted->recovery_cap)
       sheet.recovery_points[key] = std::min(recovery_point, *noted->recovery_cap);
   }
@@ -159,7 +159,7 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
     if (const auto h = c.high_watermarks.find(key); h != c.high_watermarks.end())
       plan.high_watermark = h->second;
   }
-  if (const auto known = directories_.journal(plan.directory)->known(commit_key)) {
+  if (const auto known = directories_.recorder(plan.directory)->known(commit_key)) {
     plan.durable_end = known->durable_end;
     if (known->recovery_cap) plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
     if (known->log_start) {
@@ -172,8 +172,8 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
 std::optional<std::pair<size_t, Offset>> RecordedOffsets::lost(const log::CommitKey& key) const {
   std::optional<std::pair<size_t, Offset>> out;
   for (size_t i = 0; i < directories_.size(); ++i) {
-    if (directories_.journal(i) == nullptr) continue;
-    const auto known = directories_.journal(i)->known(key);
+    if (directories_.recorder(i) == nullptr) continue;
+    const auto known = directories_.recorder(i)->known(key);
     if (known && known->durable_end > (out ? out->second : Offset(0))) out = {i, known->durable_end};
   }
   return out;
@@ -187,15 +187,15 @@ void RecordedOffsets::fill_in_lost(OpenPlan& plan) const {
   if (c.is_of(key, spec.topic_id)) {
     if (const auto s = c.log_starts.find(key); s != c.log_starts.end()) plan.log_start = s->second;
   }
-  if (const auto known = directories_.journal(plan.directory)->known(commit_key); known && known->log_start)
+  if (const auto known = directories_.recorder(plan.directory)->known(commit_key); known && known->log_start)
     plan.log_start = *known->log_start;
 }
 
 void RecordedOffsets::fill_in_new(OpenPlan& plan) const {
   const log::CommitKey commit_key{plan.spec.topic_id, plan.spec.name.partition};
   // A log start may have been recorded for a log that was never synced: the new log begins there.
-  for (const auto& journal : directories_.journals()) {
-    const auto known = journal && !plan.anew ? journal->known(commit_key) : std::nullopt;
+  for (const auto& recorder : directories_.recorders()) {
+    const auto known = recorder && !plan.anew ? recorder->known(commit_key) : std::nullopt;
     if (known && known->log_start) plan.log_start = std::max(plan.log_start, *known->log_start);
   }
 }
@@ -226,8 +226,8 @@ Status RecordedOffsets::check_never_written(const PartitionSpec& spec) const {
 }
 
 void RecordedOffsets::forget_durable_end(const log::CommitKey& key) {
-  for (const auto& journal : directories_.journals())
-    if (journal) journal->forget(key);
+  for (const auto& recorder : directories_.recorders())
+    if (recorder) recorder->forget(key);
 }
 
 void RecordedOffsets::forget_checkpoints(const log::TopicPartition& key) {

@@ -117,7 +117,7 @@ void Scrubber::step(io::Disk& disk, Scan& scan, Outcome& out) {
         scan.to_do.pop_back();
         scan.from = Offset(0);
       }
-      std::optional<log::ScrubTarget> target = scan.partition->scrub_target(scan.from);
+      std::optional<log::ScrubTarget> target = scan.partition->scrub().target(scan.from);
       if (!target) {
         scan.partition.reset();
         ++segments;  // a partition costs something, too
@@ -134,7 +134,7 @@ void Scrubber::step(io::Disk& disk, Scan& scan, Outcome& out) {
     out.bytes += s.bytes_read() - before;
     for (; scan.told < s.damaged().size(); ++scan.told) {
       const log::DamagedRange& range = s.damaged()[scan.told];
-      if (!scan.partition->note_damage(range, s.target().file)) continue;
+      if (!scan.partition->scrub().note_damage(range, s.target().file)) continue;
       ++out.damaged;
       out.errors.push_back(range.what);
     }
@@ -143,7 +143,7 @@ void Scrubber::step(io::Disk& disk, Scan& scan, Outcome& out) {
     } else if (!*done) {
       continue;
     } else if (!s.index_problem().empty()) {
-      const Status rebuilt = scan.partition->rebuild_indexes_of(s.target().base);
+      const Status rebuilt = scan.partition->scrub().rebuild_indexes_of(s.target().base);
       out.warnings.push_back(s.index_problem() + (rebuilt.ok() ? "; the indexes were made anew"
                                                                : "; " + rebuilt.error().message));
       if (rebuilt.ok()) ++out.rebuilt;

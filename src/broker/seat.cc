@@ -30,8 +30,8 @@ std::string Seat::file_path() const {
 
 Status Seat::load(Stored& stored) {
   TRY_ASSIGN(stored.seat, read_seat());
-  stored.has_served =
-      env_.disk->exists(io::join_path(host_.data_directories().metadata_directory().path(), log::kRecoveryPointCheckpoint));
+  stored.has_served = env_.disk->exists(
+      io::join_path(host_.data_directories().metadata_directory().path(), log::kRecoveryPointCheckpoint));
   return open_metadata_log(stored.seat);
 }
 
@@ -76,8 +76,9 @@ Status Seat::prepare() {
     }
     params.configured_cluster = *id;
   }
-  params.proposed_cluster =
-      host_.data_directories().metadata_directory().id();  // does not change if the node crashes while it founds
+  params.proposed_cluster = host_.data_directories()
+                                .metadata_directory()
+                                .id();  // does not change if the node crashes while it founds
   params.voters = config_.voters;
   params.bootstrap = config_.bootstrap;
   params.may_found = config_.is_controller;

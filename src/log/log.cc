@@ -52,7 +52,7 @@ EpochEnd Log::end_offset_for_epoch(LeaderEpoch requested) const {
 // --- truncation ---
 
 Status Log::truncate_to(Offset offset, Now now) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   TRY(files_.usable());
   if (offset >= segments_.log_end_offset()) return {};
   if (offset < segments_.front().base_offset()) return truncate_fully_and_start_at(offset, now);
@@ -169,7 +169,7 @@ RestingLog Log::outline() const {
 }
 
 Result<RestingLog> Log::at_rest() {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   RestingLog out = outline();
   Segment& oldest = segments_.front();
   TRY_ASSIGN(out.oldest_timestamp, oldest.max_timestamp(segments_.scratch(), config_.index_interval_bytes));

@@ -70,7 +70,7 @@ Status LogCompactor::roll_overdue(Now now) {
 }
 
 Result<CompactionNeed> LogCompactor::compaction_need(Now now, Offset high_watermark) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   CompactionNeed need;
   const int64_t overdue_before = ms_before(now.wall_ms, config_.max_compaction_lag_ms);
   const bool has_lag = config_.max_compaction_lag_ms < INT64_MAX;
@@ -97,7 +97,7 @@ Result<CompactionNeed> LogCompactor::compaction_need(Now now, Offset high_waterm
 }
 
 Result<CompactionPlan> LogCompactor::plan_compaction(Now now, Offset high_watermark) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   CompactionPlan plan;
   plan.directory = files_.path();
   plan.config = config_;

@@ -364,7 +364,7 @@ Status LogOpener::check_ends() {
   const Offset first = segments_.front().base_offset();
   const bool begins_late = params_.log_start_exact && first > params_.log_start_offset;
   // A late beginning is damage, unless a follower was about to restart at a lower offset: its durable end is
-  // 0 until it has done so (CommitJournal::lower).
+  // 0 until it has done so (CommitRecorder::lower).
   if (begins_late && known_durable() > Offset(0)) {
     return Error(ErrorCode::corrupt,
                  fmt::format("{}: the first segment begins at offset {}, the log at {}: segments are missing",

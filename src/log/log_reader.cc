@@ -23,7 +23,7 @@ constexpr size_t kInflatedMax = 128u << 20;
 
 Result<ReadResult> LogReader::read(Offset from, size_t max_bytes, Offset upper_bound, bool at_least_one,
                                    ReadMode mode) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   if (files_.closed()) return Error(ErrorCode::closed, fmt::format("{} is closed", files_.path()));
   if (from < segments_.log_start_offset() || from > segments_.log_end_offset()) {
     return Error(ErrorCode::offset_out_of_range,
@@ -76,7 +76,7 @@ Result<ReadResult> LogReader::read_records(Offset from, size_t max_bytes, Offset
   // With compact_policy every result is checked, because groups of segments are swapped in before
   // the cleaned end advances.
   while (!found.empty() && (config_.compact_policy || found.base_offset < compactor_.cleaned_end())) {
-    const ScratchLease lease(segments_.scratch());
+    const ScratchGuard guard(segments_.scratch());
     const io::FileRegion& region = found.regions.front();
     BatchScanner scanner(*region.file, region.position, region.position + region.length, segments_.scratch(),
                          kReadWindow, mode);
@@ -178,7 +178,7 @@ bool LogReader::knows_aborted_transactions(Offset from) const {
 }
 
 Result<std::vector<AbortedTxn>> LogReader::aborted_transactions(Offset from, Offset upper_bound) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   std::vector<AbortedTxn> out;
   for (size_t i = segments_.index_of(from); i < segments_.size(); ++i) {
     TRY_ASSIGN(const TxnIndex* const index, producers_.txn_index_of(i));
@@ -239,7 +239,7 @@ Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, 
 
 Result<std::optional<TimestampOffset>> LogReader::offset_for_timestamp(int64_t timestamp,
                                                                        Offset upper_bound) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   using Found = std::optional<TimestampOffset>;
   for (size_t i = segments_.index_of(segments_.log_start_offset()); i < segments_.size(); ++i) {
     Segment& segment = segments_[i];
@@ -256,7 +256,7 @@ Result<std::optional<TimestampOffset>> LogReader::offset_for_timestamp(int64_t t
 }
 
 Result<std::optional<TimestampOffset>> LogReader::offset_of_max_timestamp(Offset upper_bound) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   using Found = std::optional<TimestampOffset>;
   const size_t first = segments_.index_of(segments_.log_start_offset());
   int64_t greatest = -1;

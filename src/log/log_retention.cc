@@ -15,7 +15,7 @@
 namespace millrace::log {
 
 Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermark) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   ExpiredSegments out;
   out.generation = segments_.generation();
   const auto too_old = [&](Segment& segment) -> Result<bool> {

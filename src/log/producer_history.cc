@@ -211,7 +211,7 @@ void ProducerHistory::recall_in_flight(Offset end, int64_t mono_ms) {
 }
 
 Result<ProducerState> ProducerHistory::producers_at(Offset at, int64_t mono_ms) {
-  const ScratchLease lease(segments_.scratch());
+  const ScratchGuard guard(segments_.scratch());
   ProducerState state(config_.producer_ids_max);
   Offset from = segments_.front().base_offset();
   for (auto known = snapshots_.rbegin(); known != snapshots_.rend(); ++known) {

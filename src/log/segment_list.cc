@@ -69,7 +69,7 @@ void SegmentList::note_index_use(const Segment& segment) {
 }
 
 Status SegmentList::rebuild_indexes_of(Offset base) {
-  const ScratchLease lease(scratch_);
+  const ScratchGuard guard(scratch_);
   for (size_t i = 0; i + 1 < segments_.size(); ++i) {
     Segment& s = *segments_[i];
     if (s.base_offset() != base) continue;

@@ -18,12 +18,12 @@ namespace millrace::log {
 class LogDirectory;
 
 /// Frees the scratch buffer at the end of a call: a hundred thousand logs must not keep one each.
-class ScratchLease {
+class ScratchGuard {
  public:
-  explicit ScratchLease(Bytes& scratch) : scratch_(scratch) {}
-  ~ScratchLease() { Bytes().swap(scratch_); }
-  ScratchLease(const ScratchLease&) = delete;
-  ScratchLease& operator=(const ScratchLease&) = delete;
+  explicit ScratchGuard(Bytes& scratch) : scratch_(scratch) {}
+  ~ScratchGuard() { Bytes().swap(scratch_); }
+  ScratchGuard(const ScratchGuard&) = delete;
+  ScratchGuard& operator=(const ScratchGuard&) = delete;
 
  private:
   Bytes& scratch_;
@@ -59,7 +59,7 @@ class SegmentList {
   /// Segment::locate() in the segment with this number, unless the place is known.
   Result<std::optional<Place>> locate(size_t segment, Offset offset, ReadMode mode, bool& would_block);
   KnownPlaces& places() { return places_; }
-  /// The buffer for reading batch headers. A call from outside the log holds a ScratchLease while it is used.
+  /// The buffer for reading batch headers. A call from outside the log holds a ScratchGuard while it is used.
   Bytes& scratch() { return scratch_; }
   /// The indexes of this closed segment were used. Unloads the least recently used ones.
   void note_index_use(const Segment& segment);

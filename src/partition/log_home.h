@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/metrics.h"
-#include "partition/commit_journal.h"
+#include "partition/commit_recorder.h"
 #include "partition/directory_state.h"
 #include "partition/shared_sync.h"
 
@@ -21,9 +21,9 @@ struct SyncMetrics {
 
 struct LogHome {
   std::string path;
-  std::shared_ptr<DirectoryState> state;    // null: never full, never failed
-  std::shared_ptr<CommitJournal> journal;   // null: durable ends are not recorded
-  std::shared_ptr<SharedSync> shared_sync;  // null: each partition syncs its own files
+  std::shared_ptr<DirectoryState> state;     // null: never full, never failed
+  std::shared_ptr<CommitRecorder> recorder;  // null: durable ends are not recorded
+  std::shared_ptr<SharedSync> shared_sync;   // null: each partition syncs its own files
   SyncMetrics sync;
 };
 

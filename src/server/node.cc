@@ -84,7 +84,7 @@ Status open_listener(const Listener& l, const Listen& listen) {
 struct Node::Standstill {
   std::mutex mutex;
   std::condition_variable moved;
-  size_t standing = 0;
+  size_t suspended = 0;
   bool over = false;
 };
 
@@ -453,13 +453,13 @@ void Node::pause() {
   for (io::Loop* loop : loops) {
     loop->post([s = standstill_] {
       std::unique_lock lock(s->mutex);
-      ++s->standing;
+      ++s->suspended;
       s->moved.notify_all();
       s->moved.wait(lock, [&] { return s->over; });
     });
   }
   std::unique_lock lock(standstill_->mutex);
-  standstill_->moved.wait(lock, [&] { return standstill_->standing == loops.size(); });
+  standstill_->moved.wait(lock, [&] { return standstill_->suspended == loops.size(); });
 }
 
 void Node::resume() {

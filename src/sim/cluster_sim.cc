@@ -177,8 +177,8 @@ class ClusterRun {
       const raft::Raft* core = node->runs() ? node->broker().ledger().runner().core() : nullptr;
       if (core == nullptr) continue;
       committed = std::max(committed, core->commit_index().v);
-      if (!core->leads() || core->term() <= newest_reign_) continue;
-      newest_reign_ = core->term();
+      if (!core->leads() || core->term() <= newest_led_term_) continue;
+      newest_led_term_ = core->term();
       look_at_votes(*node, *core);
       nemesis_->on_leader(*node);
     }
@@ -452,7 +452,7 @@ class ClusterRun {
                    [&] { return last.idle() && (members_.empty() || commits_read_); })) {
       if (!failed())
         world_.fail(last.idle() ? "liveness: the group's offsets cannot be read"
-                                : "liveness: not everything can be read:" + last.standing());
+                                : "liveness: not everything can be read:" + last.progress_text());
       return false;
     }
     return true;
@@ -612,8 +612,8 @@ class ClusterRun {
   bool commits_read_ = false;
   bool final_ = false;
   uint64_t events_ = 0;
-  int64_t committed_ = 0;  // of the metadata log, the highest on any node
-  Term newest_reign_{0};   // the newest term in which a leader was seen
+  int64_t committed_ = 0;    // of the metadata log, the highest on any node
+  Term newest_led_term_{0};  // the newest term in which a leader was seen
 };
 
 }  // namespace

@@ -172,41 +172,41 @@ void Invariants::look_at_partitions(SimNode& node) {
       if (usage.role != partition::Partition::Role::leader) continue;
       const int32_t epoch = partition->leader_epoch().v;
       const auto [at, first] =
-          reigns_.try_emplace({id.to_string(), static_cast<int32_t>(i), epoch},
-                              Reign{node.id().v, node.life(), o.high_watermark.v, o.log_end.v,
-                                    o.high_watermark.v, world_.scheduler.now_us()});
-      Reign& reign = at->second;
+          leaderships_.try_emplace({id.to_string(), static_cast<int32_t>(i), epoch},
+                                   Leadership{node.id().v, node.life(), o.high_watermark.v, o.log_end.v,
+                                              o.high_watermark.v, world_.scheduler.now_us()});
+      Leadership& leadership = at->second;
       if (first) continue;
-      if (reign.leader != node.id().v) {
-        tell(fmt::format("leads in epoch {}, in which node {} leads", epoch, reign.leader));
-      } else if (reign.life == node.life()) {
-        if (o.high_watermark.v < reign.high_watermark)
-          tell(fmt::format("high watermark back from {} to {} in epoch {}", reign.high_watermark,
+      if (leadership.leader != node.id().v) {
+        tell(fmt::format("leads in epoch {}, in which node {} leads", epoch, leadership.leader));
+      } else if (leadership.life == node.life()) {
+        if (o.high_watermark.v < leadership.high_watermark)
+          tell(fmt::format("high watermark back from {} to {} in epoch {}", leadership.high_watermark,
                            o.high_watermark.v, epoch));
-        if (o.log_end.v < reign.log_end)
-          tell(fmt::format("the end went back from {} to {} while it leads in epoch {}", reign.log_end,
+        if (o.log_end.v < leadership.log_end)
+          tell(fmt::format("the end went back from {} to {} while it leads in epoch {}", leadership.log_end,
                            o.log_end.v, epoch));
       }
-      reign.life = node.life();
-      reign.high_watermark = o.high_watermark.v;
-      reign.log_end = o.log_end.v;
-      look_at_copies(reign, id, i, *partition);
+      leadership.life = node.life();
+      leadership.high_watermark = o.high_watermark.v;
+      leadership.log_end = o.log_end.v;
+      look_at_copies(leadership, id, i, *partition);
     }
   });
 }
 
 // Every member of the ISR has all committed records, with durability=fsync on disk. For a process that was
 // started since, it is not known how much of its log is on disk.
-void Invariants::look_at_copies(const Reign& reign, const Uuid& topic, size_t number,
+void Invariants::look_at_copies(const Leadership& leadership, const Uuid& topic, size_t number,
                                 const partition::Partition& led) {
-  const int64_t committed = reign.high_watermark;
-  const bool fsync = led.config()->fsync && committed > reign.first_high_watermark;
+  const int64_t committed = leadership.high_watermark;
+  const bool fsync = led.config()->fsync && committed > leadership.first_high_watermark;
   if (const int64_t held = led.usage().durable_end.v; fsync && held < committed) {
     return world_.fail(
         fmt::format("replication: {} is committed up to {} by node {}, which has it on disk up to {}",
-                    led.name().text(), committed, reign.leader, held));
+                    led.name().text(), committed, leadership.leader, held));
   }
-  for (const partition::ReplicaState& r : led.replica_states()) {
+  for (const partition::ReplicaState& r : led.as_leader().replica_states()) {
     SimNode& holder = *nodes_[static_cast<size_t>(r.id.v) - 1];
     if (!r.in_sync || !holder.runs()) continue;
     const broker::PartitionRef* copy = holder.view().partition(topic, static_cast<int32_t>(number));
@@ -219,13 +219,13 @@ void Invariants::look_at_copies(const Reign& reign, const Uuid& topic, size_t nu
     if (copy == nullptr || (*copy)->offline() || (*copy)->leader_epoch() != led.leader_epoch()) continue;
     const partition::Partition::Usage usage = (*copy)->usage();
     if (usage.role != partition::Partition::Role::follower) continue;
-    const bool on_disk = fsync && holder.started_us() < reign.since_us;
+    const bool on_disk = fsync && holder.started_us() < leadership.since_us;
     const int64_t held = (on_disk ? usage.durable_end : usage.offsets.log_end).v;
     if (held >= committed) continue;
     return world_.fail(fmt::format(
         "replication: {} is committed up to {} by node {}, and node {}, which is in sync, "
         "has it{} up to {}",
-        led.name().text(), committed, reign.leader, holder.id().v, on_disk ? " on disk" : "", held));
+        led.name().text(), committed, leadership.leader, holder.id().v, on_disk ? " on disk" : "", held));
   }
 }
 

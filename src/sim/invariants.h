@@ -47,7 +47,7 @@ class Invariants {
     int64_t checked = 0;  // committed entries up to here were checked, in this life
     int64_t term = 0;     // newest term seen
   };
-  struct Reign {
+  struct Leadership {
     int32_t leader = 0;
     uint64_t life = 0;
     int64_t high_watermark = 0;
@@ -55,7 +55,8 @@ class Invariants {
     int64_t first_high_watermark = 0;
     int64_t since_us = 0;  // when it was first seen, virtual time
   };
-  void look_at_copies(const Reign& reign, const Uuid& topic, size_t number, const partition::Partition& led);
+  void look_at_copies(const Leadership& leadership, const Uuid& topic, size_t number,
+                      const partition::Partition& led);
 
   struct Memory {
     uint64_t life = 0;
@@ -71,9 +72,9 @@ class Invariants {
   VoteMemory votes_;
   std::map<int32_t, Quorum> quorums_;
   std::map<int32_t, uint64_t> read_;  // by node: the life in which its logs were read
-  std::map<std::tuple<int32_t, Uuid, int32_t>, Memory> memories_;      // node, topic id, partition
-  std::map<int32_t, std::pair<uint64_t, LogIndex>> images_;            // by node, last checked: life, applied
-  std::map<std::tuple<std::string, int32_t, int32_t>, Reign> reigns_;  // topic id, partition, epoch
+  std::map<std::tuple<int32_t, Uuid, int32_t>, Memory> memories_;  // node, topic id, partition
+  std::map<int32_t, std::pair<uint64_t, LogIndex>> images_;        // by node, last checked: life, applied
+  std::map<std::tuple<std::string, int32_t, int32_t>, Leadership> leaderships_;  // topic id, partition, epoch
   std::map<std::pair<std::string, int32_t>, std::pair<int32_t, int32_t>>
       epochs_;  // newest leader epoch and partition epoch
 };

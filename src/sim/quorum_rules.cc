@@ -8,7 +8,7 @@ namespace millrace::sim {
 
 namespace {
 
-constexpr size_t kReignsKept = 4;
+constexpr size_t kLeadershipsKept = 4;
 
 const raft::Raft* core_of(const std::vector<QuorumVoter>& nodes, BrokerId id) {
   const auto at = std::find_if(nodes.begin(), nodes.end(), [id](const QuorumVoter& v) { return v.id == id; });
@@ -46,24 +46,25 @@ std::string VoteMemory::look(const std::vector<QuorumVoter>& nodes) {
     // If this leader has changed the membership itself, the voters that elected it are not known here.
     const raft::EntryLog& log = n.core->log();
     const bool as_elected = log.term_at(log.membership_index()) != n.core->term();
-    reigns_.try_emplace(n.core->term(),
-                        Reign{n.id, as_elected ? n.core->membership() : raft::Membership(), {}});
+    leaderships_.try_emplace(n.core->term(),
+                             Leadership{n.id, as_elected ? n.core->membership() : raft::Membership(), {}});
   }
-  while (reigns_.size() > kReignsKept) reigns_.erase(reigns_.begin());
-  for (auto& [term, reign] : reigns_) {
-    const std::vector<BrokerId>& voters = reign.members.voters;
+  while (leaderships_.size() > kLeadershipsKept) leaderships_.erase(leaderships_.begin());
+  for (auto& [term, leadership] : leaderships_) {
+    const std::vector<BrokerId>& voters = leadership.members.voters;
     if (voters.empty()) continue;
     for (const BrokerId id : voters) {
       const raft::Raft* core = core_of(nodes, id);
       // In a later term the node may have forgotten its vote; in an earlier one it has not voted in this
       // term.
-      if (core != nullptr && (core->term() < term || (core->term() == term && core->vote() != reign.leader)))
-        reign.deniers.insert(id);
+      if (core != nullptr &&
+          (core->term() < term || (core->term() == term && core->vote() != leadership.leader)))
+        leadership.deniers.insert(id);
     }
-    const size_t supporters = voters.size() - reign.deniers.size();
-    if (supporters >= reign.members.majority()) continue;
+    const size_t supporters = voters.size() - leadership.deniers.size();
+    if (supporters >= leadership.members.majority()) continue;
     return fmt::format("node {} led in term {}, and only {} of {} voters can have voted for it",
-                       reign.leader.v, term.v, supporters, voters.size());
+                       leadership.leader.v, term.v, supporters, voters.size());
   }
   return {};
 }

@@ -33,12 +33,12 @@ class VoteMemory {
   std::string look(const std::vector<QuorumVoter>& nodes);
 
  private:
-  struct Reign {
+  struct Leadership {
     BrokerId leader;
     raft::Membership members;
     std::set<BrokerId> deniers;
   };
-  std::map<Term, Reign> reigns_;  // the newest terms
+  std::map<Term, Leadership> leaderships_;  // the newest terms
 };
 
 }  // namespace millrace::sim

@@ -40,7 +40,7 @@ bool SimReader::idle() const {
   return true;
 }
 
-std::string SimReader::standing() const {
+std::string SimReader::progress_text() const {
   std::string text;
   if (!ends_) return text;
   for (const auto& [place, end] : *ends_) {

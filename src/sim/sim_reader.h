@@ -23,7 +23,7 @@ class SimReader final : public ClientProcess {
     loop_.post([this, f = std::move(f)] { f(client()); });
   }
   /// Its position in every partition that it has not finished.
-  std::string standing() const;
+  std::string progress_text() const;
 
  private:
   struct Session {

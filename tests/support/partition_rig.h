@@ -71,12 +71,12 @@ struct Rig {
   BrokerId self{1};
   std::shared_ptr<DirectoryState> directory_state;  // none: a directory that is never full and never fails
   std::shared_ptr<SharedSync> shared_sync;          // none: it always syncs alone
-  std::shared_ptr<Standing> standing = std::make_shared<Standing>();  // a session without end
+  std::shared_ptr<Lease> lease = std::make_shared<Lease>();  // a session without end
   std::shared_ptr<Partition> partition;
   std::shared_ptr<CountingWaiter> waiter = std::make_shared<CountingWaiter>(loop);
 
   Rig() {
-    standing->hold_until(kNoDeadline, 0);
+    lease->hold_until(kNoDeadline, 0);
     REQUIRE(files.make_directories(kHome).ok());
     files.settle();
   }
@@ -103,7 +103,7 @@ struct Rig {
     environment.clock = &clock;
     environment.self = self;
     environment.directory_state = directory_state;
-    environment.standing = standing;
+    environment.lease = lease;
     environment.shared_sync = shared_sync;
     environment.on_storage_failure = [this](const std::string& directory, const Error& error) {
       failures.emplace_back(directory, error.code);

@@ -42,7 +42,7 @@ class MetadataRun {
     r.cluster_id = call_.broker().cluster_id();
     const BrokerId self = call_.broker().config().node_id;
     const BrokerId controller = controller_for_clients(call_.view(), self);
-    r.controller_id = (controller == self && call_.broker().standing().aside() ? kNoBroker : controller).v;
+    r.controller_id = (controller == self && call_.broker().lease().aside() ? kNoBroker : controller).v;
     r.cluster_authorized_operations =
         operations_if(request_.include_cluster_authorized_operations, kClusterOperations);
     const bool all = !request_.topics || (call_.version() == 0 && request_.topics->empty());
@@ -69,7 +69,7 @@ class MetadataRun {
   void add_brokers(wire::MetadataResponse& r) const {
     image_.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
       if (!call_.view().names(*b, call_.now().mono_ms)) return;
-      if (id == call_.broker().config().node_id && call_.broker().standing().aside()) return;
+      if (id == call_.broker().config().node_id && call_.broker().lease().aside()) return;
       for (const meta::Endpoint& e : b->endpoints) {
         if (e.name == call_.connection().listener) r.brokers.push_back({id.v, e.host, e.port, b->rack});
       }

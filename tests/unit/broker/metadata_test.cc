@@ -160,14 +160,14 @@ TEST_CASE("a leader that is cut off names neither its partitions' leader nor its
   CHECK(rig.partition(**calm).leader_id == 1);
   CHECK((*calm)->controller_id == 1);
 
-  door.standing->hold_until(rig.clock.now().mono_ms - 1, 3'000);
+  door.lease->hold_until(rig.clock.now().mono_ms - 1, 3'000);
   const auto doubted = rig.everything();
   REQUIRE(*doubted);
   CHECK(rig.partition(**doubted).leader_id == -1);
   CHECK(rig.partition(**doubted).error_code == static_cast<int16_t>(ErrorCode::leader_not_available));
   CHECK((*doubted)->brokers.size() == 3);
 
-  rig.context.standing().set_aside(true);
+  rig.context.lease().set_aside(true);
   const auto aside = rig.everything();
   REQUIRE(*aside);
   CHECK((*aside)->brokers.size() == 2);

@@ -159,7 +159,7 @@ TEST_CASE("a fetch looks at what has changed, not at everything that is followed
   }
 }
 
-TEST_CASE("what moves a log's start, or ends a reign, is told like records", "[fetch]") {
+TEST_CASE("what moves a log's start, or ends a leader epoch, is told like records", "[fetch]") {
   FollowedRig rig;
   rig.begin();
   (void)rig.door(3).append({.count = 4});
@@ -169,7 +169,7 @@ TEST_CASE("what moves a log's start, or ends a reign, is told like records", "[f
   REQUIRE(*rig.fetch({{3, 4, 4}}));
   const auto deleted = rig.fetch({});
   CHECK_FALSE(*deleted);
-  REQUIRE(rig.door(3).partition->delete_records(Offset(2)).ok());
+  REQUIRE(rig.door(3).partition->retention().delete_records(Offset(2)).ok());
   rig.loop.settle();
   REQUIRE(*deleted);
   CHECK(rig.named(**deleted) == std::vector<int32_t>{3});
@@ -224,12 +224,12 @@ TEST_CASE("a cold batch that does not fit behind others is left for the next fet
 
 TEST_CASE("a fetch of a replica is heard", "[fetch]") {
   FollowedRig rig;
-  rig.context.standing().hold_until(rig.clock.now().mono_ms, 3'000);
-  CHECK_FALSE(rig.context.standing().hears(BrokerId(2), rig.clock.now().mono_ms));
+  rig.context.lease().hold_until(rig.clock.now().mono_ms, 3'000);
+  CHECK_FALSE(rig.context.lease().hears(BrokerId(2), rig.clock.now().mono_ms));
   rig.begin();
   rig.clock.advance(600);
-  CHECK(rig.context.standing().hears(BrokerId(2), rig.clock.now().mono_ms));
-  CHECK_FALSE(rig.context.standing().hears(BrokerId(3), rig.clock.now().mono_ms));
+  CHECK(rig.context.lease().hears(BrokerId(2), rig.clock.now().mono_ms));
+  CHECK_FALSE(rig.context.lease().hears(BrokerId(3), rig.clock.now().mono_ms));
 }
 
 }  // namespace millrace::broker

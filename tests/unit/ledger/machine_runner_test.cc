@@ -182,10 +182,10 @@ TEST_CASE("a machine that may have a successor answers nothing, not even what it
   REQUIRE(r.runner->active());
   r.ask("before", Look{"a"});
   CHECK(r.answers.size() == 1);
-  r.standing->hold_until(r.clock.now().mono_ms - 1, 1'000);  // and nothing is heard of the other replica
+  r.lease->hold_until(r.clock.now().mono_ms - 1, 1'000);  // and nothing is heard of the other replica
   r.ask("after", Look{"a"});
   CHECK(r.errors == Errors{{"after", ErrorCode::not_coordinator}});
-  r.standing->hold_until(kNoDeadline, 1'000);
+  r.lease->hold_until(kNoDeadline, 1'000);
   r.ask("again", Look{"a"});
   CHECK(r.answers.size() == 2);
 }
@@ -248,7 +248,7 @@ TEST_CASE("a log of many steps is read whole, from its start", "[ledger]") {
     CHECK(r.runner->machine()->sums == sums);
   }
   SECTION("what was deleted is not read") {
-    REQUIRE(r.partition->delete_records(Offset(290)).ok());
+    REQUIRE(r.partition->retention().delete_records(Offset(290)).ok());
     r.start();
     int64_t total = 0;
     for (const auto& [name, sum] : r.runner->machine()->sums) total += sum;

@@ -351,7 +351,7 @@ TEST_CASE("commit file survives power cuts and rewrites itself") {
   CHECK(ends.at({id, PartitionId(0)}) == Offset(2000));
 }
 
-TEST_CASE("a reign without a record does not take the beginning of the epoch before along") {
+TEST_CASE("a leader epoch without a record does not take the beginning of the epoch before along") {
   EpochCache cache;
   (void)cache.assign(LeaderEpoch(4), Offset(0));
   (void)cache.assign(LeaderEpoch(5), Offset(20));

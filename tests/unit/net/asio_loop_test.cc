@@ -33,7 +33,7 @@ TEST_CASE("posts run in order on the loop's thread", "[loop]") {
 TEST_CASE("a loop that stood still shows for how long, also while it does", "[loop]") {
   using namespace std::chrono_literals;
   constexpr int64_t kMs = 1'000'000;
-  LoopThread loop({.name = "standing"});
+  LoopThread loop({.name = "stalled"});
   loop.start();
   on_loop(loop, [] {});
   CHECK(loop.longest_turn_ns() < 50 * kMs);

@@ -66,7 +66,7 @@ TEST_CASE("a durable end beyond the fetch offset is not believed") {
   CHECK(l.ends_of(BrokerId(2)) == both(8));
 }
 
-TEST_CASE("what a follower said of its log in one reign counts for nothing in the next") {
+TEST_CASE("what a follower said of its log in one leader epoch counts for nothing in the next") {
   Leader before = leading({1, 2, 3}, 2, 10, 4);
   (void)fetched(before, by(2, 10, 10));
   (void)fetched(before, by(3, 10, 10));

@@ -20,15 +20,15 @@ namespace {
 
 enum class Mutant {
   none,
-  confirmed_isr_only,      // the mark ignores whom a pending proposal adds
-  log_end_counts,          // a follower's log end is taken for its durable end
-  min_insync_ignored,      // the leader goes on alone while the controller keeps an ELR
-  truncate_to_mark,        // a new follower cuts its log to its high watermark
-  divergence_ignored,      // records are sent whatever the follower's epochs say
-  join_before_caught_up,   // whoever fetches is proposed
-  lost_answer_is_refusal,  // an unanswered proposal is taken for a refused one
-  end_known_at_once,       // a new leader tells the end before its epoch's start is committed
-  not_synced_before_reign  // a leader counts its log as durable without a sync
+  confirmed_isr_only,        // the mark ignores whom a pending proposal adds
+  log_end_counts,            // a follower's log end is taken for its durable end
+  min_insync_ignored,        // the leader goes on alone while the controller keeps an ELR
+  truncate_to_mark,          // a new follower cuts its log to its high watermark
+  divergence_ignored,        // records are sent whatever the follower's epochs say
+  join_before_caught_up,     // whoever fetches is proposed
+  lost_answer_is_refusal,    // an unanswered proposal is taken for a refused one
+  end_known_at_once,         // a new leader tells the end before its epoch's start is committed
+  not_synced_before_leading  // a leader counts its log as durable without a sync
 };
 
 struct Entry {
@@ -57,7 +57,7 @@ struct Broker {
   std::optional<Leader> leader;
   std::optional<Follower> follower;
   size_t seen = 0;  // images
-  Offset mark_of_reign{0};
+  Offset mark_of_epoch{0};
 
   Offset end() const { return Offset(static_cast<int64_t>(log.size())); }
   Ends ends() const { return {end(), Offset(static_cast<int64_t>(durable))}; }
@@ -191,7 +191,7 @@ class Simulation {
   }
   Ends ends_told(const Broker& b) const {
     Ends ends = b.ends();
-    if (mutant_ == Mutant::not_synced_before_reign) {
+    if (mutant_ == Mutant::not_synced_before_leading) {
       ends.durable_end = std::max(ends.durable_end, b.leader->local().durable_end);
     }
     return ends;
@@ -317,7 +317,7 @@ class Simulation {
       b.follower.reset();
       b.epochs.assign(image.leader_epoch, b.end());
       Ends ends = b.ends();
-      if (mutant_ == Mutant::not_synced_before_reign) {
+      if (mutant_ == Mutant::not_synced_before_leading) {
         ends.durable_end = ends.log_end;
       } else {
         b.durable = b.log.size();
@@ -325,8 +325,8 @@ class Simulation {
       }
       const size_t min = mutant_ == Mutant::min_insync_ignored ? 1 : min_insync_;
       b.leader.emplace(b.id, image.leader_epoch, a, LeaderSettings{min, 100}, ends, known, now());
-      b.mark_of_reign = known;
-      if (b.log.size() < committed_at_reign_[image.leader_epoch]) {
+      b.mark_of_epoch = known;
+      if (b.log.size() < committed_at_epoch_start_[image.leader_epoch]) {
         fail("the elected leader lacks what is committed");
       }
       if (b.leader->knows_committed_end() || mutant_ == Mutant::end_known_at_once) check_end(b);
@@ -372,7 +372,7 @@ class Simulation {
   // --- the controller ---
   Image next_image() const { return images_.back(); }
   void publish(Image image) {
-    committed_at_reign_.emplace(image.leader_epoch, committed_.size());
+    committed_at_epoch_start_.emplace(image.leader_epoch, committed_.size());
     images_.push_back(std::move(image));
   }
 
@@ -529,8 +529,8 @@ class Simulation {
     return b.leader->high_watermark();
   }
   void check_end(const Broker& b) {
-    // Whoever asks for the end must not be told less than was committed when the reign began.
-    if (static_cast<size_t>(mark_of(b).v) < committed_at_reign_[b.leader->epoch()]) {
+    // Whoever asks for the end must not be told less than was committed when the leader epoch began.
+    if (static_cast<size_t>(mark_of(b).v) < committed_at_epoch_start_[b.leader->epoch()]) {
       fail("a new leader tells an end below what is committed");
     }
   }
@@ -539,8 +539,8 @@ class Simulation {
     for (auto& [id, b] : brokers_) {
       if (!b.leader) continue;
       const Offset mark = mark_of(b);
-      if (mark < b.mark_of_reign) fail("the high watermark retreats");
-      b.mark_of_reign = mark;
+      if (mark < b.mark_of_epoch) fail("the high watermark retreats");
+      b.mark_of_epoch = mark;
       const auto size = static_cast<size_t>(mark.v);
       if (size > b.log.size()) return fail("the high watermark is beyond the log");
       for (size_t i = thorough ? 0 : std::min(committed_.size(), size); i < size; ++i) {
@@ -644,7 +644,7 @@ class Simulation {
   std::vector<Image> images_;
   std::set<BrokerId> elr_;
   std::vector<Entry> committed_;
-  std::map<LeaderEpoch, size_t> committed_at_reign_;
+  std::map<LeaderEpoch, size_t> committed_at_epoch_start_;
   std::optional<Violation> violation_;
 };
 
@@ -680,7 +680,7 @@ TEST_CASE("planted mistakes of replication are found", "[simulation]") {
   const Mutant mutant =
       GENERATE(Mutant::confirmed_isr_only, Mutant::log_end_counts, Mutant::min_insync_ignored,
                Mutant::truncate_to_mark, Mutant::divergence_ignored, Mutant::join_before_caught_up,
-               Mutant::lost_answer_is_refusal, Mutant::end_known_at_once, Mutant::not_synced_before_reign);
+               Mutant::lost_answer_is_refusal, Mutant::end_known_at_once, Mutant::not_synced_before_leading);
   bool found = false;
   for (uint64_t seed = 1; seed <= 2000 && !found; ++seed) {
     found = Simulation(seed, mutant).run(500).has_value();

@@ -1,4 +1,4 @@
-#include "partition/commit_journal.h"
+#include "partition/commit_recorder.h"
 #include "base/plants.h"
 
 #include <utility>
@@ -22,10 +22,10 @@ bool is_gone(const std::map<log::CommitKey, Offset>& changes, const log::CommitK
 
 }  // namespace
 
-Result<std::shared_ptr<CommitJournal>> CommitJournal::open(Environment environment,
-                                                           std::string data_directory) {
+Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environment,
+                                                             std::string data_directory) {
   ASSERT(environment.disk != nullptr);
-  std::shared_ptr<CommitJournal> out(new CommitJournal(std::move(environment), std::move(data_directory)));
+  std::shared_ptr<CommitRecorder> out(new CommitRecorder(std::move(environment), std::move(data_directory)));
   TRY_ASSIGN(out->file_, log::CommitFile::open(*out->env_.disk, out->directory_, nullptr));
   if (out->file_->was_damaged()) {
     out->env_.trace.warn("{}: damaged, some durable ends may be unknown; what could be read was written anew",
@@ -39,7 +39,7 @@ Result<std::shared_ptr<CommitJournal>> CommitJournal::open(Environment environme
   return out;
 }
 
-std::optional<CommitJournal::Known> CommitJournal::known(const log::CommitKey& key) const {
+std::optional<CommitRecorder::Known> CommitRecorder::known(const log::CommitKey& key) const {
   const std::lock_guard lock(mutex_);
   const auto end = known_ends_.find(key);
   const auto cap = known_caps_.find(key);
@@ -53,7 +53,7 @@ std::optional<CommitJournal::Known> CommitJournal::known(const log::CommitKey& k
   return out;
 }
 
-void CommitJournal::note(const log::CommitKey& key, Offset end, Offset log_start) {
+void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_start) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;
   noted_[key] = end;
@@ -62,7 +62,7 @@ void CommitJournal::note(const log::CommitKey& key, Offset end, Offset log_start
 }
 
 // A timer can be set only on its own loop, so this posts to the loop first.
-void CommitJournal::arm_locked(int64_t delay_ms) {
+void CommitRecorder::arm_locked(int64_t delay_ms) {
   if (armed_ || env_.loop == nullptr) return;
   armed_ = true;
   env_.loop->post([self = shared_from_this(), delay_ms] {
@@ -76,7 +76,7 @@ void CommitJournal::arm_locked(int64_t delay_ms) {
   });
 }
 
-void CommitJournal::write_noted() {
+void CommitRecorder::write_noted() {
   {
     const std::lock_guard lock(mutex_);
     armed_ = false;
@@ -86,7 +86,7 @@ void CommitJournal::write_noted() {
   (void)flush();
 }
 
-Status CommitJournal::flush() {
+Status CommitRecorder::flush() {
   const std::lock_guard file_lock(file_mutex_);
   Changes changes;
   {
@@ -96,7 +96,7 @@ Status CommitJournal::flush() {
   return write(std::move(changes));
 }
 
-Status CommitJournal::write(Changes changes) {
+Status CommitRecorder::write(Changes changes) {
   if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
   std::vector<log::CommitKey> forgotten;
   {
@@ -122,7 +122,7 @@ Status CommitJournal::write(Changes changes) {
   return written;
 }
 
-Status CommitJournal::write_starts() {
+Status CommitRecorder::write_starts() {
   Changes starts;
   {
     const std::lock_guard lock(mutex_);
@@ -146,7 +146,7 @@ Status CommitJournal::write_starts() {
   return written;
 }
 
-Status CommitJournal::advance_start(const log::CommitKey& key, Offset log_start) {
+Status CommitRecorder::advance_start(const log::CommitKey& key, Offset log_start) {
   const std::lock_guard file_lock(file_mutex_);
   Changes changes;
   {
@@ -159,7 +159,7 @@ Status CommitJournal::advance_start(const log::CommitKey& key, Offset log_start)
 }
 
 // The caller holds file_mutex_.
-Status CommitJournal::judge(Status written) {
+Status CommitRecorder::judge(Status written) {
   size_bytes_.store(file_->size_bytes(), std::memory_order_relaxed);
   if (written.ok()) {
     if (std::exchange(full_told_, false)) env_.trace.info("{}: the commit file is written again", directory_);
@@ -182,7 +182,7 @@ Status CommitJournal::judge(Status written) {
 // The durable end is written before the log start. After a crash between the two writes, or if the disk is
 // full at the second, the recorded end is too low, which is harmless. In the other order the log would seem
 // to lack its first records.
-Status CommitJournal::lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start) {
+Status CommitRecorder::lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start) {
   const std::lock_guard file_lock(file_mutex_);
   if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
   {
@@ -206,12 +206,12 @@ Status CommitJournal::lower(const log::CommitKey& key, Offset end, std::optional
   return new_start || begins_later ? replace_start(key, new_start.value_or(end)) : Status();
 }
 
-Status CommitJournal::replace_start(const log::CommitKey& key, Offset log_start) {
+Status CommitRecorder::replace_start(const log::CommitKey& key, Offset log_start) {
   const std::pair<log::CommitKey, Offset> start{key, log_start};
   return judge(file_->record_starts({&start, 1}, true));
 }
 
-void CommitJournal::forget(const log::CommitKey& key) {
+void CommitRecorder::forget(const log::CommitKey& key) {
   if (planted(Plant::keep_deleted_durable_end)) return;
   const std::lock_guard lock(mutex_);
   noted_[key] = kGone;
@@ -223,7 +223,7 @@ void CommitJournal::forget(const log::CommitKey& key) {
   forgotten_.push_back(key);
 }
 
-void CommitJournal::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
+void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
   const std::lock_guard lock(mutex_);
   for (const log::DurableEnds* ends : {&known_ends_, &known_caps_, &known_starts_}) {
     for (const auto& [key, end] : *ends) {
@@ -239,12 +239,12 @@ void CommitJournal::keep_only(const std::function<bool(const log::CommitKey&)>& 
   std::erase_if(capped_, unwanted);
 }
 
-uint64_t CommitJournal::serial() const {
+uint64_t CommitRecorder::serial() const {
   const std::lock_guard lock(mutex_);
   return serial_;
 }
 
-Status CommitJournal::checkpointed(uint64_t serial) {
+Status CommitRecorder::checkpointed(uint64_t serial) {
   const std::lock_guard file_lock(file_mutex_);
   std::vector<std::pair<log::CommitKey, Offset>> lifted;
   {
@@ -264,7 +264,7 @@ Status CommitJournal::checkpointed(uint64_t serial) {
   return written.code() == ErrorCode::no_space ? Status() : written;
 }
 
-Status CommitJournal::close() {
+Status CommitRecorder::close() {
   Status written = flush();
   const std::lock_guard lock(mutex_);
   closed_ = true;

@@ -32,7 +32,7 @@
 
 namespace millrace::partition {
 
-class CommitJournal final : public std::enable_shared_from_this<CommitJournal> {
+class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder> {
  public:
   struct Environment {
     io::Disk* disk = nullptr;
@@ -44,7 +44,7 @@ class CommitJournal final : public std::enable_shared_from_this<CommitJournal> {
   };
 
   /// Opens or creates the file and reads it; blocks. Errors: io_error, no_space, limit_exceeded.
-  static Result<std::shared_ptr<CommitJournal>> open(Environment environment, std::string data_directory);
+  static Result<std::shared_ptr<CommitRecorder>> open(Environment environment, std::string data_directory);
 
   /// The contents of the file when it was opened, for log::OpenParams.
   struct Known {
@@ -89,7 +89,7 @@ class CommitJournal final : public std::enable_shared_from_this<CommitJournal> {
   /// Writes a log start that may be lower than the recorded one. The caller holds file_mutex_.
   Status replace_start(const log::CommitKey& key, Offset log_start);
 
-  CommitJournal(Environment environment, std::string directory)
+  CommitRecorder(Environment environment, std::string directory)
       : env_(std::move(environment)), directory_(std::move(directory)) {}
   void arm_locked(int64_t delay_ms);
   void write_noted();

@@ -16,7 +16,7 @@
 
 namespace millrace::partition {
 
-class Standing {
+class Lease {
  public:
   /// Extends the lease to `mono_ms`. A replica that sends no fetch for `silence_ms` counts as silent.
   /// kNoDeadline: the lease never expires, because no other broker could take over.

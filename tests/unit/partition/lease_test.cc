@@ -1,12 +1,12 @@
 // Who is heard, and for how long a session holds.
-#include "partition/standing.h"
+#include "partition/lease.h"
 
 #include "support/catch.h"
 
 namespace millrace::partition {
 
-TEST_CASE("a session holds until it was promised", "[standing]") {
-  Standing s;
+TEST_CASE("a session holds until it was promised", "[lease]") {
+  Lease s;
   CHECK(s.session_over(0));
   s.hold_until(3'000, 3'000);
   CHECK_FALSE(s.session_over(3'000));
@@ -15,8 +15,8 @@ TEST_CASE("a session holds until it was promised", "[standing]") {
   CHECK_FALSE(s.session_over(INT64_MAX));
 }
 
-TEST_CASE("a replica is heard while it fetches, after a silence only when it goes on", "[standing]") {
-  Standing s;
+TEST_CASE("a replica is heard while it fetches, after a silence only when it goes on", "[lease]") {
+  Lease s;
   s.hold_until(0, 3'000);
   CHECK_FALSE(s.hears(BrokerId(2), 0));
   s.note_fetch(BrokerId(2), 100);
