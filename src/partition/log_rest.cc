@@ -90,24 +90,24 @@ Status LogRest::open(bool for_role) {
 // and synced; then, if the log was not used meanwhile, it is closed. If a sync was requested meanwhile, this
 // function runs it, because the append saw that a sync was running.
 void LogRest::lay_to_rest() {
-  for (log::SyncScope scope = log::SyncScope::everything;; scope = log::SyncScope::records) {
-    log::SyncPlan plan;
-    {
-      const std::lock_guard lock(local_.mutex());
-      if (!log_ || log_->failed() || log_->closed() || log_.offline() || log_.exchanging()) return;
-      if (local_.follower() || local_.replicas() > 1) return;  // it fetches, or others fetch from it
-      if (log_.home().state && log_.home().state->full() && scope == log::SyncScope::everything) return;
-      if (scope == log::SyncScope::everything) {
-        if (commit_.busy_locked() || commit_.sync_wanted_locked()) return;
-        if (!local_.waits().empty()) return;
-        if (log_.config()->log.compact_policy || log_->files().has_pending_removals()) return;
-        if (!log_->prepare_close().ok()) return;
-      }
-      Result<log::SyncPlan> made = log_->sync().plan_sync(scope);
-      if (!made.ok()) return;
-      plan = std::move(*made);
-      commit_.begin_external_sync_locked();
-    }
+  log::SyncPlan plan;
+  const auto begin_sync_locked = [&](log::SyncScope scope) {
+    Result<log::SyncPlan> made = log_->sync().plan_sync(scope);
+    if (!made.ok()) return false;
+    plan = std::move(*made);
+    commit_.begin_external_sync_locked();
+    return true;
+  };
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!log_ || log_->failed() || log_->closed() || log_.offline() || log_.exchanging()) return;
+    if (local_.follower() || local_.replicas() > 1) return;  // it fetches, or others fetch from it
+    if (log_.home().state && log_.home().state->full()) return;
+    if (commit_.busy_locked() || commit_.sync_wanted_locked() || !local_.waits().empty()) return;
+    if (log_.config()->log.compact_policy || log_->files().has_pending_removals()) return;
+    if (!log_->prepare_close().ok() || !begin_sync_locked(log::SyncScope::everything)) return;
+  }
+  for (bool again = true; again;) {
     Status synced;
     {
       const std::lock_guard files(local_.files_mutex());
@@ -115,7 +115,6 @@ void LogRest::lay_to_rest() {
       if (synced.ok()) synced = log_.usable();
     }
     Notices notices;
-    bool again = false;
     {
       const std::lock_guard files(local_.files_mutex());
       std::unique_ptr<log::Log> idle;
@@ -131,10 +130,13 @@ void LogRest::lay_to_rest() {
         } else {
           log_.record_durable_end();
           local_.on_ends_locked(notices);
-          if (synced.ok() && !log_.used() && !again && !commit_.checkpoint_running_locked() &&
-              local_.leader() && local_.waits().empty() &&
-              local_.leader()->high_watermark() == log_->log_end_offset() &&
-              log_->durable_end() == log_->log_end_offset()) {
+          if (again) {
+            // Without releasing the lock, so that no other sync begins in between.
+            again = begin_sync_locked(log::SyncScope::records);
+          } else if (synced.ok() && !log_.used() && !commit_.checkpoint_running_locked() &&
+                     local_.replicas() <= 1 && local_.leader() && local_.waits().empty() &&
+                     local_.leader()->high_watermark() == log_->log_end_offset() &&
+                     log_->durable_end() == log_->log_end_offset()) {
             // From now on an append waits until the log is closed, and then opens it again.
             idle = log_.take_out(/*to_rest=*/true);
           }
@@ -151,7 +153,6 @@ void LogRest::lay_to_rest() {
       }
     }
     local_.notify(std::move(notices));
-    if (!again) return;
   }
 }
 

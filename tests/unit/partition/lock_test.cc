@@ -189,6 +189,28 @@ TEST_CASE("housekeeping holds up nobody", "[lock]") {
   CHECK(r.held == "");
 }
 
+TEST_CASE("an idle log that gets a second replica during its last sync stays open", "[lock]") {
+  const bool appends = GENERATE(false, true);
+  Rig r;
+  r.lead();
+  (void)r.append();
+  r.run_all();
+  r.partition->keep_house(r.clock.now());
+  bool synced = false;
+  r.files.fault = [&](test::DiskOp op, const std::string&) {
+    if (op == test::DiskOp::sync && !std::exchange(synced, true)) {
+      if (appends) (void)r.append();
+      r.partition->configure(r.partition->config(), 2);
+    }
+    return ErrorCode::none;
+  };
+  r.partition->keep_house(r.clock.now());
+  r.files.fault = nullptr;
+  REQUIRE(synced);
+  CHECK_FALSE(r.partition->resting());
+  CHECK(r.partition->usage().durable_end == Offset(appends ? 2 : 1));
+}
+
 TEST_CASE("compaction holds up nobody", "[lock]") {
   LockRig r;
   r.config.log.compact_policy = true;
