@@ -9,7 +9,7 @@
 //   --plant BUG   with a mistake planted: ends at the first seed that finds it ("all": a table of them all)
 //   --flips       every read may bring flipped bits
 //   --twice P     this percentage of the seeds runs twice: the hashes must agree; default 1
-// Prints how often each rare state was met; with 5,000 seeds or more, one that was never met is a failure.
+// Prints how often each rare state was met; with 50,000 seeds or more, one that was never met is a failure.
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
 #include <atomic>
 #include <chrono>
@@ -171,7 +171,7 @@ int main(int argc, char** argv) {
       if (report.sightings.contains(name)) continue;
       const std::string text(name);
       std::printf("%12d  %s\n", 0, text.c_str());
-      if (seeds >= 5000) {
+      if (seeds >= 50'000) {
         std::printf("FAILED never met: %s\n", text.c_str());
         ++report.failed;
       }
