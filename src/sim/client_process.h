@@ -21,6 +21,23 @@ namespace millrace::sim {
 /// How often each event occurred, by name.
 using Counts = std::map<std::string, uint64_t, std::less<>>;
 
+/// How far partitions were written, read and deleted.
+struct KnownOffsets {
+  using Offsets = std::map<std::pair<std::string, int32_t>, int64_t>;  // by topic and partition
+  Offsets ends;                                                        // log end offsets
+  Offsets read_to;     // every offset below it was read by some reader
+  Offsets deleted_to;  // DeleteRecords was requested up to here
+  Offsets gone_to;     // DeleteRecords was acknowledged up to here
+  Offsets starts;      // log starts of topics with a retention: the greatest of any replica
+};
+
+/// Nodes that lost stored data, by id.
+struct NodeLosses {
+  std::set<int32_t> emptied;    // nodes that lost their disks or metadata and have not recovered yet
+  std::set<int32_t> forgetful;  // nodes that ever lost a disk, and with it what they acknowledged
+  std::set<int32_t> voteless;   // nodes that ever lost their metadata log, and with it their votes
+};
+
 struct World {
   World(uint64_t seed_, Knobs knobs_)
       : seed(seed_),
@@ -41,12 +58,7 @@ struct World {
   std::set<std::string> compacted;        // of `topics`
   RareCounts met{};
   // -- the run's own record of the cluster; no node has this information
-  using Offsets = std::map<std::pair<std::string, int32_t>, int64_t>;  // by topic and partition
-  Offsets ends;                                                        // log end offsets
-  Offsets read_to;     // every offset below it was read by some reader
-  Offsets deleted_to;  // DeleteRecords was requested up to here
-  Offsets gone_to;     // DeleteRecords was acknowledged up to here
-  Offsets starts;      // log starts of topics with a retention: the greatest of any replica
+  KnownOffsets offsets;
   struct LastRecord {
     int64_t offset = -1;
     bool tombstone = false;
@@ -57,9 +69,7 @@ struct World {
   /// tombstone may have been removed before that replica fetched it: then the replica keeps the deleted
   /// value.
   std::set<std::pair<std::string, int32_t>> stale;
-  std::set<int32_t> emptied;            // nodes that lost their disks or metadata and have not recovered yet
-  std::set<int32_t> forgetful;          // nodes that ever lost a disk, and with it what they acknowledged
-  std::set<int32_t> voteless;           // nodes that ever lost their metadata log, and with it their votes
+  NodeLosses losses;
   int64_t votes_in_doubt_until_us = 0;  // until then a node may still lose or get its vote
   int32_t draining = -1;                // the node that is being drained
   size_t blocked_links = 0;             // number of blocked links between nodes

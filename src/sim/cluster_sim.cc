@@ -85,18 +85,18 @@ class ClusterRun {
     plan.directories = k.directories;
     plan.seed = world_.seed;
     plan.settings = broker_settings(k);
-    plan.election_timeout_ms = k.election_timeout_ms;
-    plan.metadata_append_bytes = k.metadata_append_bytes;
+    plan.election_timeout_ms = k.metadata.election_timeout_ms;
+    plan.metadata_append_bytes = k.metadata.append_bytes;
     for (int32_t i = 1; i <= k.nodes; ++i) {
       const BrokerId id{i};
       if (i <= k.voters) plan.voters.push_back({id, {SimNode::host_name(id), SimNode::kInternalPort}});
       world_.bootstrap.push_back({SimNode::host_name(id), SimNode::kClientPort});
     }
-    plan.segment_bytes = k.segment_bytes;
-    plan.shared_sync = {k.journal_few, k.journal_bytes};
-    plan.metadata_log.snapshot_every_bytes = static_cast<size_t>(k.snapshot_every_bytes);
-    plan.metadata_log.trailing_entries = k.trailing_entries;
-    plan.metadata_log.snapshot_chunk_bytes = static_cast<size_t>(k.snapshot_chunk_bytes);
+    plan.segment_bytes = k.log.segment_bytes;
+    plan.shared_sync = {k.log.journal_few, k.log.journal_bytes};
+    plan.metadata_log.snapshot_every_bytes = static_cast<size_t>(k.metadata.snapshot_every_bytes);
+    plan.metadata_log.trailing_entries = k.metadata.trailing_entries;
+    plan.metadata_log.snapshot_chunk_bytes = static_cast<size_t>(k.metadata.snapshot_chunk_bytes);
     for (int32_t i = 1; i <= k.nodes; ++i) {
       plan.id = BrokerId(i);
       if (k.racks) plan.rack = rack_name(static_cast<size_t>(i) % 2);
@@ -122,8 +122,8 @@ class ClusterRun {
     Dice dice(world_.seed, "clients");
     admin_ = &add_client<SimAdmin>(false, "admin");
     operator_ = &add_client<SimOperator>(false, "operator");
-    for (size_t i = 0; i < k.producers; ++i) {
-      const bool idempotent = i == 0 || dice.percent(k.idempotent_percent);
+    for (size_t i = 0; i < k.workload.producers; ++i) {
+      const bool idempotent = i == 0 || dice.percent(k.workload.idempotent_percent);
       if (i == 1 || (i > 1 && idempotent && dice.percent(30))) {
         producers_.push_back(&add_client<SimPipeline>(true, fmt::format("p{}", i)));
         continue;
@@ -131,12 +131,13 @@ class ClusterRun {
       const int16_t acks = idempotent || dice.percent(70) ? int16_t{-1} : static_cast<int16_t>(dice.below(2));
       producers_.push_back(&add_client<SimProducer>(true, fmt::format("p{}", i), idempotent, acks));
     }
-    for (size_t i = 0; i < k.readers; ++i) add_client<SimReader>(true, fmt::format("r{}", i));
-    for (size_t i = 0; i < k.group_members; ++i)
+    for (size_t i = 0; i < k.workload.readers; ++i) add_client<SimReader>(true, fmt::format("r{}", i));
+    for (size_t i = 0; i < k.workload.group_members; ++i)
       members_.push_back(&add_client<SimMember>(true, fmt::format("m{}", i), std::string("group")));
     add_client<SimObserver>(true, "observer", std::string(members_.empty() ? "" : "group"));
-    if (k.retained) add_client<SimRetained>(true, "retained");
-    for (size_t i = 0; k.committers && i < 2; ++i) add_client<SimCommitter>(true, fmt::format("tool{}", i));
+    if (k.workload.retained) add_client<SimRetained>(true, "retained");
+    for (size_t i = 0; k.workload.committers && i < 2; ++i)
+      add_client<SimCommitter>(true, fmt::format("tool{}", i));
   }
 
   // --- running ---
@@ -198,7 +199,7 @@ class ClusterRun {
       const Result<raft::HardState> state = text == nullptr ? Result<raft::HardState>(ErrorCode::not_found)
                                                             : ledger::parse_hard_state(as_text(*text));
       // A vote that was lost or is damaged proves nothing.
-      const bool unknown = !state.ok() || world_.voteless.contains(id.v);
+      const bool unknown = !state.ok() || world_.losses.voteless.contains(id.v);
       if (unknown || state->term > core.term() || (state->term == core.term() && state->vote == leader.id()))
         ++supporters;
     }
@@ -230,7 +231,7 @@ class ClusterRun {
     for (ClientProcess* c : killable_) c->start();
     operator_->start();
     nemesis_->begin();
-    pass(world_.knobs.safety_ms * 1'000);
+    pass(world_.knobs.pace.safety_ms * 1'000);
     return !failed();
   }
 
@@ -504,10 +505,10 @@ class ClusterRun {
         if (!contains(t->partitions[static_cast<size_t>(place.second)].replicas, node->id())) continue;
         const broker::PartitionRef* p = node->view().partition(t->id, place.second);
         ASSERT(p != nullptr);
-        if (const int64_t start = (*p)->usage().offsets.log_start.v; start < world_.gone_to[place]) {
+        if (const int64_t start = (*p)->usage().offsets.log_start.v; start < world_.offsets.gone_to[place]) {
           return world_.fail(
               fmt::format("deleted: {}-{} begins at {} on node {}, and all below {} was deleted", place.first,
-                          place.second, start, node->id().v, world_.gone_to[place]));
+                          place.second, start, node->id().v, world_.offsets.gone_to[place]));
         }
         const std::string directory = (*p)->directory() + "/" + (*p)->name().text();
         Bytes found = replica_bytes(node->disk(), directory, begin, end);
@@ -560,7 +561,7 @@ class ClusterRun {
                             : "compacted partitions whose tombstones are not judged");
         // Brokers count in whole milliseconds.
         world_.recorder.set_compacted(topic, i,
-                                      judged ? (k.delete_retention_ms - 1) * 1'000 : check::kUnknown);
+                                      judged ? (k.log.delete_retention_ms - 1) * 1'000 : check::kUnknown);
       }
     }
   }

@@ -59,7 +59,7 @@ void CommittedEnds::look_at_isr(const meta::Topic& topic, int32_t number) {
   for (const BrokerId id : state.isr) {
     SimNode& node = *nodes_[static_cast<size_t>(id.v) - 1];
     // A node whose disk was replaced is in the ISR until the controller detects it.
-    if (!node.runs() || world_.emptied.contains(id.v)) continue;
+    if (!node.runs() || world_.losses.emptied.contains(id.v)) continue;
     const broker::PartitionRef* replica = node.view().partition(topic.id, number);
     if (replica == nullptr || (*replica)->offline()) continue;
     const partition::Partition::Usage usage = (*replica)->usage();

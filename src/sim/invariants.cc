@@ -104,7 +104,7 @@ void Invariants::look_at_promises() {
   for (const auto& node : nodes_) {
     const raft::Raft* core = node->runs() ? node->broker().ledger().runner().core() : nullptr;
     const bool remembers =
-        !world_.forgetful.contains(node->id().v) && !world_.voteless.contains(node->id().v);
+        !world_.losses.forgetful.contains(node->id().v) && !world_.losses.voteless.contains(node->id().v);
     if (core != nullptr && remembers) voters.push_back({node->id(), core});
   }
   std::string wrong = votes_.look(voters);
@@ -233,7 +233,7 @@ void Invariants::look_at_copies(const Leadership& leadership, const Uuid& topic,
 // the disk had. With several directories a replica may start again, empty, in another one.
 void Invariants::look_at_memory(SimNode& node, const Uuid& topic, size_t number,
                                 const partition::Partition::Usage& usage) {
-  if (world_.knobs.directories > 1 || world_.forgetful.contains(node.id().v)) return;
+  if (world_.knobs.directories > 1 || world_.losses.forgetful.contains(node.id().v)) return;
   Memory& m = memories_[{node.id().v, topic, static_cast<int32_t>(number)}];
   const int64_t end = usage.offsets.log_end.v;
   const auto answers_for_it = [&] {
@@ -265,7 +265,7 @@ void Invariants::forget_memories(SimNode& node) {
 void Invariants::look_at_disk(SimNode& node) {
   const DiskCounters& c = node.disk().counters;
   if (c.sync_errors + c.write_errors + c.read_errors + c.bits_flipped > 0) return;
-  if (node.broker().host().damaged().empty() || world_.forgetful.contains(node.id().v)) return;
+  if (node.broker().host().damaged().empty() || world_.losses.forgetful.contains(node.id().v)) return;
   for (const log::CommitKey& key : node.broker().host().damaged()) {
     const meta::Partition* p = newest_->partition(key.topic_id, key.partition);
     if (p == nullptr || (!contains(p->isr, node.id()) && !contains(p->elr, node.id()))) continue;

@@ -44,17 +44,17 @@ void draw_more(uint64_t seed, Knobs& k) {
   const bool safe = k.fsync && k.nodes > 2 && k.replication_factor > 1 && k.min_insync > 1;
   f.dead_disk = dice.percent(25) && k.fsync;
   f.empty_disk = dice.percent(30) && safe;
-  k.voter_changes = dice.percent(30) && k.nodes > 2;
-  k.drains = dice.percent(50);
+  k.workload.voter_changes = dice.percent(30) && k.nodes > 2;
+  k.workload.drains = dice.percent(50);
   if (dice.percent(25)) k.fetch_session_slots = static_cast<int32_t>(dice.between(1, 4));
   if (dice.percent(60)) {
-    k.snapshot_every_bytes = dice.skewed(500, 20'000);
-    k.trailing_entries = dice.skewed(0, 100);
-    k.snapshot_chunk_bytes = dice.skewed(128, 16'384);
+    k.metadata.snapshot_every_bytes = dice.skewed(500, 20'000);
+    k.metadata.trailing_entries = dice.skewed(0, 100);
+    k.metadata.snapshot_chunk_bytes = dice.skewed(128, 16'384);
   }
   if (k.faults.partition && dice.percent(30)) {
-    k.hunt_percent = static_cast<uint64_t>(dice.between(30, 80));
-    if (dice.percent(70)) k.metadata_append_bytes = 1;
+    k.pace.hunt_percent = static_cast<uint64_t>(dice.between(30, 80));
+    if (dice.percent(70)) k.metadata.append_bytes = 1;
   }
 }
 
@@ -65,46 +65,47 @@ void draw_rot(uint64_t seed, Knobs& k) {
   const bool safe = k.fsync && k.replication_factor > 1;
   k.faults.rot = dice.percent(50) && safe;
   if (!k.faults.rot) return;
-  k.scrub_interval_ms = dice.skewed(500, 10'000);
+  k.log.scrub_interval_ms = dice.skewed(500, 10'000);
   // Only records below a checkpoint are damaged, see Nemesis::rot().
   if (dice.percent(70)) {
-    k.checkpoint_ms = dice.between(1'000, 5'000);
-    k.segment_bytes = static_cast<int32_t>(dice.skewed(4'096, 32'768));
+    k.log.checkpoint_ms = dice.between(1'000, 5'000);
+    k.log.segment_bytes = static_cast<int32_t>(dice.skewed(4'096, 32'768));
   }
 }
 
 void draw_journal(uint64_t seed, Knobs& k) {
   Dice dice(seed, "journal knobs");
-  k.journal_few = dice.index(4);
-  k.journal_bytes = dice.percent(10) ? 0 : static_cast<uint64_t>(dice.skewed(2'048, 65'536));
+  k.log.journal_few = dice.index(4);
+  k.log.journal_bytes = dice.percent(10) ? 0 : static_cast<uint64_t>(dice.skewed(2'048, 65'536));
 }
 
 void draw_upkeep(uint64_t seed, Knobs& k) {
   Dice dice(seed, "upkeep knobs");
   k.faults.client_pause = dice.percent(40);
-  k.free_bytes_min = one_of(dice, {0, 32'768, 262'144});
-  k.deletes_records = dice.percent(40);
-  k.retention_check_ms = dice.skewed(2'000, 60'000);
+  k.log.free_bytes_min = one_of(dice, {0, 32'768, 262'144});
+  k.workload.deletes_records = dice.percent(40);
+  k.log.retention_check_ms = dice.skewed(2'000, 60'000);
 }
 
 // Clients and settings that only some runs have. Such a client takes the place of a producer, so that every
 // run costs about the same.
 void draw_guests(uint64_t seed, Knobs& k) {
   Dice dice(seed, "guest knobs");
-  k.compacted = dice.percent(55) && k.topics > 1;
-  k.delete_retention_ms = dice.skewed(1'000, 30'000);
-  if (k.compacted) k.cleaner_backoff_ms = dice.between(300, 3'000);
-  k.retained = dice.percent(35);
-  k.committers = dice.percent(35);
+  k.workload.compacted = dice.percent(55) && k.topics > 1;
+  k.log.delete_retention_ms = dice.skewed(1'000, 30'000);
+  if (k.workload.compacted) k.log.cleaner_backoff_ms = dice.between(300, 3'000);
+  k.workload.retained = dice.percent(35);
+  k.workload.committers = dice.percent(35);
   k.racks = dice.percent(35) && k.nodes > 1;
   k.faults.outage = dice.percent(25) && k.nodes > 1 && k.faults.kill;
-  for (const bool guest : {k.retained, k.committers}) {
-    if (guest && k.producers > 2) --k.producers;
+  for (const bool guest : {k.workload.retained, k.workload.committers}) {
+    if (guest && k.workload.producers > 2) --k.workload.producers;
   }
-  if (k.retained) k.retention_check_ms = std::min(k.retention_check_ms, dice.between(1'000, 5'000));
+  if (k.workload.retained)
+    k.log.retention_check_ms = std::min(k.log.retention_check_ms, dice.between(1'000, 5'000));
   // Only closed segments are compacted or deleted.
-  if ((k.compacted || k.retained) && dice.percent(80))
-    k.segment_bytes = std::min(k.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
+  if ((k.workload.compacted || k.workload.retained) && dice.percent(80))
+    k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
 }
 
 }  // namespace
@@ -123,34 +124,34 @@ Knobs draw_knobs(uint64_t seed) {
   k.min_insync = static_cast<int32_t>(
       std::min<int64_t>(k.replication_factor, dice.percent(70) ? 2 : dice.between(1, 3)));
   k.fsync = dice.percent(70);
-  k.segment_bytes = static_cast<int32_t>(dice.skewed(4'096, 262'144));
-  k.index_interval = static_cast<int32_t>(dice.skewed(64, 8'192));
-  k.replica_lag_ms = dice.skewed(1'000, 10'000);
-  k.election_timeout_ms = dice.between(300, 1'500);
-  k.session_timeout_ms = dice.between(1'500, 6'000);
-  k.heartbeat_ms = std::max<int64_t>(k.session_timeout_ms / dice.between(4, 8), 200);
-  k.replica_fetch_bytes = static_cast<int32_t>(dice.skewed(2'048, 1 << 20));
-  k.replica_fetch_wait_ms = dice.between(50, 500);
-  k.checkpoint_ms = dice.between(1'000, 60'000);
+  k.log.segment_bytes = static_cast<int32_t>(dice.skewed(4'096, 262'144));
+  k.log.index_interval = static_cast<int32_t>(dice.skewed(64, 8'192));
+  k.replica.lag_ms = dice.skewed(1'000, 10'000);
+  k.metadata.election_timeout_ms = dice.between(300, 1'500);
+  k.metadata.session_timeout_ms = dice.between(1'500, 6'000);
+  k.metadata.heartbeat_ms = std::max<int64_t>(k.metadata.session_timeout_ms / dice.between(4, 8), 200);
+  k.replica.fetch_bytes = static_cast<int32_t>(dice.skewed(2'048, 1 << 20));
+  k.replica.fetch_wait_ms = dice.between(50, 500);
+  k.log.checkpoint_ms = dice.between(1'000, 60'000);
   k.offsets_partitions = static_cast<int32_t>(dice.between(1, 4));
-  k.group_session_ms = static_cast<int32_t>(dice.between(6'000, 10'000));
+  k.workload.group_session_ms = static_cast<int32_t>(dice.between(6'000, 10'000));
   k.latency_us_max = dice.skewed(200, 20'000);
 
-  k.producers = static_cast<size_t>(dice.between(3, 6));
-  k.idempotent_percent = dice.percent(20) ? 100 : 50;
-  k.readers = static_cast<size_t>(dice.between(1, 2));
-  k.group_members = static_cast<size_t>(dice.between(0, 3));
-  k.by_topic_id = dice.percent(60);
-  k.fetch_sessions = dice.percent(70);
-  k.fetch_bytes = static_cast<int32_t>(dice.skewed(1'024, 1 << 20));
-  k.records_max = static_cast<int32_t>(dice.between(1, 8));
-  k.value_bytes_max = static_cast<int32_t>(dice.skewed(16, 1'500));
-  k.think_ms_max = dice.between(80, 350);
+  k.workload.producers = static_cast<size_t>(dice.between(3, 6));
+  k.workload.idempotent_percent = dice.percent(20) ? 100 : 50;
+  k.workload.readers = static_cast<size_t>(dice.between(1, 2));
+  k.workload.group_members = static_cast<size_t>(dice.between(0, 3));
+  k.workload.by_topic_id = dice.percent(60);
+  k.workload.fetch_sessions = dice.percent(70);
+  k.workload.fetch_bytes = static_cast<int32_t>(dice.skewed(1'024, 1 << 20));
+  k.workload.records_max = static_cast<int32_t>(dice.between(1, 8));
+  k.workload.value_bytes_max = static_cast<int32_t>(dice.skewed(16, 1'500));
+  k.workload.think_ms_max = dice.between(80, 350);
 
-  k.safety_ms = dice.between(40'000, 70'000);
-  k.fault_gap_ms = dice.skewed(300, 2'500);
-  k.fault_ms_max = dice.skewed(1'000, 12'000);
-  k.down_max = k.nodes == 1 || dice.percent(15) ? k.nodes : (k.nodes - 1) / 2;
+  k.pace.safety_ms = dice.between(40'000, 70'000);
+  k.pace.fault_gap_ms = dice.skewed(300, 2'500);
+  k.pace.fault_ms_max = dice.skewed(1'000, 12'000);
+  k.pace.down_max = k.nodes == 1 || dice.percent(15) ? k.nodes : (k.nodes - 1) / 2;
   k.faults = draw_faults(dice);
   // Without fsync, writes are acknowledged before they are synced: power cuts on one replica after the other
   // may lose them.
@@ -158,15 +159,16 @@ Knobs draw_knobs(uint64_t seed) {
   if (k.nodes == 1) k.faults.partition = k.faults.one_way = false;
   k.voters = k.nodes;
   if (k.nodes > 1 && dice.percent(25)) k.nodes += static_cast<int32_t>(dice.between(1, 2));
-  if (dice.percent(40)) k.metadata_append_bytes = 1;
-  if (k.faults.kill && dice.percent(50)) k.second_blow_percent = 50;
+  if (dice.percent(40)) k.metadata.append_bytes = 1;
+  if (k.faults.kill && dice.percent(50)) k.pace.second_blow_percent = 50;
   draw_more(seed, k);
   draw_rot(seed, k);
   draw_journal(seed, k);
   draw_upkeep(seed, k);
   draw_guests(seed, k);
   // The largest batch of a producer must fit.
-  k.segment_bytes = std::max(k.segment_bytes, 4'096 + k.records_max * k.value_bytes_max);
+  k.log.segment_bytes =
+      std::max(k.log.segment_bytes, 4'096 + k.workload.records_max * k.workload.value_bytes_max);
   return k;
 }
 
@@ -196,15 +198,15 @@ std::string describe(const Knobs& k) {
   add(f.rot, "rot");
   add(f.client_pause, "client-pause");
   add(f.outage, "outage");
-  add(k.voter_changes, "voters");
-  add(k.drains, "drains");
-  add(k.deletes_records, "deletes");
-  add(k.hunt_percent > 0, "hunt");
+  add(k.workload.voter_changes, "voters");
+  add(k.workload.drains, "drains");
+  add(k.workload.deletes_records, "deletes");
+  add(k.pace.hunt_percent > 0, "hunt");
   std::string guests;
-  if (k.compacted)
-    guests += fmt::format(" a compacted topic with tombstones for {} ms,", k.delete_retention_ms);
-  if (k.retained) guests += " a topic with a retention,";
-  if (k.committers) guests += " groups without members,";
+  if (k.workload.compacted)
+    guests += fmt::format(" a compacted topic with tombstones for {} ms,", k.log.delete_retention_ms);
+  if (k.workload.retained) guests += " a topic with a retention,";
+  if (k.workload.committers) guests += " groups without members,";
   if (k.racks) guests += " two racks,";
   return fmt::format(
       "{} nodes ({} voters) of {} loops and {} directories; {} topics of {} partitions, {} replicas, "
@@ -213,30 +215,31 @@ std::string describe(const Knobs& k) {
       "{} producers ({}% idempotent), "
       "{} readers, {} members,{} {} ms, a fault each {} ms for up to {} ms, {} down at most; faults: {}",
       k.nodes, k.voters, k.data_loops, k.directories, k.topics, k.partitions, k.replication_factor,
-      k.min_insync, k.fsync ? "fsync" : "replicated", k.segment_bytes, k.replica_lag_ms,
-      k.election_timeout_ms, k.metadata_append_bytes == 1 ? " by single entries" : "", k.session_timeout_ms,
-      k.latency_us_max, k.snapshot_every_bytes, k.producers, k.idempotent_percent, k.readers, k.group_members,
-      guests, k.safety_ms, k.fault_gap_ms, k.fault_ms_max, k.down_max, faults);
+      k.min_insync, k.fsync ? "fsync" : "replicated", k.log.segment_bytes, k.replica.lag_ms,
+      k.metadata.election_timeout_ms, k.metadata.append_bytes == 1 ? " by single entries" : "",
+      k.metadata.session_timeout_ms, k.latency_us_max, k.metadata.snapshot_every_bytes, k.workload.producers,
+      k.workload.idempotent_percent, k.workload.readers, k.workload.group_members, guests, k.pace.safety_ms,
+      k.pace.fault_gap_ms, k.pace.fault_ms_max, k.pace.down_max, faults);
 }
 
 // Passed to the broker directly, so these may be values that a configuration file may not have.
 std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   meta::ConfigValues v;
   const auto set = [&v](const char* key, auto value) { v[key] = fmt::format("{}", value); };
-  set("log.index.interval.bytes", k.index_interval);
+  set("log.index.interval.bytes", k.log.index_interval);
   set("log.durability", k.fsync ? "fsync" : "replicated");
   set("log.retention.ms", -1);
   set("log.retention.bytes", -1);
-  set("log.flush.offset.checkpoint.interval.ms", k.checkpoint_ms);
-  set("log.dirs.free.bytes.min", k.free_bytes_min);
-  set("log.retention.check.interval.ms", k.retention_check_ms);
+  set("log.flush.offset.checkpoint.interval.ms", k.log.checkpoint_ms);
+  set("log.dirs.free.bytes.min", k.log.free_bytes_min);
+  set("log.retention.check.interval.ms", k.log.retention_check_ms);
   set("default.replication.factor", k.replication_factor);
   set("min.insync.replicas", k.min_insync);
-  set("replica.lag.time.max.ms", k.replica_lag_ms);
-  set("replica.fetch.max.bytes", k.replica_fetch_bytes);
-  set("replica.fetch.wait.max.ms", k.replica_fetch_wait_ms);
-  set("broker.session.timeout.ms", k.session_timeout_ms);
-  set("broker.heartbeat.interval.ms", k.heartbeat_ms);
+  set("replica.lag.time.max.ms", k.replica.lag_ms);
+  set("replica.fetch.max.bytes", k.replica.fetch_bytes);
+  set("replica.fetch.wait.max.ms", k.replica.fetch_wait_ms);
+  set("broker.session.timeout.ms", k.metadata.session_timeout_ms);
+  set("broker.heartbeat.interval.ms", k.metadata.heartbeat_ms);
   set("num.recovery.threads.per.data.dir", k.recovery_threads);
   set("offsets.topic.num.partitions", k.offsets_partitions);
   set("offsets.topic.replication.factor", k.replication_factor);
@@ -245,13 +248,13 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   set("log.message.timestamp.after.max.ms", INT64_MAX);
   set("log.message.timestamp.before.max.ms", INT64_MAX);
   // Offsets of the members' group do not expire: that group is never without members for a minute.
-  set("offsets.retention.minutes", k.committers && k.clocks_agree() ? 1 : INT32_MAX);
-  if (k.committers) set("offsets.retention.check.interval.ms", 1'000);
-  set("log.cleaner.backoff.ms", k.cleaner_backoff_ms);
+  set("offsets.retention.minutes", k.workload.committers && k.clocks_agree() ? 1 : INT32_MAX);
+  if (k.workload.committers) set("offsets.retention.check.interval.ms", 1'000);
+  set("log.cleaner.backoff.ms", k.log.cleaner_backoff_ms);
   if (k.racks) set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
   set("max.incremental.fetch.session.cache.slots", k.fetch_session_slots);
-  set("log.scrub.bytes.per.second", k.scrub_interval_ms > 0 ? 50 << 20 : 0);
-  if (k.scrub_interval_ms > 0) set("log.scrub.interval.ms", k.scrub_interval_ms);
+  set("log.scrub.bytes.per.second", k.log.scrub_interval_ms > 0 ? 50 << 20 : 0);
+  if (k.log.scrub_interval_ms > 0) set("log.scrub.interval.ms", k.log.scrub_interval_ms);
   return std::make_shared<const meta::ConfigValues>(std::move(v));
 }
 

@@ -18,6 +18,69 @@ struct FaultKinds {
        rot = false, client_pause = false, outage = false;
 };
 
+/// How brokers store and maintain the logs of partitions.
+struct LogKnobs {
+  int32_t segment_bytes = 65'536;
+  size_t journal_few = 4;  // up to so many partitions are synced directly, without the journal
+  uint64_t journal_bytes = 16'384;
+  int32_t index_interval = 4'096;
+  int64_t checkpoint_ms = 60'000;
+  int64_t scrub_interval_ms = 0;  // 0: no scrub
+  int64_t retention_check_ms = 300'000;
+  int64_t free_bytes_min = 0;  // with less free space, writes of clients are refused
+  int64_t delete_retention_ms = 86'400'000;
+  int64_t cleaner_backoff_ms = 15'000;
+};
+
+/// The metadata quorum, its log (see broker::MetadataLogSizes) and the sessions of brokers.
+struct MetadataKnobs {
+  int64_t election_timeout_ms = 1'000;
+  size_t append_bytes = 1 << 20;       // 1: one entry per message
+  int64_t session_timeout_ms = 4'000;  // of brokers
+  int64_t heartbeat_ms = 500;
+  int64_t snapshot_every_bytes = 20 << 20;
+  int64_t trailing_entries = 1'000;
+  int64_t snapshot_chunk_bytes = 1 << 20;
+};
+
+/// How followers fetch.
+struct ReplicaKnobs {
+  int64_t lag_ms = 10'000;
+  int32_t fetch_bytes = 1 << 20;
+  int64_t fetch_wait_ms = 500;
+};
+
+/// The clients of a run and what they do.
+struct WorkloadKnobs {
+  size_t producers = 4;
+  size_t idempotent_percent = 60;
+  size_t readers = 2;
+  size_t group_members = 2;
+  int32_t group_session_ms = 6'000;
+  bool compacted = false;   // the last topic is compacted
+  bool retained = false;    // a client writes to a topic with a retention
+  bool committers = false;  // clients commit and delete offsets of groups without members
+  bool by_topic_id = true;
+  bool fetch_sessions = true;
+  int32_t fetch_bytes = 1 << 20;
+  int32_t records_max = 5;
+  int32_t value_bytes_max = 200;
+  int64_t think_ms_max = 100;
+  bool deletes_records = false;
+  bool voter_changes = false;  // voters are removed from the quorum and added again
+  bool drains = false;         // brokers are drained
+};
+
+/// How often faults occur and how long they last.
+struct FaultPace {
+  int64_t safety_ms = 50'000;
+  int64_t fault_gap_ms = 1'000;      // mean time between faults
+  int64_t fault_ms_max = 8'000;      // longest duration of a fault
+  int32_t down_max = 1;              // how many nodes may be down at the same time
+  uint64_t second_blow_percent = 0;  // how often one fault is followed by another at once
+  uint64_t hunt_percent = 0;         // how often a new leader of the metadata log is isolated at once
+};
+
 struct Knobs {
   int32_t nodes = 3;
   int32_t voters = 3;  // of the metadata quorum; the other nodes are observers
@@ -29,56 +92,17 @@ struct Knobs {
   int16_t replication_factor = 3;
   int32_t min_insync = 2;
   bool fsync = true;
-  int32_t segment_bytes = 65'536;
-  size_t journal_few = 4;  // up to so many partitions are synced directly, without the journal
-  uint64_t journal_bytes = 16'384;
-  int32_t index_interval = 4'096;
-  int64_t replica_lag_ms = 10'000;
-  int64_t election_timeout_ms = 1'000;
-  size_t metadata_append_bytes = 1 << 20;  // 1: one entry per message
-  int64_t session_timeout_ms = 4'000;      // of brokers
-  int64_t heartbeat_ms = 500;
-  int32_t replica_fetch_bytes = 1 << 20;
-  int64_t replica_fetch_wait_ms = 500;
-  int64_t checkpoint_ms = 60'000;
   int32_t offsets_partitions = 2;
-  int32_t group_session_ms = 6'000;
   int64_t latency_us_max = 500;
   int32_t fetch_session_slots = 1'000;
-  int64_t scrub_interval_ms = 0;  // 0: no scrub
-  int64_t retention_check_ms = 300'000;
-  int64_t free_bytes_min = 0;  // with less free space, writes of clients are refused
-  bool deletes_records = false;
-  // -- the metadata log, see broker::MetadataLogSizes
-  int64_t snapshot_every_bytes = 20 << 20;
-  int64_t trailing_entries = 1'000;
-  int64_t snapshot_chunk_bytes = 1 << 20;
-  bool voter_changes = false;  // voters are removed from the quorum and added again
-  bool drains = false;         // brokers are drained
 
-  size_t producers = 4;
-  size_t idempotent_percent = 60;
-  size_t readers = 2;
-  size_t group_members = 2;
-  bool compacted = false;  // the last topic is compacted, with these two settings
-  int64_t delete_retention_ms = 86'400'000;
-  int64_t cleaner_backoff_ms = 15'000;
-  bool retained = false;    // a client writes to a topic with a retention
-  bool committers = false;  // clients commit and delete offsets of groups without members
-  bool racks = false;       // the nodes are in two racks, and readers may read from followers (KIP-392)
-  bool by_topic_id = true;
-  bool fetch_sessions = true;
-  int32_t fetch_bytes = 1 << 20;
-  int32_t records_max = 5;
-  int32_t value_bytes_max = 200;
-  int64_t think_ms_max = 100;
+  bool racks = false;  // the nodes are in two racks, and readers may read from followers (KIP-392)
 
-  int64_t safety_ms = 50'000;
-  int64_t fault_gap_ms = 1'000;      // mean time between faults
-  int64_t fault_ms_max = 8'000;      // longest duration of a fault
-  int32_t down_max = 1;              // how many nodes may be down at the same time
-  uint64_t second_blow_percent = 0;  // how often one fault is followed by another at once
-  uint64_t hunt_percent = 0;         // how often a new leader of the metadata log is isolated at once
+  LogKnobs log;
+  MetadataKnobs metadata;
+  ReplicaKnobs replica;
+  WorkloadKnobs workload;
+  FaultPace pace;
   FaultKinds faults;
 
   /// Whether no clock jumps or drifts. Only then can the clients' clocks tell whether brokers acted at the

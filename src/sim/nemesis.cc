@@ -29,7 +29,8 @@ void Nemesis::begin() {
 }
 
 void Nemesis::arm() {
-  const int64_t gap_us = dice_.skewed(world_.knobs.fault_gap_ms * 100, world_.knobs.fault_gap_ms * 2'000);
+  const int64_t gap_us =
+      dice_.skewed(world_.knobs.pace.fault_gap_ms * 100, world_.knobs.pace.fault_gap_ms * 2'000);
   world_.scheduler.at(world_.scheduler.now_us() + gap_us, kFaultEvent, [this] {
     if (over_) return;
     act();
@@ -46,8 +47,8 @@ void Nemesis::note(const char* kind, const std::string& what) {
 // Mostly short, but sometimes long enough for timeouts to expire.
 void Nemesis::in_a_while(std::function<void()> f) {
   const Knobs& k = world_.knobs;
-  after(dice_.percent(35) ? dice_.between(k.election_timeout_ms, 2 * k.session_timeout_ms)
-                          : dice_.skewed(20, k.fault_ms_max),
+  after(dice_.percent(35) ? dice_.between(k.metadata.election_timeout_ms, 2 * k.metadata.session_timeout_ms)
+                          : dice_.skewed(20, k.pace.fault_ms_max),
         std::move(f));
 }
 
@@ -65,7 +66,7 @@ size_t Nemesis::missing() const {
 }
 
 SimNode* Nemesis::pick_running(bool may_stop_it) {
-  if (may_stop_it && missing() >= static_cast<size_t>(world_.knobs.down_max)) return nullptr;
+  if (may_stop_it && missing() >= static_cast<size_t>(world_.knobs.pace.down_max)) return nullptr;
   std::vector<SimNode*> running;
   for (const auto& node : nodes_) {
     if (node->runs() && !node->is_paused()) running.push_back(node.get());
@@ -158,8 +159,8 @@ void Nemesis::bring_up(SimNode& node) {
 // Sometimes a second node fails while the others still handle the first failure; if power may fail, in the
 // middle of a write. For a moment one more node than `down_max` may be down.
 void Nemesis::strike_again() {
-  if (!dice_.percent(world_.knobs.second_blow_percent)) return;
-  const int64_t within_us = world_.knobs.election_timeout_ms * 2'000;
+  if (!dice_.percent(world_.knobs.pace.second_blow_percent)) return;
+  const int64_t within_us = world_.knobs.metadata.election_timeout_ms * 2'000;
   world_.scheduler.at(world_.scheduler.now_us() + dice_.skewed(1'000, within_us), kFaultEvent, [this] {
     SimNode* other = over_ ? nullptr : pick_running(false);
     if (other == nullptr) return;
@@ -230,7 +231,7 @@ void Nemesis::pause(SimNode& node) {
     if (node.life() != life || !node.is_paused()) return;
     const int64_t stood_us = world_.scheduler.now_us() - since_us;
     world_.say(fmt::format("node {} goes on", node.id().v));
-    if (stood_us > world_.knobs.session_timeout_ms * 1'000) world_.meet(rare("stood-still"));
+    if (stood_us > world_.knobs.metadata.session_timeout_ms * 1'000) world_.meet(rare("stood-still"));
     node.resume();
   });
 }
@@ -274,42 +275,14 @@ void Nemesis::pause_client() {
   if (chosen == nullptr) return;
   note("client pause", chosen->name());
   chosen->pause();
-  after(dice_.between(100, 2 * world_.knobs.group_session_ms), [chosen] { chosen->resume(); });
+  after(dice_.between(100, 2 * world_.knobs.workload.group_session_ms), [chosen] { chosen->resume(); });
 }
 
 // --- links ---
 
-void Nemesis::add_both_ways(std::vector<Pair>& pairs, SimHost& a, SimHost& b) {
-  pairs.emplace_back(&a, &b);
-  pairs.emplace_back(&b, &a);
-}
-
-// The nodes are the first hosts of the network.
-bool Nemesis::are_nodes(const SimHost& a, const SimHost& b) const {
-  return std::max(a.number(), b.number()) < nodes_.size();
-}
-
-void Nemesis::block(std::vector<Pair> pairs) {
-  cut_off(pairs);
-  in_a_while([this, pairs = std::move(pairs)] { unblock(pairs); });
-}
-
-void Nemesis::cut_off(const std::vector<Pair>& pairs) {
-  for (const auto& [from, to] : pairs) {
-    if (from == to) continue;
-    if (++blocked_[{from->number(), to->number()}] > 1) continue;
-    world_.network.block(*from, *to);
-    if (are_nodes(*from, *to)) ++world_.blocked_links;
-  }
-}
-
-void Nemesis::unblock(const std::vector<Pair>& pairs) {
-  for (const auto& [from, to] : pairs) {
-    if (from == to) continue;
-    if (--blocked_[{from->number(), to->number()}] > 0) continue;
-    world_.network.unblock(*from, *to);
-    if (are_nodes(*from, *to)) --world_.blocked_links;
-  }
+void Nemesis::block(std::vector<HostPair> pairs) {
+  links_.block(pairs);
+  in_a_while([this, pairs = std::move(pairs)] { links_.unblock(pairs); });
 }
 
 void Nemesis::partition() {
@@ -324,7 +297,7 @@ void Nemesis::partition() {
   if (dice_.percent(40)) {
     for (ClientProcess* c : clients_) sides[dice_.index(2)].push_back(&c->host());
   }
-  std::vector<Pair> pairs;
+  std::vector<HostPair> pairs;
   for (SimHost* a : sides[0]) {
     for (SimHost* b : sides[1]) add_both_ways(pairs, *a, *b);
   }
@@ -333,7 +306,7 @@ void Nemesis::partition() {
 }
 
 void Nemesis::one_way() {
-  std::vector<Pair> pairs;
+  std::vector<HostPair> pairs;
   std::string names;
   for (const auto& a : nodes_) {
     for (const auto& b : nodes_) {
@@ -348,7 +321,7 @@ void Nemesis::one_way() {
 }
 
 void Nemesis::isolate(SimNode& node) {
-  std::vector<Pair> pairs;
+  std::vector<HostPair> pairs;
   const bool from_nodes = dice_.percent(80);
   if (from_nodes) {
     for (const auto& other : nodes_) add_both_ways(pairs, node.host(), other->host());
@@ -366,12 +339,12 @@ void Nemesis::isolate(SimNode& node) {
 // then the first one is released, so that it can be elected again while the second has another entry at the
 // same index (Raft, figure 8).
 void Nemesis::on_leader(SimNode& node) {
-  if (over_ || !hunting_ || hunted_.size() > 1 || !dice_.percent(world_.knobs.hunt_percent)) return;
-  std::vector<Pair> pairs;
+  if (over_ || !hunting_ || hunted_.size() > 1 || !dice_.percent(world_.knobs.pace.hunt_percent)) return;
+  std::vector<HostPair> pairs;
   for (const auto& other : nodes_) add_both_ways(pairs, node.host(), other->host());
   note("hunt", fmt::format("node {} has just been elected", node.id().v));
-  cut_off(pairs);
-  const int64_t timeout_ms = world_.knobs.election_timeout_ms;
+  links_.block(pairs);
+  const int64_t timeout_ms = world_.knobs.metadata.election_timeout_ms;
   if (!hunted_.empty()) release(hunted_.begin()->first, dice_.between(timeout_ms / 4, timeout_ms));
   const uint64_t prey = ++last_prey_;
   hunted_[prey] = std::move(pairs);
@@ -382,7 +355,7 @@ void Nemesis::release(uint64_t prey, int64_t in_ms) {
   after(in_ms, [this, prey] {
     const auto at = hunted_.find(prey);
     if (at == hunted_.end()) return;
-    unblock(at->second);
+    links_.unblock(at->second);
     hunted_.erase(at);
   });
 }
@@ -472,7 +445,7 @@ bool Nemesis::all_others_vote(const SimNode& node) const {
 bool Nemesis::may_empty(SimNode& node) {
   note_cured();
   const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
-  if (!world_.emptied.empty() || !image || !all_others_vote(node)) return false;
+  if (!world_.losses.emptied.empty() || !image || !all_others_vote(node)) return false;
   // If a segment is damaged anywhere, the copy on this node may be needed.
   for (const auto& n : nodes_) {
     if (!rotten_segments(n->disk()).empty()) return false;
@@ -504,15 +477,15 @@ void Nemesis::empty_disk(SimNode& node) {
   const size_t devices = node.disk().devices();
   const size_t one = devices > 1 && !node.disk().errors_met() ? dice_.index(devices) : 0;
   note("empty disk", fmt::format("node {}{}", node.id().v, one > 0 ? ", one of them" : ""));
-  world_.emptied.insert(node.id().v);
-  world_.forgetful.insert(node.id().v);
+  world_.losses.emptied.insert(node.id().v);
+  world_.losses.forgetful.insert(node.id().v);
   node.power_off();
   if (one > 0) {
     node.disk().clear_faults();
     node.disk().replace(one);
     world_.meet(rare("one-disk-replaced"));
   } else {
-    world_.voteless.insert(node.id().v);
+    world_.losses.voteless.insert(node.id().v);
     node.disk().replace_all();
   }
   in_a_while([this, &node] { bring_up(node); });
@@ -520,7 +493,7 @@ void Nemesis::empty_disk(SimNode& node) {
 
 // A node has recovered when all its replicas are in sync again and it votes.
 void Nemesis::note_cured() {
-  std::erase_if(world_.emptied, [&](int32_t id) {
+  std::erase_if(world_.losses.emptied, [&](int32_t id) {
     SimNode& node = *nodes_[static_cast<size_t>(id - 1)];
     if (node.state() != SimNode::State::serving || has_rotten_metadata(node)) return false;
     const raft::Raft* core = node.broker().ledger().runner().core();
@@ -572,7 +545,7 @@ bool Nemesis::stands_in(const Uuid& topic, const meta::Partition& state, int32_t
 void Nemesis::rot(SimNode& node) {
   note_cured();
   const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
-  if (!image || !world_.emptied.empty()) return;
+  if (!image || !world_.losses.emptied.empty()) return;
   if (rot_dice_.percent(20)) return rot_epochs(node);
   if (rot_dice_.percent(10)) return rot_metadata(node);
   const SimDisk& disk = node.disk();
@@ -645,7 +618,7 @@ void Nemesis::rot_metadata(SimNode& node) {
   }
   if (files.empty()) return;
   const std::string& path = files[rot_dice_.index(files.size())];
-  world_.emptied.insert(node.id().v);
+  world_.losses.emptied.insert(node.id().v);
   flip_bits(node, path, 0, node.disk().content(path)->size());
   after(rot_dice_.skewed(1, 2'000), [this, &node] {
     if (node.runs() && !node.is_paused()) kill(node);
@@ -665,7 +638,7 @@ void Nemesis::put_metadata_aside(SimNode& node) {
   const Status done = node.disk().rename(path, fmt::format("{}.damaged-{}", path, node.life()));
   if (!done.ok() || !node.disk().sync_directory(io::parent_path(path)).ok()) return;  // tried again later
   world_.say(fmt::format("node {}: its metadata log is put aside", node.id().v));
-  world_.voteless.insert(node.id().v);
+  world_.losses.voteless.insert(node.id().v);
 }
 
 void Nemesis::slow_disk(SimNode& node) {
@@ -692,11 +665,7 @@ void Nemesis::drift(SimNode& node) {
 void Nemesis::heal() {
   over_ = true;
   world_.say("everything is mended");
-  for (const auto& [pair, count] : blocked_) {
-    if (count > 0) world_.network.unblock_numbers(pair.first, pair.second);
-  }
-  blocked_.clear();
-  world_.blocked_links = 0;
+  links_.clear();
   world_.network.unclog();
   for (ClientProcess* c : clients_) c->resume();
   for (const auto& node : nodes_) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/blocked_links.h"
 #include "sim/client_process.h"
 #include "sim/node.h"
 
@@ -74,12 +75,7 @@ class Nemesis {
   static bool has_rotten_metadata(const SimNode& node);
   void put_metadata_aside(SimNode& node);
 
-  using Pair = std::pair<SimHost*, SimHost*>;
-  static void add_both_ways(std::vector<Pair>& pairs, SimHost& a, SimHost& b);
-  bool are_nodes(const SimHost& a, const SimHost& b) const;
-  void block(std::vector<Pair> pairs);
-  void cut_off(const std::vector<Pair>& pairs);
-  void unblock(const std::vector<Pair>& pairs);
+  void block(std::vector<HostPair> pairs);
   void release(uint64_t prey, int64_t in_ms);
 
   World& world_;
@@ -88,11 +84,11 @@ class Nemesis {
   Dice dice_;
   Dice rot_dice_;
   bool hunting_ = false;
-  std::map<uint64_t, std::vector<Pair>> hunted_;  // leaders that are isolated, the oldest first
+  std::map<uint64_t, std::vector<HostPair>> hunted_;  // leaders that are isolated, the oldest first
   uint64_t last_prey_ = 0;
   bool over_ = false;
   uint64_t faults_ = 0;
-  std::map<std::pair<size_t, size_t>, int> blocked_;  // by host numbers: how many faults block the link
+  BlockedLinks links_{world_};
 };
 
 }  // namespace millrace::sim

@@ -40,12 +40,12 @@ void invoke_send(World& world, Dice& dice, const std::string& producer, int64_t 
   const uint32_t place = world.recorder.partition(batch.topic, batch.partition);
   const bool keyed = world.compacted.contains(batch.topic);
   std::vector<check::Item> items;
-  const int64_t count = dice.skewed(1, world.knobs.records_max);
+  const int64_t count = dice.skewed(1, world.knobs.workload.records_max);
   for (int64_t i = 0; i < count; ++i) {
     check::Item item;
     item.partition = place;
     item.value = world.recorder.next_value();
-    Bytes value(8 + static_cast<size_t>(dice.skewed(0, world.knobs.value_bytes_max)));
+    Bytes value(8 + static_cast<size_t>(dice.skewed(0, world.knobs.workload.value_bytes_max)));
     store_be(value.data(), item.value);
     if (keyed) {
       const std::string key = "k" + std::to_string(dice.skewed(0, kKeys - 1));

@@ -78,12 +78,12 @@ void SimAdmin::create_next() {
     return next();
   }
   const std::string topic = "t" + std::to_string(created_);
-  const bool compacted = world_.knobs.compacted && created_ + 1 == world_.knobs.topics;
+  const bool compacted = world_.knobs.workload.compacted && created_ + 1 == world_.knobs.topics;
   meta::ConfigValues settings;
   if (compacted) {
     settings = {{"cleanup.policy", "compact"},
                 {"min.cleanable.dirty.ratio", "0.01"},
-                {"delete.retention.ms", std::to_string(world_.knobs.delete_retention_ms)}};
+                {"delete.retention.ms", std::to_string(world_.knobs.log.delete_retention_ms)}};
   }
   create(topic, world_.knobs.partitions, settings, [this, topic, compacted](ErrorCode code) {
     if (code == ErrorCode::none || code == ErrorCode::topic_already_exists) {
@@ -106,7 +106,7 @@ void SimAdmin::act() {
     case 1:
       // The new topic could be led by a broker whose lost disk has not been detected yet. If its other
       // replicas leave before that, no broker may lead it.
-      if (!world_.emptied.empty()) return next();
+      if (!world_.losses.emptied.empty()) return next();
       return create_scratch();
     case 2:
       return delete_scratch();
@@ -250,10 +250,11 @@ std::string SimAdmin::lost_setting(const meta::Image& image) const {
 void SimAdmin::delete_records() {
   std::string topic;
   int32_t partition = 0;
-  if (!world_.knobs.deletes_records || !pick_partition(world_, dice_, topic, partition)) return next();
+  if (!world_.knobs.workload.deletes_records || !pick_partition(world_, dice_, topic, partition))
+    return next();
   if (world_.compacted.contains(topic)) return next();  // compacted topics refuse it
-  int64_t& deleted = world_.deleted_to[{topic, partition}];
-  const int64_t read = world_.read_to[{topic, partition}];
+  int64_t& deleted = world_.offsets.deleted_to[{topic, partition}];
+  const int64_t read = world_.offsets.read_to[{topic, partition}];
   if (read <= deleted) return next();
   deleted = dice_.between(deleted + 1, read);
   world_.recorder.add_deletion(topic, partition, deleted);
@@ -270,7 +271,7 @@ void SimAdmin::delete_records() {
         if (r.topics.empty() || r.topics[0].partitions.empty() || r.topics[0].partitions[0].error_code != 0)
           return;
         world_.meet(rare("records-deleted"));
-        int64_t& gone = world_.gone_to[{topic, partition}];
+        int64_t& gone = world_.offsets.gone_to[{topic, partition}];
         gone = std::max(gone, to);
       },
       true, client::Target::leader(topic, partition));

@@ -14,8 +14,8 @@ constexpr int16_t kLastCommitByName = 9;
 void SimMember::begin() {
   client::ConsumerOptions options;
   options.fetch_wait_ms = 100;
-  options.fetch_bytes_max = world_.knobs.fetch_bytes;
-  options.partition_bytes_max = world_.knobs.fetch_bytes;
+  options.fetch_bytes_max = world_.knobs.workload.fetch_bytes;
+  options.partition_bytes_max = world_.knobs.workload.fetch_bytes;
   options.start = client::StartAt::beginning;
   options.commit = false;
   consumer_ = std::make_unique<client::Consumer>(client(), options);
@@ -26,7 +26,7 @@ void SimMember::begin() {
     consumer_.reset();
     return later(500, [this] { begin(); });
   }
-  group.session_timeout_ms = world_.knobs.group_session_ms;
+  group.session_timeout_ms = world_.knobs.workload.group_session_ms;
   group.rebalance_timeout_ms = 5'000;
   group.heartbeat_interval_ms = 500;
   group.give_up_ms = 600'000;
@@ -121,7 +121,8 @@ void SimMember::polled(Recorder::Id operation, Result<std::vector<client::Consum
   };
   for (const client::ConsumedRecord& r : *records) {
     const auto [next, first] = read_.try_emplace({r.topic, r.partition}, r.offset);
-    if (!first && r.offset != next->second && next->second < world_.deleted_to[{r.topic, r.partition}]) {
+    if (!first && r.offset != next->second &&
+        next->second < world_.offsets.deleted_to[{r.topic, r.partition}]) {
       finish();
       check::Operation o;
       o.kind = check::Kind::poll;

@@ -76,13 +76,14 @@ void SimOperator::judge(const wire::DescribeQuorumResponse::PartitionData& quoru
     world_.votes_in_doubt_until_us = std::max(world_.votes_in_doubt_until_us, world_.scheduler.now_us() + 1);
     return next();
   }
-  if (resting_ || !world_.emptied.empty()) return next();
-  if (world_.knobs.voter_changes && world_.knobs.voters > 2 && dice_.percent(15)) {
+  if (resting_ || !world_.losses.emptied.empty()) return next();
+  if (world_.knobs.workload.voter_changes && world_.knobs.voters > 2 && dice_.percent(15)) {
     const auto& chosen = quorum.current_voters[dice_.index(quorum.current_voters.size())];
     without_vote_until_ms_[chosen.replica_id] = now_ms + dice_.skewed(200, 10'000);
     return remove(chosen.replica_id, chosen.replica_directory_id);
   }
-  if (world_.knobs.drains && world_.knobs.nodes > world_.knobs.replication_factor && dice_.percent(10))
+  if (world_.knobs.workload.drains && world_.knobs.nodes > world_.knobs.replication_factor &&
+      dice_.percent(10))
     return drain();
   next();
 }

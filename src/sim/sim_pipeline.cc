@@ -22,7 +22,7 @@ void SimPipeline::drop() {
 void SimPipeline::next() {
   batches_.clear();
   if (!world_.producing) return later(500, [this] { next(); });
-  later(dice_.skewed(1, world_.knobs.think_ms_max), [this] {
+  later(dice_.skewed(1, world_.knobs.workload.think_ms_max), [this] {
     if (!world_.producing || world_.topics.empty()) return next();
     if (identity_.id < 0) {
       return ask_identity(client(), world_, [this](ProducerIdentity given) {
@@ -120,7 +120,7 @@ void SimPipeline::all_answered() {
   const std::string place = fmt::format("{}-{}", batches_.front()->topic, batches_.front()->partition);
   // Compaction, DeleteRecords and damage remove batches, so that a broker cannot recognise them any more.
   const bool all_kept = !world_.compacted.contains(batches_.front()->topic) &&
-                        !world_.knobs.deletes_records && !world_.knobs.faults.rot;
+                        !world_.knobs.workload.deletes_records && !world_.knobs.faults.rot;
   // As if the answers had been lost: all batches are sent again seconds later, perhaps to a broker that has
   // begun a new segment and restarted since.
   if (all_kept && batches_.front()->attempts == 1 && dice_.percent(kLostAnswersPercent)) {

@@ -21,7 +21,7 @@ void SimProducer::drop() {
 void SimProducer::next() {
   batch_.reset();
   if (!world_.producing) return later(500, [this] { next(); });
-  later(dice_.skewed(1, world_.knobs.think_ms_max), [this] {
+  later(dice_.skewed(1, world_.knobs.workload.think_ms_max), [this] {
     if (!world_.producing || world_.topics.empty()) return next();
     if (idempotent_ && identity_.id < 0) {
       return ask_identity(client(), world_, [this](ProducerIdentity given) {
@@ -59,15 +59,15 @@ void SimProducer::attempt() {
   note_attempt(world_, b);
   const client::TopicInfo* topic = client().view().topic(b.topic);
   if (b.first_broker < 0) b.first_broker = known_leader();
-  const auto known_end = world_.ends.find({b.topic, b.partition});
-  b.end_at_attempt = known_end == world_.ends.end() ? 0 : known_end->second;
+  const auto known_end = world_.offsets.ends.find({b.topic, b.partition});
+  b.end_at_attempt = known_end == world_.offsets.ends.end() ? 0 : known_end->second;
   wire::ProduceRequest request;
   request.acks = acks_;
   request.timeout_ms = static_cast<int32_t>(dice_.between(500, 3'000));
   auto& t = request.topic_data.emplace_back();
   t.name = b.topic;
   client::CallOptions options;
-  if (topic != nullptr && world_.knobs.by_topic_id) {
+  if (topic != nullptr && world_.knobs.workload.by_topic_id) {
     t.topic_id = topic->id;
   } else {
     options.version_max = kLastProduceByName;

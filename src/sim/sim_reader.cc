@@ -109,14 +109,14 @@ void SimReader::fetch(int32_t broker, const std::vector<Place>& places) {
   request.min_bytes = 1;
   request.isolation_level = committed_only_ ? 1 : 0;
   // The final reader takes large answers, to finish soon.
-  const int32_t bytes_max = ends_ ? 1 << 20 : world_.knobs.fetch_bytes;
+  const int32_t bytes_max = ends_ ? 1 << 20 : world_.knobs.workload.fetch_bytes;
   request.max_bytes = bytes_max;
   request.rack_id = rack_;
   client::CallOptions options;
   options.timeout_ms = 3'000;
   options.request_timeout_ms = 3'000;
   options.repeat_after_loss = false;
-  bool by_id = world_.knobs.by_topic_id;
+  bool by_id = world_.knobs.workload.by_topic_id;
   for (const Place& place : places) {
     const client::TopicInfo* topic = client().view().topic(place.first);
     by_id = by_id && topic != nullptr && !topic->id.is_zero();
@@ -131,7 +131,7 @@ void SimReader::fetch(int32_t broker, const std::vector<Place>& places) {
     }
     return topics.back().partitions.emplace_back();
   };
-  if (world_.knobs.fetch_sessions) {
+  if (world_.knobs.workload.fetch_sessions) {
     request.session_id = session.id;
     request.session_epoch = session.id == 0 ? 0 : session.epoch;
   }
@@ -192,7 +192,7 @@ void SimReader::answered(int32_t broker, Recorder::Id operation, const std::vect
     world_.recorder.finish(operation, check::Outcome::info);
     return later(dice_.between(10, 200), [this] { next(); });
   }
-  if (world_.knobs.fetch_sessions) {
+  if (world_.knobs.workload.fetch_sessions) {
     if (session.id == 0 && response->session_id != 0) world_.count("fetch session begun");
     session.epoch = response->session_id == 0 ? 0 : session.id == 0 ? 1 : session.epoch + 1;
     session.id = response->session_id;
@@ -224,7 +224,7 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
   const ErrorCode code = error_from_wire(data.error_code);
   if (code != ErrorCode::none) {
     world_.count("fetch: " + std::string(error_name(code)));
-    if (const int64_t begin = world_.deleted_to[place];
+    if (const int64_t begin = world_.offsets.deleted_to[place];
         code == ErrorCode::offset_out_of_range && positions_[place] < begin) {
       positions_[place] = begin;
       reset_ = true;
@@ -281,7 +281,7 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
     }
     position = std::max(position, b.next_offset().v);
   }
-  int64_t& read = world_.read_to[place];
+  int64_t& read = world_.offsets.read_to[place];
   read = std::max(read, position);
 }
 

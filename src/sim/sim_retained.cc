@@ -29,7 +29,7 @@ SimRetained::SimRetained(World& world, std::string name) : ClientProcess(world, 
   // If clocks are set, the age of a record cannot be judged.
   const bool by_time = !world_.knobs.faults.clock && dice_.percent(60);
   if (by_time) retention_ms_ = dice_.skewed(1'000, 20'000);
-  if (!by_time || dice_.percent(30)) retention_bytes_ = dice_.between(1, 6) * world_.knobs.segment_bytes;
+  if (!by_time || dice_.percent(30)) retention_bytes_ = dice_.between(1, 6) * world_.knobs.log.segment_bytes;
 }
 
 void SimRetained::begin() {
@@ -69,7 +69,7 @@ void SimRetained::create() {
 void SimRetained::next() {
   busy_ = false;
   later(dice_.skewed(20, 400), [this] {
-    judge_start(world_.starts[{kTopic, 0}]);
+    judge_start(world_.offsets.starts[{kTopic, 0}]);
     if (!world_.producing) return next();
     busy_ = true;
     const uint64_t chosen = dice_.below(20);
@@ -97,9 +97,9 @@ void SimRetained::send() {
   if (dice_.percent(15)) options.max_timestamp = clock_.now().wall_ms - dice_.between(0, 60'000);
   record::BatchBuilder builder(options);
   Batch batch;
-  for (int64_t n = dice_.between(1, world_.knobs.records_max); n > 0; --n) {
+  for (int64_t n = dice_.between(1, world_.knobs.workload.records_max); n > 0; --n) {
     batch.timestamps.push_back(draw_timestamp());
-    Bytes value(static_cast<size_t>(dice_.between(1, world_.knobs.value_bytes_max)));
+    Bytes value(static_cast<size_t>(dice_.between(1, world_.knobs.workload.value_bytes_max)));
     for (uint8_t& b : value) b = static_cast<uint8_t>(dice_.next());
     builder.append(batch.timestamps.back(), std::nullopt, ByteView(value));
   }
@@ -173,32 +173,32 @@ void SimRetained::judge_found(int64_t asked, Found found, const std::map<int64_t
       if (offset == found.offset && timestamp != found.timestamp)
         return tell(fmt::format("the record there is of {}", timestamp));
       const bool passed_over = timestamp >= asked && (found.offset < 0 || offset < found.offset);
-      if (passed_over && offset >= world_.starts[{kTopic, 0}])
+      if (passed_over && offset >= world_.offsets.starts[{kTopic, 0}])
         return tell(fmt::format("offset {} is of {}", offset, timestamp));
     }
   }
 }
 
 void SimRetained::ask_for_greatest() {
-  client::list_offsets(client(), {{{kTopic, 0}, kGreatestTimestamp}}, false, kRetainedTimeoutMs,
-                       [this, known = batches_](const auto& r) {
-                         if (!r.ok() || r->size() != 1 || r->begin()->second.error != ErrorCode::none)
-                           return next();
-                         later(kSettledMs, [this, known, at = r->begin()->second] {
-                           for (const auto& [base, batch] : known) {
-                             for (size_t i = 0; i < batch.timestamps.size(); ++i) {
-                               const int64_t offset = base + static_cast<int64_t>(i);
-                               if (offset < world_.starts[{kTopic, 0}] || batch.timestamps[i] <= at.timestamp)
-                                 continue;
-                               world_.fail(fmt::format(
-                                   "time: the youngest record of {}-0 was said to be offset {} of {}, but "
-                                   "offset {} is of {}",
-                                   kTopic, at.offset, at.timestamp, offset, batch.timestamps[i]));
-                             }
-                           }
-                           next();
-                         });
-                       });
+  client::list_offsets(
+      client(), {{{kTopic, 0}, kGreatestTimestamp}}, false, kRetainedTimeoutMs,
+      [this, known = batches_](const auto& r) {
+        if (!r.ok() || r->size() != 1 || r->begin()->second.error != ErrorCode::none) return next();
+        later(kSettledMs, [this, known, at = r->begin()->second] {
+          for (const auto& [base, batch] : known) {
+            for (size_t i = 0; i < batch.timestamps.size(); ++i) {
+              const int64_t offset = base + static_cast<int64_t>(i);
+              if (offset < world_.offsets.starts[{kTopic, 0}] || batch.timestamps[i] <= at.timestamp)
+                continue;
+              world_.fail(
+                  fmt::format("time: the youngest record of {}-0 was said to be offset {} of {}, but "
+                              "offset {} is of {}",
+                              kTopic, at.offset, at.timestamp, offset, batch.timestamps[i]));
+            }
+          }
+          next();
+        });
+      });
 }
 
 void SimRetained::ask_for_start() {

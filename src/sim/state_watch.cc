@@ -158,7 +158,7 @@ void StateWatch::note_membership(const raft::Membership& now, int64_t index) {
     for (const raft::NodeId id : now.voters) {
       if (members_of_quorum_.is_voter(id)) continue;
       world_.meet(rare("voter-added"));
-      if (world_.forgetful.contains(id.v)) world_.meet(rare("empty-disk-votes"));
+      if (world_.losses.forgetful.contains(id.v)) world_.meet(rare("empty-disk-votes"));
     }
   }
   members_of_quorum_ = now;
@@ -233,14 +233,14 @@ void StateWatch::look_at_partitions(SimNode& node) {
       const partition::Partition::Usage usage = partition->usage();
       const Place place{id, partition->name().topic, static_cast<int32_t>(i)};
       if (partition->name().topic == SimRetained::kTopic) {
-        int64_t& start = world_.starts[{partition->name().topic, static_cast<int32_t>(i)}];
+        int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
         start = std::max(start, usage.offsets.log_start.v);
       }
       if (world_.compacted.contains(partition->name().topic)) note_stale(place, usage.offsets);
       if (usage.role == partition::Partition::Role::follower) following_.insert(place);
       if (usage.role != partition::Partition::Role::leader) continue;
       if (usage.under_min_isr && usage.offsets.high_watermark < usage.offsets.log_end) held.insert(place);
-      int64_t& end = world_.ends[{partition->name().topic, static_cast<int32_t>(i)}];
+      int64_t& end = world_.offsets.ends[{partition->name().topic, static_cast<int32_t>(i)}];
       const meta::Topic* known = image_ ? image_->topic(topic) : nullptr;
       if (known == nullptr || i >= known->partitions.size()) continue;
       const meta::Partition& p = known->partitions[i];
@@ -265,7 +265,7 @@ void StateWatch::note_stale(const Place& place, const partition::Offsets& offset
   const std::pair<std::string, int32_t> partition{std::get<1>(place), std::get<2>(place)};
   auto& committed = committed_[partition];
   const int64_t now_us = world_.scheduler.now_us();
-  const int64_t since_us = now_us - world_.knobs.delete_retention_ms * 1'000 / 2;
+  const int64_t since_us = now_us - world_.knobs.log.delete_retention_ms * 1'000 / 2;
   while (committed.size() > 1 && committed[1].first <= since_us) committed.pop_front();
   const int64_t mark = offsets.high_watermark.v;
   if (committed.empty() || mark > committed.back().second) committed.emplace_back(now_us, mark);

@@ -14,32 +14,32 @@ void StorageSim::delete_records(Slot& slot) {
   loop_.in_tick([&] {
     const Result<partition::Offsets> offsets = slot.ref->offsets();
     if (!offsets.ok()) {
-      (void)judge_error(slot, offsets.error(), "offsets");
+      (void)faults_.judge_error(slot, offsets.error(), "offsets");
       return;
     }
     const int64_t low = slot.model.log_start;
     const int64_t before =
         dice_.percent(20) ? -1 : low + dice_.skewed(0, offsets->high_watermark.v + 1 - low);
     const Result<Offset> start = slot.ref->retention().delete_records(Offset(before));
-    say("{}: delete records before {}: {}", slot.name(), before,
-        start.ok() ? fmt::format("starts at {}", start->v) : start.error().message);
+    report_.say("{}: delete records before {}: {}", slot.name(), before,
+                start.ok() ? fmt::format("starts at {}", start->v) : start.error().message);
     if (!start.ok()) {
       const bool uncommitted = before > offsets->high_watermark.v;
       if (uncommitted &&
           (start.code() == ErrorCode::offset_out_of_range || start.code() == ErrorCode::request_timed_out))
         return;
       slot.model.log_start = slot.ref->usage().offsets.log_start.v;  // it may or may not be durable
-      (void)judge_error(slot, start.error(), "delete records");
+      (void)faults_.judge_error(slot, start.error(), "delete records");
       return;
     }
     const int64_t expected = before < 0 ? offsets->high_watermark.v : std::max(before, low);
     if (start->v != expected) {
-      fail("{}: starts at {} after deleting before {}", slot.name(), start->v, before);
+      report_.fail("{}: starts at {} after deleting before {}", slot.name(), start->v, before);
       return;
     }
     slot.model.log_start = start->v;
     slot.model.promised_start = std::max(slot.model.promised_start, start->v);
-    saw("records deleted");
+    report_.saw("records deleted");
   });
 }
 
@@ -51,33 +51,33 @@ void StorageSim::keep_house() {
       const Partition::Usage usage = slot->ref->usage();
       const int64_t start = usage.offsets.log_start.v;
       if (start < slot->model.log_start) {
-        fail("{}: the log start went from {} to {}", slot->name(), slot->model.log_start, start);
+        report_.fail("{}: the log start went from {} to {}", slot->name(), slot->model.log_start, start);
         return;
       }
       if (start > slot->model.log_start) {
-        saw("segments expired");
+        report_.saw("segments expired");
         const log::LogConfig& c = slot->config->log;
         const RetentionRules rules{c.delete_policy, c.retention_ms, c.retention_bytes};
         const bool known = !slot->model.damaged && !slot->model.stale;
         const std::string wrong =
             known ? slot->model.judge_retention(start, rules, clock_.now().wall_ms) : std::string();
-        if (!wrong.empty()) return fail("{}: {}", slot->name(), wrong);
+        if (!wrong.empty()) return report_.fail("{}: {}", slot->name(), wrong);
       }
       if (start > slot->model.log_start && slot->config->fsync && start > slot->model.promised &&
           start > std::max(slot->high_watermark, usage.durable_end.v)) {
-        fail("{}: the log starts at {}, beyond what is durable", slot->name(), start);
+        report_.fail("{}: the log starts at {}, beyond what is durable", slot->name(), start);
         return;
       }
       slot->model.log_start = start;
     }
   });
-  say("retention");
+  report_.say("retention");
 }
 
 void StorageSim::checkpoint() {
   if (checkpointing_) return;  // one at a time, as in the broker
   checkpointing_ = true;
-  say("checkpoint");
+  report_.say("checkpoint");
   auto all = std::make_shared<std::vector<PartitionRef>>();
   loop_.in_tick([&] {
     for (const auto& slot : slots_) {
@@ -90,7 +90,7 @@ void StorageSim::checkpoint() {
         [this, all] {
           if (!host_) return;
           const Status s = host_->recorded().write_checkpoints(*all, host_->recorded().checkpoints());
-          if (!s.ok()) say("  checkpoints: {}", s.error().message);
+          if (!s.ok()) report_.say("  checkpoints: {}", s.error().message);
         },
         [this] { checkpointing_ = false; });
   });
@@ -102,7 +102,7 @@ void StorageSim::configure(Slot& slot) {
                         : slot.config->log.compact_policy                                   ? Policy::compact
                                                                                             : Policy::remove;
   const auto config = random_config(slot.config->fsync, policy);
-  say("{}: new configuration, segment.bytes {}", slot.topic, config->log.segment_bytes);
+  report_.say("{}: new configuration, segment.bytes {}", slot.topic, config->log.segment_bytes);
   loop_.in_tick([&] {
     for (const auto& other : slots_) {
       if (other->id != slot.id) continue;
@@ -114,8 +114,8 @@ void StorageSim::configure(Slot& slot) {
 
 void StorageSim::recreate_topic(Slot& chosen) {
   const std::string topic = chosen.topic;
-  say("{}: deleted and made again", topic);
-  saw("topic made again");
+  report_.say("{}: deleted and made again", topic);
+  report_.saw("topic made again");
   const Uuid id = random_.uuid();
   const auto config = random_config(dice_.percent(65), random_policy());
   for (const auto& owned : slots_) {
@@ -148,7 +148,7 @@ void StorageSim::recreate_topic(Slot& chosen) {
         const Status removed = old->remove(tombstone);
         if (removed.ok()) return;
         host_->note_left_behind();
-        say("  {}", removed.error().message);
+        report_.say("  {}", removed.error().message);
       });
       disk_.run(loop_, [this, tombstone] { (void)disk_.remove_tree(tombstone); }, [] {});
       if (disk_.power_is_out()) return;
@@ -159,7 +159,8 @@ void StorageSim::recreate_topic(Slot& chosen) {
                                          given_config(slot),
                                          {LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1}});
     if (!plan.ok()) {
-      if (plan.code() != ErrorCode::kafka_storage_error) fail("{}: {}", slot.name(), plan.error().message);
+      if (plan.code() != ErrorCode::kafka_storage_error)
+        report_.fail("{}: {}", slot.name(), plan.error().message);
       continue;
     }
     slot.path = plan->path;
@@ -168,7 +169,7 @@ void StorageSim::recreate_topic(Slot& chosen) {
     loop_.in_tick([&] { opened = host_->open(*plan); });
     if (disk_.power_is_out()) return;
     if (!opened.ok()) {
-      (void)judge_error(slot, opened.error(), "making the topic again");
+      (void)faults_.judge_error(slot, opened.error(), "making the topic again");
       continue;
     }
     slot.ref = std::move(*opened);
@@ -184,7 +185,7 @@ void StorageSim::compact(Slot& slot) {
   if (!slot.compaction) {
     const Result<log::CompactionNeed> need = slot.ref->compaction().need(clock_.now());
     if (!need.ok()) {
-      (void)judge_error(slot, need.error(), "looking at what is dirty");
+      (void)faults_.judge_error(slot, need.error(), "looking at what is dirty");
       return;
     }
     log::CompactionLimits limits;
@@ -193,14 +194,14 @@ void StorageSim::compact(Slot& slot) {
     if (options_.bugs.count_from_writing) slot.ref->configure(given_config(slot), 1);
     Result<std::unique_ptr<log::Compaction>> begun = slot.ref->compaction().begin(limits, clock_.now());
     if (!begun.ok()) {
-      (void)judge_error(slot, begun.error(), "beginning compaction");
+      (void)faults_.judge_error(slot, begun.error(), "beginning compaction");
       return;
     }
     slot.compaction = std::move(*begun);
     if (!slot.compaction) return;
     slot.model.compacting(slot.compaction->plan().end().v,
                           clock_.now().wall_ms + slot.config->log.delete_retention_ms);
-    saw("compaction: began");
+    report_.saw("compaction: began");
   }
   bool swapped = false, done = false;
   for (int64_t steps = dice_.between(1, 12); steps > 0 && slot.compaction; --steps) {
@@ -208,15 +209,15 @@ void StorageSim::compact(Slot& slot) {
     const Result<bool> more = slot.ref->compaction().compact(
         *slot.compaction, static_cast<uint64_t>(dice_.skewed(1, 64 * 1024)), clock_.now());
     if (!more.ok()) {
-      say("{}: compaction: {}", slot.name(), more.error().message);
+      report_.say("{}: compaction: {}", slot.name(), more.error().message);
       slot.compaction = nullptr;
       if (disk_.power_is_out()) return;
       if (more.code() == ErrorCode::not_found && slot.model.damaged) {
-        saw("compaction: a lost file");
+        report_.saw("compaction: a lost file");
       } else if (more.code() == ErrorCode::cancelled) {
-        saw("compaction: cancelled");
+        report_.saw("compaction: cancelled");
       } else if (more.code() != ErrorCode::limit_exceeded) {
-        (void)judge_error(slot, more.error(), "compaction");
+        (void)faults_.judge_error(slot, more.error(), "compaction");
       }
       swapped = true;
       break;
@@ -229,36 +230,36 @@ void StorageSim::compact(Slot& slot) {
   }
   if (!swapped || slot.failed || disk_.power_is_out()) return;
   const Partition::Usage usage = slot.ref->usage();
-  say("{}: compaction{}, clean below {}", slot.name(), done ? " done" : "", usage.cleaned_end.v);
+  report_.say("{}: compaction{}, clean below {}", slot.name(), done ? " done" : "", usage.cleaned_end.v);
   if (!read_all(slot, false) || !done) {
-    if (ok()) return;
+    if (report_.ok()) return;
     for (const std::string& f : disk_.files_under(slot.path)) {
       const Bytes& content = *disk_.content(f);
-      say("  {} of {} bytes", f, content.size());
+      report_.say("  {} of {} bytes", f, content.size());
       if (!f.ends_with("txnindex")) continue;
       for (size_t at = 0; at + 34 <= content.size(); at += 34)
-        say("    producer {} {}..{} stable {}", load_be<int64_t>(&content[at + 2]),
-            load_be<int64_t>(&content[at + 10]), load_be<int64_t>(&content[at + 18]),
-            load_be<int64_t>(&content[at + 26]));
+        report_.say("    producer {} {}..{} stable {}", load_be<int64_t>(&content[at + 2]),
+                    load_be<int64_t>(&content[at + 10]), load_be<int64_t>(&content[at + 18]),
+                    load_be<int64_t>(&content[at + 26]));
     }
     for (const ModelBatch& b : slot.model.batches())
-      say("    {}..{} producer {}{}{}, keys from {}", b.base, b.last, b.producer,
-          b.transactional ? " transactional" : "", b.control ? b.commit ? " commit" : " abort" : "",
-          b.records.front().key);
+      report_.say("    {}..{} producer {}{}{}, keys from {}", b.base, b.last, b.producer,
+                  b.transactional ? " transactional" : "", b.control ? b.commit ? " commit" : " abort" : "",
+                  b.records.front().key);
     return;
   }
-  saw("compaction: done");
+  report_.saw("compaction: done");
   if (slot.model.damaged || slot.model.suspect) return;
   if (const std::string wrong = slot.model.judge_cleaned(usage.cleaned_end.v); !wrong.empty())
-    fail("{}: after compaction: {}", slot.name(), wrong);
+    report_.fail("{}: after compaction: {}", slot.name(), wrong);
 }
 
 // Checks every closed segment while the partition serves.
 void StorageSim::scrub(Slot& slot) {
   if (!slot.ref) return;
-  const bool healthy = !slot.model.damaged && !faulty(slot);
+  const bool healthy = !slot.model.damaged && !faults_.faulty(slot);
   Offset from(0);
-  while (ok() && !disk_.power_is_out()) {
+  while (report_.ok() && !disk_.power_is_out()) {
     const std::optional<log::ScrubTarget> target = slot.ref->scrub().target(from);
     if (!target) return;
     from = target->next_base;
@@ -266,23 +267,23 @@ void StorageSim::scrub(Slot& slot) {
     while (true) {
       const Result<bool> done = run.step(static_cast<size_t>(dice_.skewed(512, 64 * 1024)));
       if (!done.ok()) {
-        (void)judge_error(slot, done.error(), "scrub");
+        (void)faults_.judge_error(slot, done.error(), "scrub");
         return;
       }
       if (*done) break;
     }
-    saw("segment scrubbed");
-    say("{}: segment {} scrubbed", slot.name(), target->base.v);
+    report_.saw("segment scrubbed");
+    report_.say("{}: segment {} scrubbed", slot.name(), target->base.v);
     for (const log::DamagedRange& range : run.damaged()) {
-      if (healthy) fail("{}: scrub: {}", slot.name(), range.what);
-      saw("damage found by scrub");
+      if (healthy) report_.fail("{}: scrub: {}", slot.name(), range.what);
+      report_.saw("damage found by scrub");
       (void)slot.ref->scrub().note_damage(range, target->file);
     }
     if (run.index_problem().empty()) continue;
-    if (healthy && !slot.model.suspect) fail("{}: scrub: {}", slot.name(), run.index_problem());
-    saw("index made anew by scrub");
+    if (healthy && !slot.model.suspect) report_.fail("{}: scrub: {}", slot.name(), run.index_problem());
+    report_.saw("index made anew by scrub");
     if (const Status made = slot.ref->scrub().rebuild_indexes_of(target->base); !made.ok())
-      (void)judge_error(slot, made.error(), "making an index anew");
+      (void)faults_.judge_error(slot, made.error(), "making an index anew");
   }
 }
 
@@ -299,24 +300,25 @@ void StorageSim::verify_live(Slot& slot) {
   check.holes_are_damage = !slot.model.compacted;
   const Result<log::PartitionVerdict> verdict = log::verify_partition(disk_, slot.path, check);
   if (!verdict.ok()) {
-    (void)judge_error(slot, verdict.error(), "verifying while it serves");
+    (void)faults_.judge_error(slot, verdict.error(), "verifying while it serves");
     return;
   }
-  saw("verified while serving");
-  say("{}: verified while it serves", slot.name());
+  report_.saw("verified while serving");
+  report_.say("{}: verified while it serves", slot.name());
   // The check has read damage into the page cache. The partition cannot detect that, so the files are
   // evicted.
-  if (slot.model.damaged) evict(slot);
-  if (slot.model.damaged || slot.model.suspect || faulty(slot)) return;
+  if (slot.model.damaged) faults_.evict(slot);
+  if (slot.model.damaged || slot.model.suspect || faults_.faulty(slot)) return;
   for (const log::Finding& f : verdict->findings.list) {
     // The file may be outdated until the next checkpoint; a start corrects it.
     if (f.path.ends_with(log::kEpochCheckpointName)) continue;
     if (slot.torn_indexes && f.path.ends_with("index")) continue;
-    if (f.severity == log::Severity::damage) fail("{}: while it serves: {}", slot.name(), log::text_of(f));
+    if (f.severity == log::Severity::damage)
+      report_.fail("{}: while it serves: {}", slot.name(), log::text_of(f));
   }
   if (usage.segments > 0 && verdict->end.v != usage.offsets.log_end.v) {
-    fail("{}: ends at {} by its files, at {} by itself", slot.name(), verdict->end.v,
-         usage.offsets.log_end.v);
+    report_.fail("{}: ends at {} by its files, at {} by itself", slot.name(), verdict->end.v,
+                 usage.offsets.log_end.v);
   }
 }
 

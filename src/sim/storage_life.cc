@@ -18,9 +18,9 @@ void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
   if (disk_.power_is_out() || !host_) return;
   const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
   if (!state || !state->fail(why)) return;
-  saw("directory fenced");
+  report_.saw("directory fenced");
   const std::string directory = state->path();
-  say("  storage failure in {}: {}", directory, why.message);
+  report_.say("  storage failure in {}: {}", directory, why.message);
   for (const auto& slot : slots_) {
     if (slot->path.starts_with(directory + "/")) slot->failed = true;
   }
@@ -42,9 +42,9 @@ void StorageSim::probe() {
 }
 
 void StorageSim::crash(Stop how) {
-  ++out_.crashes;
+  report_.count_crash();
   probe();
-  say("{}", how == Stop::power_cut ? "POWER CUT" : "KILL");
+  report_.say("{}", how == Stop::power_cut ? "POWER CUT" : "KILL");
   loop_.kill();
   for (const auto& slot : slots_) {
     slot->compaction = nullptr;
@@ -60,16 +60,16 @@ void StorageSim::crash(Stop how) {
   }
   if (may_damage_ && dice_.percent(25)) {
     if (dice_.percent(50)) {
-      damage_small_file();
+      faults_.damage_small_file();
     } else {
-      damage_tail();
+      faults_.damage_tail(any_slot());
     }
   }
   scheduler_.run_until(scheduler_.now_us() + dice_.between(0, 1'000'000));
 }
 
 void StorageSim::clean_stop() {
-  say("clean stop");
+  report_.say("clean stop");
   auto all = std::make_shared<std::vector<PartitionRef>>();
   for (const auto& slot : slots_) {
     slot->compaction = nullptr;
@@ -104,26 +104,26 @@ void StorageSim::clean_stop() {
   }
   if (all->empty()) finish();
   const int64_t deadline = scheduler_.now_us() + 600'000'000;
-  while (!*finished && !disk_.power_is_out() && scheduler_.run_one(deadline) && ok()) {
+  while (!*finished && !disk_.power_is_out() && scheduler_.run_one(deadline) && report_.ok()) {
   }
   if (!*finished && !disk_.power_is_out()) {
-    fail("a clean stop did not end");
+    report_.fail("a clean stop did not end");
     return;
   }
   if (disk_.power_is_out()) {
-    saw("power cut in a clean stop");
+    report_.saw("power cut in a clean stop");
     crash(Stop::power_cut);
     start(Stop::power_cut);
     return;
   }
   probe();
   const bool was_clean = closed->ok();
-  say("  stopped{}", was_clean ? "" : ": " + closed->error().message);
-  if (was_clean) saw("clean stop");
-  if (!was_clean && !tampered_) {
+  report_.say("  stopped{}", was_clean ? "" : ": " + closed->error().message);
+  if (was_clean) report_.saw("clean stop");
+  if (!was_clean && !faults_.tampered()) {
     bool excused = false;
-    for (const auto& slot : slots_) excused = excused || faulty(*slot);
-    if (!excused) fail("a stop without faults was not clean: {}", closed->error().message);
+    for (const auto& slot : slots_) excused = excused || faults_.faulty(*slot);
+    if (!excused) report_.fail("a stop without faults was not clean: {}", closed->error().message);
   }
   loop_.kill();
   bool fenced = false;
@@ -140,7 +140,7 @@ void StorageSim::clean_stop() {
   host_ = nullptr;
   waits_.clear();
   disk_.clear_faults();
-  if (was_clean && !fenced && !page_cache_lies()) {
+  if (was_clean && !fenced && !faults_.page_cache_lies()) {
     // Everything is durable now: it must survive even a power cut.
     for (size_t i = 0; i < slots_.size(); ++i) {
       PartitionModel& model = slots_[i]->model;
@@ -150,18 +150,18 @@ void StorageSim::clean_stop() {
   }
   const bool power_off = dice_.percent(50);
   if (power_off) {
-    say("  and power off");
+    report_.say("  and power off");
     disk_.power_cycle();
     for (size_t i = 0; i < slots_.size(); ++i)
       slots_[i]->cut_unseen = slots_[i]->cut_unseen || !was_open[i];  // it was not synced
   } else {
     disk_.kill_process();
   }
-  if (may_damage_ && dice_.percent(25)) damage_small_file();
+  if (may_damage_ && dice_.percent(25)) faults_.damage_small_file();
   if (power_off) {
-    start(was_clean && !fenced && !page_cache_lies() ? Stop::clean : Stop::power_cut);
+    start(was_clean && !fenced && !faults_.page_cache_lies() ? Stop::clean : Stop::power_cut);
   } else {
-    if (page_cache_lies()) saw("process ended after a failed sync");
+    if (faults_.page_cache_lies()) report_.saw("process ended after a failed sync");
     start(was_clean ? Stop::clean : Stop::process_kill);
   }
 }
@@ -174,19 +174,21 @@ void StorageSim::forget_swaps(const std::string& directory) {
 
 // Checks directories that were closed cleanly, as `verify disk` does.
 void StorageSim::verify_offline(const std::vector<bool>& was_open) {
-  saw("verified offline");
+  report_.saw("verified offline");
   for (const std::string& root : roots_) {
     if (!disk_.exists(io::join_path(root, "meta.properties"))) continue;  // it never existed
     const Result<log::DirectoryVerdict> directory = log::verify_directory(disk_, root);
     if (!directory.ok()) {
-      if (!tampered_ && !small_files_damaged_) fail("{}: {}", root, directory.error().message);
+      if (!faults_.tampered() && !faults_.small_files_damaged())
+        report_.fail("{}: {}", root, directory.error().message);
       return;
     }
     // What a power failure left of a partition that could not be opened since is still there.
     const bool all_open = std::find(was_open.begin(), was_open.end(), false) == was_open.end();
-    if (directory->findings.damages > 0 && !tampered_ && !small_files_damaged_ && all_open) {
+    if (directory->findings.damages > 0 && !faults_.tampered() && !faults_.small_files_damaged() &&
+        all_open) {
       for (const log::Finding& f : directory->findings.list) {
-        if (f.severity == log::Severity::damage) fail("after a clean stop: {}", log::text_of(f));
+        if (f.severity == log::Severity::damage) report_.fail("after a clean stop: {}", log::text_of(f));
       }
       return;
     }
@@ -201,7 +203,7 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
       check.holes_are_damage = !(*slot)->model.compacted;
       const Result<log::PartitionVerdict> verdict = log::verify_partition(disk_, p.path, check);
       if (!verdict.ok()) {
-        fail("after a clean stop, {}: {}", p.path, verdict.error().message);
+        report_.fail("after a clean stop, {}: {}", p.path, verdict.error().message);
         return;
       }
       if (verdict->findings.damages == 0) continue;
@@ -213,26 +215,27 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
       for (const log::Finding& f : verdict->findings.list) {
         const bool unused = (f.path.ends_with(log::kSnapshotSuffix) && f.path != newest) ||
                             ((*slot)->torn_indexes && f.path.ends_with("index"));
-        if (f.severity == log::Severity::damage && !unused) fail("after a clean stop: {}", log::text_of(f));
+        if (f.severity == log::Severity::damage && !unused)
+          report_.fail("after a clean stop: {}", log::text_of(f));
       }
-      if (!ok()) return;
+      if (!report_.ok()) return;
     }
   }
 }
 
 void StorageSim::start(Stop after) {
-  for (int attempt = 0; ok(); ++attempt) {
+  for (int attempt = 0; report_.ok(); ++attempt) {
     if (attempt < kStartsMax && dice_.percent(20)) {
       disk_.cut_power_after(dice_.below(60));
     }
-    if (attempt < kStartsMax && may_fault_ && dice_.percent(15)) break_start();
+    if (attempt < kStartsMax && may_fault_ && dice_.percent(15)) faults_.break_start();
     const bool up = start_once(after);
-    const bool troubled = std::exchange(start_trouble_, false);
-    if (disk_.power_is_out() || (!up && troubled && ok())) {
+    const bool troubled = faults_.end_start();
+    if (disk_.power_is_out() || (!up && troubled && report_.ok())) {
       const bool cut = disk_.power_is_out();
-      saw(cut ? "power cut in a start" : "start refused by a failing disk");
-      ++out_.crashes;
-      say("{}", cut ? "POWER CUT in the start" : "the process ends");
+      report_.saw(cut ? "power cut in a start" : "start refused by a failing disk");
+      report_.count_crash();
+      report_.say("{}", cut ? "POWER CUT in the start" : "the process ends");
       loop_.kill();
       for (const auto& slot : slots_) slot->ref = nullptr;
       host_ = nullptr;
@@ -251,11 +254,11 @@ void StorageSim::start(Stop after) {
     if (!up) return;
     if (troubled && dice_.percent(70)) {
       disk_.clear_faults();
-      say("the disks are well again");
+      report_.say("the disks are well again");
     }
     if (attempt < kStartsMax && dice_.percent(10)) {
       // Crash again at once: the next start must find what this one recovered.
-      saw("recovered twice");
+      report_.saw("recovered twice");
       probe();
       for (const auto& slot : slots_) {
         if (slot->ref && !slot->follows) slot->model.promise(slot->model.end());  // leading synced it
@@ -268,36 +271,16 @@ void StorageSim::start(Stop after) {
   }
 }
 
-// Whether a partition or a directory may refuse to open with this error.
-bool StorageSim::excused(const Slot& slot, const Error& error) {
-  const bool storage = error.code == ErrorCode::kafka_storage_error || error.code == ErrorCode::io_error ||
-                       error.code == ErrorCode::no_space;
-  if (start_trouble_ && (storage || (flips_bits(slot) && (error.code == ErrorCode::corrupt ||
-                                                          error.code == ErrorCode::parse_error)))) {
-    saw("partition offline: failing disk");
-    return true;
-  }
-  if (tampered_ && !slot.model.damaged && storage) return true;
-  if (!slot.model.damaged && !slot.model.suspect) return false;
-  if (error.code != ErrorCode::corrupt && !storage) return false;
-  saw(slot.model.damaged ? "damage found at the start" : "damaged small file found at the start");
-  if (error.message.find(slot.path) == std::string::npos && error.message.find("/d") == std::string::npos) {
-    fail("{}: damage without a name: {}", slot.name(), error.message);
-  }
-  return true;
-}
-
 bool StorageSim::start_once(Stop after) {
   for (const auto& slot : slots_) {
     slot->cut_unseen = slot->cut_unseen || after == Stop::power_cut;
     slot->told_leader = false;
   }
-  say("start");
-  trouble_since_start_ = start_trouble_;
+  report_.say("start");
+  faults_.begin_start();
   checkpointing_ = false;
-  sync_errors_at_start_ = disk_.counters.sync_errors;
   host_ = std::make_unique<PartitionHost>(
-      disk_, clock_, random_, trace_.named("host"),
+      disk_, clock_, random_, report_.trace().named("host"),
       [this](const std::string& path, const Error& why) { on_storage_failure(path, why); });
   disk_.watch_failures([this](const std::string& path, const Error& why) { on_storage_failure(path, why); });
   host_->data_directories().set_loop(loop_);
@@ -309,7 +292,7 @@ bool StorageSim::start_once(Stop after) {
   params.shared_sync = shared_sync_;
   for (const std::string& root : roots_) {
     const auto journal = log::read_journal(disk_, root);
-    if (journal.ok() && !journal->empty()) saw("records put back from the journal");
+    if (journal.ok() && !journal->empty()) report_.saw("records put back from the journal");
   }
   Status status = host_->open_directories(params);
   if (status.ok()) {
@@ -318,13 +301,13 @@ bool StorageSim::start_once(Stop after) {
   }
   if (disk_.power_is_out()) return false;
   if (!status.ok()) {
-    say("the directories do not open: {}", status.error().message);
-    if (!start_trouble_) fail("the directories do not open: {}", status.error().message);
+    report_.say("the directories do not open: {}", status.error().message);
+    if (!faults_.start_trouble()) report_.fail("the directories do not open: {}", status.error().message);
     return false;
   }
   for (const auto& slot : slots_) {
     open_slot(*slot, after);
-    if (!ok() || disk_.power_is_out()) return false;
+    if (!report_.ok() || disk_.power_is_out()) return false;
   }
   registered_ = host_->missing().ids_to_register();
   return true;
@@ -348,8 +331,9 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
     plan = plan_it(false);
   if (!plan.ok()) {
     // The partitions of a directory that cannot be read are not available.
-    say("  {}: {}", slot.name(), plan.error().message);
-    if (!excused(slot, plan.error())) fail("{}: no plan: {}", slot.name(), plan.error().message);
+    report_.say("  {}: {}", slot.name(), plan.error().message);
+    if (!faults_.excused(slot, plan.error()))
+      report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
     return;
   }
   if (options_.bugs.always_clean) plan->clean = true;
@@ -364,26 +348,26 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
     if (options_.bugs.forget_swaps) forget_swaps(plan->path);
     found = find_log(disk_, plan->path, slot.model.compacted, plan->clean ? 0 : plan->log_start.v);
     if (found && found->end < plan->log_start.v) found->end = plan->log_start.v;
-    if (plan->rest || flips_bits(slot)) found.reset();
+    if (plan->rest || faults_.flips_bits(slot)) found.reset();
   }
-  if (plan->rest && !plan->create) saw("log at rest at the start");
+  if (plan->rest && !plan->create) report_.saw("log at rest at the start");
   slot.path = plan->path;
   slot.failed = host_->data_directories().state_of(slot.path)->failed();
-  say("  {}: recovery point {}, durable end {}, log start {}{}{}{}", slot.name(), plan->recovery_point.v,
-      plan->durable_end.v, plan->log_start.v, plan->log_start_exact ? " exactly" : "",
-      plan->clean ? ", clean" : "",
-      plan->create ? ", new"
-      : plan->rest ? ", at rest"
-                   : "");
+  report_.say("  {}: recovery point {}, durable end {}, log start {}{}{}{}", slot.name(),
+              plan->recovery_point.v, plan->durable_end.v, plan->log_start.v,
+              plan->log_start_exact ? " exactly" : "", plan->clean ? ", clean" : "",
+              plan->create ? ", new"
+              : plan->rest ? ", at rest"
+                           : "");
   if (const Bytes* epochs = disk_.content(io::join_path(plan->path, log::kEpochCheckpointName))) {
     std::string line(as_text(*epochs));
     std::replace(line.begin(), line.end(), '\n', ',');
-    say("  {}: leader epochs {}", slot.name(), line);
+    report_.say("  {}: leader epochs {}", slot.name(), line);
   }
   Result<PartitionRef> opened = host_->open(*plan);
   if (disk_.power_is_out()) return;
   if (!opened.ok()) {
-    say("  {}: {}", slot.name(), opened.error().message);
+    report_.say("  {}: {}", slot.name(), opened.error().message);
     if (options_.bugs.heal_by_emptying && opened.code() == ErrorCode::corrupt) {
       (void)disk_.remove_tree(plan->path);
       plan->create = true;
@@ -391,19 +375,20 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
       opened = host_->open(*plan);
     }
     if (!opened.ok()) {
-      if (!excused(slot, opened.error())) fail("{}: does not open: {}", slot.name(), opened.error().message);
+      if (!faults_.excused(slot, opened.error()))
+        report_.fail("{}: does not open: {}", slot.name(), opened.error().message);
       return;
     }
   }
   slot.ref = std::move(*opened);
-  if (slot.cut_unseen && device_of(slot.path).no_space[static_cast<size_t>(Call::write)] > 0)
+  if (slot.cut_unseen && faults_.device_of(slot.path).no_space[static_cast<size_t>(Call::write)] > 0)
     slot.torn_indexes = true;
   if (plan->create && slot.model.promised > slot.model.log_start && slot.model.promised > 0 &&
       plan->log_start.v < slot.model.promised) {
-    fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);
+    report_.fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);
     return;
   }
-  if (flips_bits(slot) && after != Stop::clean) {
+  if (faults_.flips_bits(slot) && after != Stop::clean) {
     // Records beyond the recorded durable end look like a torn tail if one of their bits flips on a read.
     slot.cut_unseen = true;
     slot.model.promised =
@@ -419,40 +404,43 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   const int64_t start = usage.offsets.log_start.v;
   const int64_t end = usage.offsets.log_end.v;
   PartitionModel& model = slot.model;
-  say("  {}: {}..{} (model {}..{}, promised {})", slot.name(), start, end, model.log_start, model.end(),
-      model.promised);
+  report_.say("  {}: {}..{} (model {}..{}, promised {})", slot.name(), start, end, model.log_start,
+              model.end(), model.promised);
   const bool emptied = start == end && start == planned_start;
   // An empty log may begin at another offset.
   const bool has_promises = model.promised > model.log_start;
   if (end < std::min(model.promised, slot.nameless_from) && has_promises &&
       !(emptied && start >= model.promised) && !(model.damaged && (model.suspect || model.cut_short))) {
-    fail("{}: ends at {}, but {} was promised", slot.name(), end, model.promised);
+    report_.fail("{}: ends at {}, but {} was promised", slot.name(), end, model.promised);
     return;
   }
   // An unfinished truncation may have taken effect. A file that was truncated as damage and written to since
   // has a hole, which looks like a torn tail.
   const bool has_hole = model.damaged && model.cut_short;
   if (!slot.cut_unseen && !has_hole && end < std::min({model.end(), slot.cutting_to, slot.nameless_from})) {
-    fail("{}: ends at {} after a stop that loses nothing, it reached {}", slot.name(), end, model.end());
+    report_.fail("{}: ends at {} after a stop that loses nothing, it reached {}", slot.name(), end,
+                 model.end());
     return;
   }
   if (start < model.promised_start && !model.suspect && !model.damaged) {
-    fail("{}: starts at {}, everything below {} was deleted", slot.name(), start, model.promised_start);
+    report_.fail("{}: starts at {}, everything below {} was deleted", slot.name(), start,
+                 model.promised_start);
     return;
   }
   const bool twice_damaged = model.damaged && model.suspect;
   const bool nothing_promised = start == end && model.promised <= model.log_start;
   if (start > model.log_start && !emptied && !slot.restarting && !twice_damaged && !nothing_promised) {
-    fail("{}: starts at {}, it started at {}", slot.name(), start, model.log_start);
+    report_.fail("{}: starts at {}, it started at {}", slot.name(), start, model.log_start);
     return;
   }
-  if (start < model.log_start) saw("log start rolled back");
-  if (end < model.end()) saw("unsynced records lost");
+  if (start < model.log_start) report_.saw("log start rolled back");
+  if (end < model.end()) report_.saw("unsynced records lost");
   if (found && !model.damaged && !model.suspect) {
-    if (found->torn) saw("torn tail cut");
-    if (found->segments_lost) saw("segments beyond a torn tail removed");
+    if (found->torn) report_.saw("torn tail cut");
+    if (found->segments_lost) report_.saw("segments beyond a torn tail removed");
     if (found->end != end && !emptied) {
-      fail("{}: ends at {}, the longest valid prefix of its files at {}", slot.name(), end, found->end);
+      report_.fail("{}: ends at {}, the longest valid prefix of its files at {}", slot.name(), end,
+                   found->end);
       return;
     }
   }
@@ -462,7 +450,7 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   model.log_start = start;
   slot.high_watermark = 0;
   const bool complete = read_all(slot, true);
-  if (!ok() || disk_.power_is_out()) return;
+  if (!report_.ok() || disk_.power_is_out()) return;
   if (!complete && (end > model.end() || slot.failed)) {
     // What could not be read cannot be checked: the partition stays closed until the next start.
     slot.ref = nullptr;
@@ -470,9 +458,9 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   }
   if (end > model.end() && !model.damaged) {
     if (!emptied && !began_anew)
-      fail("{}: ends at {}, only {} was ever written", slot.name(), end, model.end());
+      report_.fail("{}: ends at {}, only {} was ever written", slot.name(), end, model.end());
   }
-  if (!ok()) return;
+  if (!report_.ok()) return;
   model.recovered(start, end);
   slot.cut_unseen = false;
   if (slot.follows) return;

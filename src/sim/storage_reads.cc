@@ -26,36 +26,37 @@ void StorageSim::fetch(Slot& slot) {
   });
   // Data that are not in the page cache are read where blocking is allowed, and their checksums are verified.
   if (fetched.ok() && fetched->cold) {
-    saw("fetch of what is cold");
+    report_.saw("fetch of what is cold");
     fetched = slot.ref->fetch_cold(Offset(from), bytes_max, true, isolation, check, offsets);
   }
   if (!fetched.ok()) {
-    say("{}: fetch from {}: error {} {}", slot.name(), from, static_cast<int>(fetched.code()),
-        fetched.error().message);
+    report_.say("{}: fetch from {}: error {} {}", slot.name(), from, static_cast<int>(fetched.code()),
+                fetched.error().message);
     if (fetched.code() == ErrorCode::offset_out_of_range) {
-      if (from >= offsets.log_start.v && from <= end) fail("{}: offset {} is in range", slot.name(), from);
+      if (from >= offsets.log_start.v && from <= end)
+        report_.fail("{}: offset {} is in range", slot.name(), from);
       return;
     }
     if (fetched.code() == ErrorCode::offset_not_available && slot.follows && from > end) return;
-    (void)judge_error(slot, fetched.error(), "fetch");
+    (void)faults_.judge_error(slot, fetched.error(), "fetch");
     return;
   }
   if (from > end) {
-    fail("{}: fetch beyond the end {} from {}", slot.name(), end, from);
+    report_.fail("{}: fetch beyond the end {} from {}", slot.name(), end, from);
     return;
   }
   const int64_t bound = committed ? offsets.last_stable.v : offsets.high_watermark.v;
   if (offsets.high_watermark.v < slot.high_watermark) {
-    fail("{}: the high watermark went from {} to {}", slot.name(), slot.high_watermark,
-         offsets.high_watermark.v);
+    report_.fail("{}: the high watermark went from {} to {}", slot.name(), slot.high_watermark,
+                 offsets.high_watermark.v);
     return;
   }
   slot.high_watermark = offsets.high_watermark.v;
   slot.committed = std::max(slot.committed, slot.high_watermark);
   if (offsets.high_watermark.v > end || offsets.last_stable > offsets.high_watermark ||
       offsets.log_end.v != end) {
-    fail("{}: log end {}, high watermark {}, last stable {}; the model ends at {}", slot.name(),
-         offsets.log_end.v, offsets.high_watermark.v, offsets.last_stable.v, end);
+    report_.fail("{}: log end {}, high watermark {}, last stable {}; the model ends at {}", slot.name(),
+                 offsets.log_end.v, offsets.high_watermark.v, offsets.last_stable.v, end);
     return;
   }
   const int64_t stable = slot.model.last_stable(offsets.high_watermark.v);
@@ -69,7 +70,7 @@ void StorageSim::fetch(Slot& slot) {
        offsets.last_stable.v <= slot.model.last_stable(offsets.high_watermark.v, slot.follows, true));
   if (stable >= slot.model.log_start && offsets.last_stable.v != stable && !as_decided && !begins_later &&
       !slot.model.damaged && !slot.model.suspect) {
-    fail("{}: last stable offset {}, expected {}", slot.name(), offsets.last_stable.v, stable);
+    report_.fail("{}: last stable offset {}, expected {}", slot.name(), offsets.last_stable.v, stable);
     return;
   }
   Bytes all = fetched->verified;
@@ -77,7 +78,7 @@ void StorageSim::fetch(Slot& slot) {
     // The network sends it from the page cache.
     const std::optional<Bytes> piece = disk_.cached_content(*region->file, region->position, region->length);
     if (!piece) {
-      if (!slot.model.damaged) fail("{}: a region is shorter than it was", slot.name());
+      if (!slot.model.damaged) report_.fail("{}: a region is shorter than it was", slot.name());
       return;
     }
     all.insert(all.end(), piece->begin(), piece->end());
@@ -89,7 +90,7 @@ void StorageSim::fetch(Slot& slot) {
     const auto batch = batches.next();
     if (!batch.ok() || (!*batch && batches.torn_bytes() > 0)) {
       if (slot.model.cut_short) return;  // a hole in the file; the reader detects it
-      fail("{}: a fetch from {} gives broken bytes", slot.name(), from);
+      report_.fail("{}: a fetch from {} gives broken bytes", slot.name(), from);
       return;
     }
     if (!*batch) break;
@@ -97,30 +98,31 @@ void StorageSim::fetch(Slot& slot) {
     if (slot.model.cut_short && !view.crc_matches()) return;
     const std::string wrong = slot.model.judge(view, false);
     if (!wrong.empty()) {
-      fail("{}: fetch: {}", slot.name(), wrong);
+      report_.fail("{}: fetch: {}", slot.name(), wrong);
       return;
     }
     views.push_back(view);
     const int64_t expected = next < 0 ? from : next;
     const bool order = next < 0 ? view.last_offset().v >= from : view.base_offset().v >= next;
     if (!order || !slot.model.nothing_between(expected, view.base_offset().v)) {
-      fail("{}: fetch from {} gives a batch at {} after {}", slot.name(), from, view.base_offset().v, next);
+      report_.fail("{}: fetch from {} gives a batch at {} after {}", slot.name(), from, view.base_offset().v,
+                   next);
       return;
     }
     next = view.next_offset().v;
     if (next > bound) {
-      fail("{}: fetch gives offset {}, beyond {}", slot.name(), next - 1, bound);
+      report_.fail("{}: fetch gives offset {}, beyond {}", slot.name(), next - 1, bound);
       return;
     }
   }
   if (committed && !slot.model.damaged && !slot.model.suspect) {
     if (const std::string wrong = slot.model.judge_committed(views, fetched->aborted); !wrong.empty()) {
-      fail("{}: fetch: {}", slot.name(), wrong);
+      report_.fail("{}: fetch: {}", slot.name(), wrong);
       return;
     }
-    if (!fetched->aborted.empty()) saw("aborted transactions told");
+    if (!fetched->aborted.empty()) report_.saw("aborted transactions told");
   }
-  say("{}: fetch from {} of {} bytes: up to {} of {}", slot.name(), from, bytes_max, next, bound);
+  report_.say("{}: fetch from {} of {} bytes: up to {} of {}", slot.name(), from, bytes_max, next, bound);
   if (next >= 0 && slot.config->fsync && !slot.follows) slot.model.promise(next);
 }
 
@@ -139,56 +141,56 @@ bool StorageSim::read_all(Slot& slot, bool adopt) {
     Result<partition::Fetched> fetched = slot.ref->fetch_cold(
         Offset(at), 1u << 20, true, partition::Isolation::replica, {kNoLeaderEpoch, slot.follows}, offsets);
     if (!fetched.ok()) {
-      (void)judge_error(slot, fetched.error(), "reading everything");
+      (void)faults_.judge_error(slot, fetched.error(), "reading everything");
       break;
     }
     if (fetched->verified.empty() && slot.model.damaged && compacted) break;  // a segment is missing
     if (fetched->verified.empty()) {
-      fail("{}: nothing at {}, the log ends at {}", slot.name(), at, end);
+      report_.fail("{}: nothing at {}, the log ends at {}", slot.name(), at, end);
       break;
     }
     record::BatchIterator batches(fetched->verified);
-    while (ok()) {
+    while (report_.ok()) {
       const auto batch = batches.next();
       if (!batch.ok()) {
-        fail("{}: broken bytes at {}", slot.name(), at);
+        report_.fail("{}: broken bytes at {}", slot.name(), at);
         break;
       }
       if (!*batch) break;
       const record::BatchView& view = **batch;
       if (const std::string wrong = slot.model.judge(view, adopt); !wrong.empty()) {
-        fail("{}: {}", slot.name(), wrong);
+        report_.fail("{}: {}", slot.name(), wrong);
         break;
       }
       // In a topic that may be compacted, a missing segment looks like the effect of compaction.
       const bool holes = compacted || (slot.model.damaged && slot.config->log.compact_policy);
       if (view.next_offset().v <= at || (view.base_offset().v > at && !holes)) {
-        fail("{}: offsets {}..{} where {} was expected", slot.name(), view.base_offset().v,
-             view.last_offset().v, at);
+        report_.fail("{}: offsets {}..{} where {} was expected", slot.name(), view.base_offset().v,
+                     view.last_offset().v, at);
         break;
       }
       at = view.next_offset().v;
       if (view.leader_epoch().v < epoch) {
-        fail("{}: epoch {} after {}", slot.name(), view.leader_epoch().v, epoch);
+        report_.fail("{}: epoch {} after {}", slot.name(), view.leader_epoch().v, epoch);
         break;
       }
       epoch = view.leader_epoch().v;
       if (!view.has_producer() || view.is_control() || compacted) continue;
       const auto [it, first] = sequences.try_emplace({view.producer_id().v, view.producer_epoch().v}, 0);
       if (!first && it->second != view.base_sequence()) {
-        fail("{}: producer {} goes from sequence {} to {} at offset {}", slot.name(), view.producer_id().v,
-             it->second, view.base_sequence(), view.base_offset().v);
+        report_.fail("{}: producer {} goes from sequence {} to {} at offset {}", slot.name(),
+                     view.producer_id().v, it->second, view.base_sequence(), view.base_offset().v);
         break;
       }
       it->second = record::advance_sequence(view.base_sequence(), view.record_count());
     }
-    if (!ok()) break;
+    if (!report_.ok()) break;
   }
   complete = at >= end;
   // What could not be read proves nothing.
   const std::string wrong = slot.model.end_survey(end, complete, clock_.now().wall_ms);
-  if (ok() && !wrong.empty()) fail("{}: {}", slot.name(), wrong);
-  return complete && ok();
+  if (report_.ok() && !wrong.empty()) report_.fail("{}: {}", slot.name(), wrong);
+  return complete && report_.ok();
 }
 
 void StorageSim::look_up(Slot& slot) {
@@ -203,24 +205,25 @@ void StorageSim::look_up(Slot& slot) {
     const auto answer =
         slot.ref->lookup().offset_for_timestamp(timestamp, partition::Isolation::read_uncommitted, check);
     if (!answer.ok()) {
-      (void)judge_error(slot, answer.error(), "a look-up by timestamp");
+      (void)faults_.judge_error(slot, answer.error(), "a look-up by timestamp");
       return;
     }
     const int64_t expected = slot.model.offset_for_timestamp(timestamp, offsets->high_watermark.v);
-    say("{}: timestamp {}: offset {}", slot.name(), timestamp, answer->offset.v);
+    report_.say("{}: timestamp {}: offset {}", slot.name(), timestamp, answer->offset.v);
     if (answer->offset.v != expected && !slot.model.damaged && !slot.model.stale && !slot.model.suspect) {
       for (const std::string& f : disk_.files_under(slot.path)) {
         if (!f.ends_with(".timeindex")) continue;
         const Bytes& c = *disk_.content(f);
         for (size_t at = 0; at + 12 <= c.size(); at += 12)
-          say("    {}: {} +{}", f, load_be<int64_t>(&c[at]), load_be<int32_t>(&c[at + 8]));
+          report_.say("    {}: {} +{}", f, load_be<int64_t>(&c[at]), load_be<int32_t>(&c[at + 8]));
       }
       for (const ModelBatch& b : batches) {
         for (size_t r = 0; r < b.records.size() && b.base < 40; ++r)
-          say("    {} at {}{}", b.base + static_cast<int64_t>(r), b.records[r].timestamp,
-              b.records[r].gone ? " gone" : "");
+          report_.say("    {} at {}{}", b.base + static_cast<int64_t>(r), b.records[r].timestamp,
+                      b.records[r].gone ? " gone" : "");
       }
-      fail("{}: timestamp {} found at {}, it is at {}", slot.name(), timestamp, answer->offset.v, expected);
+      report_.fail("{}: timestamp {} found at {}, it is at {}", slot.name(), timestamp, answer->offset.v,
+                   expected);
       return;
     }
     // Epochs: every batch of a later epoch lies at or beyond the end of this one.
@@ -232,7 +235,7 @@ void StorageSim::look_up(Slot& slot) {
       end = slot.ref->lookup().end_offset_for_epoch(LeaderEpoch(asked), {});
     }
     if (!end.ok()) {
-      (void)judge_error(slot, end.error(), "a look-up by epoch");
+      (void)faults_.judge_error(slot, end.error(), "a look-up by epoch");
       return;
     }
     if (slot.model.damaged || slot.model.suspect || !*end || (*end)->end_offset.v < 0) return;
@@ -241,8 +244,8 @@ void StorageSim::look_up(Slot& slot) {
           std::all_of(b.records.begin(), b.records.end(), [](const ModelRecord& r) { return r.gone; });
       if (b.base < slot.model.log_start || gone) continue;
       if ((b.epoch <= asked) != (b.last < (*end)->end_offset.v)) {
-        fail("{}: epoch {} ends at {}, but the batch at {} is of epoch {}", slot.name(), asked,
-             (*end)->end_offset.v, b.base, b.epoch);
+        report_.fail("{}: epoch {} ends at {}, but the batch at {} is of epoch {}", slot.name(), asked,
+                     (*end)->end_offset.v, b.base, b.epoch);
         return;
       }
     }

@@ -41,16 +41,16 @@ void StorageSim::follow(Slot& slot) {
     // The leader's log has nothing in common with the follower's.
     slot.leader.log_start = slot.leader.parts_at = slot.leader.high_watermark =
         slot.model.end() + static_cast<int64_t>(dice_.below(20));
-    saw("follower: leader begins beyond the end");
+    report_.saw("follower: leader begins beyond the end");
   }
   for (Producer& p : slot.producers) {
     ++p.epoch;
     p.next_sequence = 0;
     p.window.clear();
   }
-  say("{}: follows a leader of epoch {} whose log parts at {}", slot.name(), slot.leader_epoch,
-      slot.leader.parts_at);
-  saw("follower: began");
+  report_.say("{}: follows a leader of epoch {} whose log parts at {}", slot.name(), slot.leader_epoch,
+              slot.leader.parts_at);
+  report_.saw("follower: began");
   (void)slot.ref->open(true);
   slot.ref->follow(LeaderEpoch(slot.leader_epoch), kOther);
 }
@@ -59,12 +59,13 @@ void StorageSim::lead(Slot& slot) {
   if (!slot.ref) return;
   ++slot.leader_epoch;
   const Status led = slot.ref->lead({LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1});
-  say("{}: leads in epoch {}: {}", slot.name(), slot.leader_epoch, led.ok() ? "" : led.error().message);
+  report_.say("{}: leads in epoch {}: {}", slot.name(), slot.leader_epoch,
+              led.ok() ? "" : led.error().message);
   if (!led.ok()) {
-    (void)judge_error(slot, led.error(), "leading");
+    (void)faults_.judge_error(slot, led.error(), "leading");
     return;
   }
-  saw("follower: became the leader");
+  report_.saw("follower: became the leader");
   slot.follows = false;
   slot.high_watermark = 0;
   slot.model.settled();  // becoming the leader began with a sync
@@ -146,12 +147,13 @@ void StorageSim::replicate(Slot& slot) {
   if (!position) return;
   PartitionModel& model = slot.model;
   if (position->fetch_offset.v != model.end()) {
-    fail("{}: fetches from {}, the log ends at {}", slot.name(), position->fetch_offset.v, model.end());
+    report_.fail("{}: fetches from {}, the log ends at {}", slot.name(), position->fetch_offset.v,
+                 model.end());
     return;
   }
   if (position->durable_end > position->fetch_offset) {
-    fail("{}: tells a durable end of {}, the log ends at {}", slot.name(), position->durable_end.v,
-         model.end());
+    report_.fail("{}: tells a durable end of {}, the log ends at {}", slot.name(), position->durable_end.v,
+                 model.end());
     return;
   }
   // The leader relies on it.
@@ -159,8 +161,8 @@ void StorageSim::replicate(Slot& slot) {
   const bool empty = model.batches().empty() || model.batches().back().last < model.log_start;
   if (!empty && !model.suspect && !model.damaged &&
       position->last_fetched_epoch.v != model.batches().back().epoch) {
-    fail("{}: says that its last epoch is {}, it is {}", slot.name(), position->last_fetched_epoch.v,
-         model.batches().back().epoch);
+    report_.fail("{}: says that its last epoch is {}, it is {}", slot.name(), position->last_fetched_epoch.v,
+                 model.batches().back().epoch);
     return;
   }
   partition::ReplicaAnswer answer;
@@ -201,14 +203,15 @@ void StorageSim::replicate(Slot& slot) {
   if (followed == partition::Followed::start_moved) {
     const int64_t start = slot.ref->usage().offsets.log_start.v;
     if (start > answer.log_start.v)
-      return fail("{}: starts at {}, the leader at {}", slot.name(), start, answer.log_start.v);
+      return report_.fail("{}: starts at {}, the leader at {}", slot.name(), start, answer.log_start.v);
     model.log_start = start;  // may not be durable yet
     slot.ref->as_follower().cut_log(clock_.now());
-    if (!disk_.power_is_out() && !faulty(slot)) model.promised_start = std::max(model.promised_start, start);
+    if (!disk_.power_is_out() && !faults_.faulty(slot))
+      model.promised_start = std::max(model.promised_start, start);
   }
   const Partition::Usage usage = slot.ref->usage();
-  say("{}: fetched from {}: {} batches, problem {}, ends at {}", slot.name(), from, given.size(),
-      static_cast<int>(problem), usage.offsets.log_end.v);
+  report_.say("{}: fetched from {}: {} batches, problem {}, ends at {}", slot.name(), from, given.size(),
+              static_cast<int>(problem), usage.offsets.log_end.v);
   if (disk_.power_is_out()) {
     for (ModelBatch& b : given) model.may_appear(std::move(b));
     return;
@@ -220,24 +223,25 @@ void StorageSim::replicate(Slot& slot) {
     for (const ModelBatch& b : given) model.may_appear(b);
   }
   if (usage.offsets.log_end.v == end) {
-    if (!given.empty()) saw("follower: appended");
+    if (!given.empty()) report_.saw("follower: appended");
     if (failed_before && !given.empty())
-      fail("{}: a failed directory took what the leader sent", slot.name());
+      report_.fail("{}: a failed directory took what the leader sent", slot.name());
     for (ModelBatch& b : given) model.append(std::move(b));
   } else if (usage.offsets.log_end.v != model.end()) {
-    fail("{}: ends at {} after an answer that ends at {}", slot.name(), usage.offsets.log_end.v, end);
+    report_.fail("{}: ends at {} after an answer that ends at {}", slot.name(), usage.offsets.log_end.v, end);
     return;
-  } else if (!faulty(slot) && !model.damaged && problem == ErrorCode::none) {
+  } else if (!faults_.faulty(slot) && !model.damaged && problem == ErrorCode::none) {
     if (slot.ref->role() == Partition::Role::follower)
-      fail("{}: took nothing of what the leader sent", slot.name());
+      report_.fail("{}: took nothing of what the leader sent", slot.name());
     return;
-  } else if (!faulty(slot) && !model.damaged && problem != ErrorCode::record_list_too_large) {
-    fail("{}: refused what the leader sent with {}", slot.name(), static_cast<int>(problem));
+  } else if (!faults_.faulty(slot) && !model.damaged && problem != ErrorCode::record_list_too_large) {
+    report_.fail("{}: refused what the leader sent with {}", slot.name(), static_cast<int>(problem));
     return;
   }
   if (usage.offsets.log_start.v > model.log_start) {
     if (usage.offsets.log_start.v > answer.log_start.v) {
-      fail("{}: starts at {}, the leader at {}", slot.name(), usage.offsets.log_start.v, answer.log_start.v);
+      report_.fail("{}: starts at {}, the leader at {}", slot.name(), usage.offsets.log_start.v,
+                   answer.log_start.v);
       return;
     }
     model.log_start = usage.offsets.log_start.v;
@@ -245,8 +249,8 @@ void StorageSim::replicate(Slot& slot) {
   if (usage.offsets.high_watermark.v >
           std::max({slot.leader.high_watermark, slot.high_watermark, model.log_start}) &&
       !slot.failed) {
-    fail("{}: high watermark {}, the leader's is {}", slot.name(), usage.offsets.high_watermark.v,
-         slot.leader.high_watermark);
+    report_.fail("{}: high watermark {}, the leader's is {}", slot.name(), usage.offsets.high_watermark.v,
+                 slot.leader.high_watermark);
   }
 }
 
@@ -287,15 +291,15 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
   }
   const Partition::Usage usage = slot.ref->usage();
   const int64_t start = usage.offsets.log_start.v, end = usage.offsets.log_end.v;
-  say("{}: cut from {} to {}..{}, the logs part at {}", slot.name(), before, start, end, shared);
+  report_.say("{}: cut from {} to {}..{}, the logs part at {}", slot.name(), before, start, end, shared);
   slot.high_watermark = std::min(slot.high_watermark, end);
   const int64_t taken = given.empty() ? shared : given.back().last + 1;
   if (restarts && (end == shared ? start == shared : end == taken && start >= shared)) {
-    saw("follower: began anew");
+    report_.saw("follower: began anew");
     keep_for_leader(slot, shared);
     model.restart_at(shared);
     if (end > shared) {
-      saw("follower: began anew with half a batch below the start");
+      report_.saw("follower: began anew with half a batch below the start");
       for (const ModelBatch& b : given) model.append(b);
       model.log_start = start;
     }
@@ -307,7 +311,7 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     if (slot.config->fsync) model.promise(0);
     return;
   }
-  if (faulty(slot) && end == before) {
+  if (faults_.faulty(slot) && end == before) {
     if (!slot.failed) slot.cutting_to = INT64_MAX;
     return;
   }
@@ -320,14 +324,14 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
     return;
   }
   if (end == before) {
-    fail("{}: was told to cut its log at {} and did not", slot.name(), shared);
+    report_.fail("{}: was told to cut its log at {} and did not", slot.name(), shared);
     return;
   }
   if (end < shared) {
-    fail("{}: cut to {}, but the leader has everything below {}", slot.name(), end, shared);
+    report_.fail("{}: cut to {}, but the leader has everything below {}", slot.name(), end, shared);
     return;
   }
-  saw("follower: cut");
+  report_.saw("follower: cut");
   slot.cutting_to = INT64_MAX;
   model.truncate(end);
 }

@@ -65,23 +65,23 @@ io::Loop& Acks::loop() {
 void Acks::on_commit(uint64_t tag, ErrorCode outcome) {
   const auto it = sim.waits_.find(tag);
   if (it == sim.waits_.end()) {
-    sim.fail("a commit wait was told twice");
+    sim.report_.fail("a commit wait was told twice");
     return;
   }
   const StorageSim::Wait wait = it->second;
   sim.waits_.erase(it);
   Slot& slot = *sim.slots_[wait.slot];
-  sim.say("  {}: committed below {}: {}", slot.name(), wait.end, static_cast<int>(outcome));
+  sim.report_.say("  {}: committed below {}: {}", slot.name(), wait.end, static_cast<int>(outcome));
   if (slot.incarnation != wait.incarnation) return;
   if (outcome != ErrorCode::none) {
-    sim.saw("acks=all timed out");
+    sim.report_.saw("acks=all timed out");
     if (outcome != ErrorCode::request_timed_out && outcome != ErrorCode::not_enough_replicas_after_append) {
-      sim.fail("{}: an appended batch was refused with {}", slot.name(), static_cast<int>(outcome));
+      sim.report_.fail("{}: an appended batch was refused with {}", slot.name(), static_cast<int>(outcome));
     }
     return;
   }
   if (sim.disk_.power_is_out()) return;
-  sim.saw("acks=all acknowledged");
+  sim.report_.saw("acks=all acknowledged");
   if (slot.config->fsync) slot.model.promise(wait.end);
 }
 
@@ -182,19 +182,39 @@ void StorageSim::add_topic(const std::string& name, int32_t partitions) {
 
 void StorageSim::let_pass(int64_t us) {
   const int64_t until = scheduler_.now_us() + us;
-  while (ok() && !disk_.power_is_out() && scheduler_.run_one(until)) {
+  while (report_.ok() && !disk_.power_is_out() && scheduler_.run_one(until)) {
+  }
+}
+
+// After enough time without new work, every waiting request must have been answered.
+void StorageSim::settle() {
+  report_.say("settle");
+  let_pass(20'000'000);
+  if (disk_.power_is_out() || !report_.ok()) return;
+  for (const auto& [tag, wait] : waits_) {
+    report_.fail("{}: nobody was told about the commit of {}", slots_[wait.slot]->name(), wait.end);
+    return;
+  }
+  for (const auto& slot : slots_) {
+    if (!slot->ref || slot->follows || slot->failed || faults_.faulty(*slot)) continue;
+    const Result<partition::Offsets> offsets = slot->ref->offsets();
+    if (offsets.ok() && offsets->high_watermark != offsets->log_end) {
+      report_.fail("{}: left alone, the high watermark stays at {} of {}", slot->name(),
+                   offsets->high_watermark.v, offsets->log_end.v);
+      return;
+    }
   }
 }
 
 void StorageSim::check_power() {
-  if (!disk_.power_is_out() || !ok()) return;
-  saw("power cut in the midst of work");
+  if (!disk_.power_is_out() || !report_.ok()) return;
+  report_.saw("power cut in the midst of work");
   crash(Stop::power_cut);
   start(Stop::power_cut);
 }
 
 void StorageSim::step() {
-  ++out_.operations;
+  report_.count_operation();
   const uint64_t roll = dice_.below(1000);
   if (roll < 500) {
     Slot& slot = any_slot();
@@ -245,21 +265,21 @@ void StorageSim::step() {
     start(Stop::power_cut);
   } else if (roll < 934) {
     // After a failed sync the page cache shows what is not on the disk.
-    if (page_cache_lies()) saw("process killed after a failed sync");
+    if (faults_.page_cache_lies()) report_.saw("process killed after a failed sync");
     crash(Stop::process_kill);
     start(Stop::process_kill);
   } else if (roll < 950) {
     disk_.cut_power_after(static_cast<uint64_t>(dice_.skewed(0, 200)));
   } else if (roll < 968) {
-    if (may_fault_) break_disk();
+    if (may_fault_) faults_.break_disk();
   } else if (roll < 976) {
-    if (may_damage_) damage();
+    if (may_damage_) faults_.damage(any_slot());
   } else if (roll < 986) {
-    evict(any_slot());
+    faults_.evict(any_slot());
   } else {
     settle();
   }
-  if (!ok()) return;
+  if (!report_.ok()) return;
   check_power();
   const uint64_t pause = dice_.below(100);
   if (pause < 40) {
@@ -278,8 +298,8 @@ StorageSimOutcome StorageSim::run() {
   choose_knobs();
   start(Stop::power_cut);
   const uint64_t operations = kOperationsMin + dice_.below(kOperationsSpread);
-  while (ok() && out_.operations < operations) step();
-  if (ok()) {
+  while (report_.ok() && report_.operations() < operations) step();
+  if (report_.ok()) {
     disk_.clear_faults();
     disk_.cancel_cut();
     crash(Stop::power_cut);
@@ -318,16 +338,15 @@ StorageSimOutcome StorageSim::run() {
       "open",           "create", "rename",   "remove", "list", "make",
       "sync_directory", "write",  "truncate", "sync",   "read"};
   for (size_t i = 0; i < kCalls; ++i) {
-    if (c.refused[i] > 0) out_.sightings[fmt::format("disk: {} refused", kCallNames[i])] += c.refused[i];
+    if (c.refused[i] > 0) report_.saw(fmt::format("disk: {} refused", kCallNames[i]), c.refused[i]);
     if (c.without_room[i] > 0)
-      out_.sightings[fmt::format("disk: {} without room", kCallNames[i])] += c.without_room[i];
+      report_.saw(fmt::format("disk: {} without room", kCallNames[i]), c.without_room[i]);
   }
   for (const auto& [name, count] : counted) {
-    if (count > 0) out_.sightings[std::string(name)] += count;
+    if (count > 0) report_.saw(name, count);
   }
   scheduler_.note(last_value_);
-  out_.hash = scheduler_.hash();
-  return std::move(out_);
+  return report_.finish();
 }
 
 bool plant(StorageBugs& bugs, std::string_view name) {

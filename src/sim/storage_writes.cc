@@ -71,15 +71,16 @@ void StorageSim::append(Slot& slot) {
 Status StorageSim::wake(Slot& slot) {
   if (!slot.ref->needs_opening()) return {};
   if (dice_.percent(30)) return slot.ref->open();  // as callers do that may block
-  saw("log woken");
+  report_.saw("log woken");
   auto told = std::make_shared<std::optional<Status>>();
   bool awake = false;
   loop_.in_tick(
       [&] { awake = slot.ref->gate().wake(loop_, [told](const Status& outcome) { *told = outcome; }); });
   const int64_t deadline = scheduler_.now_us() + 60'000'000;
-  while (!awake && !*told && ok() && !disk_.power_is_out() && scheduler_.run_one(deadline)) {
+  while (!awake && !*told && report_.ok() && !disk_.power_is_out() && scheduler_.run_one(deadline)) {
   }
-  if (!awake && !*told && ok() && !disk_.power_is_out()) fail("{}: was never woken", slot.name());
+  if (!awake && !*told && report_.ok() && !disk_.power_is_out())
+    report_.fail("{}: was never woken", slot.name());
   return *told ? **told : Status();
 }
 
@@ -108,10 +109,11 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
     at_once = slot.ref->await_commit(result->last_offset + 1, acks_, tag);
     if (at_once) waits_.erase(tag);
   });
-  say("{}: {} of {} records, {} bytes, producer {}/{} sequence {}, acks={}: {}", slot.name(),
-      retry ? "retry" : "append", m.records.size(), m.bytes.size(), m.producer, m.producer_epoch, m.sequence,
-      sent.all ? "all" : "1",
-      result.ok() ? fmt::format("offset {}{}{}", result->base_offset.v,
+  report_.say("{}: {} of {} records, {} bytes, producer {}/{} sequence {}, acks={}: {}", slot.name(),
+              retry ? "retry" : "append", m.records.size(), m.bytes.size(), m.producer, m.producer_epoch,
+              m.sequence, sent.all ? "all" : "1",
+              result.ok()
+                  ? fmt::format("offset {}{}{}", result->base_offset.v,
                                 result->duplicate ? ", duplicate" : "", at_once ? ", committed" : "")
                   : fmt::format("error {} {}", static_cast<int>(result.code()), result.error().message));
   if (!result.ok()) {
@@ -122,19 +124,19 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
     }
     if (code == ErrorCode::record_list_too_large) {
       if (m.bytes.size() <= static_cast<size_t>(slot.config->log.segment_bytes)) {
-        fail("{}: {} bytes are too large for a segment of {}", slot.name(), m.bytes.size(),
-             slot.config->log.segment_bytes);
+        report_.fail("{}: {} bytes are too large for a segment of {}", slot.name(), m.bytes.size(),
+                     slot.config->log.segment_bytes);
       }
-      saw("batch above segment.bytes refused");
+      report_.saw("batch above segment.bytes refused");
       return;
     }
     if (code == ErrorCode::out_of_order_sequence_number || code == ErrorCode::invalid_producer_epoch ||
         code == ErrorCode::duplicate_sequence_number) {
       if ((expected == Expect::append || expected == Expect::duplicate) && !slot.model.damaged) {
-        fail("{}: sequence {} of producer {} refused with {}", slot.name(), m.sequence, m.producer,
-             static_cast<int>(code));
+        report_.fail("{}: sequence {} of producer {} refused with {}", slot.name(), m.sequence, m.producer,
+                     static_cast<int>(code));
       }
-      saw("sequence refused");
+      report_.saw("sequence refused");
       // As clients do: continue with a new epoch.
       if (producer != nullptr && !retry) {
         ++producer->epoch;
@@ -143,51 +145,53 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
       }
       return;
     }
-    if (code == ErrorCode::request_timed_out) saw("append in doubt: a write failed");
-    (void)judge_error(slot, result.error(), "append");
+    if (code == ErrorCode::request_timed_out) report_.saw("append in doubt: a write failed");
+    (void)faults_.judge_error(slot, result.error(), "append");
     return;
   }
   if (failed_before && !disk_.power_is_out()) {
-    fail("{}: an append to a failed directory was accepted", slot.name());
+    report_.fail("{}: an append to a failed directory was accepted", slot.name());
     return;
   }
   if (result->duplicate) {
     if (slot.model.damaged) {
       // The producers' state may have been rebuilt from the damaged files.
     } else if (expected == Expect::append || expected == Expect::refusal) {
-      fail("{}: sequence {} of producer {} taken for a duplicate", slot.name(), m.sequence, m.producer);
+      report_.fail("{}: sequence {} of producer {} taken for a duplicate", slot.name(), m.sequence,
+                   m.producer);
     } else if (original != nullptr &&
                (original->base != result->base_offset.v || original->last != result->last_offset.v)) {
-      fail("{}: duplicate answered with {}, the original lies at {}", slot.name(), result->base_offset.v,
-           original->base);
+      report_.fail("{}: duplicate answered with {}, the original lies at {}", slot.name(),
+                   result->base_offset.v, original->base);
     }
-    saw("duplicate answered");
+    report_.saw("duplicate answered");
   } else {
     if ((expected == Expect::duplicate || expected == Expect::duplicate_or_refusal) && !slot.model.damaged) {
-      fail("{}: sequence {} of producer {} was appended twice", slot.name(), m.sequence, m.producer);
+      report_.fail("{}: sequence {} of producer {} was appended twice", slot.name(), m.sequence, m.producer);
       return;
     }
     if (expected == Expect::refusal && !slot.model.damaged) {
-      fail("{}: sequence {} of producer {} follows nothing and was appended", slot.name(), m.sequence,
-           m.producer);
+      report_.fail("{}: sequence {} of producer {} follows nothing and was appended", slot.name(), m.sequence,
+                   m.producer);
       return;
     }
     if (result->base_offset.v != slot.model.end()) {
-      fail("{}: appended at {}, the log ended at {}", slot.name(), result->base_offset.v, slot.model.end());
+      report_.fail("{}: appended at {}, the log ended at {}", slot.name(), result->base_offset.v,
+                   slot.model.end());
       return;
     }
     m.base = result->base_offset.v;
     m.last = result->last_offset.v;
     m.epoch = slot.leader_epoch;
     if (m.last - m.base + 1 != static_cast<int64_t>(m.records.size())) {
-      fail("{}: offsets {}..{} for {} records", slot.name(), m.base, m.last, m.records.size());
+      report_.fail("{}: offsets {}..{} for {} records", slot.name(), m.base, m.last, m.records.size());
       return;
     }
     if (producer != nullptr && m.transactional) producer->in_transaction = !m.control;
     slot.model.append(m);
   }
   if (at_once || (options_.bugs.ack_early && sent.all)) {
-    saw("acks=all acknowledged");
+    report_.saw("acks=all acknowledged");
     if (slot.config->fsync) slot.model.promise(result->last_offset.v + 1);
   }
 }
@@ -208,7 +212,7 @@ ModelBatch StorageSim::make_marker(const Slot& slot, const Producer& producer) {
   m.producer_epoch = producer.epoch;
   m.transactional = m.control = true;
   m.commit = marker.commit;
-  saw(m.commit ? "transaction committed" : "transaction aborted");
+  report_.saw(m.commit ? "transaction committed" : "transaction aborted");
   return m;
 }
 

@@ -156,7 +156,7 @@ TEST_CASE("faults that take acknowledged records from a disk are drawn only wher
     if (k.faults.dead_disk) ++dead;
     CHECK(k.min_insync <= k.replication_factor);
     CHECK(k.replication_factor <= k.nodes);
-    CHECK(k.heartbeat_ms < k.session_timeout_ms);
+    CHECK(k.metadata.heartbeat_ms < k.metadata.session_timeout_ms);
     CHECK(describe(k) == describe(draw_knobs(seed)));
   }
   CHECK(emptied > 20);

@@ -1,28 +1,32 @@
-// Faults and damage.
+#include "sim/storage_faults.h"
+
+#include <algorithm>
+#include <array>
+
 #include "log/checkpoints.h"
 #include "log/commit_file.h"
 #include "log/file_names.h"
-#include "sim/storage_run.h"
+#include "sim/log_files.h"
 
 namespace millrace::sim {
 
-SimDisk::Device& StorageSim::device_of(const std::string& path) {
+SimDisk::Device& StorageFaults::device_of(const std::string& path) {
   for (size_t i = 0; i < roots_.size(); ++i) {
     if (path.starts_with(disk_.device(i).root + "/")) return disk_.device(i);
   }
   return disk_.device(0);
 }
 
-bool StorageSim::faulty(const Slot& slot) const {
+bool StorageFaults::faulty(const Slot& slot) const {
   return slot.failed || tampered_ || trouble_since_start_;
 }
 
-bool StorageSim::flips_bits(const Slot& slot) const {
-  return !slot.path.empty() && const_cast<StorageSim*>(this)->device_of(slot.path).read_flip > 0;
+bool StorageFaults::flips_bits(const Slot& slot) const {
+  return !slot.path.empty() && const_cast<StorageFaults*>(this)->device_of(slot.path).read_flip > 0;
 }
 
 // Whether a call may have failed with this code.
-bool StorageSim::judge_error(const Slot& slot, const Error& error, std::string_view what) {
+bool StorageFaults::judge_error(const Slot& slot, const Error& error, std::string_view what) {
   const ErrorCode code = error.code;
   if (disk_.power_is_out()) return true;
   // A write that failed in part is in doubt until its truncation is on disk.
@@ -35,44 +39,63 @@ bool StorageSim::judge_error(const Slot& slot, const Error& error, std::string_v
       (slot.failed || (slot.ref->needs_opening() && faulty(slot))))
     return true;
   if ((slot.model.damaged || slot.model.suspect) && (storage || code == ErrorCode::corrupt)) {
-    saw("damage found while serving");
+    report_.saw("damage found while serving");
     // Once the damage has put the partition offline, later callers get only the error code.
-    const bool told = slot.ref->role() == Partition::Role::none || error.message.empty();
+    const bool told = slot.ref->role() == partition::Partition::Role::none || error.message.empty();
     if (!told && error.message.find(slot.path) == std::string::npos && !slot.failed && !faulty(slot))
-      fail("{}: {}: damage without a name: {}", slot.name(), what, error.message);
+      report_.fail("{}: {}: damage without a name: {}", slot.name(), what, error.message);
     return true;
   }
   if (code == ErrorCode::corrupt && trouble_since_start_ && disk_.counters.read_flips > 0) return true;
-  fail("{}: {} failed with {}: {}", slot.name(), what, static_cast<int>(code), error.message);
+  report_.fail("{}: {} failed with {}: {}", slot.name(), what, static_cast<int>(code), error.message);
   return false;
+}
+
+// Whether a partition or a directory may refuse to open with this error.
+bool StorageFaults::excused(const Slot& slot, const Error& error) {
+  const bool storage = error.code == ErrorCode::kafka_storage_error || error.code == ErrorCode::io_error ||
+                       error.code == ErrorCode::no_space;
+  if (start_trouble_ && (storage || (flips_bits(slot) && (error.code == ErrorCode::corrupt ||
+                                                          error.code == ErrorCode::parse_error)))) {
+    report_.saw("partition offline: failing disk");
+    return true;
+  }
+  if (tampered_ && !slot.model.damaged && storage) return true;
+  if (!slot.model.damaged && !slot.model.suspect) return false;
+  if (error.code != ErrorCode::corrupt && !storage) return false;
+  report_.saw(slot.model.damaged ? "damage found at the start" : "damaged small file found at the start");
+  if (error.message.find(slot.path) == std::string::npos && error.message.find("/d") == std::string::npos) {
+    report_.fail("{}: damage without a name: {}", slot.name(), error.message);
+  }
+  return true;
 }
 
 // --- faults ---
 
-void StorageSim::break_disk() {
+void StorageFaults::break_disk() {
   trouble_since_start_ = true;
   SimDisk::Device& device = disk_.device(dice_.index(disk_.devices()));
   switch (dice_.below(10)) {
     case 0:
       device.capacity = device.used + static_cast<uint64_t>(dice_.skewed(0, 20'000));
-      say("{} is almost full", device.root);
+      report_.say("{} is almost full", device.root);
       break;
     case 1:
       device.syncs_until_error = static_cast<uint64_t>(dice_.between(1, 5));
-      say("{}: a sync is going to fail", device.root);
+      report_.say("{}: a sync is going to fail", device.root);
       break;
     case 2:
     case 3: {
       const size_t call = dice_.index(kCalls);
       device.errors[call] = 100'000;
-      say("{}: calls of kind {} fail", device.root, call);
+      report_.say("{}: calls of kind {} fail", device.root, call);
       break;
     }
     case 4: {
       const std::array calls{Call::create, Call::rename, Call::make, Call::write};
       const auto call = static_cast<size_t>(calls[dice_.index(calls.size())]);
       device.no_space[call] = 200'000;
-      say("{}: calls of kind {} find no room", device.root, call);
+      report_.say("{}: calls of kind {} find no room", device.root, call);
       break;
     }
     case 5:
@@ -83,39 +106,39 @@ void StorageSim::break_disk() {
       [[fallthrough]];
     case 6:
       disk_.timing.slow_per_million = 300'000;
-      say("the disks are slow");
+      report_.say("the disks are slow");
       break;
     default:
-      if (device.capacity != UINT64_MAX) saw("space came back");
+      if (device.capacity != UINT64_MAX) report_.saw("space came back");
       device.capacity = UINT64_MAX;
       device.errors = device.no_space = {};
       if (device.read_flip > 0) disk_.evict_all();
       device.read_flip = 0;
-      say("{} is well again", device.root);
+      report_.say("{} is well again", device.root);
       break;
   }
 }
 
-void StorageSim::flip_on_the_way(SimDisk::Device& device) {
+void StorageFaults::flip_on_the_way(SimDisk::Device& device) {
   device.read_flip = 50'000;
   for (const auto& slot : slots_) slot->model.loose_epochs = true;
-  say("{}: bits flip on the way", device.root);
+  report_.say("{}: bits flip on the way", device.root);
 }
 
 // Faults that exist when the broker starts.
-void StorageSim::break_start() {
+void StorageFaults::break_start() {
   SimDisk::Device& device = disk_.device(dice_.index(disk_.devices()));
   start_trouble_ = true;
   switch (dice_.below(4)) {
     case 0:
       device.dead = true;
       ++disk_.counters.dead_devices;
-      say("{} is gone", device.root);
+      report_.say("{} is gone", device.root);
       break;
     case 1: {
       const size_t call = dice_.index(kCalls);
       device.errors[call] = 50'000;
-      say("{}: calls of kind {} fail", device.root, call);
+      report_.say("{}: calls of kind {} fail", device.root, call);
       break;
     }
     case 2:
@@ -127,14 +150,14 @@ void StorageSim::break_start() {
     default:
       device.no_space[static_cast<size_t>(Call::create)] = device.no_space[static_cast<size_t>(Call::write)] =
           device.no_space[static_cast<size_t>(Call::rename)] = 50'000;
-      say("{} is almost full", device.root);
+      report_.say("{} is almost full", device.root);
       break;
   }
 }
 
 // The next reads of these files come from the medium. The active segment stays in the page cache, as it was
 // just written.
-void StorageSim::evict(const Slot& slot) {
+void StorageFaults::evict(const Slot& slot) {
   if (slot.path.empty()) return;
   std::vector<std::string> files = disk_.files_under(slot.path);
   std::string active;
@@ -144,12 +167,11 @@ void StorageSim::evict(const Slot& slot) {
   for (const std::string& f : files) {
     if (f != active) disk_.evict(f);
   }
-  say("{}: leaves the page cache", slot.name());
+  report_.say("{}: leaves the page cache", slot.name());
 }
 
 // Damages a batch below a recorded end, so that it cannot be taken for the effect of a power cut.
-void StorageSim::damage() {
-  Slot& slot = any_slot();
+void StorageFaults::damage(Slot& slot) {
   if (!slot.ref || slot.model.damaged) return;
   const std::string root = slot.ref->directory();
   const Bytes* sheet = disk_.durable_content(io::join_path(root, log::kRecoveryPointCheckpoint));
@@ -173,22 +195,22 @@ void StorageSim::damage() {
   if (roll < 6) {
     const uint64_t at = victim->position + 16 + dice_.below(victim->size - 16);
     disk_.flip_bit(victim->path, at, static_cast<uint32_t>(dice_.below(8)));
-    say("{}: a bit flips in {} at {}", slot.name(), victim->path, at);
-    saw("bit flipped");
+    report_.say("{}: a bit flips in {} at {}", slot.name(), victim->path, at);
+    report_.saw("bit flipped");
   } else if (roll < 8) {
     disk_.lose_sector(victim->path, victim->position);
-    say("{}: a sector of {} at {} is unreadable", slot.name(), victim->path, victim->position);
-    saw("sector lost");
+    report_.say("{}: a sector of {} at {} is unreadable", slot.name(), victim->path, victim->position);
+    report_.saw("sector lost");
   } else if (roll < 10) {
     disk_.lose_file(victim->path);
-    say("{}: {} is lost", slot.name(), victim->path);
-    saw("file lost");
+    report_.say("{}: {} is lost", slot.name(), victim->path);
+    report_.saw("file lost");
   } else {
     const uint64_t size = victim->position + dice_.below(victim->size);
     disk_.cut_file(victim->path, size);
     slot.model.cut_short = true;
-    say("{}: {} ends at {}", slot.name(), victim->path, size);
-    saw("file cut short");
+    report_.say("{}: {} ends at {}", slot.name(), victim->path, size);
+    report_.saw("file cut short");
   }
   // What the broker wrote last counts as being in the page cache: see evict().
   const std::vector<std::string> files = disk_.files_under(slot.path);
@@ -200,7 +222,7 @@ void StorageSim::damage() {
 }
 
 // The durable end in the commit file; 0: none.
-int64_t StorageSim::recorded_end(const Slot& slot) {
+int64_t StorageFaults::recorded_end(const Slot& slot) {
   const Bytes* file = disk_.durable_content(io::join_path(device_of(slot.path).root, log::kCommitFileName));
   if (file == nullptr) return 0;
   const log::CommitFile::Replayed known = log::CommitFile::replay(*file);
@@ -208,14 +230,14 @@ int64_t StorageSim::recorded_end(const Slot& slot) {
   return it == known.ends.end() ? 0 : it->second.v;
 }
 
-bool StorageSim::on_record(const std::string& path) {
+bool StorageFaults::on_record(const std::string& path) {
   return std::any_of(slots_.begin(), slots_.end(), [&](const auto& slot) {
     return path.starts_with(slot->path + "/") && recorded_end(*slot) > 0;
   });
 }
 
 // Damages one of the files beside the records, while no process runs.
-void StorageSim::damage_small_file() {
+void StorageFaults::damage_small_file() {
   std::vector<std::string> files;
   for (const std::string& root : roots_) {
     for (const std::string& f : disk_.files_under(root)) {
@@ -243,23 +265,22 @@ void StorageSim::damage_small_file() {
   if (roll < 5) {
     const uint64_t at = dice_.below(size);
     disk_.flip_bit(file, at, static_cast<uint32_t>(dice_.below(8)));
-    say("a bit flips in {} at {}", file, at);
+    report_.say("a bit flips in {} at {}", file, at);
   } else if (roll < 7) {
     disk_.cut_file(file, dice_.below(size));
-    say("{} is cut short", file);
+    report_.say("{} is cut short", file);
   } else if (roll < 8) {
     disk_.fill_with(file, 0);
-    say("{} is all zeros", file);
+    report_.say("{} is all zeros", file);
   } else {
     disk_.lose_file(file);
-    say("{} is lost", file);
+    report_.say("{} is lost", file);
   }
-  saw("small file damaged");
+  report_.saw("small file damaged");
 }
 
 // Damages records beyond what was promised: this looks like the effect of a power cut.
-void StorageSim::damage_tail() {
-  Slot& slot = any_slot();
+void StorageFaults::damage_tail(Slot& slot) {
   if (slot.path.empty() || slot.model.damaged) return;
   // Records that the follower truncated for its leader are no longer promised, but their durable end stays
   // recorded until the truncation is finished.
@@ -270,28 +291,8 @@ void StorageSim::damage_tail() {
                  static_cast<uint32_t>(dice_.below(8)));
   disk_.evict(victim->path);
   slot.cut_unseen = true;
-  say("{}: a bit flips in {}, beyond what is durable", slot.name(), victim->path);
-  saw("tail damaged");
-}
-
-// After enough time without new work, every waiting request must have been answered.
-void StorageSim::settle() {
-  say("settle");
-  let_pass(20'000'000);
-  if (disk_.power_is_out() || !ok()) return;
-  for (const auto& [tag, wait] : waits_) {
-    fail("{}: nobody was told about the commit of {}", slots_[wait.slot]->name(), wait.end);
-    return;
-  }
-  for (const auto& slot : slots_) {
-    if (!slot->ref || slot->follows || slot->failed || faulty(*slot)) continue;
-    const Result<partition::Offsets> offsets = slot->ref->offsets();
-    if (offsets.ok() && offsets->high_watermark != offsets->log_end) {
-      fail("{}: left alone, the high watermark stays at {} of {}", slot->name(), offsets->high_watermark.v,
-           offsets->log_end.v);
-      return;
-    }
-  }
+  report_.say("{}: a bit flips in {}, beyond what is durable", slot.name(), victim->path);
+  report_.saw("tail damaged");
 }
 
 }  // namespace millrace::sim

@@ -1,0 +1,66 @@
+// One partition of the storage simulation, with its model, its producers and the leader that it follows.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string>
+#include <vector>
+#include "broker/partition_host.h"
+#include "sim/partition_model.h"
+
+namespace millrace::sim {
+
+/// A client's batch, kept for retries.
+struct Sent {
+  ModelBatch batch;
+  bool all = false;  // acks=all
+};
+
+struct Producer {
+  int64_t id = -1;
+  int16_t epoch = 0;
+  int32_t next_sequence = 0;
+  bool transactional = false;
+  bool in_transaction = false;
+  std::deque<Sent> window;
+};
+
+/// The log of the leader that a slot follows: the slot's own log up to `parts_at`, then the leader's own
+/// batches.
+struct LeaderLog {
+  int64_t parts_at = 0;
+  std::vector<ModelBatch> own;
+  int64_t log_start = 0;
+  int64_t high_watermark = 0;
+  int64_t end() const { return own.empty() ? parts_at : own.back().last + 1; }
+};
+
+struct Slot {
+  std::string topic;
+  int32_t number = 0;
+  Uuid id;
+  int32_t leader_epoch = 0;
+  uint64_t incarnation = 0;  // of the topic; commit waits of an earlier one are ignored
+  std::shared_ptr<const partition::PartitionConfig> config;
+  broker::PartitionRef ref;  // null: offline
+  std::string path;
+  PartitionModel model;
+  std::vector<Producer> producers;
+  bool failed = false;      // its data directory has failed
+  bool cut_unseen = false;  // power was cut, and the partition has not been opened since
+  // Recovered on a full disk: torn index files may have stayed. The log rebuilds them when it needs them.
+  bool torn_indexes = false;
+  int64_t high_watermark = 0;
+  bool follows = false;
+  bool told_leader = false;           // follow() was called since the start
+  int64_t committed = 0;              // the greatest high watermark seen
+  int64_t cutting_to = INT64_MAX;     // where the log is truncated to, until that is finished
+  int64_t nameless_from = INT64_MAX;  // from here on the records are in a removed file
+  bool restarting = false;            // a power cut hit a follower that was starting again with an empty log
+  LeaderLog leader;
+  std::unique_ptr<log::Compaction> compaction;
+
+  std::string name() const { return topic + "-" + std::to_string(number); }
+};
+
+}  // namespace millrace::sim
