@@ -74,6 +74,7 @@ void Invariants::look_at_quorum(SimNode& node) {
     return world_.fail(fmt::format("raft: node {} went back from term {} to {}", id, q.term, core->term().v));
   }
   q.term = core->term().v;
+  commit_index_ = std::max(commit_index_, core->commit_index());
   if (core->leads()) {
     const auto [at, first] = term_leaders_.try_emplace(core->term().v, id);
     if (!first && at->second != id) {
@@ -237,6 +238,8 @@ void Invariants::look_at_memory(SimNode& node, const Uuid& topic, size_t number,
   Memory& m = memories_[{node.id().v, topic, static_cast<int32_t>(number)}];
   const int64_t end = usage.offsets.log_end.v;
   const auto answers_for_it = [&] {
+    // Metadata that were committed just before an outage may have moved the replica away.
+    if (end == 0 && newest_->applied_index() < commit_index_) return false;
     const meta::Topic* known = newest_->topic(topic);
     if (known != nullptr && world_.doomed.contains(known->name)) return false;  // may be deleted already
     const meta::Partition* p = newest_->partition(topic, PartitionId(static_cast<int32_t>(number)));

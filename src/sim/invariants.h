@@ -67,6 +67,7 @@ class Invariants {
   /// The newest image of any node so far, also of nodes that have ended: after a restart a node may have an
   /// older one.
   std::shared_ptr<const meta::Image> newest_;
+  LogIndex commit_index_{0};  // of the metadata log: the highest of any node so far
   std::map<int64_t, int32_t> term_leaders_;
   std::map<int64_t, Committed> committed_;
   VoteMemory votes_;
