@@ -33,8 +33,8 @@ add_custom_target(wire_messages DEPENDS ${gen_headers} ${gen_sources} ${case_sou
 millrace_room(wire DEPS base SOURCES ${gen_sources})
 add_dependencies(millrace_wire wire_messages)
 target_include_directories(millrace_wire PUBLIC ${gen})
-# Nearly all of a generated file's compile time is the standard headers: sixteen share them.
-set_target_properties(millrace_wire PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
+# Nearly all of a generated file's compile time is the standard headers: many files share them.
+set_target_properties(millrace_wire PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 36)
 
 # Random messages of every type, for tests/unit/wire and tests/fuzz only.
 if(EXISTS ${PROJECT_SOURCE_DIR}/tests/support/wire_cases.h)
@@ -43,5 +43,5 @@ if(EXISTS ${PROJECT_SOURCE_DIR}/tests/support/wire_cases.h)
   target_link_libraries(millrace_wire_cases PUBLIC millrace_wire PRIVATE millrace_warnings)
   millrace_unoptimized(millrace_wire_cases)
   target_include_directories(millrace_wire_cases PUBLIC ${PROJECT_SOURCE_DIR}/tests)
-  set_target_properties(millrace_wire_cases PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 16)
+  set_target_properties(millrace_wire_cases PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 36)
 endif()
