@@ -117,7 +117,8 @@ void StorageSim::recreate_topic(Slot& chosen) {
   report_.say("{}: deleted and made again", topic);
   report_.saw("topic made again");
   const Uuid id = random_.uuid();
-  const auto config = random_config(dice_.percent(65), random_policy());
+  const Policy policy = random_policy();
+  const auto config = random_config(dice_.percent(65), policy);
   for (const auto& owned : slots_) {
     Slot& slot = *owned;
     if (slot.topic != topic) continue;

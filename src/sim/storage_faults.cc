@@ -287,8 +287,8 @@ void StorageFaults::damage_tail(Slot& slot) {
   const std::optional<FoundBatch> victim =
       find_batch_below(disk_, slot.path, std::max(slot.model.promised, recorded_end(slot)), INT64_MAX, dice_);
   if (!victim) return;
-  disk_.flip_bit(victim->path, victim->position + 16 + dice_.below(victim->size - 16),
-                 static_cast<uint32_t>(dice_.below(8)));
+  const auto bit = static_cast<uint32_t>(dice_.below(8));
+  disk_.flip_bit(victim->path, victim->position + 16 + dice_.below(victim->size - 16), bit);
   disk_.evict(victim->path);
   slot.cut_unseen = true;
   report_.say("{}: a bit flips in {}, beyond what is durable", slot.name(), victim->path);

@@ -161,7 +161,8 @@ std::shared_ptr<const partition::PartitionConfig> StorageSim::given_config(const
 
 void StorageSim::add_topic(const std::string& name, int32_t partitions) {
   const Uuid id = random_.uuid();
-  const auto config = random_config(dice_.percent(65), random_policy());
+  const Policy policy = random_policy();
+  const auto config = random_config(dice_.percent(65), policy);
   for (int32_t i = 0; i < partitions; ++i) {
     auto slot = std::make_unique<Slot>();
     slot->topic = name;
