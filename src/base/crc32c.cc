@@ -30,7 +30,8 @@ constexpr auto kTables = make_tables();
 
 #if defined(__x86_64__)
 
-// Appending `bytes` zero bytes is linear in the crc, so four byte-indexed tables compute it. Joins the stripes.
+// Appending `bytes` zero bytes is linear in the crc, so four byte-indexed tables compute it. The tables are
+// used to combine the CRCs of the stripes.
 struct ShiftTable {
   std::array<std::array<uint32_t, 256>, 4> t{};
 };

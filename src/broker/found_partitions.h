@@ -75,9 +75,9 @@ class FoundPartitions {
   std::vector<std::string> take_leftovers() { return std::exchange(leftovers_, {}); }
   /// Directories of partitions that are not open and do not belong here any more: their topic was deleted, or
   /// their replica was moved to other brokers, while this broker was down or could not open them. A directory
-  /// that this broker never served is left alone, as it may come from another place. So is one whose topic
-  /// the image did not have at the start: the metadata log may have been created anew. `image`: not older
-  /// than this broker's registration.
+  /// that this broker never served is left alone, as it may come from another place. A directory is also kept
+  /// if its topic was not in the metadata at the start, because the metadata log may have been recreated.
+  /// `image` must not be older than this broker's registration.
   std::vector<Stray> take_strays(const meta::Image& image);
   /// Call it after the first take_strays(): logs which directories are left alone, and drops the durable ends
   /// of topics that do not exist.

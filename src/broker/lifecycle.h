@@ -6,8 +6,8 @@
 //   catching up -> registering -> registered (fenced) -> serving -> leaving -> left
 //
 // The first request is a heartbeat without a registration. The controller refuses it, but this broker handles
-// the refusal only when everything that the controller had published is published here, too. So every
-// partition is open before this broker registers, and the registration can name the damaged ones.
+// the refusal only after its own metadata has caught up with the controller's. So every partition is open
+// before this broker registers, and the registration can name the damaged ones.
 #pragma once
 
 #include <functional>
@@ -40,11 +40,11 @@ class Lifecycle {
     /// The controller answered a request that was sent at `asked_mono_ms`, and it knows this broker: its
     /// session counts from that time or later.
     std::function<void(int64_t asked_mono_ms)> on_heard;
-    /// A registration is in force and visible here.
+    /// Called when this broker's registration is valid and visible in the local metadata.
     std::function<void(BrokerEpoch)> on_registered;
-    /// This broker is unfenced for the first time.
+    /// Called when this broker is unfenced for the first time.
     std::function<void()> on_serving;
-    /// The controller refuses this registration for good.
+    /// Called when the controller refuses this registration permanently.
     std::function<void(const Error&)> on_refused;
   };
 

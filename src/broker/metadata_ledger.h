@@ -73,8 +73,9 @@ class MetadataLedger {
 
   enum class Until : uint8_t { committed, published };
   /// Sends one request to the controller. `done(Result<Reply>)` is called once, on the loop, when the state
-  /// that the reply is based on is committed, or also published here. Errors: not_controller,
-  /// kafka_storage_error (the metadata log failed, or its disk is full; nothing was recorded).
+  /// that the reply is based on is committed. With Until::published, that state must also be published on
+  /// this node. Errors: not_controller, kafka_storage_error (the metadata log failed, or its disk is full;
+  /// nothing was recorded).
   template <class Request, class Done>
   void submit(Request request, Done done, Until until = Until::published) {
     using Reply = decltype(decide(request).reply);

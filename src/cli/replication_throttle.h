@@ -13,7 +13,7 @@ namespace millrace::cli {
 Status set_throttle(Session& session, const ClusterState& state, const std::vector<PartitionMove>& moves,
                     int64_t bytes_per_second);
 /// Removes the limit from the topics of `partitions`, and from the brokers once no topic has throttled
-/// replicas. `and_idle`: also from every topic that has no running moves.
+/// replicas. With `and_idle`, the limit is also removed from every topic that has no running moves.
 Status lift_throttle(Session& session, const std::vector<client::TopicPartition>& partitions,
                      bool and_idle = false);
 

@@ -148,7 +148,7 @@ class Controller {
   int64_t setting(std::string_view key) const;
   bool setting_is_true(std::string_view key) const;
 
-  // Sessions (sessions.cc). A broker without a heartbeat to this controller so far gets a full session
+  // Sessions (sessions.cc). A broker that has not yet sent a heartbeat to this controller gets a full session
   // timeout.
   bool has_session(BrokerId broker, Now now);
   Outcome check_registration(const RegisterBroker& request, Now now);

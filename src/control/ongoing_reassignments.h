@@ -16,8 +16,8 @@ struct OngoingReassignment {
   std::vector<BrokerId> removing;
 };
 
-/// The ongoing reassignments of the partitions in `asked`, or all of them, by topic id. Partitions that do not
-/// exist or are not being reassigned are left out, as in Kafka. Costs O(asked), or O(reassignments).
+/// The ongoing reassignments of the partitions in `asked`, or all of them, by topic id. Partitions that do
+/// not exist or are not being reassigned are left out, as in Kafka. Costs O(asked), or O(reassignments).
 std::vector<OngoingReassignment> list_reassignments(const meta::Image& image, const PartitionIndex& index,
                                                     const std::optional<std::vector<NamedPartition>>& asked);
 

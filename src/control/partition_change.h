@@ -63,7 +63,8 @@ class PartitionChange {
   PartitionChange& lead_by_one_of(std::vector<BrokerId> wanted);
   /// Starts a new leader epoch even if the leader stays.
   PartitionChange& lead_anew();
-  /// Starts a reassignment to `target`. The adding and removing replicas follow from it.
+  /// Starts a reassignment to `target`. The lists of replicas to add and to remove are computed from
+  /// `target`.
   PartitionChange& reassign(const std::vector<BrokerId>& target);
   /// Restores the replicas from before the reassignment.
   PartitionChange& cancel_reassignment();

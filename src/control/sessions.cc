@@ -62,8 +62,8 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
 
 // --- coming and going ---
 
-// The brokers leave an ISR in one step. One after the other, the last one would seem to have been the whole ISR
-// for a moment, and only its copy would stay eligible.
+// The brokers leave an ISR in one step. If they left one after the other, the last one would seem to have
+// been the whole ISR for a moment, and only its copy would stay eligible.
 void Controller::leave(Draft& draft, TopicRules& rules, const std::vector<BrokerId>& brokers) const {
   for (const BrokerId broker : brokers) {
     index_.replicas_on(broker).for_each([&](const PartitionKey& key) {

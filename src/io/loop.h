@@ -21,8 +21,8 @@ class Loop {
   virtual void cancel(TimerId timer) = 0;
   /// Whether the caller runs on this loop.
   virtual bool is_here() const = 0;
-  /// Runs `f` at the end of the tick: after the current batch of events, before the loop sleeps. Used to
-  /// carry out work once that was gathered during the tick. Only from the loop itself.
+  /// Runs `f` at the end of the tick: after the current batch of events, before the loop sleeps. Use it to
+  /// process the work collected during the tick in one step. Only from the loop itself.
   virtual void at_end_of_tick(std::function<void()> f) = 0;
 };
 

@@ -30,8 +30,8 @@ class StreamHandler {
   virtual ~StreamHandler() = default;
   /// `bytes` are all bytes that arrived and were not consumed yet. Returns how many are consumed from the
   /// front; the rest is offered again, at the front, with the next bytes. The handler may change the bytes in
-  /// place; consumed bytes are invalid after the call. A call offers at most wanted() plus one read more than
-  /// the kept bytes.
+  /// place; consumed bytes are invalid after the call. The new bytes of one call are limited to wanted() plus
+  /// the size of one socket read.
   virtual size_t on_bytes(MutableByteView bytes) = 0;
   /// The stream was closed by the peer (`why` is ok) or broke. Called once; no other callback follows.
   virtual void on_closed(const Status& why) = 0;

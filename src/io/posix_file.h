@@ -2,9 +2,9 @@
 //
 // Renames and removals through PosixDisk are tracked. A renamed file is reopened under its new name. A
 // removed file keeps its descriptor (opened first if necessary) until the last handle is destroyed, so that
-// readers of a deleted segment can finish; once half of the descriptor limit is used by such files, further
-// ones answer not_found. If another program renamed or replaced a file, its inode differs when it is reopened
-// (io_error).
+// readers of a deleted segment can finish. Removed files may use half of the descriptor limit. Beyond that,
+// operations on a newly removed file fail with not_found. If another program renamed or replaced a file, its
+// inode differs when it is reopened (io_error).
 #pragma once
 
 #include <sys/types.h>

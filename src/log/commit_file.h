@@ -47,9 +47,9 @@ class CommitFile {
   /// Appends one frame of durable ends and syncs it if `sync`. Rewrites the file when it has passed its size
   /// limit. Errors: no_space (nothing was recorded; the same changes may be recorded later), io_error.
   Status record(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
-  /// The same for caps of recovery points.
+  /// Like record(), for upper limits of recovery points.
   Status record_caps(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
-  /// The same for log starts.
+  /// Like record(), for log start offsets.
   Status record_starts(std::span<const std::pair<CommitKey, Offset>> changes, bool sync);
   /// Removes the entries of a deleted partition. They leave the file at the next rewrite.
   void forget(const CommitKey& key) {

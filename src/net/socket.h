@@ -65,8 +65,8 @@ Address peer_address(int socket);
 
 /// A bound and listening socket. Blocks if the host is a name. Errors as io::Network::listen.
 Result<SocketDescriptor> open_listening_socket(const io::Endpoint& endpoint, int backlog);
-/// The same for every local address of the host: `localhost` is 127.0.0.1 and ::1, if this machine has them,
-/// both with the same port. Clients try them in either order.
+/// Opens a listening socket for every local address of the host. For example, `localhost` gives 127.0.0.1 and
+/// ::1, if this machine has them, both with the same port. Clients try them in either order.
 Result<std::vector<SocketDescriptor>> open_listening_sockets(const io::Endpoint& endpoint, int backlog);
 
 /// Converts errno of a failed connect, send or receive: closed (refused, reset, broken pipe), timed_out,

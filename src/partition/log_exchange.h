@@ -25,10 +25,10 @@ class LogExchange {
   /// The number of truncations so far. A copy of the log that was begun before the last one is invalid.
   uint64_t cuts() const;
   /// Replaces the log by `copy`, which was begun after `cuts` truncations. The old log's directory is renamed
-  /// to `left`. False: the copy is incomplete, or the log is being synced or compacted. Blocks for two
-  /// renames and their syncs. Appends meanwhile fail with not_enough_replicas: nothing is wrong, and nothing
-  /// was written. Errors: cancelled (the partition does not serve), no_space, io_error, kafka_storage_error,
-  /// corrupt.
+  /// to `left`. Returns false if the copy is incomplete, or the log is being synced or compacted. Blocks for
+  /// two renames and their syncs. Appends meanwhile fail with not_enough_replicas: nothing is wrong, and
+  /// nothing was written. Errors: cancelled (the partition does not serve), no_space, io_error,
+  /// kafka_storage_error, corrupt.
   Result<bool> replace_log(log::Log& copy, const LogHome& to, uint64_t cuts, const std::string& left);
 
  private:

@@ -1,10 +1,11 @@
 // One partition on this broker: the entry point for requests, and the produce path. Any thread may call it.
 // It must be owned by a shared_ptr.
 //
-// It consists of parts with one subject each, all behind one short lock. PartitionLog holds the log; its
-// header says which log start offset and durable end are the truth. LocalReplica holds the locks, the role
-// and the waiting requests; its header has the rules for locking. The other parts build on these two. A part
-// uses only the parts that its constructor takes, and never calls Partition.
+// It consists of parts with one subject each, all behind one short lock. PartitionLog holds the log;
+// partition_log.h explains which values of the log start offset and the durable end are authoritative.
+// LocalReplica holds the locks, the role and the waiting requests; its header has the rules for locking. The
+// other parts build on these two. A part uses only the parts that its constructor takes, and never calls
+// Partition.
 //
 // The log may be at rest, that is, not open. A call that needs the log opens it first: gate().wake() from a
 // loop, open() where blocking is allowed.

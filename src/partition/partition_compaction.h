@@ -18,7 +18,7 @@ class PartitionCompaction {
       : local_(local), log_(log), commit_(commit) {}
 
   /// How much of the log waits for compaction. Blocks. Errors: the reason why the partition does not serve,
-  /// and those of log::Log::compaction_need.
+  /// and those of log::LogCompactor::compaction_need.
   Result<log::CompactionNeed> need(Now now);
   /// Prepares a compaction run for compact(). One run at a time; blocks. The lock is held while files are
   /// renamed, never while data is read or written. nullptr: there is nothing to compact.

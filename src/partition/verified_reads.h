@@ -22,11 +22,11 @@ struct Fetched {
   std::vector<std::shared_ptr<const io::FileRegion>> regions;  // whole batches
   std::vector<log::AbortedTxn> aborted;  // read_committed: transactions whose records must not be seen
   size_t bytes = 0;
-  /// More records follow that this reader may read. `closed_segment`: and the returned ones are in a closed
-  /// segment.
+  /// More records follow that this reader may read. `closed_segment` is set if, in addition, the returned
+  /// records are in a closed segment.
   bool more = false;
   bool closed_segment = false;
-  /// From fetch_cold(), instead of `regions`: the batches themselves, with verified checksums.
+  /// fetch_cold() returns the batches here instead of in `regions`. Their checksums are verified.
   Bytes verified;
   /// Some of the data is not in the page cache. Nothing was read: call fetch_cold() where blocking is
   /// allowed.

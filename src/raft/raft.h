@@ -67,9 +67,10 @@ class Raft {
   /// Appends one entry per payload and returns the index of the first. Errors: not_controller (this node does
   /// not lead, or is transferring leadership), limit_exceeded (too many bytes are uncommitted).
   Result<LogIndex> propose(std::span<const Slice> payloads, Now now);
-  /// Errors: not_controller; invalid_argument (no such node, the last voter, too far behind);
-  /// concurrent_transactions (another change, or the leader's first entry, is not committed yet: try again).
-  /// `directory`: the directory with which a promoted learner votes; zero: not recorded.
+  /// Proposes a membership change. Errors: not_controller; invalid_argument (the node is unknown, is the last
+  /// voter, or is too far behind); concurrent_transactions (another change, or the leader's first entry, is
+  /// not committed yet: try again). `directory`: the directory with which a promoted learner votes; zero: not
+  /// recorded.
   Result<LogIndex> change_membership(ChangeKind kind, NodeId node, Now now, const Uuid& directory = {});
   /// `node` has joined again and may have lost its log: the leader finds out again which entries it has.
   void restart_peer(NodeId node);
@@ -86,8 +87,9 @@ class Raft {
   void node_gone(NodeId node, Now now);
   /// Reports that everything up to `ticket` is durable.
   void persisted(uint64_t ticket, Now now);
-  /// The metadata for a snapshot of the state after entry `index`, which must have been handed out. Nothing
-  /// if a newer snapshot has been installed or taken meanwhile: then this one is not needed.
+  /// The metadata for a snapshot of the state after entry `index`, which take_output() must have returned as
+  /// committed. Returns nullopt if a newer snapshot has been installed or taken meanwhile: then this one is
+  /// not needed.
   std::optional<SnapshotMeta> snapshot_meta(LogIndex index) const;
   /// Reports that `snapshot` is durable: entries that it covers may be dropped, and it may be sent to
   /// followers.

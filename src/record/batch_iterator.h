@@ -20,7 +20,8 @@ class BatchIterator {
   size_t position() const { return position_; }
   /// After next() returned nullopt: size of an incomplete batch at the end, 0 if there is none.
   size_t torn_bytes() const { return range_.size() - position_; }
-  /// The full size of that batch according to its length field; 0 if the length field is incomplete too.
+  /// The full size of the incomplete batch according to its length field; 0 if the length field is incomplete
+  /// too.
   size_t torn_batch_size() const { return BatchView::size_of(range_.subspan(position_)); }
 
  private:

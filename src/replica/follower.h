@@ -89,11 +89,13 @@ class Follower {
   /// advanced.
   bool on_local(const LocalLog& local);
 
-  /// The next position to fetch. Nothing: no leader, a fetch is in flight, or the back-off is not over.
+  /// The next position to fetch. Returns nullopt if there is no leader, a fetch is in flight, or the back-off
+  /// is not over.
   std::optional<FetchPosition> next_fetch(Now now);
-  /// The time for the next call of next_fetch(); kNoDeadline: not before another call changes the state.
+  /// The time for the next call of next_fetch(); kNoDeadline if there is no leader or a fetch is in flight.
   int64_t next_deadline_mono_ms() const;
-  /// The answer to the fetch from next_fetch(), or its error. Late and repeated answers are ignored.
+  /// Processes the answer or the error of the fetch that next_fetch() returned. Late and repeated answers are
+  /// ignored.
   Step on_answer(const FetchAnswer& answer, const log::EpochCache& epochs, Now now);
   /// Gives up the fetch in flight: next_fetch() returns the position again.
   void give_up_fetch() { fetching_ = false; }

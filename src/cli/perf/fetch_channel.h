@@ -1,9 +1,9 @@
 // A connection that reads partitions, one Fetch at a time, with an incremental fetch session (KIP-227) if
 // `session` is set.
 //
-// Answers are parsed as they arrive. Only the batch headers are read (and the stamp in each batch's first
-// record, if wanted); all other bytes are dropped, long runs by the kernel itself. With `verify` every batch
-// is collected completely, and its CRC and the order of offsets are checked.
+// Answers are parsed as they arrive. Only the batch headers are read and, with `stamped`, the send time in
+// each batch's first record. All other bytes are discarded; the kernel discards long ranges without copying
+// them. With `verify` every batch is collected completely, and its CRC and the order of offsets are checked.
 #pragma once
 
 #include <string>
