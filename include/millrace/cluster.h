@@ -9,12 +9,12 @@
 // In CMake: find_package(Millrace) or add_subdirectory, then link millrace::cluster. C++20; this header needs
 // nothing but the standard library.
 //
-// What a cluster does by default: topics are created when they are used, with three replicas (fewer if there
-// are fewer brokers) of which two must have a record; acks=all means fsynced; groups form without delay.
-// Every key of Kafka's broker configuration that Millrace knows may be given in `settings`.
+// Defaults: topics are created on first use, with three replicas and min.insync.replicas=2 (fewer if there
+// are fewer brokers); acks=all waits for fsync; groups have no initial rebalance delay. `settings` accepts
+// every Kafka broker key that Millrace supports.
 //
-// Threads: the brokers have their own; no signal is delivered to them. Functions may be called from any
-// thread, one command is carried out at a time. Errors are ClusterError.
+// The brokers run on their own threads, which receive no signals. Functions may be called from any thread;
+// commands run one at a time. Errors are thrown as ClusterError.
 #pragma once
 
 #include <chrono>
@@ -35,7 +35,8 @@
 
 namespace millrace {
 
-/// No such broker, one that is not in a state for the command, a time that ran out; what() says which.
+/// Thrown if a broker does not exist, is in the wrong state for the command, or a timeout expires. what()
+/// gives the reason.
 class MILLRACE_API ClusterError : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
@@ -43,57 +44,60 @@ class MILLRACE_API ClusterError : public std::runtime_error {
 
 struct ClusterOptions {
   int brokers = 3;  // 1 to 9; their ids are 1, 2, ...
-  /// The port of broker 1, the next one for broker 2 and so on; 0: any that are free.
+  /// Broker 1 listens on `port`, broker 2 on `port` + 1, and so on. 0: free ports are chosen.
   uint16_t port = 0;
-  /// Where the data lie, kept when the cluster ends; made if it is not there. Empty: a temporary directory,
-  /// removed at the end.
+  /// The data directory; created if missing, and kept when the cluster is destroyed. If empty, a temporary
+  /// directory is used and removed at the end.
   std::string directory = {};
   /// key=value for every broker, with Kafka's names: "log.segment.bytes=1048576".
   std::vector<std::string> settings = {};
   /// How long the constructor waits for the brokers to serve.
   std::chrono::milliseconds start_timeout = std::chrono::seconds(60);
-  /// Given the lines of the brokers' log, from their threads, one at a time; empty: they say nothing.
+  /// Called with each log line of the brokers, on their threads, one call at a time. If empty, nothing is
+  /// logged.
   std::function<void(std::string_view line)> log = {};
 };
 
 class MILLRACE_API Cluster {
  public:
-  /// Starts the brokers; they serve when it returns. Throws ClusterError: a port is taken, a directory is in
-  /// use or of another cluster, a setting is wrong, it took too long.
+  /// Starts the brokers and waits until they serve requests. Throws ClusterError if a port is taken, a
+  /// directory is in use or belongs to another cluster, a setting is invalid, or start_timeout expires.
   explicit Cluster(ClusterOptions options = {});
-  /// Stops all of them, whatever their state; removes a temporary directory.
+  /// Stops all brokers, whatever their state. Removes the data directory if it is temporary.
   ~Cluster();
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  /// "127.0.0.1:20123,127.0.0.1:21345,...": of all brokers, whatever their state. A broker keeps its port.
+  /// The addresses of all brokers, running or not: "127.0.0.1:20123,127.0.0.1:21345,...". A broker keeps its
+  /// port across restarts.
   std::string bootstrap_servers() const;
   int brokers() const;
-  /// Where the data lie: broker N's in broker-N below it.
+  /// The data directory. Broker N uses the subdirectory broker-N.
   const std::string& directory() const;
 
-  /// Ends a broker at once, without any cleaning up: connections break, what was written but not synced stays
-  /// as kill -9 leaves it, nobody is told.
+  /// Ends a broker at once, as kill -9 would: connections break, written data is not synced, and the other
+  /// brokers are not notified.
   void kill(int broker);
-  /// Ends a broker cleanly: what it leads is led by others first.
+  /// Shuts a broker down cleanly, after moving its leaderships to other brokers.
   void stop(int broker);
-  /// Starts a broker that was killed or stopped, on its own data. It serves when this returns, unless it
-  /// cannot yet: most brokers must run, and it must not be isolated.
+  /// Restarts a killed or stopped broker with its existing data, and waits until it serves requests. Does not
+  /// wait if the broker is isolated or no majority of the brokers is running.
   void start(int broker, std::chrono::milliseconds timeout = std::chrono::seconds(60));
-  /// Lets a broker stand still, as SIGSTOP would: connections stay open, nothing is read or answered.
+  /// Freezes a broker, as SIGSTOP would: connections stay open, but nothing is read or answered.
   void pause(int broker);
   void resume(int broker);
-  /// From now on nothing passes between it and the other brokers, and with `clients_too` nothing between it
-  /// and clients: connections stay open and silent, new ones get no answer. Holds across kill() and start().
+  /// Blocks all traffic between this broker and the other brokers, and with `clients_too` also its clients.
+  /// Open connections stay open but silent; new ones get no answer. The isolation survives kill() and
+  /// start().
   void isolate(int broker, bool clients_too = false);
-  /// Everything passes again; what was held back arrives.
+  /// Ends the broker's isolation. Data that was held back is delivered.
   void heal(int broker);
 
-  /// Blocks until every broker that runs and is not isolated knows of the others, every partition is led by
-  /// one of them, and all replicas on them are in sync.
+  /// Blocks until all running brokers that are not isolated have each other in their metadata, every
+  /// partition is led by one of them, and all their replicas are in sync.
   void wait_until_ready(std::chrono::milliseconds timeout);
 
-  /// The broker that leads the partition; nothing if there is none or no such partition.
+  /// The broker that leads the partition; nullopt if the partition has no leader or does not exist.
   std::optional<int> leader(const std::string& topic, int partition) const;
   /// The broker that is the active controller.
   std::optional<int> controller() const;

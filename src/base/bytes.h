@@ -65,8 +65,8 @@ class Slice {
   ByteView view_;
 };
 
-/// Bytes stored elsewhere. io::FileRegion is the only kind; only `net` and the simulated network read its
-/// content.
+/// Bytes that are not in memory. The only subclass is io::FileRegion, a range of a file; only `net` and the
+/// simulated network read its content.
 struct ForeignBytes {
   virtual ~ForeignBytes() = default;
   virtual size_t size() const = 0;

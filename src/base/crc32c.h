@@ -1,4 +1,4 @@
-// CRC-32C (Castagnoli), the checksum of record batches and producer snapshots. RFC 3720 appendix B.4 vectors.
+// CRC-32C (Castagnoli), the checksum of record batches and producer snapshots. Test vectors: RFC 3720, B.4.
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,8 @@
 
 namespace millrace {
 
-/// A number with its own type. Explicit in both directions; ordered; `+`/`-` with the raw type only.
+/// A number with its own type. Conversions from and to Raw are explicit. A Raw can be added or subtracted;
+/// the difference of two values is a Raw.
 template <class Tag, class Raw>
 struct Strong {
   Raw v{};

@@ -1,8 +1,8 @@
 // Counters, gauges and histograms with Prometheus text exposition. One registry per broker, no globals.
 //
-// Each loop creates its own cell of a counter once and then only adds to it, with relaxed atomics; expose()
-// sums the cells of the same name and labels. Metrics are created during start-up, by one thread; expose()
-// may run on any thread.
+// Each event loop has its own cell (Counter object) of a counter and adds to it with relaxed atomics;
+// expose() sums the cells that have the same name and labels. Metrics are created during start-up, by one
+// thread; expose() may run on any thread.
 #pragma once
 
 #include <array>

@@ -1,6 +1,6 @@
 // An ordered map whose copies share structure: a copy costs O(1), insert and erase cost O(log n) time and new
-// nodes. The metadata Image and the state published with it use it, so that applying a change costs only as
-// much as the change. It is a treap whose priorities are a hash of the key: its shape depends only on its
+// nodes. Used for the metadata Image and other published state, so that a small change does not copy
+// everything. The map is a treap whose priorities are a hash of the key: its shape depends only on its
 // contents, not on the order of earlier changes.
 #pragma once
 

@@ -1,6 +1,6 @@
-// Faults that can be planted in a broker, to test whether the cluster simulation detects them. Only the build
+// Deliberate bugs ("plants") that test whether the cluster simulation detects a faulty broker. Only the build
 // preset `plants` contains them, and each run enables at most one. In every other build planted() is false at
-// compile time, and the faults are compiled out.
+// compile time, and the bugs are compiled out.
 #pragma once
 
 #include <cstdint>
@@ -15,7 +15,7 @@ enum class Plant : uint8_t {
   vote_without_sync,          // term and vote are written but never synced
   vote_for_stale_log,         // a vote is also granted to a candidate that lacks committed entries
   commit_old_term,            // entries of earlier terms are committed by counting replicas
-  commit_without_majority,    // entries are committed by one voter less than a majority
+  commit_without_majority,    // an entry is committed when it is one voter short of a majority
   count_observers,            // observers count towards the majority like voters
   append_acknowledged_early,  // a follower acknowledges entries before they are on disk
   keep_conflicting_entries,   // a follower keeps its own entries where the leader has others
@@ -25,7 +25,7 @@ enum class Plant : uint8_t {
   ack_before_isr,              // the leader advances the high watermark without waiting for the ISR
   ack_before_sync,             // the leader treats its written records as durable before the sync
   follower_ack_before_sync,    // the leader treats a follower's written records as durable before their sync
-  shrink_unconfirmed,          // a replica no longer counts once its removal from the ISR is proposed
+  shrink_unconfirmed,          // a replica is not waited for once its removal from the ISR is proposed
   join_isr_behind,             // any follower that fetches joins the ISR, however far behind it is
   join_isr_at_old_mark,        // a follower joins the ISR at the leader's high watermark, which may be old
   trust_old_incarnation,       // fetches with an outdated broker epoch are accepted
@@ -59,7 +59,7 @@ enum class Plant : uint8_t {
   forget_in_flight,             // of the batches before a snapshot, only each producer's last is remembered
   retention_by_oldest,          // a segment is deleted when its first batch is older than retention.ms
   retention_below_limit,        // segments are deleted until less than retention.bytes is left
-  skip_equal_timestamp,         // a lookup by timestamp skips segments whose greatest timestamp equals it
+  skip_equal_timestamp,         // a lookup of timestamp T skips segments whose greatest timestamp is T
   compact_uncommitted,          // compaction replaces committed records with uncommitted ones
   forget_deleted_keys,          // a tombstone does not remove the value before it
   tombstones_go_at_once,        // the first compaction removes tombstones

@@ -5,8 +5,8 @@
 
 namespace millrace {
 
-/// Both clocks at one moment. `mono_ms` orders deadlines and never jumps; `wall_ms` (Unix epoch, UTC) stamps
-/// records and ages segments.
+/// Both clocks at one moment. `mono_ms` never jumps and is used for deadlines; `wall_ms` (Unix epoch, UTC) is
+/// used for record timestamps and the age of segments.
 struct Now {
   int64_t mono_ms = 0;
   int64_t wall_ms = 0;

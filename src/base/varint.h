@@ -39,8 +39,8 @@ inline size_t encode_varint(uint64_t u, uint8_t* out) {
   return n;
 }
 
-/// Reads a varint of at most `max_bytes`; returns the bytes used, 0 if truncated, overlong or out of range of
-/// 32 bits (max_bytes == kMaxVarint32) or 64 bits.
+/// Reads a varint of at most `max_bytes` and returns its length. Returns 0 if the varint is truncated, is too
+/// long, or does not fit in 32 bits (max_bytes == kMaxVarint32) or 64 bits.
 inline size_t decode_varint(ByteView in, size_t max_bytes, uint64_t& out) {
   uint64_t u = 0;
   for (size_t i = 0; i < max_bytes && i < in.size(); ++i) {

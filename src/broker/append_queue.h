@@ -1,11 +1,11 @@
 // Decides when each produced batch of one loop is appended. This is the only place where a batch waits before
 // its append:
 //
-//   held       The partition cannot append now: its log is at rest and must be opened, its leadership is
-//              moving to another broker, or its log to another directory. The batch is copied, and is
+//   held       The partition cannot append now: its log must be opened first, its leadership is moving to
+//              another broker, or its log is moving to another directory. The batch is copied, and is
 //              validated and appended when the partition is ready.
-//   collected  The batch is small. It is appended at the end of the tick, in one write with the other batches
-//              for its partition (broker/tick_appends.h).
+//   collected  The batch is small. It is appended at the end of the loop's current iteration (the "tick"), in
+//              one write with the other batches for its partition (broker/tick_appends.h).
 //
 // Any other batch is appended at once. The batches for one partition keep their order. A request is then
 // answered, or becomes a PendingProduce if its reply has to wait. Used only on its loop.
@@ -40,14 +40,14 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   struct Request {
     Produce produce;
     std::vector<Held> held{};
-    bool collected = false;  // at least one of its batches
+    bool collected = false;  // at least one of its batches was collected
   };
   struct Ticket {
     size_t request = 0;  // position in requests_
     ProducedBatch batch;
   };
 
-  // For a batch of the last request in requests_.
+  // add() and collect() handle a batch of the last request in requests_.
   void add(const meta::Topic* known, int32_t index, const wire::Records& records, Now now);
   void collect(const Uuid& topic, int32_t index, const AcceptedBatch& batch);
 

@@ -1,6 +1,6 @@
-// The operations that the client may perform on a resource, in the form that describing responses use: one
-// bit for each of Kafka's AclOperation numbers (KIP-430). There is no authorizer, so these are all operations
-// that the resource supports.
+// The operations that the client may perform on a resource, as Metadata and Describe* responses report them:
+// one bit for each of Kafka's AclOperation numbers (KIP-430). There is no authorizer, so every operation that
+// the resource supports is allowed.
 #pragma once
 
 #include <cstdint>

@@ -56,7 +56,7 @@ class Broker {
   /// Empty until the cluster is known.
   const std::string& cluster_id() const;
 
-  // For broker/dispatcher.h and broker/internal_service.h, which bring the requests.
+  // For broker/dispatcher.h and broker/internal_service.h, which pass incoming requests to these parts.
   LoopState& loop_state(size_t loop_index);
   Quorum& quorum() { return *quorum_; }
   ControllerChannel& controller() { return *controller_; }
@@ -91,7 +91,8 @@ class Broker {
   void on_registered(BrokerEpoch epoch, bool first);
   void started(Status status);
 
-  /// A file operation at `path` failed for good. From any thread, possibly with locks held.
+  /// Called when a file operation at `path` has failed permanently. From any thread, possibly with locks
+  /// held.
   void on_storage_failure(const std::string& path, const Error& error);
   void take_offline(const std::string& directory);
 

@@ -34,7 +34,7 @@ struct BrokerEnvironment {
   const io::Host* host = nullptr;
   MetricsRegistry* metrics = nullptr;
   Trace trace;
-  TraceLevels* trace_levels = nullptr;  // levels of the lines of `trace`; null: fixed
+  TraceLevels* trace_levels = nullptr;  // the adjustable log levels of `trace`; null: they cannot change
   /// Called once, on the control loop, when every data directory has failed. The broker then serves nothing
   /// and the process should end.
   std::function<void()> on_all_directories_failed;
@@ -43,8 +43,8 @@ struct BrokerEnvironment {
 /// Sizes that have no configuration key; tests use a small metadata log.
 struct MetadataLogSizes {
   size_t snapshot_every_bytes = size_t{20} << 20;
-  int64_t trailing_entries = 1000;        // entries that stay in the log behind a snapshot
-  size_t snapshot_chunk_bytes = 1 << 20;  // of a snapshot, in one message
+  int64_t trailing_entries = 1000;        // entries kept in the log although a snapshot covers them
+  size_t snapshot_chunk_bytes = 1 << 20;  // maximum bytes of a snapshot in one message
 };
 
 struct BrokerConfig {
@@ -57,9 +57,9 @@ struct BrokerConfig {
   std::vector<io::Endpoint> bootstrap;      // controller.quorum.bootstrap.servers
   std::optional<meta::Endpoint> internal;   // where other nodes reach this one
   int64_t election_timeout_ms = 1000;
-  size_t metadata_append_bytes = 1 << 20;  // metadata log entries in one message
+  size_t metadata_append_bytes = 1 << 20;  // maximum bytes of metadata log entries in one message
   bool is_broker = true;                   // registers and hosts partitions
-  bool is_controller = true;               // may found a metadata quorum
+  bool is_controller = true;               // may create a new metadata quorum
   std::optional<std::string> rack;
   std::shared_ptr<const meta::ConfigValues>
       settings;  // from the properties file, for DescribeConfigs and defaults
@@ -73,7 +73,7 @@ struct BrokerConfig {
   bool has_peers() const { return internal.has_value(); }
   /// The value of a broker key that is in force: from `image`, else from `settings`, else the default.
   std::optional<std::string> setting(const meta::Image& image, std::string_view key) const;
-  /// The same, for keys that always have a value of that type.
+  /// Like setting(), for keys that always have a boolean or an integer value.
   bool setting_bool(const meta::Image& image, std::string_view key) const;
   int64_t setting_int(const meta::Image& image, std::string_view key) const;
 };

@@ -26,21 +26,22 @@ class BrokerServer {
     link::ConnectionLimits limits{};
     size_t connections_max = 0;                     // on each data loop
     size_t internal_connections_max = 0;            // on the control loop
-    link::RequestMemory* request_memory = nullptr;  // limits what the requests of clients use
+    link::RequestMemory* request_memory = nullptr;  // limits the memory of client requests
     std::function<io::Loop&()> next_loop;           // the data loop of the next new connection
-    Trace trace{};                                  // of the connections
+    Trace trace{};                                  // logger for the connections
   };
 
   BrokerServer(BrokerEnvironment environment, Options options);
   BrokerServer(const BrokerServer&) = delete;
   BrokerServer& operator=(const BrokerServer&) = delete;
 
-  /// Accepts clients; their connections wait until serve(). Can be called before make_broker(), whose
-  /// configuration has the ports. Errors: those of io::Network::listen().
+  /// Accepts clients; their connections wait until serve(). May be called before make_broker(), so that the
+  /// bound ports can go into the broker's configuration. Errors: those of io::Network::listen().
   Status listen(const std::string& listener, const io::Endpoint& at);
   /// Creates the broker and does not start it. Call it once.
   void make_broker(BrokerConfig config);
-  /// Accepts other nodes, and serves them at once: together they form the quorum. After make_broker().
+  /// Accepts other nodes and serves them without waiting for serve(), because the broker's start needs the
+  /// metadata quorum. Call it after make_broker().
   Status listen_internal(const std::string& listener, const io::Endpoint& at);
   /// Serves the clients, also those that are connected already. Call it once, when the broker has started.
   void serve();
@@ -49,10 +50,10 @@ class BrokerServer {
   /// After make_broker().
   Broker& broker() { return *broker_; }
   const Broker& broker() const { return *broker_; }
-  /// The address of a listener, counted in the order in which they were opened.
+  /// The bound address of a listener. Listeners are numbered from 0 in the order in which they were opened.
   io::Endpoint bound(size_t listener) const { return listeners_[listener]->bound(); }
 
-  // For the end, in this order. Broker::stop() comes after the closing of all connections.
+  // The steps of the shutdown, in order. Call Broker::stop() after all connections are closed.
   void close_listeners() { listeners_.clear(); }
   /// Closes the connections of one data loop, on that loop.
   void close_connections(size_t loop_index) { connections_[loop_index]->close_all(true); }
@@ -75,7 +76,7 @@ class BrokerServer {
   std::vector<std::unique_ptr<link::ConnectionSet>> connections_;  // one per data loop
   std::unique_ptr<link::ConnectionSet> internal_connections_;      // private APIs, on the control loop
   std::vector<std::unique_ptr<io::Listener>> listeners_;
-  std::vector<std::deque<Held>> early_;  // one per data loop, until serve()
+  std::vector<std::deque<Held>> early_;  // for each data loop, the connections that wait for serve()
   std::atomic<bool> serving_{false};
 };
 

@@ -1,8 +1,8 @@
-// Decides which compacted log is cleaned, and when. It looks every log.cleaner.backoff.ms, and soon after a
-// compacted log has closed a segment. It takes the log with the highest dirty ratio among those that exceed
-// their limit or are overdue, and runs at most log.cleaner.threads compactions, in bounded steps on the
-// disk's thread pool. A log whose content is damaged is set aside with the reason and never rewritten; the
-// others are still cleaned.
+// Decides which compacted log is cleaned, and when. The cleaner checks the logs every log.cleaner.backoff.ms,
+// and soon after a compacted log has closed a segment. Among the logs that exceed min.cleanable.dirty.ratio
+// or are overdue, it takes the one with the highest dirty ratio. At most log.cleaner.threads compactions
+// ("runs") are active, in bounded steps on the disk's thread pool. A damaged log is "set aside": the reason
+// is recorded, and the log is never rewritten. The other logs are still cleaned.
 //
 // Used on the control loop; everything that blocks runs on the pool.
 #pragma once
@@ -28,9 +28,9 @@ namespace millrace::broker {
 struct CleanerSettings {
   bool enable = true;
   size_t threads = 1;
-  size_t map_bytes = 128u << 20;  // all runs together
+  size_t map_bytes = 128u << 20;  // size of the offset maps of all runs together
   double map_load_factor = 0.9;
-  size_t read_bytes = 512u << 10;  // all runs together
+  size_t read_bytes = 512u << 10;  // size of the read buffers of all runs together
   double bytes_per_second_max = 1e300;
   int64_t backoff_ms = 15'000;
 };
@@ -52,9 +52,9 @@ class Cleaner {
 
   explicit Cleaner(Environment environment);
 
-  /// Starts the timer; the first look comes after one backoff. Call once.
+  /// Starts the timer; the logs are first checked after log.cleaner.backoff.ms. Call once.
   void start();
-  /// Looks at once, because there may be something to clean. Call after start().
+  /// Checks the logs now, without waiting for the timer. Call after start().
   void look_now() { look(true); }
   /// Starts no more steps; `done` runs when the last one is finished. If the partitions were stopped before,
   /// their runs end at the next step.
@@ -72,8 +72,8 @@ class Cleaner {
 
   void arm();
   struct Search;
-  /// `settle`: closed segments that must be synced before they can be cleaned get a checkpoint, and there is
-  /// another look after it.
+  /// Searches for logs to clean. With `settle`, closed segments that cannot be cleaned until they are synced
+  /// get a checkpoint, and the search is repeated later.
   void look(bool settle);
   void on_looked(Search& search);
   void step(const std::shared_ptr<Run>& run);

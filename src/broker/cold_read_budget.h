@@ -1,5 +1,5 @@
-// Limits the bytes that cold reads of one broker hold in memory at a time, from the read until the reply is
-// sent. Shared by all loops; a share is given back when it is destroyed.
+// Limits the memory of a broker's cold reads: reads of records that are not in the page cache. Each read
+// holds a Share of the budget until its reply is sent; destroying the Share releases it. Used by all loops.
 #pragma once
 
 #include <atomic>
@@ -29,7 +29,7 @@ class ColdReadBudget {
     ~Share() { resize(0); }
     explicit operator bool() const { return budget_ != nullptr; }
 
-    /// Sets the share to what was really needed: less, or more (one large batch).
+    /// Sets the share to the size actually read. One large batch can make that more than was reserved.
     void resize(size_t bytes) {
       if (budget_ == nullptr) return;
       budget_->used_.fetch_add(bytes, std::memory_order_relaxed);
@@ -57,7 +57,8 @@ class ColdReadBudget {
     size_t bytes_ = 0;
   };
 
-  /// Returns no share (false) if that would exceed the limit. A read is always allowed if it is the only one.
+  /// Reserves `bytes`. Returns an empty share (false) if they would exceed the limit, unless nothing else is
+  /// reserved.
   static Share take(const std::shared_ptr<ColdReadBudget>& budget, size_t bytes) {
     size_t used = budget->used_.load(std::memory_order_relaxed);
     do {

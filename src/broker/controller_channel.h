@@ -15,7 +15,8 @@ class Quorum;
 
 class ControllerChannel {
  public:
-  /// How long an answer of another node waits until the metadata that it is based on are published here.
+  /// The longest time that a remote controller's answer is held until this node has published the metadata
+  /// that the answer is based on.
   static constexpr int64_t kSeenTimeoutMs = 5'000;
 
   ControllerChannel(io::Loop& loop, BrokerId self, Peers& peers, MetadataLedger& metadata,
@@ -62,7 +63,7 @@ class ControllerChannel {
   /// of a broker that has no epoch yet: it waits for that without a time limit.
   void heartbeat(control::BrokerHeartbeat request,
                  std::function<void(Result<control::BrokerHeartbeatReply>)> done);
-  /// What the controller had committed at its latest answer.
+  /// The controller's committed index in the metadata log, as of its latest answer.
   LogIndex answered_at() const { return answered_at_; }
   /// Requests for another node fail from now on.
   void begin_stop() { stopping_ = true; }

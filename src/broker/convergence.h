@@ -1,5 +1,6 @@
-// Tracks how far each broker has published the metadata log, so that a change is answered only when a client
-// may ask any broker about it. Used by the node that leads the metadata log; runs on the control loop.
+// Tracks how far each broker has published the metadata log (made it visible to clients). The response to a
+// metadata change waits for that, so the client then sees the change on every broker. Used by the node that
+// leads the metadata log; runs on the control loop.
 #pragma once
 
 #include <functional>
@@ -27,8 +28,8 @@ class Convergence {
 
   Convergence(const io::Clock& clock, Ask ask) : clock_(clock), ask_(std::move(ask)) {}
 
-  /// Calls `f` once: when each of `brokers` has published entry `index`, or has not confirmed it in time. At
-  /// once if all of them are known to have it.
+  /// Calls `f` once, when each of `brokers` has published entry `index` or has not confirmed it in time. The
+  /// call is immediate if all of them are known to have published the entry.
   void when_published(LogIndex index, const std::vector<BrokerId>& brokers, std::function<void()> f);
 
  private:

@@ -91,8 +91,8 @@ class DataDirectories {
   const std::vector<std::shared_ptr<partition::DirectoryState>>& states() const { return states_; }
   /// The state of the directory that holds `path`, or null. Any thread, after open().
   std::shared_ptr<partition::DirectoryState> state_of(const std::string& path) const;
-  /// Ok if a new partition can be placed: one directory accepts writes. Otherwise kafka_storage_error with
-  /// the reason. Any thread, after open().
+  /// Ok if at least one directory accepts writes, so that a new partition can be placed. Otherwise
+  /// kafka_storage_error with the reason. Any thread, after open().
   Status may_place() const;
 
   /// The commit file of a directory; null if the directory could not be opened.

@@ -20,11 +20,11 @@ class DirectoryReports {
   DirectoryReports(io::Loop& loop, Ask ask) : loop_(loop), ask_(std::move(ask)) {}
   ~DirectoryReports() { *alive_ = false; }
 
-  /// Records the replica's directory for the next report. Call it if the image has another directory, or
-  /// none.
+  /// Records the replica's directory for the next report. Call it if the metadata lists a different directory
+  /// for the replica, or none.
   void note(const control::PartitionKey& partition, const Uuid& directory) { untold_[partition] = directory; }
-  /// Sends the recorded directories as this registration, in several requests if needed; after a failure it
-  /// tries again.
+  /// Sends the recorded directories with this broker id and epoch, in several requests if needed. Failed
+  /// requests are retried.
   void send(BrokerId self, BrokerEpoch epoch);
   void stop() { *alive_ = false; }
 

@@ -2,9 +2,9 @@
 // run on the disk's thread pool, one round at a time.
 //
 // Each round reads the free bytes of every directory and compares them with the floor
-// (log.dirs.free.bytes.min). When a directory falls below it, on_low is called, and again every few seconds
-// while that lasts, so that retention frees space at once. Both changes, below the floor and back, are
-// logged.
+// (log.dirs.free.bytes.min). While a directory is below the floor, on_low is called every few seconds, so
+// that retention frees space at once. A line is logged when a directory falls below the floor and when it
+// recovers.
 #pragma once
 
 #include <functional>
@@ -21,7 +21,8 @@
 
 namespace millrace::broker {
 
-/// The bytes to keep free on a volume of `total` bytes. `setting`: -1 the smaller of 1 GiB and 5 %, 0 none.
+/// The bytes to keep free on a volume of `total` bytes. A `setting` of -1 means the smaller of 1 GiB and 5 %
+/// of the volume; 0 means no floor.
 uint64_t free_bytes_floor(int64_t setting, uint64_t total);
 
 class DiskWatch {
@@ -68,7 +69,7 @@ class DiskWatch {
   std::shared_ptr<bool> running_ = std::make_shared<bool>(false);
 };
 
-/// Free, total and floor bytes and the state of each directory.
+/// Registers metrics for each directory: its state, and its free, total and floor bytes.
 void register_directory_metrics(MetricsRegistry& metrics,
                                 std::function<std::vector<DiskWatch::State>()> directories);
 

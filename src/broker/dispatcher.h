@@ -29,9 +29,9 @@ class Dispatcher final : public link::Service {
 /// megabytes.
 inline constexpr size_t kForwardBytesMax = size_t{8} << 20;
 
-/// Runs a request that another node forwarded, on `state`'s loop: the handler is the same, and `sink` gets
-/// the body of the response. If the request is of a kind that is not forwarded, cannot be decoded or has a
-/// version that is not served, the sink is dropped.
+/// Runs a request that another node forwarded, with its usual handler, on `state`'s loop. `sink` gets the
+/// body of the response. The sink is dropped if the request is of a kind that is not forwarded, cannot be
+/// decoded or has a version that is not served.
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink);
 
 /// Whether the API has a handler; ApiVersions advertises only those.

@@ -1,6 +1,6 @@
-// Waits until partitions have committed what their logs hold. Records that were acknowledged with acks=1 are
-// synced, and fetched by the other replicas, a moment later: a request that is answered from the high
-// watermark would miss them. The wait has a deadline. Runs on the loop of its request.
+// Waits until the high watermarks of partitions reach their current log ends. Records produced with acks=1
+// are acknowledged shortly before they are committed, so a request that is answered from the high watermark
+// would miss them. The wait has a deadline. Runs on the loop of its request.
 #pragma once
 
 #include <cstdint>
@@ -18,9 +18,9 @@ class EndWait final : public partition::DataWaiter, public std::enable_shared_fr
   EndWait(SharedCall call, int64_t deadline_mono_ms, std::function<void()> done)
       : call_(std::move(call)), deadline_ms_(deadline_mono_ms), done_(std::move(done)) {}
 
-  /// Starts the missing syncs, all at the end of this tick, and calls `done` once: when every high watermark
+  /// Starts the needed syncs at the end of this loop iteration. Calls `done` once: when every high watermark
   /// has reached the present log end or cannot reach it (another broker leads, the ISR is too small), at the
-  /// deadline, or when the client has disconnected. At once if there is nothing to wait for.
+  /// deadline, or when the client has disconnected. The call is immediate if there is nothing to wait for.
   void start(const std::vector<PartitionRef>& partitions);
 
   io::Loop& loop() override { return call_->loop(); }
@@ -32,7 +32,7 @@ class EndWait final : public partition::DataWaiter, public std::enable_shared_fr
     Offset end;
     partition::DataWatches::Id watch = 0;  // 0: the wait is over
   };
-  /// Whether the high watermark is below `end` and can still reach it. Lowers `end` if the log was cut.
+  /// Whether the high watermark is below `end` and can still reach it. Lowers `end` after a log truncation.
   bool advances_to(const partition::Partition& partition, Offset& end) const;
   void look_at(Awaited& awaited);
   void arm_timer();

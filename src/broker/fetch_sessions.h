@@ -3,9 +3,9 @@
 // No clock is used: the time is a parameter. If a session is not found (it was evicted, or the client came
 // back on another loop), the client has to send one full fetch.
 //
-// A replica's session watches its partitions for as long as it lasts. The next answer only looks at
-// partitions that the request names, that changed since the last answer, or that had something left then.
-// Partitions without changes cost nothing, however many there are.
+// A follower's session watches its partitions for changes. An answer examines only the partitions that the
+// request names, that changed since the last answer, or that still had something to send after it. Partitions
+// without changes cost nothing, however many there are.
 #pragma once
 
 #include <cstdint>
@@ -27,10 +27,10 @@ namespace millrace::broker {
 
 struct FetchSession {
   struct Partition {
-    std::string topic;  // below version 13
+    std::string topic;  // used below Fetch version 13
     Uuid topic_id;
     wire::FetchRequest::FetchPartition asked;
-    // What the last answer contained; unset: nothing.
+    // The values last sent for this partition; unset if none was sent yet.
     std::optional<int64_t> high_watermark;
     std::optional<int64_t> log_start;
     bool had_error = false;
@@ -80,7 +80,7 @@ class FetchSessions {
     size_t slots = 1'000;           // max.incremental.fetch.session.cache.slots, of this loop
     int64_t eviction_ms = 120'000;  // min.incremental.fetch.session.eviction.ms
   };
-  /// What a request means. Without a session the request is a full fetch, and nothing is kept.
+  /// The result of open(). If `session` is null, the request is a full fetch and no state is kept.
   struct Opened {
     /// fetch_session_id_not_found, invalid_fetch_session_epoch, fetch_session_topic_id_error.
     ErrorCode error = ErrorCode::none;

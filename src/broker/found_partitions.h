@@ -24,7 +24,7 @@ struct OpenPlan;
 
 class FoundPartitions {
  public:
-  /// A copy that was unfinished when the broker ended.
+  /// A replica's copy for a move between data directories, left unfinished when the broker last stopped.
   struct FutureCopy {
     log::TopicPartition key;
     size_t directory = 0;
@@ -46,16 +46,17 @@ class FoundPartitions {
 
   /// Adds the contents of the data directory at position `index` in log.dirs. Blocking.
   void add(size_t index, const log::DirectoryListing& listing);
-  /// Call it after the last add(): complete copies that did not replace their original become leftovers.
-  /// Blocking.
+  /// A move between data directories may have completed its copy without replacing the original. Such copies
+  /// are marked for removal (take_leftovers()). Call it after the last add(). Blocking.
   void drop_unconfirmed_copies();
 
   /// Corrects a topic id that was read with a flipped bit; opening the partition writes it again.
   void recognise(const log::TopicPartition& key, const Uuid& topic_id);
   /// Whether a directory of this name belongs to another topic.
   bool holds_another(const log::TopicPartition& key, const Uuid& topic_id) const;
-  /// Chooses among the directories with this partition name; the others are added to plan.stale. If two may
-  /// hold the partition's records, it is damaged: the result is true if `expendable`, else the error corrupt.
+  /// Chooses among the directories with this partition name; the others are added to plan.stale. Normally
+  /// returns false. If two may hold the partition's records, the partition is damaged: the result is then
+  /// true if `expendable` (other replicas have the data), else the error corrupt.
   Result<bool> choose_directory(const log::TopicPartition& key, const Uuid& topic_id, bool expendable,
                                 OpenPlan& plan);
   /// Adds the chosen directory to plan.stale, too.
@@ -90,7 +91,7 @@ class FoundPartitions {
     std::optional<Uuid> topic_id;
     bool claimed = false;
     bool metadata_torn = false;
-    // No segment has a byte. Only determined if another directory has a partition of the same name.
+    // All segments are empty. Only determined if another directory has a partition of the same name.
     bool empty = false;
   };
   bool has_no_record(const std::string& path) const;
@@ -106,7 +107,7 @@ class FoundPartitions {
   std::multimap<log::TopicPartition, Found> rivals_;
   std::vector<std::string> leftovers_;
   std::vector<FutureCopy> future_copies_;
-  std::set<log::CommitKey> being_deleted_;  // at the last stop; their directories are in leftovers_
+  std::set<log::CommitKey> being_deleted_;  // deletions that the last stop interrupted; see leftovers_
 };
 
 }  // namespace millrace::broker

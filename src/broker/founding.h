@@ -1,11 +1,15 @@
 // How a node with an empty directory gets into a metadata quorum, without a format step.
 //
-// If there is only one configured voter, it founds a cluster alone; so does a controller whose bootstrap
-// servers are all itself. One of several configured voters asks all the others, and founds only if every one
-// of them answers that its directory is empty, too; the quorum then consists of these directories. If the
-// directory of a configured voter is empty while another voter's is not, the node has lost its vote: it
-// follows, and does not vote until it is replaced. Any other node follows the quorum that a founded node
-// describes. Runs on the control loop.
+// A node either creates ("founds") a new quorum or follows an existing one:
+// - The only configured voter founds a quorum alone. So does a controller that is its own only bootstrap
+//   server.
+// - One of several configured voters queries all the others. It founds a quorum only if they all report an
+//   empty directory, too. The quorum records the id of each voter's directory.
+// - A voter that the existing quorum lists with another directory id has lost its data. It follows, and does
+//   not vote until the operator runs `millrace cluster replace`.
+// - Any other node follows the quorum that an existing member reports.
+//
+// Runs on the control loop.
 #pragma once
 
 #include <functional>
@@ -28,9 +32,9 @@ class QuorumFounding {
  public:
   struct Params {
     BrokerId self;
-    Uuid directory;           // that holds the metadata log
+    Uuid directory;           // id of the data directory that holds the metadata log
     Uuid configured_cluster;  // zero: none
-    Uuid proposed_cluster;    // the id of a cluster that is founded here
+    Uuid proposed_cluster;    // the cluster id to use if this node founds the quorum
     std::vector<ledger::NodeAddress> voters;
     std::vector<io::Endpoint> bootstrap;
     bool may_found = true;  // this node is a controller
@@ -44,7 +48,7 @@ class QuorumFounding {
   /// Writes nothing to disk.
   void begin(Found found);
   void stop();
-  /// This node's directory is a durable part of that quorum: hello() reports it from now on.
+  /// Call it when this node's membership in the quorum is stored on disk. hello() then reports `founding`.
   void settled(ledger::Founding founding) { settled_ = std::move(founding); }
   ledger::HelloReply hello(BrokerId leader) const;
 

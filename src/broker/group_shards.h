@@ -1,6 +1,6 @@
-// The group coordinators of this broker: one runner for each partition of __consumer_offsets that it leads,
-// each on its own loop. The hash of the group id selects the runner. Requests and answers are posted between
-// the loops.
+// The group coordinators of this broker. Each partition of __consumer_offsets that it leads has a runner,
+// which drives the coordinator's state machine on one loop. The hash of the group id selects the runner.
+// Requests and answers are posted between the loops.
 #pragma once
 
 #include <memory>
@@ -28,8 +28,9 @@ struct GroupShards {
   std::vector<std::shared_ptr<GroupRunner>> by_partition;  // null where another broker coordinates
   std::vector<LeaderEpoch> epochs;                         // the leader epoch in which each was started
 
-  /// The runner that can continue with a newer image; null: start a new one. A runner never continues in
-  /// another epoch: another broker may have led in between, even if no image shows it.
+  /// Returns the partition's runner if it can continue after a metadata change, or null if a new one is
+  /// needed. A new leader epoch always needs a new runner: another broker may have led in between, even if no
+  /// metadata image shows it.
   std::shared_ptr<GroupRunner> kept(size_t number, const PartitionRef& partition, LeaderEpoch epoch) const {
     if (number >= by_partition.size() || !by_partition[number] || epochs[number] != epoch) return nullptr;
     return &by_partition[number]->partition() == partition.get() ? by_partition[number] : nullptr;

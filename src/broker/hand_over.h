@@ -18,13 +18,13 @@ class HandOver {
   HandOver(io::Loop& loop, const io::Clock& clock) : loop_(loop), clock_(clock) {}
   ~HandOver() { stop(); }
 
-  /// From now on producers of those `partitions` that this broker leads and that have other replicas wait.
-  /// `then` is called when everything that was appended is committed, or after a fraction of a second.
+  /// Starts to hold back produce requests for those `partitions` that this broker leads and that have other
+  /// replicas. `then` is called when all appended records are committed, or after a fraction of a second.
   void begin(const std::vector<PartitionRef>& partitions, std::function<void()> then);
   /// Call it when a new view is published: producers of partitions that have another leader now stop waiting
   /// and are refused.
   void on_published();
-  /// All producers that still wait continue: nothing is handed over any more, or it takes too long.
+  /// Releases all producers that still wait. Called when the hand-over has ended or takes too long.
   void end();
   /// Cancels the timers and calls end().
   void stop();

@@ -1,6 +1,6 @@
-// Everything of the broker that a handler may use, apart from the state of its own loop; Call::broker()
-// returns it. Unless a comment says otherwise, the functions may be called from any loop: those that need the
-// control loop post their work there, and run `done` on `home`.
+// The parts of the broker that a handler may use, apart from the state of its own loop. Call::broker()
+// returns this object. Unless a comment says otherwise, the functions may be called from any loop: those that
+// need the control loop post their work there, and run `done` on the loop `home`.
 #pragma once
 
 #include <functional>
@@ -46,18 +46,18 @@ class HandlerContext {
   partition::Lease& lease() { return lease_; }
 
   // Fetches.
-  /// Limit of the bytes that fetches hold in memory from cold reads. Replicas have a limit of their own, so
-  /// that they do not wait for slow consumers.
+  /// Limits the memory that fetches use for cold reads (records that are not in the page cache). Replicas
+  /// have a limit of their own, so that they do not wait for slow consumers.
   const std::shared_ptr<ColdReadBudget>& cold_reads(bool of_replica) const {
     return of_replica ? replicas_cold_reads_ : cold_reads_;
   }
-  /// For small reads of consumers when cold_reads() has no room left.
+  /// A reserve for small reads of consumers, used when cold_reads() is exhausted.
   const std::shared_ptr<ColdReadBudget>& last_cold_reads() const { return last_cold_reads_; }
   /// Limits what throttled replicas fetch from this broker.
   partition::ReplicationThrottle& leader_throttle() { return *leader_throttle_; }
   /// max.incremental.fetch.session.cache.slots.
   int64_t fetch_session_slots() const { return fetch_session_slots_; }
-  /// The leader of `partition` has an ISR change to propose to the controller.
+  /// Call it when the leader of `partition` has an ISR change to propose to the controller.
   void on_isr_proposal(const PartitionRef& partition);
 
   // The controller and the metadata quorum.
@@ -78,7 +78,7 @@ class HandlerContext {
   // Data directories.
   /// Asks for the checkpoints to be written soon.
   void request_checkpoint();
-  /// On the control loop, except for the functions that allow any thread.
+  /// Use the result only on the control loop, except for its functions that are marked "any thread".
   const PartitionHost& host() const { return host_; }
   /// On the control loop.
   const ReplicaMoves& moves() const { return moves_; }

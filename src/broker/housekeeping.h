@@ -1,6 +1,6 @@
-// What a broker does with its logs without a request: retention, checkpoints, compaction, the scrub, watching
-// the free space, and repeating work that could not be done earlier. Runs on the control loop; everything
-// that blocks runs on the disk's thread pool.
+// A broker's background work on its logs: retention, checkpoints, compaction, the scrub (a search for damaged
+// segments), watching the free space, and retrying work that could not be done earlier. Runs on the control
+// loop; everything that blocks runs on the disk's thread pool.
 #pragma once
 
 #include <functional>

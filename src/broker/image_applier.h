@@ -27,9 +27,9 @@ class ViewPublisher;
 class ImageApplier {
  public:
   struct Events {
-    /// The work on this image begins.
+    /// Called when the work on an image begins.
     std::function<void(const meta::Image&)> on_begin;
-    /// Its view is published. `topics`: those that were changed or deleted.
+    /// Called when the image's view is published. `topics`: the topics that were changed or deleted.
     std::function<void(const std::vector<Uuid>& topics)> on_applied;
   };
 
@@ -41,11 +41,12 @@ class ImageApplier {
   /// been posted to every loop.
   void on_committed(std::shared_ptr<const meta::Image> image, meta::Delta delta,
                     std::function<void()> published);
-  /// Tries again to open partitions for which there was no space, or which start again from empty.
+  /// Tries again to open partitions that lacked disk space, or whose damaged log is replaced by an empty one.
   void retry_unopened();
   /// Call it when a replica has moved to another data directory.
   void on_moved(const partition::Partition& partition);
-  /// No change begins while ReplicaMoves::exchanging(). Call this when the exchange has ended.
+  /// No change begins while a moved replica switches to its new directory (ReplicaMoves::exchanging()). Call
+  /// this when the switch has ended.
   void resume() {
     if (!changing_) next_change();
   }
@@ -55,8 +56,8 @@ class ImageApplier {
 
   /// Whether partitions are being opened, removed or given a role.
   bool changing() const { return changing_; }
-  /// Whether it is known which partitions belong here: the broker is registered, and no topic or change
-  /// waits.
+  /// Whether the set of hosted partitions is up to date: the broker is registered, no change is running, and
+  /// no topic still waits for its leader and follower roles.
   bool settled() const;
   /// Whether a topic was deleted since the last call.
   bool take_partitions_gone() { return std::exchange(partitions_gone_, false); }
@@ -98,7 +99,7 @@ class ImageApplier {
   bool changing_ = false;
   std::set<Uuid> withheld_;  // topics whose roles wait for the registration
   bool strays_reported_ = false;
-  // Partitions that could not be opened for lack of space, or were put aside; tried again.
+  // Partitions for retry_unopened(): they lacked disk space, or their damaged log was renamed ("put aside").
   std::map<Uuid, std::set<int32_t>> unopened_;
   bool partitions_gone_ = false;
   std::function<void()> stop_wanted_;  // continues stop() after the running change

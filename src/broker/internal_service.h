@@ -1,7 +1,8 @@
 // Answers the other nodes of the cluster on the internal listener, private APIs 20000-20099: Raft messages,
-// hello, join, requests to the controller. These connections run on the control loop, so that a busy data
-// loop or a slow disk does not cost the leadership of the metadata log. Replication (Kafka's Fetch) uses the
-// same listener and is served by the data loops.
+// requests to find (hello) and join the metadata quorum, and requests to the controller. These connections
+// run on the control loop, so that a busy data loop or a slow disk does not make this node lose the
+// leadership of the metadata log. Replication (Kafka's Fetch) uses the same listener and is served by the
+// data loops.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
-// The response to a request that the partition's leader should have got names the leader and its address
-// (KIP-951), so that the client need not ask for metadata first.
+// If a request reaches a broker that does not lead the partition, the response names the leader and its
+// address (KIP-951), so that the client need not ask for metadata first.
 #pragma once
 
 #include <algorithm>
@@ -18,7 +18,7 @@ void hint_leader(const meta::Image& image, BrokerId self, std::string_view liste
   if (error != ErrorCode::not_leader_or_follower && error != ErrorCode::fenced_leader_epoch) return;
   if (topic == nullptr || number < 0 || static_cast<size_t>(number) >= topic->partitions.size()) return;
   const meta::Partition& p = topic->partitions[static_cast<size_t>(number)];
-  if (p.leader == self) return;  // it refused: the new leader is not known here
+  if (p.leader == self) return;  // the local metadata does not show the new leader yet
   partition.current_leader.leader_id = p.leader.v;
   partition.current_leader.leader_epoch = p.leader_epoch.v;
   const auto known = [&](const auto& e) { return e.node_id == p.leader.v; };

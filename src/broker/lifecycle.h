@@ -24,21 +24,21 @@ namespace millrace::broker {
 
 class Lifecycle {
  public:
-  /// What it needs from the broker; all of it is called on the control loop.
+  /// Callbacks into the rest of the broker; all are called on the control loop.
   struct Links {
     std::function<void(control::RegisterBroker, std::function<void(Result<control::RegisterBrokerReply>)>)>
         register_broker;
     std::function<void(control::BrokerHeartbeat, std::function<void(Result<control::BrokerHeartbeatReply>)>)>
         heartbeat;
-    /// The content of a registration that is sent now.
+    /// Builds a registration request from the broker's current state.
     std::function<control::RegisterBroker()> registration;
     std::function<LogIndex()> published;
     std::function<std::vector<Uuid>()> offline_log_dirs;
     /// Replicas that were found damaged while they served.
     std::function<std::vector<control::DamagedReplica>()> damaged;
     std::function<int64_t()> interval_ms;  // broker.heartbeat.interval.ms
-    /// The controller answered a request that was sent at `asked_mono_ms`, and it knows this broker: its
-    /// session counts from that time or later.
+    /// Called when the controller has accepted a request that was sent at `asked_mono_ms`. The controller
+    /// thus renewed this broker's session at that time or later.
     std::function<void(int64_t asked_mono_ms)> on_heard;
     /// Called when this broker's registration is valid and visible in the local metadata.
     std::function<void(BrokerEpoch)> on_registered;
@@ -55,11 +55,11 @@ class Lifecycle {
   /// Starts with a registration that is unfenced already: for the first broker, on a node that is the whole
   /// quorum. While the controller is in the same process, no heartbeats are needed.
   void adopt(BrokerEpoch epoch);
-  /// The controller has changed, or there is one again (`known`): requests to the old one may never be
-  /// answered. `here`: it is in this process.
+  /// Call it when the controller changes, because requests to the old one may never be answered. `known`:
+  /// there is a controller now. `here`: the controller is in this process.
   void on_controller_changed(bool known, bool here = false);
   /// Asks the controller to move the leadership of this broker's partitions to others; `done` runs when that
-  /// is complete, or after a time.
+  /// is complete, or after `timeout_ms`.
   void leave(int64_t timeout_ms, std::function<void()> done);
   void stop();
 

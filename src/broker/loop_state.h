@@ -82,7 +82,8 @@ struct LoopState {
   Trace trace;
   TraceLimits complaints{5, 10'000};
   FetchSessions fetch_sessions{};
-  std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};  // the latest of each broker id
+  /// Each follower's latest waiting fetch, by broker id.
+  std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};
   ViewWaits view_waits{};
   std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};

@@ -25,9 +25,10 @@ class ViewPublisher;
 class Membership {
  public:
   struct Events {
-    /// A registration is in force. `first`: the first one of this process.
+    /// Called when a registration takes effect. `first`: it is the first registration of this process.
     std::function<void(BrokerEpoch epoch, bool first)> on_registered;
-    /// The broker serves, or the controller refuses its registration for good. May be called more than once.
+    /// Called when the broker begins to serve, or with an error when the controller refuses its registration
+    /// permanently. May be called more than once.
     std::function<void(Status)> on_started;
   };
 
@@ -45,14 +46,14 @@ class Membership {
   /// Asks the controller to give those partitions to other brokers. `done` runs after that, or after some
   /// seconds. Requires can_leave().
   void leave(std::function<void()> done);
-  /// The end of the session is not watched any more; heartbeats continue until stop().
+  /// Stops checking whether the session has expired; heartbeats continue until stop().
   void begin_stop() { stopping_ = true; }
   void stop();
 
   /// Negative before the first registration.
   BrokerEpoch epoch() const { return broker_epoch_; }
-  /// Whether `image` has the registration of this process. Only then does this broker lead what `image` says
-  /// it leads.
+  /// Whether `image` has the registration of this process. Until it does, this broker does not act as leader,
+  /// even of partitions for which `image` names it as the leader.
   bool is_registered(const meta::Image& image) const;
   /// Whether the newest view shows this broker as registered and not fenced.
   bool serves() const;
@@ -86,7 +87,7 @@ class Membership {
   HandOver hand_over_;
   std::unique_ptr<Lifecycle> lifecycle_;  // null until the metadata log has had a leader
   DirectoryReports directory_reports_;
-  Uuid incarnation_;  // of this process
+  Uuid incarnation_;  // identifies this run of the broker process
   BrokerEpoch broker_epoch_{-1};
   bool stopping_ = false;
 };

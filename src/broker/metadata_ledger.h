@@ -37,17 +37,17 @@ class MetadataLedger {
     size_t snapshot_every_bytes = size_t{20} << 20;
     std::shared_ptr<const meta::ConfigValues> settings;
     OnCommitted on_committed;
-    /// Called when a leader is known (it may be this node) or lost. Entries that it committed may not be here
-    /// yet.
+    /// Called when a leader is known (it may be this node) or lost. This node may not yet have all entries
+    /// that the leader has committed.
     std::function<void(BrokerId leader)> on_leader;
-    /// The log cannot be written any more, and the node must be stopped.
+    /// Called when the log cannot be written any more. The node must then be stopped.
     std::function<void(const Error&)> on_failure;
   };
 
   MetadataLedger(Environment environment, Peers& peers)
       : env_(environment), peers_(peers), runner_(std::move(environment)) {}
 
-  /// Reads the log. Blocking, once, before start().
+  /// Reads the log. Blocking; call it once, before start(). `alone`: this node is the only voter.
   Status open(const std::string& directory, bool alone) { return runner_.open(directory, alone); }
   /// Takes part in the quorum, as voter or follower.
   void start(Start start);
@@ -55,19 +55,19 @@ class MetadataLedger {
   ledger::RaftRunner& runner() { return runner_; }
   bool leading() const { return leading_; }
   LogIndex committed() const { return committed_.applied_index(); }
-  /// The last entry that is committed and published here.
+  /// The last entry that is committed and published (visible to request handlers) on this node.
   LogIndex published() const { return published_; }
   /// Calls `f` once, on the loop: when entry `index` is published here, or when `timeout_ms` have passed.
   void when_published(LogIndex index, int64_t timeout_ms, std::function<void()> f);
   /// The controller's state, for reading; nullptr unless this node leads.
   const control::Controller* controller() const { return controller_.get(); }
-  /// The controller makes no more decisions by itself. Call it before the node ends.
+  /// Stops the controller's timer-driven decisions. Call it before the node shuts down.
   void stop();
   /// Blocking. Nothing may be submitted afterwards.
   Status close() { return runner_.close(); }
   /// Stops using the log because its directory failed in another operation.
   void abandon(const Error& why) { runner_.abandon(why); }
-  /// Why the log failed for good; empty while it works.
+  /// Why the log failed permanently; empty while it works.
   const std::string& failure() const { return failure_; }
   bool failed() const { return !failure_.empty(); }
 

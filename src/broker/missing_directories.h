@@ -1,6 +1,6 @@
 // The data directories that this broker registered earlier and does not have now, and the partitions whose
-// data may be in them. Such a partition must not start again from empty in another directory. Used on the
-// control loop.
+// data may be in them ("missed" partitions). A missed partition must not start again from empty in another
+// directory. Used on the control loop.
 #pragma once
 
 #include <set>
@@ -21,10 +21,11 @@ class MissingDirectories {
  public:
   explicit MissingDirectories(const DataDirectories& directories) : directories_(directories) {}
 
-  /// The directories that this broker registered last time. Those that are not there any more, or were
-  /// replaced, count as missing, together with the partitions in them. Call before the first plan is made.
+  /// Sets the directories that this broker registered last time. Those that are gone or were replaced count
+  /// as missing. Call it before the first OpenPlan is made.
   void expect(const std::vector<Uuid>& registered);
-  /// The ids to register: those of the directories, and those of missing ones while a partition is missed.
+  /// The directory ids to register: those of all open directories and, while any partition is missed, those
+  /// of the missing directories.
   std::vector<Uuid> ids_to_register() const;
   /// For a partition that was not found: ok if it may start empty. `in_offline_directory`: an offline
   /// directory is known to have records of it. Error: kafka_storage_error; the partition is then missed.

@@ -19,8 +19,8 @@ struct PartitionSpec {
   Uuid topic_id;
   std::shared_ptr<const partition::PartitionConfig> config;
   partition::Partition::Leadership leadership;
-  /// The metadata assigned it to this broker before this start. If a directory is missing, its data may be
-  /// there.
+  /// The metadata assigned the partition to this broker before this start. If a data directory is missing,
+  /// the partition's data may be in it.
   bool existing = false;
   bool leads = true;  // false: opened as a follower that does not know its leader yet
   /// Other replicas have the data, and this one is neither in the ISR nor in the ELR: it may start empty.
@@ -34,15 +34,16 @@ struct OpenPlan {
   PartitionSpec spec;
   size_t directory = 0;  // position in log.dirs
   std::string path;
-  std::vector<std::string> stale;  // of another topic of this name, or damaged: renamed before the open
-  bool anew = false;               // the data here are given up, as other replicas have them
+  /// Directories to rename before the open: they are damaged, or belong to another topic of this name.
+  std::vector<std::string> stale;
+  bool anew = false;  // the local data are given up, as other replicas have them
   bool create = false;
   bool clean = false;
-  std::optional<log::RestingLog> rest;  // the log is at rest: no file is opened
+  std::optional<log::RestingLog> rest;  // if set, these offsets stand in for the log until it must be opened
   Offset recovery_point{0};
   Offset log_start{0};
   Offset cleaned_end{0};
-  bool log_start_exact = false;  // if the log begins later, segments are missing
+  bool log_start_exact = false;  // if true, a log that begins after log_start has lost segments
   Offset durable_end{0};         // synced up to here, according to the commit file
   Offset high_watermark{0};      // from the checkpoint
 };

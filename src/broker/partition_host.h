@@ -43,9 +43,10 @@ class PartitionHost {
   /// Opens the data directories, reads their checkpoints and lists the partitions. Blocking; call once.
   /// Errors: those of DataDirectories::open.
   Status open_directories(const DataDirectories::Params& params);
-  /// Call it after every partition was closed. Writes the last durable ends, the manifests of the logs at
-  /// rest, and then the markers. A directory that holds other partitions (damaged ones, or ones that are not
-  /// assigned here) gets no marker, because the marker would declare them clean, too. Blocking.
+  /// Call it after every partition was closed. Writes the last durable ends, the manifests (the offsets of
+  /// the closed logs), and then the clean-shutdown markers. A directory that holds other partitions (damaged
+  /// ones, or ones not assigned to this broker) gets no marker, because the marker would declare them clean,
+  /// too. Blocking.
   Status write_clean_markers(const std::vector<PartitionRef>& partitions, BrokerEpoch epoch);
 
   /// Chooses the partition's directory: the one that holds its data, or for a new partition the one with the
@@ -53,36 +54,37 @@ class PartitionHost {
   /// directory that is offline or missing, or all directories are offline), unknown_topic_id (the data here
   /// are of another topic of that name), corrupt.
   Result<OpenPlan> plan(PartitionSpec spec);
-  /// Opens the partition and begins to lead or to follow. A log at rest stays closed if this broker leads and
-  /// is the only replica; a new log gets its files with the first append. Blocking, any thread.
+  /// Opens the partition and begins to lead or to follow. If plan.rest is set and this broker leads as the
+  /// only replica, the log's files stay closed until they are needed. A new log gets its files with the first
+  /// append. Blocking, any thread.
   Result<PartitionRef> open(const OpenPlan& plan) const;
   /// Call it after open() succeeded: drops what was recorded about the partition at start.
   void opened(const OpenPlan& plan, const partition::Partition& partition);
   /// Call it when open() failed for a new partition, so that the next plan() starts from the beginning.
   void abandon(const OpenPlan& plan);
 
-  /// The partition's data here are damaged or missing. As soon as other replicas have its records
-  /// (PartitionSpec::expendable), it starts again from empty and is copied; the damaged files are kept under
-  /// another name.
+  /// Records that the partition's local data are damaged or missing. As soon as other replicas have its
+  /// records (PartitionSpec::expendable), the replica starts again from empty and fetches them from the
+  /// leader. The damaged files are kept under another name.
   void found_damaged(const log::CommitKey& key) { damaged_.insert(key); }
   /// Damaged partitions that have not started again from empty.
   const std::set<log::CommitKey>& damaged() const { return damaged_; }
-  /// Partitions whose log, after an unclean stop, ends below the known high watermark, because it was not
-  /// synced all the time. They are reported like damaged ones, but the records that are there are good.
+  /// Partitions whose log ends below the known high watermark, because an unclean stop lost unsynced records.
+  /// They are reported like damaged ones, but their remaining records are valid.
   const std::set<log::CommitKey>& unsynced() const { return unsynced_; }
 
   /// The path to which the directory of a deleted partition is renamed.
   std::string tombstone(const partition::Partition& partition);
   /// Call it when a partition is removed. DataDirectories::flush_commit_files() writes the change to disk.
   void forget(const partition::Partition& partition);
-  /// Call it when the directory of a removed partition could not be renamed: open() then looks whether one is
-  /// in the way of a new partition. From any thread.
+  /// Call it when the directory of a removed partition could not be renamed. From then on, open() checks
+  /// whether an old directory occupies the path of a new partition. From any thread.
   void note_left_behind() { left_behind_.store(true, std::memory_order_relaxed); }
 
  private:
-  /// Fills in the plan from its spec and from what an earlier plan left.
+  /// Fills in the plan from its spec and from the directories and offsets found on disk.
   Status complete(OpenPlan& plan);
-  /// The plan failed: keeps what it would have put aside for the next one.
+  /// After a plan has failed, keeps its `stale` and `anew` for the partition's next plan.
   void keep_for_later(const OpenPlan& plan);
   Status put_aside(const std::string& path, bool damaged) const;
 

@@ -46,10 +46,10 @@ class Peers {
   /// Sends one request of a private API. `done` is called once: with the body of the response (a view that is
   /// valid during the call), or with closed (refused or lost), timed_out or not_found (no address known).
   void ask(BrokerId node, wire::ApiKey api, Bytes body, int64_t timeout_ms, Answer done);
-  /// The same, to an address whose node id is not known.
+  /// Like ask(), for an address whose node id is not known.
   void ask_address(const io::Endpoint& at, wire::ApiKey api, Bytes body, int64_t timeout_ms, Answer done);
 
-  /// Bytes for `node` that its connection has not taken yet.
+  /// Bytes that are queued for `node` and not sent yet.
   size_t unsent_bytes(BrokerId node) const;
 
   /// `f` is called when a connection to a node with a known id is made, refused or lost.

@@ -2,9 +2,9 @@
 // and until each of its held batches (broker/append_queue.h) has a result. Runs on the loop of its
 // connection.
 //
-// timeout_ms is the time that the producer allows the other replicas. The wait for the disk here may be
-// longer: until it has synced the records, it is not known whether they are stored, and a producer that is
-// told to try again would store them twice.
+// The request's timeout_ms limits the wait for the other replicas. The wait for the local disk may be longer:
+// until the sync ends, it is not known whether the records are stored, and a producer that retries after a
+// timeout could store them twice.
 #pragma once
 
 #include <vector>
@@ -20,8 +20,8 @@ class PendingProduce final : public partition::CommitWaiter,
   /// `held`: how many calls of expect_held() follow.
   PendingProduce(Produce produce, size_t held);
 
-  // The steps that begin the wait, in order. All batches are recorded first, so that a wait that ends at once
-  // does not look like the last.
+  // The steps that begin the wait, in order. All batches are registered first; otherwise a batch that
+  // completes immediately could look like the last one and trigger the reply.
   void expect_held(uint64_t tag, const BatchNumber& number) { waiting_.push_back({tag, number}); }
   void await_commits();
   void start_timeout();
@@ -38,7 +38,7 @@ class PendingProduce final : public partition::CommitWaiter,
   struct Waiting {
     uint64_t tag = 0;
     BatchNumber number;
-    PartitionRef partition{};  // null until it is appended
+    PartitionRef partition{};  // null until the batch is appended
     Offset committed_at{};
     bool appended() const { return partition != nullptr; }
   };
@@ -53,10 +53,10 @@ class PendingProduce final : public partition::CommitWaiter,
   void time_out(uint64_t tag);
 
   Produce produce_;
-  std::vector<Waiting> waiting_;  // those before settled_ are over
+  std::vector<Waiting> waiting_;  // the first settled_ entries have their result
   size_t settled_ = 0;
   io::TimerId timer_ = 0;
-  bool replicas_late_ = false;  // the time for other replicas is over
+  bool replicas_late_ = false;  // timeout_ms has passed
   bool answered_ = false;
 };
 

@@ -1,6 +1,6 @@
 // One produce request that is being answered: validates its batches, and collects their results in the
-// response. It never waits: broker/append_queue.h holds it before the appends, broker/pending_produce.h after
-// them. Used on the loop of its connection.
+// response. This class never waits: broker/append_queue.h does the waiting before the appends, and
+// broker/pending_produce.h after them. Used on the loop of the request's connection.
 #pragma once
 
 #include <optional>
@@ -15,7 +15,8 @@
 
 namespace millrace::broker {
 
-/// The producer's number of a batch that is not validated yet; the default if its header cannot be parsed.
+/// The producer id, epoch and sequence of a batch that is not validated yet; default values if its header
+/// cannot be parsed.
 BatchNumber number_of(ByteView records);
 
 /// What is remembered of a valid batch until its append has a result.
@@ -67,13 +68,14 @@ class Produce {
   /// Refuses a batch. If the error is temporary, the producer's next batches are refused, too
   /// (broker/refused_batches.h). Returns nullopt, for accept().
   std::nullopt_t refuse(uint64_t tag, ByteView records, ErrorCode code, std::string message = {});
-  /// The error with which the batch must be refused, because it comes behind one that was refused; or none.
+  /// The error with which the batch must be refused because an earlier batch of its producer was refused;
+  /// otherwise none.
   ErrorCode error_behind_refused(uint64_t tag, const BatchNumber& number);
-  /// Refuses the batch with that error. False: there is no such error.
+  /// Refuses the batch if error_behind_refused() gives an error. Returns whether the batch was refused.
   bool refuse_if_behind(uint64_t tag, ByteView records);
 
-  /// A copy of the batch, of this size, waits for its partition. It counts as memory of the request until
-  /// on_released(). The batch is answered with request_timed_out unless it gets another result.
+  /// Call it when a copy of the batch must wait until its partition can append. The `bytes` count as request
+  /// memory until on_released(). The batch is answered with request_timed_out unless it gets another result.
   void on_held(uint64_t tag, size_t bytes);
   void on_released(size_t bytes);
   /// Handles the result of a batch's append. If the reply has to wait for the batch, awaited() gets an entry.

@@ -1,6 +1,6 @@
-// This node as a member of the metadata quorum, once it has a seat (broker/seat.h). It tracks the leader of
-// the metadata log and asks to be admitted. While this node is the leader, it admits and removes other nodes
-// and changes the voters. Runs on the control loop.
+// This node as a member of the metadata quorum, once broker/seat.h has determined to which quorum it belongs.
+// The node tracks the leader of the metadata log and sends it join requests. While this node is the leader,
+// it admits and removes other nodes and changes the voters. Runs on the control loop.
 #pragma once
 
 #include <functional>
@@ -27,7 +27,8 @@ class Quorum {
   Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
          MetadataLedger& metadata);
 
-  /// Starts the metadata log. The seat must be recorded.
+  /// Starts the metadata log. Seat::record() must have stored the node's membership, at this or an earlier
+  /// start.
   void start(Events events);
   /// If this node leads the metadata log, makes another voter the leader. Calls `done` after that, or after a
   /// short timeout.
@@ -69,8 +70,8 @@ class Quorum {
   int64_t leader_heard_ms_ = 0;                  // when something last arrived from the leader
   std::optional<BrokerId> join_hint_;            // the leader as another node named it
   BrokerId told_leader_ = kNoBroker;             // the leader that has this node's directory id
-  Term told_term_{0};                            // the term in which it was told
-  std::map<BrokerId, Uuid> joined_directories_;  // of the nodes that joined while this one led
+  Term told_term_{0};                            // the term in which told_leader_ received that id
+  std::map<BrokerId, Uuid> joined_directories_;  // directory ids of nodes that joined while this node led
   bool joining_ = false;
   bool stopping_ = false;
 };

@@ -24,12 +24,12 @@ class Reachability {
   /// Reports recent refusals to the controller, if it is in this process. Call it when the metadata log gets
   /// a new leader.
   void report_refusals();
-  /// Connections are ignored from now on.
+  /// Changes in the state of connections are ignored from now on.
   void begin_stop() { stopping_ = true; }
 
  private:
   struct Refusal {
-    BrokerEpoch epoch;  // of the registration in force then
+    BrokerEpoch epoch;  // the broker's epoch when it refused the connection
     int64_t at_ms;
   };
 
@@ -45,7 +45,7 @@ class Reachability {
   ControllerChannel& controller_;
   const Membership& membership_;
   std::map<BrokerId, Refusal> refusals_;
-  std::map<BrokerId, int64_t> gone_until_;  // View::gone
+  std::map<BrokerId, int64_t> gone_until_;  // when each broker's entry in View::gone expires
   bool stopping_ = false;
 };
 

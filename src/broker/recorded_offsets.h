@@ -31,7 +31,7 @@ class RecordedOffsets {
       return it != topic_ids->end() && it->second == topic_id;
     }
     log::OffsetCheckpoint cleaned_ends;
-    /// Whether records of this very topic's partition are known to have been on disk.
+    /// Whether the checkpoints show that the partition had records on disk under this topic id.
     bool reached_disk(const log::TopicPartition& key, const Uuid& topic_id) const {
       const auto end = recovery_points.find(key);
       if (!topic_ids || end == recovery_points.end() || !is_of(key, topic_id)) return false;
@@ -47,7 +47,7 @@ class RecordedOffsets {
   /// Reads the checkpoints and the manifest of a directory, and lists its partitions. Blocking. Errors: those
   /// of reading, and of writing the first topic id checkpoint.
   Result<log::DirectoryListing> read(size_t index);
-  /// By directory, as they were at the start.
+  /// The checkpoints of each directory, as they were at the start.
   const std::vector<Checkpoints>& checkpoints() const { return checkpoints_; }
   /// Writes recovery points, log starts and high watermarks. Blocking; `partitions` may be in any directory.
   /// `known`: a copy of checkpoints(), made on the control loop.
@@ -64,7 +64,8 @@ class RecordedOffsets {
   void fill_in_new(OpenPlan& plan) const;
   /// Whether the checkpoints of a directory that went offline during the start show records of the partition.
   bool in_offline_directory(const PartitionSpec& spec) const;
-  /// For a partition that no directory holds. Error: corrupt, if a manifest or a checkpoint has it.
+  /// Checks that a partition that no directory holds was never written. Error: corrupt, if a manifest lists
+  /// the partition or a checkpoint shows records of it.
   Status check_never_written(const PartitionSpec& spec) const;
 
   /// Removes the partition from all commit files, with their next write.
@@ -82,7 +83,7 @@ class RecordedOffsets {
   const DataDirectories& directories_;
   Trace trace_;
   std::vector<Checkpoints> checkpoints_;
-  std::vector<std::optional<log::Manifest>> manifests_;  // of the clean stop before; empty once used
+  std::vector<std::optional<log::Manifest>> manifests_;  // from the last clean stop; empty once used
 };
 
 }  // namespace millrace::broker

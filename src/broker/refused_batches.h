@@ -2,11 +2,11 @@
 // again before any later batch.
 //
 // A producer sends up to five batches without waiting for replies. Suppose the first is refused, and the
-// reason is gone when the second is read. The second is then out of order, but this error would do harm:
-// librdkafka starts a new producer epoch, and every batch that is in doubt at that moment, on any partition,
-// is stored a second time. So the second batch is refused with the same error as the first. A partition that
-// has no state of the producer would accept any first batch: there the second would even be stored before the
-// first, or without it.
+// reason is gone when the second is read. The second is then out of order, but OUT_OF_ORDER_SEQUENCE_NUMBER
+// would do harm: librdkafka starts a new producer epoch, and every batch whose result it does not know yet,
+// on any partition, may be stored twice. Worse, a partition without state for the producer accepts any
+// sequence number, so it would store the second batch before the first, or without it. The second batch is
+// therefore refused with the same error as the first.
 //
 // Owned by a loop's LoopState, which gets all requests of a connection in their order.
 #pragma once
@@ -45,7 +45,8 @@ class RefusedBatches {
 
   bool empty() const { return last_.empty(); }
 
-  /// `appended`: the batch is in the log, but it is not known whether it will be committed.
+  /// Records that a batch failed with `why`. `appended`: the batch is in the log, but it is not known whether
+  /// it will be committed.
   void note(uint64_t connection, std::string_view topic, int32_t partition, const BatchNumber& batch,
             ErrorCode why, bool appended, int64_t now_mono_ms) {
     if (!batch.idempotent() || !is_retriable(why) || topic.size() > control::kTopicNameMax) return;
@@ -79,8 +80,8 @@ class RefusedBatches {
     return ErrorCode::none;
   }
 
-  /// The batch was acknowledged, and with it everything before it. Clients know that, too, and do not repeat
-  /// those batches.
+  /// Call it when a batch is acknowledged. Clients then count all earlier batches as acknowledged and do not
+  /// resend them, so a refusal of one of those is forgotten.
   void note_acknowledged(uint64_t connection, std::string_view topic, int32_t partition,
                          const BatchNumber& batch) {
     if (!batch.idempotent()) return;
@@ -101,7 +102,7 @@ class RefusedBatches {
   struct Refused {
     ProducerEpoch epoch;
     int32_t sequence = 0;
-    ErrorCode why = ErrorCode::none;  // for the batches behind it
+    ErrorCode why = ErrorCode::none;  // the error for the producer's later batches
     int64_t until_mono_ms = 0;
 
     bool comes_after(const BatchNumber& batch) const {
@@ -110,7 +111,8 @@ class RefusedBatches {
       return batch.epoch == epoch && (ahead & INT32_MAX) > INT32_MAX / 2;
     }
   };
-  /// The error for a batch that is refused because of an earlier one: nothing of it is stored.
+  /// The error for a batch that is refused because of an earlier one. It must tell the producer that the
+  /// batch was not stored.
   static ErrorCode behind(ErrorCode why) {
     switch (why) {
       case ErrorCode::request_timed_out:

@@ -47,8 +47,8 @@ class ReplicaMoves {
   /// Moves `partition` to log.dirs[directory]. Cancels a move of it to any other directory. Nothing else
   /// happens if the partition is in this directory already, or on its way there.
   void move(const PartitionRef& partition, size_t directory);
-  /// Moves whose copies were left unfinished by the last stop start again, if `hosted` has the partition. The
-  /// old copies are deleted.
+  /// Restarts the moves that the last stop interrupted, for the partitions that `hosted` returns. The
+  /// unfinished copies are deleted.
   void resume(const std::function<PartitionRef(const log::TopicPartition&)>& hosted);
   /// Whether a copy is taking the place of a log now.
   bool exchanging() const { return exchanging_ != nullptr; }

@@ -51,7 +51,7 @@ class Replication {
   void lead(const PartitionRef& partition);
   /// The partition is neither led nor followed any more.
   void forget(const PartitionRef& partition);
-  /// LeaderRole::tick() has an ISR proposal for the controller.
+  /// Call it when the partition's leader has an ISR change to propose to the controller (LeaderRole::tick()).
   void propose(const PartitionRef& partition);
   /// Limits what throttled replicas on this broker fetch from their leaders.
   partition::ReplicationThrottle& throttle() { return *env_.throttle; }

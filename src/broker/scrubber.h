@@ -1,9 +1,8 @@
-// The background scrub: slowly reads the closed segments of every partition again, to find bytes that a disk
-// has changed before a client needs them. Each data directory has one scan, which reads at most
-// log.scrub.bytes.per.second and begins a pass every log.scrub.interval.ms. Damage is reported to the
-// partition, which then refuses reads of the damaged place; an index that does not match its segment is
-// rebuilt. Runs on the control loop; the reads run on the disk's thread pool, one bounded step of a scan at a
-// time.
+// The background scrub: slowly rereads the closed segments of every partition, to find corrupted data before
+// a client needs it. Each data directory has one scan, which reads at most log.scrub.bytes.per.second and
+// begins a pass every log.scrub.interval.ms. Damage is reported to the partition, which then refuses reads of
+// the damaged range; an index that does not match its segment is rebuilt. Runs on the control loop; the reads
+// run on the disk's thread pool, one bounded step of a scan at a time.
 #pragma once
 
 #include <functional>
@@ -37,7 +36,8 @@ class Scrubber {
     int64_t interval_ms = 0;       // from the start of a pass to the start of the next; 0: no scrub
   };
 
-  /// `partitions`: what this broker hosts now; `settings`: what is in force now. Both are called on the loop.
+  /// The two functions return the currently hosted partitions and the current settings. Both are called on
+  /// the loop.
   Scrubber(Environment environment, std::function<std::vector<PartitionRef>()> partitions,
            std::function<Settings()> settings);
   ~Scrubber();
@@ -50,14 +50,14 @@ class Scrubber {
   struct Scan {
     std::string directory;
     std::vector<PartitionRef> to_do;  // the last one is next
-    Offset from{0};                   // in the partition that is being read
+    Offset from{0};                   // where the scan continues in `partition`
     PartitionRef partition;
     std::unique_ptr<log::SegmentScrub> segment;
     size_t told = 0;  // how many of the segment's damages were reported
     int64_t next_pass_ms = 0;
     bool in_pass = false;
     bool running = false;   // a step is on the pool
-    int64_t allowance = 0;  // bytes
+    int64_t allowance = 0;  // bytes that the rate limit still allows the scan to read
   };
   struct Outcome;
 

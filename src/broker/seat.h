@@ -1,7 +1,7 @@
-// This node's seat in the metadata quorum: to which quorum it belongs, whether it may vote, and with which
-// directory id. The seat is stored in a file beside the metadata log; a node without that file finds or
-// founds a quorum (broker/founding.h). Used on the control loop; "blocking" functions run on the disk's
-// thread pool.
+// This node's "seat" in the metadata quorum: to which quorum it belongs, whether it may vote, and with which
+// directory id. The seat is stored in a file beside the metadata log; a node without that file finds a quorum
+// or creates one (broker/founding.h). Used on the control loop; "blocking" functions run on the disk's thread
+// pool.
 #pragma once
 
 #include <functional>
@@ -42,7 +42,8 @@ class Seat {
   /// Calls `done` when the quorum is known, at once if it was stored. Errors: corrupt, invalid_config,
   /// inconsistent_cluster_id.
   void find(const std::function<void(const Status&)>& done);
-  /// If false after find(), record() must succeed before settle().
+  /// Whether the seat is already stored on disk. If false after find(), record() must succeed before
+  /// settle().
   bool recorded() const { return seat_->begun; }
   /// Writes the seat to disk. Blocking.
   Status record() const;
@@ -76,8 +77,8 @@ class Seat {
   Peers& peers_;
   MetadataLedger& ledger_;
   std::optional<ledger::QuorumSeat> seat_;
-  // The directory id to follow with, if the file with the seat is lost: the directory's own id may still have
-  // a vote.
+  // A new directory id, used if the seat file is lost. The directory's own id must not be used then, because
+  // the quorum may still count it as a voter.
   Uuid new_directory_;
   std::unique_ptr<QuorumFounding> finding_;
   bool noting_voters_ = false;

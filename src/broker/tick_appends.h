@@ -1,7 +1,7 @@
-// Small batches that producers send to one loop during one tick, collected by partition: each partition gets
-// one write for all its batches, in the order in which they arrived. A system call costs more than copying a
-// small batch, and with many producers, or one that does not wait for replies, a tick often has several
-// batches for a partition.
+// Small batches that one event loop receives during one iteration (a "tick"), collected by partition. Each
+// partition gets one write for all its batches, in the order in which they arrived. This pays off because a
+// system call costs more than copying a small batch. A tick often has several batches for a partition if
+// there are many producers, or if one does not wait for replies.
 //
 // Owned by a loop's AppendQueue and used on that loop. No collected batch outlives the tick.
 #pragma once
@@ -21,7 +21,7 @@ class TickAppends {
  public:
   /// Larger batches are written directly from the request: copying them would cost more than it saves.
   static constexpr size_t kBatchBytesMax = 4096;
-  /// Most bytes of a tick. The loop allocates this memory for the first batch and keeps it.
+  /// The maximum bytes collected at a time. This memory is allocated with the first batch and then kept.
   static constexpr size_t kBytesMax = size_t{2} << 20;
   static constexpr size_t kGroupsMax = 1024;
 
@@ -105,7 +105,7 @@ class TickAppends {
       told(entries_[begin].ticket, g.partition, all);
       return;
     }
-    // The write failed half-way: any of its batches may be there after a power failure.
+    // The write failed half-way: any of its batches may be in the log after a power failure.
     const bool in_doubt = all.code() == ErrorCode::request_timed_out;
     for (uint32_t e = begin; e != end; e = entries_[e].next) {
       if (in_doubt) {
@@ -137,7 +137,7 @@ class TickAppends {
   const Group* find(const Uuid& topic, int32_t partition) const;
   void clear();
 
-  Bytes bytes_;  // never beyond kBytesMax, so that it does not move
+  Bytes bytes_;  // never grows beyond kBytesMax, so it is never reallocated
   std::vector<Entry> entries_;
   std::vector<Group> groups_;    // in the order of their first batches
   std::vector<uint32_t> slots_;  // open addressing: an index into groups_, or kNone

@@ -17,8 +17,8 @@ struct BrokerConfig;
 /// The settings of the replicas on broker `self`.
 partition::PartitionConfig partition_config_of(const meta::TopicConfig& config, BrokerId self);
 
-/// A topic's configuration for each of its partitions. They can differ in the number of replicas that
-/// acks=all needs, if that depends on the number of replicas.
+/// A topic's configuration for each of its partitions. Only the effective min.insync.replicas can differ
+/// between them, because it can depend on the partition's number of replicas.
 class PartitionConfigs {
  public:
   explicit PartitionConfigs(partition::PartitionConfig of_topic) : of_topic_(std::move(of_topic)) {}
@@ -29,7 +29,8 @@ class PartitionConfigs {
   std::map<size_t, std::shared_ptr<const partition::PartitionConfig>> by_min_insync_;
 };
 
-/// Which "partition:broker" pairs are about `self`; "*" means all partitions. Anything else is ignored.
+/// The partitions that the "partition:broker" pairs name for broker `self`; "*" means all partitions. Other
+/// entries are ignored.
 partition::ThrottledPartitions throttled_partitions(const std::vector<std::string>& replicas, BrokerId self);
 
 /// The request for a topic that is created because a client used it: with the broker's defaults, or for

@@ -1,5 +1,5 @@
-// Answers to requests whose layout is known but which are not served. An answer with an error is better than
-// a closed connection: clients take that for a broker with problems, and try again.
+// Answers to requests whose layout is known but which are not served. An error response is better than
+// closing the connection, which clients treat as a broker failure and retry.
 #pragma once
 
 #include <cstdint>

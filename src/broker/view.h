@@ -35,15 +35,16 @@ struct View {
   struct Gone {
     BrokerId id = kNoBroker;
     BrokerEpoch epoch{-1};        // of its last registration
-    int64_t settled_mono_ms = 0;  // until then clients wait for new leaders
+    int64_t settled_mono_ms = 0;  // until then, Metadata requests wait for its partitions' new leaders
   };
   struct Departed {
     BrokerId id = kNoBroker;
     BrokerEpoch epoch{-1};
     int64_t named_until_mono_ms = 0;
   };
-  std::vector<Departed> departed;  // fenced a short time ago
-  std::vector<Gone> gone;          // refuse connections or lost them; not confirmed by the controller yet
+  std::vector<Departed> departed;  // brokers that were fenced a short time ago
+  /// Brokers whose connection was refused or lost; the controller has not confirmed their failure yet.
+  std::vector<Gone> gone;
   PersistentMap<Uuid, std::shared_ptr<const HostedTopic>> hosted;
 
   /// The broker; nullptr if it is fenced or does not answer.
@@ -53,8 +54,8 @@ struct View {
     return in_doubt(*b) != nullptr ? nullptr : b;
   }
   /// Whether Metadata responses contain the broker. A broker that was fenced a short time ago is still
-  /// included: some clients (librdkafka since 2.10) remove a broker that is missing, and the partitions that
-  /// move away from it at the same time are without a leader for a second.
+  /// included. Otherwise some clients (librdkafka since 2.10) would remove it at once, and would see no
+  /// leader for its former partitions for a second.
   bool names(const meta::Broker& b, int64_t now_mono_ms) const {
     return !b.fenced || std::any_of(departed.begin(), departed.end(), [&](const Departed& d) {
       return d.id == b.id && d.epoch == b.epoch && now_mono_ms < d.named_until_mono_ms;
@@ -78,7 +79,7 @@ struct View {
     const PartitionRef& p = t->partitions[static_cast<size_t>(number)];
     return p ? &p : nullptr;
   }
-  /// The same by topic name.
+  /// Like partition(), but by topic name.
   PartitionRef partition_named(const log::TopicPartition& name) const;
   std::vector<PartitionRef> hosted_partitions() const;
 };
@@ -113,8 +114,8 @@ inline bool replica_is_offline(const meta::Image& image, const meta::Partition& 
   return !contains(b->log_dirs, p.directories[position]);
 }
 
-/// The node that clients are told is the controller. Any live broker would do, as requests are forwarded; one
-/// that does not answer would delay them until the client retries.
+/// The controller id that responses report to clients. Any live broker would do, because requests are
+/// forwarded. An unreachable broker is never reported: requests to it would wait until the client retries.
 inline BrokerId controller_for_clients(const View& view, BrokerId self) {
   return view.live_broker(view.controller) == nullptr ? self : view.controller;
 }

@@ -22,7 +22,7 @@ class ViewPublisher {
 
   /// Creates the state of the next data loop. Call it before the broker starts.
   LoopState& add_loop(io::Loop& loop, HandlerContext& context);
-  /// From any thread, but only that loop may use the contents.
+  /// May be called from any thread, but only the loop `loop_index` may use the returned state.
   LoopState& loop_state(size_t loop_index) const { return *loop_states_[loop_index]; }
 
   /// Both references are valid until the next publish().

@@ -18,8 +18,8 @@ class WriteRefusals {
  public:
   WriteRefusals(BrokerId self, Trace trace) : self_(self), trace_(std::move(trace)) {}
 
-  /// Sets the data directories that have reached their floor of free bytes. True if the set has changed: then
-  /// call look_at_all().
+  /// Sets the data directories that are nearly full (log.dirs.free.bytes.min). Returns true if the set has
+  /// changed; the caller must then call look_at_all().
   bool note_full(std::set<std::string> directories);
   /// Checks these topics in `view`; deleted topics are dropped.
   void look(const View& view, const std::vector<Uuid>& topics);
@@ -34,7 +34,7 @@ class WriteRefusals {
   struct Refusal {
     std::string topic;
     size_t too_few = 0;  // partitions led here that refuse acks=all
-    size_t in_sync = 0;  // replicas in sync, of the partition with the fewest
+    size_t in_sync = 0;  // the smallest ISR size among those partitions
     size_t needed = 0;
     size_t without_room = 0;  // partitions led here in a full directory
     std::string text() const;

@@ -1,5 +1,6 @@
-// A history, sorted once for all rules: every value with its place and outcome, every partition by offset,
-// every transaction with its end. It must not outlive the history, to which it refers.
+// Indexes over a history, built once for all rules: each value's partition, offset and outcome, each
+// partition's offsets, and each transaction's outcome. Evidence refers to the history and must not outlive
+// it.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +15,11 @@ namespace millrace::check {
 
 inline constexpr uint32_t kNoOperation = UINT32_MAX;
 
-enum class Fate : uint8_t { unknown, certain, impossible };  // of a write, or of a transaction's commit
+enum class Fate : uint8_t { unknown, certain, impossible };  // whether a write or a commit took effect
 
 struct ValueFacts {
   Value value = kUnknown;
-  int64_t offset = kUnknown;  // the first one known
+  int64_t offset = kUnknown;  // the first offset at which the value was seen
   int64_t txn = kUnknown;
   uint32_t partition = 0;
   uint32_t sent_by = kNoOperation;
@@ -30,7 +31,7 @@ struct ValueFacts {
   bool tombstone = false;
 };
 
-/// One value at one place, as seen in the answer to a send or in a poll.
+/// One value at one partition and offset, as seen in the response to a send or in a poll.
 struct Sighting {
   int64_t offset;
   Value value;
@@ -40,7 +41,7 @@ struct Sighting {
 };
 
 struct TxnFacts {
-  Fate commit = Fate::impossible;  // as long as no commit was requested
+  Fate commit = Fate::impossible;  // stays `impossible` until a commit is requested
   uint32_t end_operation = kNoOperation;
   std::vector<uint32_t> sends;
   std::vector<uint32_t> polls;
@@ -48,7 +49,7 @@ struct TxnFacts {
 
 struct PartitionEvidence {
   std::vector<int64_t>
-      must_be_visible;  // offsets, ascending: acknowledged, not of an uncommitted transaction
+      must_be_visible;  // sorted offsets of acknowledged records, except those of uncommitted transactions
   int64_t highest_read = kUnknown;
   int64_t highest_read_committed = kUnknown;
 };
@@ -64,9 +65,9 @@ class Evidence {
   const std::map<int64_t, TxnFacts>& transactions() const { return txns_; }
   const PartitionEvidence& partition(uint32_t p) const { return partitions_[p]; }
   const Operation& operation(uint32_t i) const { return history_.operations[i]; }
-  /// Whether the transaction committed; certain for kUnknown (no transaction).
+  /// Whether the transaction committed. Returns Fate::certain if `txn` is kUnknown (no transaction).
   Fate committed(int64_t txn) const;
-  /// "t-0"
+  /// The partition's name, e.g. "t-0".
   const std::string& name_of(uint32_t partition) const { return history_.partitions.name(partition); }
 
  private:
@@ -99,7 +100,7 @@ class Findings {
   Verdict& verdict_;
 };
 
-// Records: rules_records.cc
+// The numbers are values of Rule. Rules about records: rules_records.cc
 void check_offsets(const Evidence& e, Findings& out);           // 1, 12 (epochs)
 void check_duplicates(const Evidence& e, Findings& out);        // 2
 void check_lost_writes(const Evidence& e, Findings& out);       // 3
@@ -108,7 +109,7 @@ void check_poll_order(const Evidence& e, Findings& out);        // 5
 void check_send_order(const Evidence& e, Findings& out);        // 6
 void check_compacted_values(const Evidence& e, Findings& out);  // 10
 void check_compacted_reads(const Evidence& e, Findings& out);   // 10
-// Transactions, groups, ends: rules_groups.cc
+// Rules about transactions, groups and end offsets: rules_groups.cc
 void check_circular_reads(const Evidence& e, Findings& out);     // 7
 void check_torn_transactions(const Evidence& e, Findings& out);  // 8
 void check_group_offsets(const Evidence& e, Findings& out);      // 9

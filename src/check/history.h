@@ -1,6 +1,6 @@
-// What clients requested and what they were answered, as a list of operations: the evidence that the rules of
-// check/rules.h check. It is written by the simulator, the chaos harness, or any other program that drives a
-// broker with unique values. Nothing here needs a broker.
+// A history lists the requests of clients and their results, as operations. The rules in check/rules.h are
+// checked against it, without a running broker. Histories are written by the simulator, the chaos harness, or
+// any other program that produces unique values.
 //
 // Every produced value is a number that is used once in the whole history. Times are of one clock (the
 // harness's, monotonic, any unit): an operation that returned before another was invoked happened before it.
@@ -19,32 +19,32 @@ using Value = int64_t;
 inline constexpr int64_t kUnknown = -1;
 
 enum class Kind : uint8_t {
-  send,          // produce; offsets as far as known
+  send,          // records produced, with their offsets if known
   poll,          // records read, and where the next poll would begin
   commit,        // group offsets written
   fetch_commit,  // group offsets read back
-  txn_begin,     // the client has one at a time
+  txn_begin,     // begins a transaction; a client has at most one open
   txn_commit,    // TxnEnd with commit
   txn_abort,     // TxnEnd with abort
   list_end,      // ListOffsets latest / a fetch's high watermark
   assign,        // the partitions that a member owns from now on
   revoke,        // ... and those that it no longer owns
-  state          // an end-to-end sum that must never change (the bank)
+  state          // a sum that must never change, e.g. of all accounts in the bank test
 };
 
 enum class Outcome : uint8_t {
   ok,
   fail,  // certainly not applied
-  info   // unknown
+  info   // may or may not have been applied
 };
 
 enum class Isolation : uint8_t { read_uncommitted, read_committed };
 
-/// One record, or one offset of a commit; one partition of an assignment.
+/// One record, one offset of a commit, or one partition of an assignment.
 struct Item {
   uint32_t partition = 0;     // see History::partitions
-  int64_t offset = kUnknown;  // committed/read offset (commit: kUnknown deletes it); end offset of list_end
-  Value value = kUnknown;     // state: the sum
+  int64_t offset = kUnknown;  // record, group or end offset; in a commit, kUnknown deletes the group's offset
+  Value value = kUnknown;     // the record's value; for Kind::state, the sum
   int32_t epoch = -1;         // leader epoch of the batch; list_end: of the leader that answered
   int32_t key = -1;           // for compacted topics: see History::keys; -1: none
   bool tombstone = false;     // the value deletes its key
@@ -55,10 +55,10 @@ struct Operation {
   Outcome outcome = Outcome::info;
   Isolation isolation = Isolation::read_uncommitted;
   bool idempotent = false;        // send: by an idempotent producer
-  bool position_reset = false;    // poll: first after seek, rebalance or (re)start: may jump
+  bool position_reset = false;    // poll: may jump, because it follows a seek, rebalance or (re)start
   uint32_t client = 0;            // see History::clients; one operation at a time
-  int64_t txn = kUnknown;         // number of its transaction; poll: made inside it
-  int64_t generation = kUnknown;  // assign, commit: of the group
+  int64_t txn = kUnknown;         // the number of the transaction in which the operation was made
+  int64_t generation = kUnknown;  // assign, commit: the group's generation
   int32_t group = -1;             // see History::groups; -1: none
   int64_t expires = INT64_MAX;    // commit: the broker may delete the offsets from this time on
   int64_t invoked = 0;
@@ -71,11 +71,11 @@ struct Operation {
 struct PartitionFacts {
   bool compacted = false;
   int64_t tombstones_kept = kUnknown;  // delete.retention.ms in the unit of the history; unknown: not checked
-  /// DeleteRecords requests: from this time on the records below this offset may be gone.
+  /// DeleteRecords requests as (time, offset): from that time on, records below the offset may be gone.
   std::vector<std::pair<int64_t, int64_t>> deletions = {};
 };
 
-/// Numbers for names, in order of appearance.
+/// Assigns numbers to names, in order of first appearance.
 class Names {
  public:
   uint32_t number(std::string_view name);
@@ -95,7 +95,7 @@ struct History {
   Names clients;
   Names groups;
   Names keys;
-  std::vector<PartitionFacts> facts;  // by partition; those missing at the end have none
+  std::vector<PartitionFacts> facts;  // indexed by partition; may be shorter than `partitions`
   bool final_reads_complete = false;  // readers have reached the end of every partition after the last send
 
   const Item* begin_of(const Operation& o) const { return items.data() + o.first_item; }

@@ -20,9 +20,9 @@
 //   reset        poll: the position may have jumped
 //   expires      commit: the broker may delete the offsets from this time on
 //
-// A commit without offset deletes it.
+// A commit item without an offset deletes the group's committed offset.
 //
-// An incomplete last line (from a killed writer) is ignored. Everything else that does not fit is an error.
+// An incomplete last line (from a killed writer) is ignored. Any other malformed line is an error.
 #pragma once
 
 #include <cstdint>
@@ -55,11 +55,11 @@ class HistoryReader {
   uint64_t lines_ = 0;
 };
 
-/// One line with its end. `history` has the names and the items.
+/// Encodes the operation as one line, including the newline. `history` supplies the names and the items.
 std::string encode_operation(const History& history, const Operation& operation);
 /// The first line.
 std::string encode_history_start();
-/// The whole history as text, for small ones.
+/// The whole history as one string; meant for small histories.
 std::string encode_history(const History& history);
 
 }  // namespace millrace::check

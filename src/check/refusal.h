@@ -8,7 +8,7 @@ namespace millrace::check {
 /// Whether a produce request with this error has certainly stored nothing: its operation is then
 /// Outcome::fail. After any other error the records may be stored, now or later: Outcome::info.
 bool says_nothing_stored(ErrorCode code);
-/// The same for a commit, or a deletion, of a group's offsets.
+/// Whether a commit or deletion of a group's offsets that got this error has certainly changed nothing.
 bool says_nothing_committed(ErrorCode code);
 
 }  // namespace millrace::check

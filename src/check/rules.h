@@ -1,8 +1,8 @@
-// The twelve rules that a history of a Kafka-like log must obey (after the anomalies in Jepsen's Kafka
-// workload, and the log's own promises). Each rule is a function of the evidence alone; all of them are
-// linear or sort once. What Kafka does not promise is not reported: interleaved sends of transactions (G0),
-// cycles that need the order of writes, duplicates of producers that are not idempotent, jumps after a
-// rebalance.
+// The twelve rules that a history of a Kafka-like log must obey, based on the anomalies in Jepsen's Kafka
+// workload and on the log's own guarantees. Each rule depends only on the history, and takes linear time or
+// one sort. Anomalies that Kafka allows are not reported: interleaved sends of transactions (G0), cycles that
+// depend on the order of writes, duplicates of producers that are not idempotent, jumps of a reader's
+// position after a rebalance.
 //
 // Assumptions: at least one reader reads every partition from its beginning, and retention removes nothing
 // meanwhile. Partitions of compacted topics must be marked as compacted.
@@ -21,19 +21,19 @@ namespace millrace::check {
 enum class Rule : uint8_t {
   inconsistent_offset = 1,  // one offset with two values
   duplicate,                // one value of an idempotent producer at two offsets
-  lost_write,               // acknowledged, passed by readers, never read
-  aborted_read,             // read though it failed, was aborted, or was not committed yet
+  lost_write,               // an acknowledged record was never read, though readers got past it
+  aborted_read,             // a record was read though its send failed, was aborted, or was not committed yet
   poll_order,               // a reader goes back or skips
-  send_order,               // sent after an acknowledgement, stored before the acknowledged record
+  send_order,               // record B was sent after A was acknowledged, but is stored before A
   circular_reads,           // transactions that read each other's writes in a cycle
   torn_transaction,         // part of a committed transaction is read, part is not there
-  group_offsets,            // a committed offset is lost or old; two owners in one generation
-  compacted_value,          // the last value of a key, or its tombstone, is gone, or a deleted value is back
-  sum_changed,              // the sum of the bank test
-  end_offset,               // an end offset, or a leader epoch, goes back
+  group_offsets,    // a committed offset is lost or stale, or a partition has two owners in one generation
+  compacted_value,  // the last value of a key, or its tombstone, is gone, or a deleted value is back
+  sum_changed,      // a sum that must stay constant (Kind::state) has changed
+  end_offset,       // an end offset, or a leader epoch, goes back
 };
 inline constexpr size_t kRuleCount = 12;
-inline constexpr size_t kViolationsToldMax = 10;  // per rule; the rest is only counted
+inline constexpr size_t kViolationsToldMax = 10;  // violations reported per rule; the rest are only counted
 
 struct Violation {
   Rule rule = Rule::inconsistent_offset;

@@ -8,9 +8,10 @@
 
 namespace millrace::check {
 
-/// At most `lines_max` operations: those of the evidence (marked), and those on the offsets around it.
+/// Draws at most `lines_max` operations: those in `violation` (marked), and those on nearby offsets.
 std::string timeline(const History& history, const Violation& violation, size_t lines_max = 40);
-/// "c1 send ok 10..20 t-0@5=101"
+/// One operation as text, e.g. "c1 send ok 10..20 t-0@5=101": client, kind, outcome, times, and each item as
+/// partition@offset=value.
 std::string describe(const History& history, const Operation& operation, size_t items_max = 8);
 
 }  // namespace millrace::check

@@ -42,7 +42,8 @@ struct ClientOptions {
   size_t frame_bytes_max = size_t{256} << 20;
 };
 
-/// Requests that the broker holds (long polls, joins) use connections of their own: responses come in order.
+/// Each purpose has its own connection. Responses come in order, so a long poll or a JoinGroup would delay
+/// other requests on a shared connection.
 enum class Purpose : uint8_t { general, fetch, group };
 
 /// Where a request goes.
@@ -80,11 +81,11 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  /// Sends `request` and passes the response to `done`. `error_of` reads the error that decides about a retry
-  /// from the response; it may be empty. Retriable errors are retried until the deadline, after refreshing
-  /// the metadata that they show to be outdated. The last response is passed on even if it has an error.
-  /// Errors: closed, timed_out, not_found (host), corrupt, unsupported_version, unknown_topic_or_partition,
-  /// and those of Metadata and FindCoordinator.
+  /// Sends `request` and passes the response to `done`. The optional `error_of` extracts the response's error
+  /// code. Retriable errors are retried until the deadline; metadata is refreshed first if the error shows
+  /// that it is outdated. The last response is passed to `done` even if it has an error. Errors: closed,
+  /// timed_out, not_found (host), corrupt, unsupported_version, unknown_topic_or_partition, and those of
+  /// Metadata and FindCoordinator.
   template <class Request>
   void call(Target target, Request request, CallOptions options,
             std::function<ErrorCode(const typename Request::Response&)> error_of,
@@ -119,9 +120,9 @@ class Client {
   /// An unknown topic is not an error here: see view().topic_error(). Errors as call().
   void refresh(std::optional<std::vector<std::string>> topics, bool create, int64_t timeout_ms,
                std::function<void(Status)> done);
-  /// The topic from the view; if it is not there, requests it and retries until it exists, for
-  /// unknown_topic_grace_ms, with `create` until the timeout. Errors: the broker's code for the topic, and as
-  /// call().
+  /// Passes the topic's metadata to `done`, requesting it if view() lacks it. An unknown topic is retried for
+  /// unknown_topic_grace_ms, or until the timeout if `create` is set. Errors: the broker's code for the
+  /// topic, and those of call().
   void with_topic(const std::string& topic, bool create, int64_t timeout_ms, Done<TopicInfo> done);
   /// Connects to the target; the result is ready for requests.
   void reach(const Target& target, int64_t deadline_ms, Done<std::shared_ptr<link::BrokerLink>> done);

@@ -49,7 +49,8 @@ class ClusterView {
 
   const TopicInfo* topic(const std::string& name) const;
   const TopicInfo* topic(const Uuid& id) const;
-  /// Why the last response did not contain the topic; none if the topic was not requested.
+  /// The topic's error in the last Metadata response about it; `none` if it had no error or was not
+  /// requested.
   ErrorCode topic_error(const std::string& name) const;
   const BrokerInfo* broker(int32_t id) const;
   void add_broker(BrokerInfo broker) { brokers_[broker.id] = std::move(broker); }

@@ -1,5 +1,5 @@
-// A consumer: fetches its partitions from their leaders ahead of the reader, up to a limit, and returns
-// records in order per partition. The partitions are assigned by the caller or by a group.
+// A consumer: prefetches records from the leaders of its partitions, up to a limit, and returns them to the
+// application (the reader) in order per partition. The partitions are assigned by the caller or by a group.
 //
 // In a group, the offsets that the reader has passed to done_with() are committed every commit_interval_ms,
 // before partitions are revoked, and on close.
@@ -70,10 +70,12 @@ class Consumer {
   std::map<TopicPartition, int64_t> positions() const;
   /// Whether there is an assignment (perhaps an empty one) and positions() contains all of it.
   bool assigned() const { return assigned_; }
-  /// A number that changes with every assignment, even if the partitions stay the same: positions start anew.
+  /// A number that changes with every assignment. Positions are reset then, even if the partitions stay the
+  /// same.
   uint64_t assignment() const { return assignment_; }
   const GroupMember* member() const { return member_.get(); }
-  /// An error that keeps a partition from being read, and for how long. Reading is retried all the time.
+  /// An error that keeps a partition from being read, and how long it has lasted. The consumer keeps
+  /// retrying.
   struct Trouble {
     TopicPartition where;
     ErrorCode error = ErrorCode::none;
@@ -97,7 +99,7 @@ class Consumer {
     bool fetching = false;
     int32_t bytes_max = 0;
     int64_t not_before_ms = 0;          // the end of the pause after an error
-    ErrorCode error = ErrorCode::none;  // of the latest attempts, since error_since_ms
+    ErrorCode error = ErrorCode::none;  // why the latest attempts failed, since error_since_ms
     int64_t error_since_ms = 0;
     std::deque<ConsumedRecord> ready;
     size_t ready_bytes = 0;

@@ -1,6 +1,6 @@
 // One member of a consumer group (classic protocol). It joins, assigns the partitions by range if it is the
-// group's leader, sends heartbeats, and joins again when the group changes. All partitions are revoked first
-// ("eager").
+// group's leader, sends heartbeats, and joins again when the group changes. Before it rejoins, all its
+// partitions are revoked (eager rebalancing).
 #pragma once
 
 #include <functional>
@@ -46,7 +46,7 @@ class GroupMember {
   ~GroupMember();
 
   void start() { join(); }
-  /// Stops, and leaves the group if the member is dynamic; the session of a static member expires.
+  /// Stops the member. A dynamic member leaves the group; a static member stays until its session expires.
   void leave(std::function<void()> done);
   GroupIdentity identity() const;
   bool stable() const { return state_ == State::stable; }
@@ -78,7 +78,7 @@ class GroupMember {
   int32_t generation_ = -1;
   std::string protocol_;
   bool leads_ = false;
-  std::map<std::string, int32_t> counts_;  // partitions per topic at the last assignment, if it is the leader
+  std::map<std::string, int32_t> counts_;  // group leader only: partitions per topic at the last assignment
   int64_t counted_ms_ = 0;
   int64_t silent_since_ms_ = -1;
   io::TimerId heartbeat_ = 0;

@@ -24,8 +24,8 @@ struct OffsetAt {
   int32_t leader_epoch = -1;  // of the record; with kLatest: of the leader
 };
 
-/// ListOffsets at the partitions' leaders. Partitions whose leader is not found in time have the last error.
-/// Errors: as Client::call().
+/// Sends ListOffsets to the partitions' leaders. If a partition's leader is not found in time, its result has
+/// the error of the last attempt. Errors: as Client::call().
 void list_offsets(Client& client, std::map<TopicPartition, int64_t> timestamps, bool read_committed,
                   int64_t timeout_ms, Done<std::map<TopicPartition, OffsetAt>> done);
 

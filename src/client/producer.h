@@ -40,7 +40,7 @@ struct ProducerOptions {
 
 struct ProducerRecord {
   std::string topic;
-  std::optional<int32_t> partition;  // if not set: by key, otherwise sticky
+  std::optional<int32_t> partition;  // if unset: chosen by the key's hash, or sticky if there is no key
   std::optional<Bytes> key;
   std::optional<Bytes> value;
   std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
@@ -62,9 +62,9 @@ class Producer {
   void send(ProducerRecord record, Done<Delivery> done);
   /// Sends gathered records without lingering; `done` runs when no record is outstanding.
   void flush(std::function<void()> done);
-  /// `done` runs when at most `bytes` are held, immediately if so already. Use it to slow down a source.
+  /// `done` runs as soon as held_bytes() <= `bytes`, possibly at once. Use it for backpressure.
   void when_below(size_t bytes, std::function<void()> done);
-  /// The size of all keys and values that are held.
+  /// The size of the keys and values of all records whose delivery has not finished.
   size_t held_bytes() const { return held_bytes_; }
 
  private:
@@ -97,7 +97,7 @@ class Producer {
   void transmit(const TopicPartition& where, Partition& p);
   void transmit_without_answer(const TopicPartition& where, wire::ProduceRequest request,
                                std::shared_ptr<Batch> batch);
-  /// False if there is no id yet: pump() runs again when it arrives.
+  /// False if there is no producer id yet; pump() runs again when the id arrives.
   bool have_producer_id();
   void id_arrived(const Result<wire::InitProducerIdResponse>& response);
   void settle(const TopicPartition& where, const std::shared_ptr<Batch>& batch, Result<int64_t> base_offset);
@@ -109,7 +109,7 @@ class Producer {
   record::Codecs codecs_;
   StickyPartitions sticky_;
   std::map<TopicPartition, Partition> partitions_;
-  std::map<std::string, std::vector<Waiting>> unresolved_;  // records of topics that are being requested
+  std::map<std::string, std::vector<Waiting>> unresolved_;  // records waiting for their topic's metadata
   size_t held_bytes_ = 0;
   size_t outstanding_ = 0;  // records
   size_t sending_ = 0;      // batches

@@ -25,17 +25,17 @@ struct RegisterBroker {
   std::vector<Uuid> log_dirs;
   /// The broker epoch in the clean-shutdown marker; absent if a directory had no marker.
   std::optional<BrokerEpoch> clean_epoch = {};
-  /// Replicas whose log ended before their recorded durable end.
+  /// Replicas that have lost records: their log ends before the offset that was recorded as synced to disk.
   std::vector<PartitionKey> damaged = {};
-  /// Replicas of topics that have durability=fsync now, but did not have it during the whole last
-  /// incarnation.
+  /// Replicas of topics that have durability=fsync now, but had another durability at some time during the
+  /// broker's previous run.
   std::vector<PartitionKey> unsynced = {};
   /// min.insync.replicas of the broker's properties file; must be the cluster's value. Absent: not compared.
   std::optional<int32_t> min_insync_replicas = {};
-  /// Sent by the process of this controller itself, so no older incarnation can be running.
+  /// True if the broker runs in the controller's own process, so no older incarnation can be running.
   bool own = false;
-  /// As `own`, on a node that is the whole cluster: it has no session, is unfenced at once, and keeps its
-  /// leaderships.
+  /// As `own`, for a cluster of one node. The broker then needs no heartbeat session, is unfenced at once,
+  /// and keeps its leaderships.
   bool alone = false;
 };
 
@@ -44,7 +44,7 @@ struct RegisterBrokerReply {
   BrokerEpoch epoch{-1};
 };
 
-/// A replica that was found damaged while in use, with the leader epoch in which its broker takes part.
+/// A replica that was found damaged while in use, and the partition's leader epoch on the reporting broker.
 struct DamagedReplica {
   PartitionKey partition;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
@@ -58,7 +58,7 @@ struct BrokerHeartbeat {
   bool want_fence = false;
   bool want_shutdown = false;
   std::vector<Uuid> offline_log_dirs = {};
-  /// Replicas to be copied again, if enough others are in sync.
+  /// Damaged replicas that the broker wants to copy again. Allowed only if enough other replicas are in sync.
   std::vector<DamagedReplica> damaged = {};
 };
 
@@ -79,7 +79,7 @@ struct BrokerUnreachable {
 
 struct BrokerUnreachableReply {
   Outcome outcome;
-  bool fenced = false;  // because of this report
+  bool fenced = false;  // true if this report caused the broker to be fenced
 };
 
 /// Reports which data directory holds which replica of the requesting broker.
@@ -118,7 +118,7 @@ struct AllocateProducerIdsReply {
   int32_t count = 0;
 };
 
-/// The first request to a new cluster: sets its identity.
+/// Founds (initializes) a new cluster by setting its id. The first request that a new cluster handles.
 struct FoundCluster {
   Uuid cluster_id;
   std::map<std::string, int16_t> features;  // initial levels
@@ -128,7 +128,7 @@ struct FoundClusterReply {
   Outcome outcome;
 };
 
-/// Kafka's numbers (UpdateFeatures).
+/// The values are those of Kafka's UpdateFeatures request.
 enum class FeatureUpgrade : int8_t { upgrade = 1, safe_downgrade = 2, unsafe_downgrade = 3 };
 
 struct FeatureUpdate {

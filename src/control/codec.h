@@ -17,7 +17,7 @@ using BrokerRequest = std::variant<RegisterBroker, BrokerHeartbeat, BrokerUnreac
                                    AllocateProducerIds, AlterPartition, CreateTopics>;
 using BrokerReply =
     std::variant<RegisterBrokerReply, BrokerHeartbeatReply, BrokerUnreachableReply, AssignDirectoriesReply,
-                 AllocateProducerIdsReply, AlterPartitionReply, CreateTopicsReply>;  // as BrokerRequest
+                 AllocateProducerIdsReply, AlterPartitionReply, CreateTopicsReply>;  // in request order
 
 namespace detail {
 template <class T, class Variant>
@@ -51,7 +51,7 @@ struct BrokerAnswer {
 Bytes encode(const BrokerRequest& request);
 Bytes encode(const BrokerAnswer& answer);
 
-// Errors of both: corrupt.
+// Both functions fail with `corrupt` if the bytes cannot be decoded.
 Result<BrokerRequest> decode_broker_request(ByteView bytes);
 Result<BrokerAnswer> decode_broker_answer(ByteView bytes);
 

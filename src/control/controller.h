@@ -35,7 +35,7 @@ struct Limits {
   size_t partitions_total = 1'000'000;
   size_t resources_per_request = 10'000;
   size_t config_value_bytes = 32'767;
-  size_t configs_per_resource = 1'000;  // brokers accept unknown keys
+  size_t configs_per_resource = 1'000;  // needed because unknown broker keys are accepted
   size_t brokers_total = 10'000;
   size_t endpoints_per_broker = 64;
   size_t log_dirs_per_broker = 1'000;
@@ -50,14 +50,14 @@ template <class Reply>
 struct Decision {
   Reply reply;
   std::vector<meta::Record> records;
-  /// Whether the records must be one entry. If not, there may be many, which can be split at any point into
-  /// entries that are appended in order. If the last ones are lost, a repeated request or a later tick writes
-  /// them.
+  /// True: the records must be appended as one log entry. False: they may be split at any point into several
+  /// entries, appended in order. If the last entries are lost, a repeated request or a later tick() produces
+  /// their records again.
   bool atomic = true;
 };
 
 struct Ticked {
-  std::vector<BrokerId> fenced;  // because their session has expired
+  std::vector<BrokerId> fenced;  // brokers that this tick() fenced because their session expired
   size_t elections = 0;
   int64_t next_mono_ms = 0;  // when the next tick may have something to do
 };
@@ -88,10 +88,11 @@ class Controller {
 
   // --- brokers ---
 
-  /// Gives a new incarnation a new epoch; it stays fenced until it has caught up (BrokerHeartbeat). It can no
-  /// longer be elected for replicas that may lack records: damaged ones, those whose directory is missing
-  /// and, after an unclean stop, those that were not always fsynced. Errors: invalid_request,
-  /// inconsistent_cluster_id, invalid_registration, duplicate_broker_registration, unsupported_version.
+  /// Gives a new incarnation of a broker a new broker epoch. The broker stays fenced until a heartbeat shows
+  /// that it has caught up. Its replicas that may lack records can no longer be elected: damaged ones, those
+  /// whose directory is missing and, after an unclean stop, those that were not always fsynced. Errors:
+  /// invalid_request, inconsistent_cluster_id, invalid_registration, duplicate_broker_registration,
+  /// unsupported_version.
   Decision<RegisterBrokerReply> handle(const RegisterBroker& request, Now now);
   /// Renews the session. Also unfences or fences the broker, advances its controlled shutdown, and takes
   /// replicas out of the ISR that are in offline directories, or that are damaged and can be replaced by
@@ -106,8 +107,8 @@ class Controller {
 
   // --- the cluster ---
 
-  /// Sets the identity of a new cluster. No change if it already has this one; inconsistent_cluster_id for
-  /// another.
+  /// Sets the id of a new cluster. Changes nothing if the cluster already has this id. Error:
+  /// inconsistent_cluster_id if it has another id.
   Decision<FoundClusterReply> handle(const FoundCluster& request, Now now);
   /// Errors: invalid_update_version, invalid_request.
   Decision<UpdateFeaturesReply> handle(const UpdateFeatures& request, Now now);
@@ -122,7 +123,7 @@ class Controller {
   Decision<ElectLeadersReply> handle(const ElectLeaders& request, Now now);
   Decision<AlterReassignmentsReply> handle(const AlterReassignments& request, Now now);
 
-  /// Does what is due: ends sessions, elects leaders, and moves leaderships back to preferred leaders.
+  /// Runs the timed work that is due: expires sessions, elects leaders, and restores preferred leaders.
   Decision<Ticked> tick(Now now);
 
   /// The only function that changes replicated state. Error: corrupt (the record does not fit; discard the
@@ -135,7 +136,7 @@ class Controller {
   struct Session {
     int64_t heard_mono_ms = 0;
     LogIndex applied{0};
-    bool told_damage = false;  // `damaged` comes from a heartbeat
+    bool told_damage = false;  // true once a heartbeat has filled in `damaged`
     std::set<PartitionKey> damaged = {};
   };
   /// The log entries of a broker's registration and of the start of its shutdown.
@@ -179,12 +180,12 @@ class Controller {
   FeatureRanges features_;
   PartitionIndex index_;
 
-  // In memory only: a new controller starts without it.
+  // The following state is not replicated: a new controller starts without it.
   std::map<BrokerId, Session> sessions_;
-  std::map<BrokerId, Milestones> milestones_;  // of entries that this controller has applied itself
-  std::vector<BrokerId> registering_;          // in the entry being applied
-  std::vector<BrokerId> shutting_down_;        // in the entry being applied
-  std::set<BrokerId> alone_;                   // brokers without sessions
+  std::map<BrokerId, Milestones> milestones_;  // only from entries that this controller has applied
+  std::vector<BrokerId> registering_;          // brokers that register in the entry being applied
+  std::vector<BrokerId> shutting_down_;        // brokers whose shutdown starts in that entry
+  std::set<BrokerId> alone_;                   // registered with RegisterBroker::alone: need no session
   LogIndex began_at_{0};
   bool ticked_ = false;
   bool rebalance_pending_ = false;

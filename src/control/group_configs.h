@@ -7,7 +7,7 @@
 
 namespace millrace::control {
 
-/// Errors: invalid_request for a group without a name, policy_violation if too many have settings.
+/// Errors: invalid_request for a group without a name, policy_violation if too many groups have settings.
 Outcome check_group_resource(const meta::Image& image, const std::string& group);
 /// Whether `name` is a key for groups. Error: invalid_config.
 Outcome check_group_key(std::string_view name);

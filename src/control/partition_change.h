@@ -3,10 +3,10 @@
 // anything changed.
 //
 // Rules: a broker that cannot serve is not in the ISR. A broker that leaves the ISR stays eligible (ELR) if
-// the ISR is or becomes smaller than the effective min.insync.replicas, because the high watermark cannot
-// advance without it. Elections choose, in this order: a member of the ISR, in the order of replicas; a
-// member of the ELR; the last known leader, if no other replica is known to have more records (recovering);
-// if unclean elections are allowed, any live replica (recovering).
+// the ISR is or becomes smaller than the effective min.insync.replicas: the high watermark then stops, so the
+// broker still has all committed records. Elections choose, in this order: a member of the ISR, in the order
+// of replicas; a member of the ELR; the last known leader, if no other replica is known to have more records;
+// if unclean elections are allowed, any live replica. The last two cases set `leader_recovering`.
 #pragma once
 
 #include <map>
@@ -25,7 +25,7 @@ struct PartitionRules {
   bool fsync = true;
 };
 
-/// The rules of topics, looked up once each. Refers to the view's image: use it for one decision only.
+/// Caches the PartitionRules of each topic. Refers to the view's image, so use it for one decision only.
 class TopicRules {
  public:
   explicit TopicRules(meta::ConfigView view) : view_(view) {}
@@ -46,8 +46,8 @@ class PartitionChange {
 
   /// `broker` is about to be fenced or shut down: it can be neither in the ISR nor the leader.
   PartitionChange& without(BrokerId broker);
-  /// The broker may have lost confirmed records that were only in its page cache: takes it out of the ISR and
-  /// the ELR.
+  /// Takes the broker out of the ISR and the ELR, because it may have lost acknowledged records that were
+  /// only in its page cache.
   PartitionChange& drop(BrokerId broker);
   /// The broker is known to lack records: as drop(), and it cannot be elected as the last known leader
   /// either.

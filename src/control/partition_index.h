@@ -1,5 +1,6 @@
-// Finds partitions by broker and by state, so that the loss of a broker costs only as much as the replicas it
-// had. The controller updates it together with the image. It is derived from the image and never recorded.
+// Finds partitions by broker and by state, so that handling the loss of a broker visits only that broker's
+// partitions. The controller derives the index from the metadata image and updates both together. The index
+// is never written to the log.
 #pragma once
 
 #include <map>
@@ -25,14 +26,14 @@ class PartitionSet {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
-  /// f(const PartitionKey&), in order.
+  /// Calls f(const PartitionKey&) for each partition, in order.
   template <class F>
   void for_each(F&& f) const {
     for (const auto& [topic, numbers] : topics_) {
       for (const int32_t n : numbers) f(PartitionKey{topic, PartitionId(n)});
     }
   }
-  /// f(const PartitionKey&) returns whether to continue.
+  /// As for_each(), but stops when f returns false.
   template <class F>
   void scan(F&& f) const {
     for (const auto& [topic, numbers] : topics_) {

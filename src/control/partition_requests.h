@@ -62,7 +62,7 @@ struct NamedPartition {
   PartitionId partition;
 };
 
-/// Kafka's numbers.
+/// The values are those of Kafka's ElectLeaders request.
 enum class ElectionType : int8_t { preferred = 0, unclean = 1 };
 
 struct ElectLeaders {
@@ -79,7 +79,7 @@ struct ElectLeadersReply {
   std::vector<ElectedPartition> partitions;
 };
 
-// --- moves ---
+// --- reassignments ---
 
 struct Reassignment {
   NamedPartition partition;

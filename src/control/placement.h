@@ -22,16 +22,15 @@ bool directory_is_online(const meta::Partition& p, const meta::Broker& broker);
 /// leads.
 meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> replicas);
 
-/// Chooses replicas for `partitions` new partitions, never on brokers that are being emptied. Consecutive
-/// partitions start on consecutive brokers. The first replica and as many others as possible are on usable
-/// brokers. A rack gets a second replica only if there are fewer racks than replicas. `start` rotates the
-/// order of the brokers. Error: invalid_replication_factor.
+/// Chooses replicas for `partitions` new partitions. Consecutive partitions start on consecutive brokers. The
+/// first replica and as many others as possible are on usable brokers. A rack gets a second replica only
+/// after every rack with a usable broker has one. `start` rotates the order of the brokers. Error:
+/// invalid_replication_factor.
 Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_t partitions,
                                                  int16_t replication_factor, size_t start);
 
-/// Checks replicas that an operator has chosen: not empty, no broker twice, all registered, none being
-/// emptied, at least one usable, and as many as `replication_factor` if that is not 0. Error:
-/// invalid_replica_assignment.
+/// Checks replicas that an operator has chosen: not empty, no broker twice, all registered, at least one
+/// usable, and as many as `replication_factor` if that is not 0. Error: invalid_replica_assignment.
 Outcome check_assignment(const meta::Image& image, const std::vector<BrokerId>& replicas,
                          size_t replication_factor);
 

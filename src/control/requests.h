@@ -96,7 +96,7 @@ struct DeleteTopicsReply {
 struct MorePartitions {
   std::string name;
   int32_t count = 0;                                              // the new total
-  std::optional<std::vector<std::vector<BrokerId>>> assignments;  // of the added ones only
+  std::optional<std::vector<std::vector<BrokerId>>> assignments;  // replicas of each new partition
 };
 
 struct CreatePartitions {
@@ -115,7 +115,7 @@ struct CreatePartitionsReply {
 
 // --- configuration ---
 
-/// Kafka's numbers (IncrementalAlterConfigs).
+/// The values are those of Kafka's IncrementalAlterConfigs request.
 enum class AlterOp : int8_t { set = 0, remove = 1, append = 2, subtract = 3 };
 
 struct Alteration {

@@ -50,15 +50,15 @@ struct Member {
   int32_t session_timeout_ms = 0;
   std::vector<Protocol> protocols;  // in order of preference
 
-  /// Its first JoinGroup is parked: the member exists until join_deadline_ms, whatever its session timeout
-  /// is.
+  /// True while the member's first JoinGroup is parked. The member then expires at join_deadline_ms,
+  /// regardless of its session timeout.
   bool is_new = false;
   /// The member has not sent its SyncGroup for this generation yet.
   bool must_sync = false;
   std::optional<Parked> join;
   std::optional<Parked> sync;
-  int64_t session_deadline_ms = kNoDeadline;  // mono
-  int64_t join_deadline_ms = kNoDeadline;     // mono
+  int64_t session_deadline_ms = kNoDeadline;  // monotonic clock
+  int64_t join_deadline_ms = kNoDeadline;     // monotonic clock
 
   /// When the member expires. Never while one of its requests is parked, except for the first join of a new
   /// member.
@@ -104,8 +104,8 @@ class ClassicGroup {
   bool all_joined() const { return joins_parked_ == members_.size() && pending_.empty(); }
   /// Whether the protocol type matches and all members support at least one of these protocols.
   bool supports(const std::string& protocol_type, const std::vector<Protocol>& protocols) const;
-  /// Of the protocols that all members support, the one that most members prefer; ties go to the smaller
-  /// name. Not for an empty group.
+  /// Of the protocols that all members support, the one that most members prefer; ties go to the name that
+  /// sorts first. The group must not be empty.
   std::string vote() const;
   /// Keeps the leader if it has rejoined, otherwise takes the first member that has; false if none has.
   bool elect_joined_leader();
@@ -129,8 +129,8 @@ class ClassicGroup {
   std::optional<std::string> protocol;  // chosen for this generation
   std::optional<std::string> leader;
 
-  // The join phase (preparing_rebalance). The first rebalance of an empty group waits for more members, in
-  // steps.
+  // The join phase (preparing_rebalance). The first rebalance of an empty group waits for more members. The
+  // wait is repeated while new members arrive, until initial_delay_left_ms is used up.
   bool initial_rebalance = false;
   bool new_member_added = false;
   int32_t initial_delay_left_ms = 0;
@@ -138,7 +138,7 @@ class ClassicGroup {
   /// Members that have not sent their SyncGroup by then are removed (completing_rebalance and stable).
   int64_t sync_phase_deadline_ms = kNoDeadline;
 
-  /// The shard's timer entry for this group; never later than next_deadline_ms().
+  /// This group's deadline in GroupTimers; never later than next_deadline_ms().
   int64_t timer_ms = kNoDeadline;
 
  private:

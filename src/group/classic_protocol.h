@@ -70,7 +70,7 @@ class ClassicProtocol {
   /// The group's in-memory state, created from its record if necessary; nullptr if the group does not exist.
   ClassicGroup* find_group(const std::string& group_id);
   ClassicGroup& make_group(const std::string& group_id);
-  /// Call it after each change to a group: drops the in-memory state if it is idle.
+  /// Call after each change to a group. Drops the group's in-memory state if ClassicGroup::idle() is true.
   void settle(const std::string& group_id);
   /// Makes on_deadline() process the group at `mono_ms` at the latest.
   void arm(ClassicGroup& group, int64_t mono_ms);

@@ -12,7 +12,7 @@ struct GroupLimits {
   /// INVALID_SESSION_TIMEOUT (26).
   int32_t session_timeout_ms_min = 6'000;
   int32_t session_timeout_ms_max = 1'800'000;
-  /// A longer rebalance timeout is reduced to this one, so that no request is parked for ever.
+  /// A longer rebalance timeout is reduced to this value, so that no request waits for ever.
   int32_t rebalance_timeout_ms_max = 86'400'000;
   /// group.initial.rebalance.delay.ms: how long the first rebalance of an empty group waits for more members.
   int32_t initial_rebalance_delay_ms = 3'000;
@@ -20,9 +20,11 @@ struct GroupLimits {
   int32_t new_member_join_timeout_ms = 300'000;
   /// group.max.size: members of one group; beyond it GROUP_MAX_SIZE_REACHED (81).
   int32_t group_size_max = 10'000;
-  /// Member ids per group that were assigned, but with which no client has joined yet; beyond it error 81.
+  /// Member ids per group that were assigned, but with which no client has joined yet; beyond it
+  /// GROUP_MAX_SIZE_REACHED (81).
   int32_t pending_members_max = 10'000;
-  /// Groups of one shard, including empty and simple ones; beyond it a new group gets POLICY_VIOLATION (44).
+  /// Groups of one `__consumer_offsets` partition, including empty groups and those that only store offsets.
+  /// Beyond this limit a new group gets POLICY_VIOLATION (44).
   size_t groups_max = 100'000;
   /// Protocols in one join; beyond it INVALID_REQUEST (42).
   size_t protocols_per_member_max = 64;
@@ -43,7 +45,7 @@ struct GroupLimits {
   int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;
   /// offsets.retention.check.interval.ms.
   int64_t offsets_retention_check_interval_ms = 600'000;
-  /// Records that one tick may write; the sweep continues in the next tick.
+  /// Tombstones that one GroupShard::tick() may write when it deletes old offsets. The next call continues.
   size_t records_per_tick_max = 2'000;
 };
 

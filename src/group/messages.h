@@ -45,8 +45,8 @@ using wire::SyncGroupResponse;
 using wire::TxnOffsetCommitRequest;
 using wire::TxnOffsetCommitResponse;
 
-/// One group of an OffsetFetch. Below v8 the handler converts the top level of the request into a group, and
-/// back.
+/// One group of an OffsetFetch. Versions below 8 have no list of groups: the handler converts the request's
+/// top-level fields into one group, and converts the response back.
 struct OffsetFetchRequest {
   using Group = decltype(wire::OffsetFetchRequest::groups)::value_type;
   Group group;

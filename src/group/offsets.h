@@ -20,8 +20,7 @@ class OffsetStore {
   using Partitions = std::map<int32_t, CommittedOffset>;
   using Topics = std::map<std::string, Partitions, std::less<>>;
 
-  /// A commit outside of transactions. It also replaces what open transactions have written for the key so
-  /// far.
+  /// Stores an offset committed outside a transaction. Drops the key's pending offsets of open transactions.
   void put(const OffsetKey& key, CommittedOffset value);
   /// A tombstone: removes the committed offset and everything pending for it.
   void erase(const OffsetKey& key);

@@ -1,5 +1,5 @@
-// The additional input of a group shard, and its output. The runner that hosts the shard appends `records` as
-// one batch, applies each of them, and sends the replies when the last record is committed.
+// The request context and the output of a GroupShard. The shard's owner, the runner, appends `records` as one
+// batch, applies each of them, and sends the replies when the last record is committed.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +44,7 @@ struct RecordOut {
   std::optional<Bytes> value;  // nullopt: tombstone
 };
 
-/// If set, the batch is transactional.
+/// The producer of a transactional batch.
 struct TransactionalProducer {
   ProducerId id = kNoProducerId;
   ProducerEpoch epoch = kNoProducerEpoch;
@@ -54,7 +54,8 @@ struct Output {
   std::vector<Reply> replies;
   std::vector<RecordOut> records;
   std::optional<TransactionalProducer> producer;
-  /// Set if the request changes nothing but its records: if they cannot be written, only this request fails.
+  /// True if the request changed no in-memory state. If the append of its records is refused, only this
+  /// request fails, and the shard is kept.
   bool only_records = false;
 
   void reply(Token token, Response response) { replies.push_back({token, std::move(response)}); }

@@ -1,7 +1,7 @@
 // Kafka's records in `__consumer_offsets` for the classic protocol: offset commits (types 0 and 1) and group
-// metadata (type 2). Written: commit key 1 with value 4 (without a topic id: 3, or 1 if it has an expiry),
-// group key 2 with value 3. Every version can be read. Records of other types belong to other state machines
-// of the same partition.
+// metadata (type 2). A commit is written as type 1 with value version 4; without a topic id the version is 3,
+// or 1 if the commit has an expiry time. Group metadata is written with value version 3. Every version can be
+// read. Records of other types belong to other state machines of the same partition.
 #pragma once
 
 #include <cstdint>
@@ -42,7 +42,7 @@ struct OtherKey {
   int16_t type = 0;
 };
 
-/// The persistent state of a group: its last complete generation, or since when it is empty.
+/// The persistent state of a group: its last complete generation, or the time at which it became empty.
 struct GroupMetadata {
   struct Member {
     std::optional<std::string> group_instance_id;

@@ -2,10 +2,10 @@
 // by the runner (ledger) that hosts the partition's leader. It uses no clock, network or disk.
 //
 // handle() and tick() change only in-memory state (active groups) and return the records to append. Only
-// apply() changes replicated state (group metadata, offsets), both after an append and while loading. Replies
-// refer to requests by token and come at once, or later for parked requests (JoinGroup until the rebalance,
-// SyncGroup until the leader's). The runner sends a reply only when all records so far are committed, and
-// discards the shard if an append fails.
+// apply() changes replicated state (group metadata, offsets), both after an append and while loading. A reply
+// identifies its request by a token. Some replies are delayed: a JoinGroup waits for the other members to
+// join, and a SyncGroup waits for the group leader's SyncGroup. The runner sends a reply only when all
+// records so far are committed, and discards the shard if an append fails.
 //
 // The shard has the parts that all group protocols share: replicated state (store.h), timers (timers.h),
 // offsets (offset_requests.cc, expiry.cc) and the admin requests (admin.cc). Members and rebalances belong to
@@ -43,10 +43,10 @@ class GroupShard {
 
   /// Changes the limits from now on.
   void set_limits(const GroupLimits& limits);
-  /// Sets the topics of the cluster. They must be at least as new as those that any commit was checked with:
-  /// an offset whose topic is not among them counts as deleted. Until the first call every topic exists.
-  /// `removed` has the names of the topics deleted since the last call; their offsets get tombstones in the
-  /// next ticks.
+  /// Sets the function that tells which topics exist; until the first call, every topic counts as existing.
+  /// Offsets of other topics count as deleted, so `exists` must use metadata at least as new as that used to
+  /// check any commit. `removed` names the topics deleted since the last call; later tick() calls write
+  /// tombstones for their offsets.
   void set_topics(TopicExists exists, const std::vector<std::string>& removed, Now now);
 
   // Requests. Each token is answered exactly once, in this Output or a later one.
@@ -79,7 +79,7 @@ class GroupShard {
   /// from now.
   void on_loaded(Now now);
 
-  /// Does what is due. May leave some of it to the next call, which is then due at once.
+  /// Handles expired timers and deletes old offsets. If work remains, the next call is due at once.
   void tick(Now now, Output& out);
   /// When tick() must be called next. It may have nothing to do then.
   int64_t next_deadline_mono_ms() const;
@@ -112,7 +112,7 @@ class GroupShard {
 
   // expiry.cc
   void sweep_offsets(Now now, Output& out);
-  /// False if the record limit of the tick was reached before the end of the group.
+  /// Returns false if records_per_tick_max was reached before all offsets of the group were checked.
   bool sweep_offsets_of(const std::string& group_id, Now now, Output& out);
 
   GroupLimits limits_;
@@ -134,8 +134,8 @@ class GroupShard {
     std::optional<std::string> after{};  // the next step starts after this group; nullopt: at the first
   };
   Sweep sweep_;
-  int64_t next_sweep_ms_ = kNoDeadline;   // mono; the next step, or the next sweep
-  int64_t next_expiry_ms_ = kNoDeadline;  // mono; never before next_sweep_ms_
+  int64_t next_sweep_ms_ = kNoDeadline;   // monotonic; when the sweep continues or the next one starts
+  int64_t next_expiry_ms_ = kNoDeadline;  // monotonic; next check for expired offsets; >= next_sweep_ms_
 };
 
 }  // namespace millrace::group

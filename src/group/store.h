@@ -1,5 +1,5 @@
-// The replicated state of one group shard: the metadata record and the committed offsets of each group. Only
-// the records of the partition change it. Owned by the GroupShard.
+// The replicated state of one `__consumer_offsets` partition: the metadata record and the committed offsets
+// of each group. The state changes only when a record of the partition is applied. Owned by the GroupShard.
 #pragma once
 
 #include <algorithm>

@@ -13,7 +13,7 @@ namespace millrace::group {
 
 class GroupTimers {
  public:
-  /// Changes the group's deadline, which is `from_ms` now. kNoDeadline means that the group has none.
+  /// Changes the group's deadline from `from_ms` to `to_ms`. Either may be kNoDeadline.
   void move(const std::string& group_id, int64_t from_ms, int64_t to_ms) {
     timers_.erase({from_ms, group_id});
     if (to_ms != kNoDeadline) timers_.emplace(to_ms, group_id);

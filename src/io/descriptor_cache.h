@@ -1,11 +1,12 @@
 // Keeps track of the files with an open descriptor, and of the current name of each open file.
 //
-// A PosixFile stays valid while its descriptor is closed: it is opened on demand and closed again when more
-// than `limit` are open (second-chance order, close to LRU). A descriptor in use is pinned and never closed.
+// A PosixFile stays valid while its descriptor is closed: the descriptor is opened on demand and closed again
+// when more than `limit` are open (second-chance order, close to LRU). A descriptor in use is pinned and
+// never closed.
 //
 // Locks, in the order in which they may be taken: the names mutex (shared to open a descriptor by name,
 // exclusive to change names), the file's open mutex, the ring mutex (the open descriptors). Using an open
-// descriptor takes none.
+// descriptor takes no lock.
 #pragma once
 
 #include <atomic>
@@ -28,7 +29,8 @@ class DescriptorCache {
   /// At most `limit` descriptors (at least 1) stay open, or more if more are in use at the same time.
   explicit DescriptorCache(size_t limit) : limit_(limit == 0 ? 1 : limit) {}
 
-  /// Set it while nothing else uses the disk. Files may outlive the disk and still call the watch.
+  /// Sets the callback for disk failures (the "watch"). Call it while nothing else uses the disk. Files may
+  /// outlive the disk and still call the watch.
   void watch_failures(FailureWatch watch) { failure_watch_ = std::move(watch); }
   /// Reports a failure to the watch.
   void report(const std::string& path, const Error& error) const {
@@ -67,11 +69,12 @@ class DescriptorCache {
   bool may_keep_orphan() const { return orphans_ < limit_ / 2 + 1; }
   void orphan_kept() { ++orphans_; }
   void orphan_gone() { --orphans_; }
-  /// Closes the descriptor of a removed file on a separate thread: the file system frees the file's blocks
-  /// then, which takes seconds for some gigabytes if it also discards them on the disk. Not under locks.
+  /// Closes the descriptor of a removed file on a separate thread. Closing frees the file's blocks, which
+  /// takes seconds for a few gigabytes if the file system also discards (trims) them. The caller must hold no
+  /// lock.
   void close_orphan(int descriptor);
-  /// Waits until these are closed; later ones are closed at once. Call it before the last reference to this
-  /// object is released.
+  /// Waits until all descriptors given to close_orphan() are closed. Later calls of close_orphan() close in
+  /// the calling thread. Call it before the last reference to this object is released.
   void stop_closing() { closer_.stop(); }
 
  private:

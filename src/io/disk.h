@@ -1,7 +1,7 @@
 // The only interface to files. Calls block and may come from any thread. Operations that may take long (open,
 // roll, sync, uncached reads, recovery) belong inside run(): it runs them on a small thread pool and posts
-// the completion to the caller's loop. In the simulator both run on that loop, at a time that the simulator
-// chooses.
+// the completion to the caller's loop. In the simulator the operation and its completion both run on that
+// loop, at a time that the simulator chooses.
 //
 // Durability: written bytes are durable after File::sync (fdatasync); names (create, rename, remove) after
 // sync_directory of their parent. A failed sync is never retried: the caller takes the directory offline.
@@ -84,10 +84,11 @@ enum class Lane : uint8_t {
 
 class DirectoryLock {
  public:
-  virtual ~DirectoryLock() = default;  // releases
+  virtual ~DirectoryLock() = default;  // releases the lock
 };
 
-/// Called when an operation fails because of the medium. `path` is the path given to the operation.
+/// Called when an operation fails because of the storage device or its file system. `path` is the path given
+/// to the operation.
 using FailureWatch = std::function<void(const std::string& path, const Error& error)>;
 
 class Disk {

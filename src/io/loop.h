@@ -12,8 +12,8 @@ using TimerId = uint64_t;  // 0 is never a timer
 class Loop {
  public:
   virtual ~Loop() = default;
-  /// Runs `f` later on this loop, in the order of the posts. From any thread. Posts of one batch cost one
-  /// wake-up.
+  /// Runs `f` later on this loop, in the order of the posts. From any thread. Several posts that are queued
+  /// together wake the loop only once.
   virtual void post(std::function<void()> f) = 0;
   /// Runs `f` on this loop not before `delay_ms` from now. Only from the loop itself.
   virtual TimerId call_after(int64_t delay_ms, std::function<void()> f) = 0;

@@ -29,7 +29,7 @@ class StreamHandler {
  public:
   virtual ~StreamHandler() = default;
   /// `bytes` are all bytes that arrived and were not consumed yet. Returns how many are consumed from the
-  /// front; the rest is offered again, at the front, with the next bytes. The handler may change the bytes in
+  /// front; the next call gets the rest again, followed by new bytes. The handler may change the bytes in
   /// place; consumed bytes are invalid after the call. The new bytes of one call are limited to wanted() plus
   /// the size of one socket read.
   virtual size_t on_bytes(MutableByteView bytes) = 0;
@@ -50,8 +50,8 @@ class Stream {
   /// Bytes queued and not yet taken by the kernel.
   virtual size_t unsent_bytes() const = 0;
   /// Stops and resumes reading (throttling, back-pressure). on_bytes is not called while reading is paused.
-  /// After resuming, the kept bytes are offered again even if no new ones arrive; that call comes from the
-  /// loop, never from inside resume_reading.
+  /// After resuming, the unconsumed bytes are offered again even if no new ones arrive; that call comes from
+  /// the loop, never from inside resume_reading.
   virtual void pause_reading() = 0;
   virtual void resume_reading() = 0;
   /// Closes the stream; with `flush`, only after the queued bytes have been sent. on_closed follows, unless

@@ -58,7 +58,7 @@ class PosixDisk final : public Disk {
   /// Returns a descriptor, or -1 with errno set.
   int open_directory(const std::string& path) const;
   void orphan(const std::string& name, bool below);
-  /// As posix_error(), and reports failures of the medium to the watch.
+  /// As posix_error(), and reports failures of the medium to the callback set by watch_failures().
   Error failure(int number, std::string_view what, const std::string& path) const;
 
   std::shared_ptr<DescriptorCache> descriptors_;

@@ -85,12 +85,13 @@ class PosixFile final : public File {
 
   PosixFile(std::shared_ptr<DescriptorCache> cache, std::string path, std::string location, int flags);
 
-  /// Pins the descriptor and opens it first if it is closed. With names_mutex() held, shared or exclusive.
+  /// Pins the descriptor and opens it first if it is closed. The caller holds names_mutex(), shared or
+  /// exclusive.
   Result<PinnedDescriptor> pin_named(int flags) const;
   void unpin() const { state_.fetch_sub(1, std::memory_order_release); }
   Error error_of(int number, const char* what) const;
   /// Called when the file's name is removed or replaced: forgets the name and keeps the descriptor open if
-  /// possible. With names_mutex() held exclusively.
+  /// possible. The caller holds names_mutex() exclusively.
   void become_orphan();
 
   const std::shared_ptr<DescriptorCache> cache_;

@@ -8,9 +8,8 @@ namespace millrace::io {
 /// Raises this process's limit of open descriptors to the allowed maximum; shells often set it to 1024.
 void raise_descriptor_limit();
 
-/// Makes the allocator keep some megabytes of freed memory. Data that are read from disk for clients are
-/// freed and allocated in pieces of that size, and getting each from the kernel again takes longer than all
-/// other work on it.
+/// Makes the allocator keep some megabytes of freed memory. Reads from disk for clients use buffers of that
+/// size. Getting each buffer from the kernel again would take longer than the rest of the read.
 void keep_freed_memory();
 
 /// Memory that this process may use: the machine's, or the limit of its control group if that is lower.

@@ -17,11 +17,12 @@ class WorkerPool {
   WorkerPool(size_t threads, const std::string& name);
   ~WorkerPool() { stop(); }
 
-  /// Thread-safe. Not after stop().
+  /// Queues `work`. Thread-safe. Must not be called after stop().
   void run(std::function<void()> work);
   /// As run(), but after stop() returns false and leaves `work` untouched.
   bool offer(std::function<void()>& work);
-  /// Finishes everything queued, including what that work queues, then joins the threads. Not from a worker.
+  /// Finishes everything queued, including work that is queued meanwhile, then joins the threads. Must not be
+  /// called from a thread of this pool.
   void stop();
   /// Number of work items that wait for a thread.
   size_t queued() const;

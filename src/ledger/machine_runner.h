@@ -8,9 +8,9 @@
 //   apply(key, value, Now)                                        the only change of replicated state
 //   tick(Now, Output&), next_deadline_mono_ms(), on_loaded(Now)
 //
-// Output has `replies` {token, response}, `records` {key, optional value} and `only_records`: the request or
-// tick changed nothing except through its records. Records that exceed the maximum message size are written
-// as several batches.
+// tick() handles expired deadlines. Output has `replies` {token, response}, `records` {key, optional value}
+// and the flag `only_records`, which says that the request or tick changed nothing except through its
+// records. Records that together exceed the maximum message size are written as several batches.
 #pragma once
 
 #include <algorithm>
@@ -55,8 +55,8 @@ class MachineRunner final
 
   io::Loop& loop() override { return *env_.loop; }
 
-  /// Sets a function that gives the machine data that is not in its log. It is called at once for the current
-  /// machine, and for every later one before that one loads its log. Replaces the previous function. On the
+  /// Sets a function that gives the machine data that is not in its log. The function is called at once for
+  /// the current machine, and for each new machine before loading. Replaces the previous function. On the
   /// loop.
   void inform(Inform inform) {
     inform_ = std::move(inform);
@@ -115,7 +115,7 @@ class MachineRunner final
         });
   }
 
-  /// Stops for good (the partition moves or is deleted). Unanswered requests fail with `why`.
+  /// Stops permanently (the partition moves or is deleted). Unanswered requests fail: see abandon().
   void stop(ErrorCode why) {
     state_ = State::stopped;
     ++life_;
@@ -279,12 +279,13 @@ class MachineRunner final
   void fail(ErrorCode why) {
     env_.trace.warn("{}: an append failed ({}); the coordinator is loaded again", partition_->name().text(),
                     error_name(why));
-    restart_later();  // first: the callbacks may submit new requests at once
+    restart_later();  // before abandon(), whose callbacks may submit new requests at once
     abandon(coordinator_code(why));
   }
 
-  // Requests whose records were appended get coordinator_not_available: the records may still be committed,
-  // here or by another leader, and not_coordinator would mean that they are not.
+  // Fails all unanswered requests with `why`, except that those waiting for a commit get
+  // coordinator_not_available. Their records may still be committed, by this or another leader, and
+  // not_coordinator would tell the client that they were not.
   void abandon(ErrorCode why) {
     std::unordered_map<Token, Done> waiting = std::exchange(waiting_, {});
     std::vector<Done> in_doubt;
@@ -307,14 +308,15 @@ class MachineRunner final
     });
   }
 
-  /// Nothing was written, and the next append may succeed.
+  /// Whether the error means that nothing was written and that the next append may succeed.
   static bool was_refused(ErrorCode code) {
     return code == ErrorCode::not_enough_replicas || code == ErrorCode::no_space ||
            code == ErrorCode::record_list_too_large;
   }
 
-  // As in Kafka, except for errors that Kafka does not have: clients treat unknown_server_error as final, but
-  // another coordinator, or this one after reloading, may succeed.
+  // Maps an append error to the error for the client, as Kafka does. Errors that Kafka does not have become
+  // retriable ones, because another coordinator, or this one after reloading, may succeed. Clients would
+  // treat unknown_server_error as final.
   static ErrorCode coordinator_code(ErrorCode code) {
     switch (code) {
       case ErrorCode::unknown_topic_or_partition:
@@ -372,7 +374,7 @@ class MachineRunner final
   size_t opening_ = 0;  // requests that wait until the log is open
   uint64_t last_token_ = 0;
   Offset seen_{0};       // after the last record appended
-  Offset committed_{0};  // known to be committed
+  Offset committed_{0};  // all records below this offset are known to be committed
   Offset awaited_{0};    // greatest offset whose commit is awaited
   io::TimerId timer_ = 0;
   int64_t timer_at_ = kNoDeadline;

@@ -1,6 +1,6 @@
-// The messages with which nodes find, found and join the metadata quorum, and with which a node forwards a
-// request to another: plain structs and their encoding (proto/controller.proto). They are sent as private
-// APIs of the internal listener.
+// The messages with which nodes find, create ("found") and join the metadata quorum, and with which a node
+// forwards a request to another: plain structs and their encoding (proto/controller.proto). They are sent as
+// private APIs of the internal listener.
 #pragma once
 
 #include <optional>
@@ -38,7 +38,7 @@ struct FoundingVoter {
   bool operator==(const FoundingVoter&) const = default;
 };
 
-/// The founding members of this node's metadata quorum.
+/// The voters with which this node's metadata quorum was created.
 struct Founding {
   Uuid cluster_id;
   std::vector<FoundingVoter> voters;  // ascending by node
@@ -57,11 +57,11 @@ struct Founding {
 };
 
 /// A node's role in the quorum, stored outside the metadata log so that the loss of that log is noticed.
-/// File: two identical copies, each CRC-32C of what follows u32 big-endian | QuorumSeat (controller.proto).
-/// One valid copy is enough.
+/// The file holds two identical copies; one valid copy is enough. Each copy is a CRC-32C (u32, big-endian)
+/// followed by the QuorumSeat (controller.proto) that it covers.
 struct QuorumSeat {
   Founding founding;
-  Uuid directory;      // id of the directory it votes and follows with; zero: the data directory's id
+  Uuid directory;      // the node's directory id in the quorum; zero: the data directory's own id
   bool begun = false;  // a metadata log has been created
   // Whether other nodes vote, according to the last membership in the metadata log. Absent: as in `founding`.
   std::optional<bool> others_vote = {};
@@ -82,7 +82,7 @@ struct HelloReply {
   Uuid directory;
   Uuid cluster_id;                   // configured; zero: none
   Uuid proposed_cluster;             // the id to use if a new cluster is founded
-  std::optional<Founding> founding;  // absent: the directory is empty
+  std::optional<Founding> founding;  // the sender's quorum; absent if its directory is empty
   BrokerId leader = kNoBroker;
   std::vector<NodeAddress> addresses;
 };

@@ -35,11 +35,11 @@ class RaftRunner {
     bool may_vote = true;
     Uuid directory;
     int64_t election_timeout_ms = 1000;
-    size_t append_bytes_max = 1 << 20;  // entries in one message
+    size_t append_bytes_max = 1 << 20;  // maximum bytes of entries in one message
     int64_t heartbeat_ms = 250;
     /// Entries kept in the log although a snapshot covers them, for followers that lag a little.
     int64_t trailing_entries = 1000;
-    /// The part of a snapshot in one message.
+    /// The maximum bytes of a snapshot in one message.
     size_t snapshot_chunk_bytes = 1 << 20;
   };
   struct Handlers {
@@ -62,7 +62,7 @@ class RaftRunner {
   explicit RaftRunner(Environment environment)
       : env_(std::move(environment)), store_(*env_.disk, *env_.clock, env_.trace) {}
 
-  /// Reads the log. Blocking, once, before start().
+  /// Reads the log. Blocking; call it once, before start(). `alone`: this node is the only voter.
   Status open(const std::string& directory, bool alone) { return store_.open(directory, alone); }
   /// On the loop.
   void start(Quorum quorum, Handlers handlers);
@@ -89,8 +89,8 @@ class RaftRunner {
 
   /// See RaftStore::is_blank.
   bool is_blank() const { return store_.is_blank(); }
-  /// Writes the first hard state to a blank directory, so that a later loss of it is noticed. Blocks; call it
-  /// before start().
+  /// Writes the first hard state (term and vote) to a blank directory, so that a later loss of that state is
+  /// noticed. Blocks; call it before start().
   Status take_part() { return store_.write_hard_state({}); }
   bool started() const { return raft_ != nullptr; }
   /// The Raft core, for checks in the simulation; nullptr before start().
@@ -107,7 +107,7 @@ class RaftRunner {
   int64_t led_until_mono_ms() const { return raft_ ? raft_->led_until_mono_ms() : INT64_MIN; }
   /// Closes the store. Blocks; call it when the loop no longer uses this object.
   Status close() { return store_.close(!failed_); }
-  /// Stops all writes, because another user of the store's directory has found that it failed. On the loop.
+  /// Stops all writes. Call it, on the loop, when another component finds that the store's directory failed.
   void abandon(const Error& why) { fail(why); }
 
  private:

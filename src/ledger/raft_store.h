@@ -48,8 +48,8 @@ class RaftStore {
 
   /// Opens or creates the log in `directory` and reads everything. After an unclean stop the log is scanned.
   /// Errors: corrupt (damage below the recorded durable end, a snapshot that does not verify), io_error.
-  /// `alone`: there is no other voter. A damaged quorum-state is then replaced by a new one: there is no
-  /// other candidate that could get a second vote.
+  /// `alone`: there is no other voter. A damaged quorum-state is then replaced by a new one. This is safe
+  /// because the node cannot vote for two different candidates in one term.
   Status open(const std::string& directory, bool alone);
   /// What open() has read; returned once. Entries that the snapshot covers may be included.
   std::vector<raft::Entry> take_entries() { return std::exchange(entries_, {}); }
@@ -61,7 +61,7 @@ class RaftStore {
 
   /// Durable when it returns.
   Status write_hard_state(const raft::HardState& state);
-  /// Appends entries, after removing existing ones from the first one's index on. Durable when it returns.
+  /// Appends `entries`, first truncating the log at the index of the first of them. Durable when it returns.
   /// After no_space nothing was appended, and the call may be repeated.
   Status append(const std::vector<raft::Entry>& entries);
   /// Writes a snapshot; durable when it returns. Older snapshots are removed, and so are segments that only

@@ -1,9 +1,9 @@
 // The connection to one broker address: connects when it is used, and again after a loss. Brokers use it for
 // each other, clients for every broker. Use it only on its loop.
 //
-// The state between two connections is kept here: who waits for the connection, and how long to pause after
-// a failed attempt. Requests that are unanswered when the connection breaks fail with an error; their senders
-// decide whether to send them again.
+// This class keeps the state between two connections: the callbacks that wait for the connection, and the
+// pause after a failed attempt. Requests that are unanswered when the connection breaks fail with an error;
+// their senders decide whether to send them again.
 #pragma once
 
 #include <functional>
@@ -34,12 +34,13 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     std::string client_id;
     int64_t connect_timeout_ms = 5'000;
     size_t frame_bytes_max = size_t{256} << 20;
-    /// The pause after a failed attempt: it doubles from the first value to the second. 0: no pause. Clients
-    /// have none here, because they pause between the attempts of each call.
+    /// The pause after a failed attempt starts at backoff_ms and doubles up to backoff_max_ms. 0: no pause.
+    /// Clients use 0, because each of their calls has its own backoff.
     int64_t backoff_ms = 0;
     int64_t backoff_max_ms = 0;
-    /// Connects again at once after a loss, even if nothing uses the connection: if that is refused, the
-    /// broker's process has ended. Not needed where a request is always in flight: its error shows the loss.
+    /// Reconnects at once after a loss, even if nothing uses the connection: a refusal then shows that the
+    /// broker's process has ended. Not needed if a request is always in flight, because that request fails
+    /// when the connection is lost.
     bool reconnects = false;
     /// Requests the broker's API versions first. For clients, which may use any Kafka broker; the brokers of
     /// one cluster use fixed versions among themselves.
@@ -59,7 +60,7 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
   bool may_connect() const { return connecting_ || clock_.now().mono_ms >= retry_at_ms_; }
   int64_t retry_at_ms() const { return retry_at_ms_; }
 
-  /// Not null while ready(). Another pointer means another connection.
+  /// Not null while ready(). Each new connection is a new object, so callers can detect a reconnect.
   const std::shared_ptr<ClientConnection>& connection() const { return connection_; }
   /// Empty without negotiation.
   const ApiRanges& ranges() const { return ranges_; }

@@ -48,7 +48,7 @@ class ClientConnection final : public io::StreamHandler,
   /// encoded body of the response, which is valid during the callback only.
   void send_bytes(wire::ApiKey api, int16_t version, ByteView body, int64_t timeout_ms,
                   std::function<void(Result<MutableByteView>)> done);
-  /// The same without a response.
+  /// Like send_bytes(), for a request that gets no response.
   void send_bytes_only(wire::ApiKey api, int16_t version, ByteView body);
   /// Sends a request that gets no response (Produce with acks=0).
   template <class Request>

@@ -19,7 +19,8 @@ struct ConnectionContext {
   // From ApiVersions v3+ (KIP-511). Empty before that request, and always with older clients.
   std::string software_name;
   std::string software_version;
-  bool asked_metadata = false;  // has asked for topics by name: the next such request looks for changes
+  /// The client has sent a Metadata request that names topics. Later ones may wait briefly for a change.
+  bool asked_metadata = false;
 };
 
 }  // namespace millrace::link

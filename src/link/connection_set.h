@@ -22,10 +22,10 @@ class ConnectionSet {
                 ConnectionLimits limits, size_t connections_max, Trace trace);
 
   /// Adds an accepted stream of `listener`, or closes it if the set is full or the service wants no more
-  /// connections. `memory`: counts the connection's requests and stops the connection at the limit; null for
-  /// connections of other nodes. On the loop.
+  /// connections. `memory` counts the bytes of the connection's requests, and reading pauses at its limit; it
+  /// is null for connections of other nodes. On the loop.
   void add(const std::string& listener, std::unique_ptr<io::Stream> stream, RequestMemory* memory);
-  /// Closes connections that have been silent too long, and repeats itself. Call it once, on the loop.
+  /// Closes connections that have been silent too long, now and then periodically. Call it once, on the loop.
   void sweep();
   /// Closes all connections; with `flush`, after their queued responses are sent. New ones are refused. On
   /// the loop.

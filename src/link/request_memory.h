@@ -1,9 +1,9 @@
 // Counts the bytes of clients' requests that a broker has in memory, over all connections of all loops,
 // against the limit queued.max.request.bytes.
 //
-// Counted are requests larger than one socket read, with their full size from their first bytes on, and the
-// part of any request that is kept until its response. Small requests of which nothing is kept, such as most
-// Produce and Fetch requests, are not counted. They cost one relaxed load.
+// Two things are counted: the full size of a request larger than one socket read, as soon as its first bytes
+// arrive, and the part of any request that is kept until its response. Small requests of which nothing is
+// kept, such as most Produce and Fetch requests, are not counted. They cost one relaxed atomic load.
 //
 // At the limit, a connection stops reading before its next request and continues when there is room. A
 // request that has begun to arrive is always read to its end, because its bytes are already counted. A
@@ -30,7 +30,7 @@ class RequestMemory {
  public:
   /// The largest request that counts as small: it fits in one socket read.
   static constexpr size_t kSmallMax = size_t{64} << 10;
-  /// Kept requests up to this size are not counted: the objects that wait with them take more memory.
+  /// Kept requests up to this size are not counted: they are smaller than the broker's own state for them.
   static constexpr size_t kIgnoredMax = 1024;
 
   explicit RequestMemory(size_t bytes_max)

@@ -51,7 +51,7 @@ class ServerConnection final : public io::StreamHandler,
   /// Called while the connection waits for memory. True: it reads again, or is closing. False: there is still
   /// no memory.
   bool find_memory();
-  /// Whether a request has been arriving for too long while other connections wait for memory.
+  /// Whether this connection is taking too long to receive a request while others wait for memory.
   bool holds_up_others() const;
   const ConnectionContext& context() const { return *context_; }
 
@@ -60,7 +60,7 @@ class ServerConnection final : public io::StreamHandler,
   struct Slot {
     bool ready = false;
     bool silent = false;  // no response frame
-    bool last = false;    // close after this one
+    bool last = false;    // close the connection after this response
     bool large = false;   // not answered yet, and the response may be large
     int64_t mute_ms = 0;
     Payload response;
@@ -83,13 +83,13 @@ class ServerConnection final : public io::StreamHandler,
   std::shared_ptr<ConnectionContext> context_;
   std::unique_ptr<io::Stream> stream_;
   RequestMemory* const memory_;
-  RequestMemory::Share arriving_;  // of the large request at the front of the stream
+  RequestMemory::Share arriving_;  // memory reserved for the large request that is being received
   int64_t arriving_since_ms_ = 0;
-  size_t awaited_bytes_ = 0;  // of the request that waits for memory
+  size_t awaited_bytes_ = 0;  // size of the request that waits for memory
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;
   size_t large_waiting_ = 0;
-  size_t ready_bytes_ = 0;  // of responses that wait for earlier ones
+  size_t ready_bytes_ = 0;  // size of the finished responses that wait for earlier ones
   size_t wanted_ = 0;
   int64_t last_active_ms_ = 0;
   bool reading_ = true;

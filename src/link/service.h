@@ -44,8 +44,8 @@ class Responder {
   bool armed() const { return armed_; }
   /// Whether the connection is still there.
   bool connected() const { return !connection_.expired(); }
-  /// Counts `bytes` of the request as kept in memory until the answer. For Produce and Fetch requests:
-  /// usually nothing of them is kept (leaves_nothing).
+  /// Counts `bytes` of the request as kept in memory until the answer. Only Produce and Fetch handlers need
+  /// this: by default their requests count as 0 bytes (leaves_nothing() in server_connection.cc).
   void keep(size_t bytes) { kept_.resize(bytes); }
   /// `framed` is the whole response: size, header and body. With `mute_ms` the connection is not read for
   /// that time after the response is sent (KIP-219).

@@ -1,6 +1,6 @@
 // The 61 fixed bytes of a record batch (layout in record/batch.h) as a struct, and a scanner for the batches
-// of a file. The scanner reads headers and skips the records. It reads a whole batch only for its checksum or
-// its bytes.
+// of a file. The scanner reads headers and skips the records. It reads a whole batch only in crc_matches()
+// and bytes().
 #pragma once
 
 #include <cstdint>
@@ -53,7 +53,8 @@ enum class ReadMode : uint8_t {
   cached_only,  // reads cached pages only; would_block() is true if they do not suffice
 };
 
-/// The largest batch that is held whole in memory. A length in a damaged file can have any value.
+/// The largest batch that is held whole in memory. The limit is needed because a damaged length field can
+/// have any value.
 inline constexpr size_t kBatchBytesMax = 256u << 20;
 
 /// Walks the batches of `file` in [position, end). The caller's scratch buffer is reused from walk to walk.

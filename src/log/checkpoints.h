@@ -5,8 +5,9 @@
 //   orders 0 1042     topic partition offset
 //   orders 1 999
 //
-// A file of our own has the same layout, with the topic id in place of the offset. It says which topic the
-// offsets belong to: a topic that was deleted and created again has the same name, but other offsets.
+// Millrace adds the file topic-id-checkpoint, which has the same layout, with the topic id in place of the
+// offset. It says which topic the offsets belong to: a topic that was deleted and created again has the same
+// name, but other offsets.
 #pragma once
 
 #include <map>

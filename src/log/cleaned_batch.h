@@ -1,7 +1,7 @@
-// The compaction of one batch: the rules, without files. They decide which records and which transaction
-// markers stay, and build the batch that holds them. Kafka's rules (KIP-58, KIP-98, KIP-280, KIP-534):
+// The rules for compacting one batch; no I/O. The rules decide which records and which transaction markers
+// stay, and build the batch that holds them. Kafka's rules (KIP-58, KIP-98, KIP-280, KIP-534):
 //
-//   a record stays        if no later record below the map's end has its key; without a key it is dropped
+//   a record stays        if the OffsetMap has no later offset for its key; a record without a key is dropped
 //   a tombstone stays     until the delete horizon of its batch: `delete.retention.ms` after the first
 //                         compaction that found it as the last record of its key (attribute bit 6 is set,
 //                         and the base timestamp is the horizon)
@@ -33,15 +33,15 @@ namespace millrace::log {
 class PassingTransactions {
  public:
   PassingTransactions() = default;
-  /// `aborted`: every transaction that aborted records in the range. Transactions that ended before `from`
-  /// are ignored.
+  /// `aborted` lists every aborted transaction with records in the range. Transactions that ended before
+  /// `from` are ignored.
   PassingTransactions(std::vector<AbortedTxn> aborted, Offset from);
 
   /// True if the batch is no longer needed: it is data of an aborted transaction, or a marker whose
   /// transaction has no data left. Errors: corrupt (a control batch that cannot be read).
   Result<bool> needless(const record::BatchView& batch);
-  /// The entries for the transaction index of the range: aborted transactions that still have data or empty
-  /// batches, and whose markers were passed since the last call.
+  /// Returns the new entries for the transaction index: the aborted transactions whose markers were passed to
+  /// needless() since the last call, and that still have data or empty batches.
   std::vector<AbortedTxn> take_index_entries();
 
  private:
@@ -89,8 +89,8 @@ struct CleanedBatch {
 Result<CleanedBatch> clean_batch(const CleaningRules& rules, const record::BatchView& batch, bool needless,
                                  record::Codecs& codecs);
 
-/// A batch without records over [base, next): it fills the gap between the rest of a segment and the next
-/// one.
+/// Builds a batch without records for the offsets [base, next). It fills the gap between the last batch that
+/// a cleaned segment keeps and the next segment.
 Bytes filler_batch(Offset base, Offset next, LeaderEpoch epoch, int64_t max_timestamp);
 
 inline constexpr size_t kBatchInflatedMax = 256u << 20;

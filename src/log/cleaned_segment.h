@@ -25,7 +25,7 @@ class CleanedSegment {
   /// (more bytes than a segment can have).
   Status append(ByteView batch, const BatchHeader& header);
   /// Writes the buffered batches and the indexes and syncs them, then syncs the directory. Errors: as
-  /// append(); io_error from a sync is final.
+  /// append(); a sync that failed with io_error must not be retried.
   Status finish(const std::vector<AbortedTxn>& aborted);
   /// Removes the files.
   void remove();
@@ -50,10 +50,10 @@ class CleanedSegment {
   const int32_t index_interval_bytes_;
   const std::shared_ptr<io::File> file_;
   Segment segment_;  // tracks size, end and indexes; does not use the files
-  Bytes buffer_;     // the end of the file that is not written yet
+  Bytes buffer_;     // appended bytes that are not in the file yet
 };
 
-/// The name of such a file.
+/// The name of a segment's file with the suffix .cleaned.
 std::string cleaned_name(Offset base_offset, FileKind kind);
 
 }  // namespace millrace::log

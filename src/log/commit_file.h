@@ -1,16 +1,17 @@
-// The commit file of a data directory: the durable ends that group commit has reached, at most 50 ms behind.
-// After a crash, invalid bytes below a recorded end are damage, and above it a torn tail. The file is
-// append-only. When it has grown too large, it is replaced by a new one (replace_file).
+// The commit file of a data directory. It records the durable end of each partition (the offset below which
+// all records are synced), at most 50 ms late. After a crash, invalid bytes below a recorded end are damage,
+// and invalid bytes above it are a torn tail (an unfinished write). The file is append-only. When it has
+// grown too large, it is replaced by a new one (replace_file).
 //
 // Frame (big-endian):
 //   0 payload bytes u32 | 4 CRC-32C of kind and payload u32 | 8 kind u8 | 9 payload
 //   kind 1, durable ends: i32 entries, each: topic id 16 bytes | partition i32 | end offset i64
 //   kind 2, caps: the same entries; the recovery point in the checkpoint file is valid at most up to `end`
-//           (written before a truncation; -1: the checkpoint has been written since and is valid again)
-//   kind 3, log starts: the same entries; on disk before the records below the start are removed
+//           (written before a truncation; -1 removes the cap after the checkpoint file was written again)
+//   kind 3, log starts: the same entries; synced before the records below the log start are removed
 // A later entry replaces an earlier one, also when it is lower (truncation). Bytes at the end that do not
-// verify are a torn tail and are cut off. Bytes in the middle that do not verify are damage: because entries
-// are whole values, reading continues at the next frame that verifies, and the file is rewritten.
+// verify are a torn tail and are cut off. Bytes in the middle that do not verify are damage. No entry depends
+// on an earlier one, so reading continues at the next frame that verifies, and the file is rewritten.
 #pragma once
 
 #include <cstdint>
@@ -60,7 +61,7 @@ class CommitFile {
   const DurableEnds& ends() const { return ends_; }
   const DurableEnds& caps() const { return caps_; }
   const DurableEnds& starts() const { return starts_; }
-  /// True if open() found damage that was no torn tail.
+  /// True if open() found invalid bytes in the middle of the file.
   bool was_damaged() const { return was_damaged_; }
   uint64_t size_bytes() const { return size_; }
   void set_rewrite_bytes(uint64_t bytes) { rewrite_bytes_ = bytes; }
@@ -73,10 +74,10 @@ class CommitFile {
     DurableEnds caps;
     DurableEnds starts;
     size_t bytes = 0;      // up to the end of the last frame that verifies
-    bool damaged = false;  // some bytes before that do not verify
+    bool damaged = false;  // the file has invalid bytes before position `bytes`
   };
   static Replayed replay(ByteView file);
-  /// Encodes a whole file with the same entries.
+  /// Encodes a whole file with the entries of `known`.
   static Bytes encode_all(const Replayed& known);
 
  private:

@@ -1,16 +1,16 @@
 // One compaction run over one log (cleanup.policy=compact), in bounded steps, outside the partition's lock.
 //
-//   plan      LogCompactor::plan_compaction, called on a copy of the log, lists the closed segments below
-//             everything that may still change, and takes shared references to their files
+//   plan      LogCompactor::plan_compaction, called on a copy of the log, lists the closed segments that
+//             cannot change any more (the "sources"), and takes shared references to their files
 //   map       reads the dirty part: last offset of every key, for as many keys as the memory limit allows
 //   decide    only if there are transactions: reads all headers to find out which of them were aborted
 //   clean     from the front: groups of segments become one .cleaned segment each (see cleaned_batch.h)
-//   swap      LogCompactor::begin_swap renames to .swap (lock), the directory is synced (no lock),
-//             finish_swap puts the segment in place and retires its sources (lock)
+//   swap      LogCompactor::begin_swap renames the segment to .swap; the directory is synced (no lock);
+//             finish_swap puts the segment in place and renames its sources to .deleted
 //
 // After a crash the next open finds either the old or the new content. It removes .cleaned files. It
-// completes the swap for a .swap file: the name and the content of that file are on disk before any source is
-// renamed.
+// completes the swap for a .swap file. That is safe because the name and the content of that file are on disk
+// before any source is renamed.
 //
 // Segments stay contiguous: a cleaned segment always ends with a batch that reaches the base offset of the
 // next segment, if necessary a batch without records. So holes exist only inside segments, and a missing
@@ -52,11 +52,11 @@ struct CompactionPlan {
   std::string directory;
   LogConfig config;
   int64_t now_wall_ms = 0;
-  uint64_t generation = 0;  // of the log: a truncation ends the run
+  uint64_t generation = 0;  // the log's truncation count; the run ends if it changes
   Offset first_dirty{0};
   Offset log_start{0};
   std::vector<Source> sources;  // from the first segment on, ascending, contiguous
-  std::vector<Source> later;    // the segments after them, where their transactions may end
+  std::vector<Source> later;    // the remaining segments; transactions of the sources may end there
   std::unordered_map<ProducerId, LastOfProducer> producers;
 
   Offset end() const { return sources.empty() ? first_dirty : sources.back().next_offset; }
@@ -81,7 +81,7 @@ struct CompactionStats {
   size_t keys = 0;
 };
 
-/// A finished .cleaned segment and what it replaces.
+/// A finished .cleaned segment and the segments that it replaces.
 struct CleanedGroup {
   Offset base_offset;
   Offset next_offset;
@@ -94,7 +94,7 @@ class Compaction {
  public:
   enum class State : uint8_t {
     working,
-    group_ready,  // swap ready() in, then call group_swapped()
+    group_ready,  // the caller swaps the segment ready() into the log, then calls group_swapped()
     done,         // everything below cleaned_end() is clean
   };
 
@@ -135,13 +135,14 @@ class Compaction {
   Status written(Status status);
   /// Reads and verifies the next batch of the source at `source_`; nullopt at its end.
   Result<std::optional<record::BatchView>> next_batch(uint64_t& budget);
-  /// Continues at the beginning of this source. Numbers beyond the sources select from plan_.later.
+  /// Moves the read position to the beginning of segment number `source`. The segments of plan_.later are
+  /// numbered after those of plan_.sources.
   void read_from(size_t source);
   const CompactionPlan::Source& source(size_t i) const {
     return i < plan_.sources.size() ? plan_.sources[i] : plan_.later[i - plan_.sources.size()];
   }
   Error damage(const std::string& what) const;
-  /// Adds the file and the position of the batch to an error about it.
+  /// Adds the file name and position of the current batch to `error`.
   Error located(const Error& error) const;
 
   io::Disk& disk_;
@@ -165,7 +166,7 @@ class Compaction {
   // The group being cleaned: sources [group_first_, group_end_).
   size_t group_first_ = 0;
   size_t group_end_ = 0;
-  bool looking_ = false;  // compares only: a segment in which nothing changes is not rewritten
+  bool looking_ = false;  // dry run, so that a segment in which nothing changes is not rewritten
   PassingTransactions transactions_before_;
   LeaderEpoch last_epoch_ = kNoLeaderEpoch;
   Offset last_base_{0};

@@ -1,6 +1,6 @@
 // One data directory (an entry of log.dirs): its lock, its identity, the clean-shutdown marker, the
-// partitions in it and the checkpoint files. Owned by the composition root; calls may block (startup,
-// shutdown, the checkpoint timer through io::Disk::run).
+// partitions in it and the checkpoint files. Owned by the broker; calls may block (startup, shutdown, the
+// checkpoint timer through io::Disk::run).
 //
 //   meta.properties       version=1, cluster.id, node.id, directory.id (Java properties, # comments)
 //   .kafka_cleanshutdown  {"version":0,"brokerEpoch":N}; exists only between a clean stop and the next start
@@ -49,7 +49,7 @@ struct PartitionDirectory {
 struct DirectoryListing {
   std::vector<PartitionDirectory> partitions;  // sorted by topic, partition
   std::vector<std::string> being_deleted;      // paths, for remove_tree
-  std::vector<PartitionDirectory> future;      // unfinished copies, without their topic ids
+  std::vector<PartitionDirectory> future;      // unfinished copies of moving replicas; no topic_id
   std::vector<std::string> unknown;            // paths that are not partitions
 };
 
@@ -92,7 +92,7 @@ class DataDirectory {
   /// Called after every log was closed cleanly, and before write_clean_marker().
   Status write_manifest(const Manifest& manifest);
 
-  /// Lists the directory. For partitions in `known` the topic id is taken from there; for the others
+  /// Lists the directory. For partitions in `known` the topic id is taken from that manifest; for the others
   /// partition.metadata is read.
   Result<DirectoryListing> list(const Manifest* known = nullptr);
   std::string partition_path(std::string_view topic, PartitionId partition) const;
@@ -102,8 +102,8 @@ class DataDirectory {
   Status write_checkpoint(std::string_view name, const OffsetCheckpoint& checkpoint);
   /// The ids of the topics that the checkpointed offsets belong to. nullopt: there is no such file, and the
   /// offsets belong to the topics with these names. A damaged file gives an empty map, because the offsets
-  /// may belong to older topics with the same names. The file is written after the other checkpoints: if it
-  /// still has the id of an older topic, recovery takes longer, nothing else.
+  /// may belong to older topics with the same names. The file is written after the other checkpoints. After a
+  /// crash in between it may still have the id of an older topic, which only makes recovery slower.
   Result<std::optional<TopicIdCheckpoint>> read_topic_ids();
   Status write_topic_ids(const TopicIdCheckpoint& ids);
 

@@ -22,7 +22,7 @@ struct DumpedBatch {
   BatchHeader header;
   uint64_t position = 0;
   bool crc_matches = true;
-  ByteView bytes;  // valid during the call
+  ByteView bytes;  // valid only during the callback
 };
 
 struct SegmentDump {

@@ -36,8 +36,8 @@ class EpochCache {
   bool assign(LeaderEpoch epoch, Offset start);
   /// The log now ends at `end`: drops entries that begin at or after it. Returns true if anything changed.
   bool truncate_from_end(Offset end);
-  /// The log now starts at `start`: drops epochs that ended before it. The epoch that contains `start` begins
-  /// there.
+  /// The log now starts at `start`: drops epochs that ended before it. The epoch that contains `start` then
+  /// begins at `start`.
   bool truncate_from_start(Offset start);
   void clear() { entries_.clear(); }
 
@@ -46,8 +46,8 @@ class EpochCache {
   /// Epoch of the record at `offset`; kNoLeaderEpoch if it lies before the first entry.
   LeaderEpoch epoch_of(Offset offset) const;
   /// The end of epoch `requested`. The latest epoch ends at `log_end`. An epoch below the first known one
-  /// gives (requested, first start). An epoch above all known ones is unknown. Any other gives the greatest
-  /// epoch <= requested and the start of the next one.
+  /// gives (requested, first start). An epoch above all known ones is unknown. Otherwise the result is the
+  /// greatest known epoch <= requested, with the start offset of the following epoch.
   EpochEnd end_offset_for(LeaderEpoch requested, Offset log_end) const;
 
   const std::vector<EpochStart>& entries() const { return entries_; }

@@ -21,15 +21,17 @@ class EpochRecovery {
   EpochRecovery(const LogDirectory& files, SegmentList& segments, LogEpochs& epochs, const OpenParams& params)
       : files_(files), segments_(segments), epochs_(epochs), params_(params) {}
 
-  /// Reads the file. Call it first, when the segments are listed. Errors: those of reading.
+  /// Reads leader-epoch-checkpoint. Call it first, once the segments are listed. Errors: those of reading the
+  /// file.
   Status load();
-  /// True if the file is missing or unusable: every batch of the log must then be noted.
+  /// True if the file is missing or unusable: every batch of the log must then be passed to note_batch().
   bool lost() const { return epochs_lost_; }
   /// Call it for the batches that the recovery reads, in the order of the log.
   void note_batch(const BatchHeader& batch);
   /// note_batch() for all batches of a segment. Errors: io_error, corrupt.
   Status note_segment(const Segment& segment);
-  /// Call it last, when the ends of the log are known. Errors: io_error, corrupt.
+  /// Rebuilds the epochs if the batches contradict the file. Call it last, when the log's start and end
+  /// offsets are known. Errors: io_error, corrupt.
   Status compare_with_batches();
 
  private:

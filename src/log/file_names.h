@@ -45,7 +45,7 @@ struct FileName {
 
 std::string_view suffix_of(FileKind kind);
 std::string file_name(Offset offset, FileKind kind);
-/// nullopt if the name has none of these forms.
+/// nullopt if the name has none of the forms listed at the top of this file.
 std::optional<FileName> parse_file_name(std::string_view name);
 
 struct PartitionName {

@@ -11,8 +11,8 @@
 
 namespace millrace::log {
 
-/// One owner appends while other threads may read its copies. A copy that is appended to first gets elements
-/// of its own.
+/// One owner appends while other threads may read its copies. Appending to a copy first duplicates the shared
+/// elements.
 template <class T>
 class GrowingArray {
  public:
@@ -63,7 +63,7 @@ class GrowingArray {
 
   std::shared_ptr<T[]> items_;
   size_t size_ = 0;
-  size_t room_ = 0;  // free elements behind the end that only this array may write
+  size_t room_ = 0;  // free slots after the end; only this array may write them
 };
 
 }  // namespace millrace::log

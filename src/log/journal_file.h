@@ -1,11 +1,11 @@
-// Records of many logs in one file, so that one sync makes all of them durable: one of the two files of a
-// data directory's journal. The records are also written to their segments as usual, and synced there later.
-// If the machine goes down before that, the segments may have lost the records, and the next start copies
-// them back from here.
+// One file of a data directory's journal. It holds records of many logs, so that one sync makes all of them
+// durable. The records are also written to their segments as usual, and synced there later. If the machine
+// goes down before that, the segments may have lost the records, and the next start copies them back from the
+// journal.
 //
-// Two files take turns, `record-journal-0` and `record-journal-1`. A file begins a new life, with a new life
-// number, when all of its records are synced in their segments. Frames follow each other from position 0
-// (big-endian):
+// Two files take turns, `record-journal-0` and `record-journal-1`. A file is reused when all of its records
+// are synced in their segments. Each use is called a "life" and has a new life number. Frames follow each
+// other from position 0 (big-endian):
 //
 //   0 CRC-32C u32 of what follows, continued from the CRC of the frame before | 4 payload bytes u32
 //   8 life u64 | 16 kind u8 | 17 payload
@@ -14,11 +14,11 @@
 //           number
 //   kind 1, records: partition directory u16 + bytes | topic id | base offset of the segment i64 |
 //           position in it u64 | whole batches
-//   kind 2, left: partition directory u16 + bytes. Earlier frames of this partition are void: its own files
-//           have the records, and are about to be cut, replaced or removed
+//   kind 2, a partition left the journal: partition directory u16 + bytes. Its earlier frames are ignored:
+//           its segments have the records, and are about to be truncated, replaced or removed
 //
-// The file ends at the first frame that does not verify or has another life number. What a failed write has
-// left behind does not verify, because its CRC does not continue the last one. A journal beside a
+// The file ends at the first frame that does not verify or has another life number. Frames left by a failed
+// write do not verify, because their CRCs do not continue the CRC of the last valid frame. A journal beside a
 // clean-shutdown marker is ignored: after a clean stop the segments have all records.
 #pragma once
 
@@ -43,7 +43,7 @@ std::string journal_file_name(size_t number);
 /// Records that were written to an active segment, and their place in it.
 struct Stretch {
   std::shared_ptr<io::File> file;
-  Offset segment = kNoOffset;  // its base offset
+  Offset segment = kNoOffset;  // base offset of the segment
   uint64_t from = 0;           // positions in the file
   uint64_t to = 0;
 };
@@ -54,16 +54,18 @@ class JournalFile {
   static Result<std::unique_ptr<JournalFile>> create(io::Disk& disk, const std::string& data_directory,
                                                      size_t number, uint64_t life);
 
-  /// Copies records from their segment into the next commit(). Errors: those of reading.
+  /// Reads records from their segment and adds them as a frame for the next commit(). Errors: those of
+  /// reading.
   Status add(std::string_view partition, const Uuid& topic_id, const Stretch& records);
   void add_left(std::string_view partition);
-  /// Writes and syncs the added frames. no_space: none of them counts, and others may be added. After any
-  /// other error nothing more may be written. Frames with records leave some space free, so that add_left()
-  /// works on a full disk.
+  /// Writes and syncs the added frames. After no_space these frames are discarded, and new ones may be added.
+  /// After any other error nothing more may be written. Frames with records leave some space free, so that
+  /// add_left() works on a full disk.
   Status commit();
-  /// Begins a new life: the old content is void. Durable on return. After no_space nothing has changed.
+  /// Begins a new life: the old content becomes invalid. Durable on return. After no_space nothing has
+  /// changed.
   Status begin(uint64_t life);
-  /// The file with the smaller number began earlier.
+  /// The current life number. Of the two files, the one with the smaller life number has the older frames.
   uint64_t life() const { return life_; }
   uint64_t size_bytes() const { return size_; }
 
@@ -91,13 +93,14 @@ struct Redone {
 };
 /// Copies the records in the journal of a data directory back to their segments, syncs the segments and
 /// removes the journal. Blocks. Called before anything in the directory is opened; after a crash in the
-/// middle it is called again. `foreign`: a partition directory that has been replaced by another one and
-/// stays unchanged. Errors: io_error, no_space, limit_exceeded.
+/// middle it is called again. The partition directory `foreign` is skipped, because it was replaced after the
+/// journal was written. Errors: io_error, no_space, limit_exceeded.
 Result<Redone> redo_journal(io::Disk& disk, const std::string& data_directory, std::string_view foreign = {});
 /// The first offset that redo_journal() would write, by partition directory.
 Result<std::map<std::string, Offset>> read_journal(io::Disk& disk, const std::string& data_directory);
-/// Removes the journal of a directory whose logs are all closed. `oldest`: number of the file that began
-/// first. It is removed first: without the younger file its frames would be out of date.
+/// Removes the journal of a directory whose logs are all closed. `oldest` is the number of the file with the
+/// older frames. That file is removed first: if a crash left only that file, outdated records would be
+/// restored.
 Status remove_journal(io::Disk& disk, const std::string& data_directory, size_t oldest);
 
 }  // namespace millrace::log

@@ -1,5 +1,5 @@
-// Positions of batches in the active segment of a log that recent appends and reads have found. They save the
-// next read from scanning for them.
+// A cache of batch positions in a log's active segment, filled by recent appends and reads. A read that finds
+// its position in the cache need not scan the segment.
 #pragma once
 
 #include <cstdint>
@@ -15,16 +15,17 @@ class KnownPlaces {
  public:
   struct Reached {
     Place place;
-    uint64_t batch_end = 0;  // end of the batch that begins there
+    uint64_t batch_end = 0;  // end of the batch that begins at `place`
   };
 
   /// A landmark is the beginning of one of the last appended batches.
   void add_landmark(Offset offset, uint64_t position);
   std::optional<Place> landmark(Offset offset) const;
-  /// Where a read stopped at its size limit. reached() returns null if none stopped at `offset`.
+  /// Records where a read stopped at its size limit. reached() returns null if none stopped at `offset`.
   void note_reached(const Place& place, uint64_t batch_end);
   const Reached* reached(Offset offset) const;
-  /// The place of the last upper bound of a read. place_of_bound() returns null for any other bound.
+  /// Records the place of `bound`, the upper offset limit of the latest read. place_of_bound() returns null
+  /// for any other bound.
   void note_bound(Offset bound, const Place& place) { last_bound_ = {bound, place}; }
   const Place* place_of_bound(Offset bound) const {
     return last_bound_.bound == bound ? &last_bound_.place : nullptr;

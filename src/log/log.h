@@ -3,17 +3,17 @@
 // that the log hands out (read regions, sync plans) are used outside that lock. The log has no threads and no
 // clock, and gets the high watermark as a parameter.
 //
-// Each subject of the log is a class of its own; a part uses only the parts that are declared before it at
-// the end of this file. Log itself has the operations that change all parts (open, copy, truncate, close) and
-// the most frequent calls.
+// The log consists of parts, one class for each subject. A part uses only the parts that are declared before
+// it at the end of this file. Log itself has the operations that change all parts (open, copy, truncate,
+// close) and the most frequent calls.
 //
 // A failed write is cut off before anything else is appended. If the cut fails, or if a sync fails, the log
 // is failed: reads still work, everything else is refused with kafka_storage_error.
 //
-// Calls that are allowed under a lock that an event loop may wait for: append, plan_sync, roll and retire,
-// which write to the page cache and change file names, and read_records() with cached_only, which reads
-// cached pages only. Every other call that touches files may wait for the disk. The owner makes such a call
-// on a copy() without the lock, or keeps other callers away from the log meanwhile.
+// Only some calls are allowed under a lock that an event loop may wait for. These are append, plan_sync, roll
+// and retire (renaming files for later deletion), which only write to the page cache and change file names,
+// and read_records() with cached_only. Every other call that touches files may wait for the disk. The owner
+// makes such a call on a copy() without the lock, or keeps other callers away from the log meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -98,20 +98,20 @@ class Log {
   Result<AppendResult> append_as_leader(MutableByteView batches, LeaderEpoch epoch, Now now) {
     return append_as_leader(std::span<const MutableByteView>(&batches, 1), epoch, now);
   }
-  /// The same for batches in separate buffers: one write, all or nothing.
+  /// Like the overload above, for batches in separate buffers: one write, all or nothing.
   Result<AppendResult> append_as_leader(std::span<const MutableByteView> pieces, LeaderEpoch epoch, Now now) {
     return appender_.append_as_leader(pieces, epoch, now);
   }
   /// Appends batches exactly as they are in the leader's log: offsets and epochs stay. The first offset must
-  /// be the log end, or beyond it if the leader's log is compacted. Errors: offset_out_of_range, else as
-  /// above without producer errors.
+  /// be the log end, or beyond it if the leader's log is compacted. Errors: offset_out_of_range, and those of
+  /// append_as_leader() except the producer errors.
   Result<AppendResult> append_as_follower(ByteView batches, Now now) {
     return appender_.append_as_follower(batches, now);
   }
   /// Starts a new segment, unless the active one is empty.
   Status roll(Now now) { return appender_.roll(now); }
 
-  // --- where it begins and ends (log_sync.h explains the ends) ---
+  // --- offsets and sizes (log_sync.h explains durable end and recovery point) ---
   Offset log_start_offset() const { return segments_.log_start_offset(); }
   Offset log_end_offset() const { return segments_.log_end_offset(); }
   Offset durable_end() const { return sync_.durable_end(); }
@@ -125,8 +125,8 @@ class Log {
   size_t segment_count() const { return segments_.size(); }
 
   // --- leader epochs ---
-  /// Begins a new leader epoch at the log end. Idempotent. `lazily`: the epoch is written to disk only after
-  /// its first append, because an epoch without records need not be recorded.
+  /// Begins a new leader epoch at the log end. Idempotent. With `lazily`, the epoch is written to disk only
+  /// after its first append, because an epoch without records need not be recorded.
   void begin_epoch(LeaderEpoch epoch, bool lazily = false) { epochs_.begin(epoch, log_end_offset(), lazily); }
   EpochEnd end_offset_for_epoch(LeaderEpoch requested) const;
   const EpochCache& epochs() const { return epochs_.cache(); }
@@ -150,14 +150,16 @@ class Log {
   Status truncate_fully_and_start_at(Offset offset, Now now);
 
   // --- end of life ---
-  /// `clean`: writes and syncs indexes, epochs and a producer snapshot, so that the next open scans nothing,
-  /// and removes the retired files. No sync plan may be in flight.
+  /// Closes the log. With `clean`, first writes and syncs indexes, epochs and a producer snapshot, so that
+  /// the next open scans nothing, and removes the retired files. No sync plan may be in flight.
   Status close(bool clean);
-  /// Writes (without sync) what a clean close would write. The next plan for `everything` syncs it.
+  /// Writes (without sync) what a clean close would write. The next sync with SyncScope::everything makes
+  /// these files durable.
   Status prepare_close();
-  /// Describes the log for the time after a clean close. Errors: io_error, corrupt (an index).
+  /// Returns the offsets and sizes that the owner keeps in memory after a clean close. Errors: io_error,
+  /// corrupt (an index).
   Result<RestingLog> at_rest();
-  /// The same from memory only: without the age of the oldest segment.
+  /// Like at_rest(), but reads no file, so oldest_timestamp is not set.
   RestingLog outline() const;
   /// Topic deletion: renames the directory to `new_directory` (same parent) and closes the log. The caller
   /// removes the directory later.

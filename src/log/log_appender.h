@@ -48,12 +48,12 @@ class LogAppender {
   Result<AppendResult> append_as_follower(ByteView batches, Now now);
   Status roll(Now now);
   /// True if the last append failed in the middle of its write. The partial write was cut off, but a power
-  /// failure before the next sync can bring it back.
+  /// failure before the next sync can bring its bytes back.
   bool append_in_doubt() const { return append_in_doubt_; }
 
   /// Frees the blocks that were reserved beyond the end of the active segment.
   Status trim_reserved();
-  /// The log was truncated, which has freed the reserved blocks.
+  /// Call it after a truncation, which frees the reserved blocks.
   void truncated() { reserved_until_ = 0; }
 
  private:

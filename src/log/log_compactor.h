@@ -23,7 +23,7 @@ struct CompactionNeed {
   uint64_t clean_bytes = 0;
   uint64_t dirty_bytes = 0;  // in closed segments that cannot change any more and are old enough
   bool overdue = false;      // the first dirty segment is older than max.compaction.lag.ms
-  bool unsynced = false;     // the next closed segment can be compacted after a checkpoint
+  bool unsynced = false;     // the next closed segment must be synced before it can be compacted
 
   double dirty_ratio() const {
     const uint64_t all = clean_bytes + dirty_bytes;
@@ -47,13 +47,13 @@ class LogCompactor {
   /// The log is compacted below this offset, and dirty from there on.
   Offset cleaned_end() const { return cleaned_end_; }
   void set_cleaned_end(Offset end);
-  /// The log was truncated: lowers cleaned_end() to the base of the active segment.
+  /// Call it after a truncation. Lowers cleaned_end() to the base of the active segment.
   void truncated();
 
   /// Rolls the active segment if it is older than max.compaction.lag.ms. Errors: those of Log::roll().
   Status roll_overdue(Now now);
-  /// Changes nothing, so it can run on a copy. A copy has no producer state: pass the last stable offset as
-  /// its `high_watermark`. Errors: io_error, corrupt.
+  /// Measures the clean and dirty parts. Changes nothing, so it can run on a Log::copy(). A copy has no
+  /// producer state: pass the last stable offset as its `high_watermark`. Errors: io_error, corrupt.
   Result<CompactionNeed> compaction_need(Now now, Offset high_watermark);
   /// Plans to compact everything that may be compacted now. The plan has no sources if nothing is dirty. Can
   /// run on a copy, like compaction_need().
@@ -65,10 +65,12 @@ class LogCompactor {
   /// must be synced before finish_swap(). Errors (nothing changed): cancelled (the sources are gone, or
   /// another swap is in progress), closed, kafka_storage_error, io_error.
   Status begin_swap(const CleanedGroup& group);
-  /// Puts the segment in place of its sources and retires their files. `synced`: the result of the directory
-  /// sync. Errors: cancelled (the log was truncated meanwhile), closed, io_error (the log is then failed).
+  /// Replaces the source segments by the cleaned segment, and renames their files for later deletion.
+  /// `synced`: the result of the directory sync. Errors: cancelled (the log was truncated meanwhile), closed,
+  /// io_error (the log is then failed).
   Status finish_swap(const CleanedGroup& group, const Status& synced, Now now);
-  /// Called before a truncation: a .swap file could bring back what is cut.
+  /// Cancels a swap in progress. Called before a truncation, because after a crash the .swap file could bring
+  /// back truncated records.
   Status cancel_swap();
   /// True if a swap in progress replaces records below `offset`. Their segments must not be deleted now.
   bool swaps_below(Offset offset) const { return swap_base_ != kNoOffset && swap_base_ < offset; }

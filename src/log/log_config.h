@@ -1,5 +1,5 @@
-// Sizes, ages and limits of one partition log. `partition` fills them in from topic and broker configuration;
-// every field has Kafka's default.
+// Sizes, ages and limits of one partition log. The module `partition` fills them in from topic and broker
+// configuration; every field has Kafka's default.
 #pragma once
 
 #include <cstdint>
@@ -8,7 +8,7 @@ namespace millrace::log {
 
 struct LogConfig {
   int32_t segment_bytes = 1 << 30;                       // segment.bytes: roll before it is exceeded
-  int64_t segment_ms = int64_t{7} * 24 * 3600 * 1000;    // segment.ms: roll when the first append is older
+  int64_t segment_ms = int64_t{7} * 24 * 3600 * 1000;    // segment.ms: roll this long after the first append
   int64_t segment_jitter_ms = 0;                         // segment.jitter.ms: roll up to this much earlier
   int32_t index_interval_bytes = 4096;                   // index.interval.bytes: bytes per index entry
   int32_t segment_index_bytes = 10 << 20;                // segment.index.bytes: roll when an index is full
@@ -16,9 +16,9 @@ struct LogConfig {
   int64_t retention_bytes = -1;                          // retention.bytes; < 0: no limit
   bool delete_policy = true;                             // cleanup.policy contains delete
   bool compact_policy = false;                           // cleanup.policy contains compact
-  int64_t delete_retention_ms = 86'400'000;              // delete.retention.ms: of tombstones after cleaning
-  int64_t min_compaction_lag_ms = 0;                     // min.compaction.lag.ms: younger is not compacted
-  int64_t max_compaction_lag_ms = INT64_MAX;             // max.compaction.lag.ms: older is always compacted
+  int64_t delete_retention_ms = 86'400'000;              // delete.retention.ms: how long tombstones stay
+  int64_t min_compaction_lag_ms = 0;                     // min.compaction.lag.ms: newer records are kept
+  int64_t max_compaction_lag_ms = INT64_MAX;             // max.compaction.lag.ms: age that forces compaction
   double min_cleanable_dirty_ratio = 0.5;                // min.cleanable.dirty.ratio
   int64_t file_delete_delay_ms = 60'000;                 // file.delete.delay.ms: from rename to removal
   int64_t producer_id_expiration_ms = 86'400'000;        // producer.id.expiration.ms

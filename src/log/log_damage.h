@@ -1,5 +1,5 @@
-// The parts of one log that cannot be read: bytes that scrubbing found damaged, and offsets that a repair
-// gave up. A part of Log: the rules for locks in log.h apply.
+// The parts of one log that cannot be read: bytes that the background check (scrub.h) found damaged, and
+// offsets that an offline repair (repair.h) removed. A part of Log: the rules for locks in log.h apply.
 #pragma once
 
 #include <memory>
@@ -25,7 +25,7 @@ class LogDamage {
   /// unusable.
   std::optional<ScrubTarget> scrub_target(Offset from) const;
   /// Records a damaged range. From now on a read ends before these bytes or returns corrupt. Returns true if
-  /// the range still belongs to the log (as bytes of `file`) and was not recorded yet.
+  /// `file` still belongs to the log and the range was not recorded yet.
   bool note_damage(DamagedRange range, const std::shared_ptr<const io::File>& file);
   /// The number of damaged ranges that are recorded for this log.
   size_t damaged_ranges();

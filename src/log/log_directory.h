@@ -1,6 +1,6 @@
 // The directory of one log: whether it may still be written, which file names and small files in it are not
-// synced yet, and the retired files that wait for their removal. A part of Log: the rules for locks in log.h
-// apply.
+// synced yet, and the retired files (renamed to .deleted) that wait for their removal. A part of Log: the
+// rules for locks in log.h apply.
 #pragma once
 
 #include <cstdint>
@@ -37,21 +37,22 @@ class LogDirectory {
   void set_failed() { failed_ = true; }
   void set_closed() { closed_ = true; }
 
-  /// A file was created, renamed or removed: the next sync includes the directory.
+  /// Call it when a file was created, renamed or removed: the next sync includes the directory.
   void note_names_changed() { ++names_version_; }
-  /// The directory itself may be new: the next sync also includes its parent.
+  /// Call it if the directory itself may be new: the next sync also includes its parent.
   void note_created();
-  /// Written, not yet synced: indexes, snapshots, partition.metadata. Their writers add them here.
+  /// The small files that are written but not yet synced: indexes, snapshots, partition.metadata. Code that
+  /// writes such a file adds it to this list.
   std::vector<std::shared_ptr<io::File>>& unsynced() { return unsynced_; }
   /// True if a name or one of the unsynced() files must be synced.
   bool dirty() const { return !unsynced_.empty() || names_version_ != names_synced_ || parent_dirty_; }
   /// Sets the files and directories of a new plan.
   void fill_in(SyncPlan& plan) const;
-  /// The plan has run without an error.
+  /// Call it when `plan` has run without an error.
   void synced(const SyncPlan& plan);
 
-  /// Renames the files of a segment. They leave the log at once (also for a later open) and are removed from
-  /// `due_mono_ms` on, when readers of the segment have had time to finish.
+  /// Renames the files of a segment to .deleted, so that a later open does not load them. They are removed
+  /// from `due_mono_ms` on, when readers of the segment have had time to finish.
   Status retire(const Segment& segment, int64_t due_mono_ms);
   /// Returns the retired files whose delay is over, or all of them if `all`. The caller removes them with
   /// remove_files(); otherwise the next open does.

@@ -15,7 +15,7 @@ namespace millrace::log {
 
 class LogEpochs {
  public:
-  /// The version in the file. Running sync plans read it without the lock.
+  /// The version that was last written to the file. Running sync plans read it without the lock.
   using VersionOnDisk = std::shared_ptr<std::atomic<uint64_t>>;
 
   explicit LogEpochs(VersionOnDisk on_disk) : on_disk_(std::move(on_disk)) {}
@@ -23,7 +23,7 @@ class LogEpochs {
   const EpochCache& cache() const { return cache_; }
   /// Sets the epochs to the content of their file.
   void load(EpochCache from_file) { cache_ = std::move(from_file); }
-  /// Sets the epochs to others than those in the file.
+  /// Replaces the epochs and marks the file as out of date.
   void replace(EpochCache restored) {
     cache_ = std::move(restored);
     ++version_;
@@ -43,7 +43,7 @@ class LogEpochs {
     epoch_is_new_ = false;
   }
 
-  // The changes that EpochCache describes.
+  // These call the EpochCache functions of the same names, and increase the version after a change.
   void assign(LeaderEpoch epoch, Offset start) {
     if (cache_.assign(epoch, start)) ++version_;
   }
@@ -59,7 +59,7 @@ class LogEpochs {
   const VersionOnDisk& on_disk() const { return on_disk_; }
   /// True if the file must be written.
   bool dirty() const { return version_ != *on_disk_; }
-  /// The file is synced with the epochs of version `written`.
+  /// Call it when the epochs of version `written` are synced to the file.
   void synced(uint64_t written) {
     if (written > *on_disk_) on_disk_->store(written, std::memory_order_release);
   }

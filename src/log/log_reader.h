@@ -21,7 +21,7 @@ class SegmentList;
 struct ReadResult {
   std::vector<io::FileRegion> regions;  // whole batches, ascending
   Offset base_offset = kNoOffset;       // of the first batch (may be less than the requested offset)
-  Offset next_offset = kNoOffset;       // after the last batch; greater if a hole follows
+  Offset next_offset = kNoOffset;       // offset after the last batch, or after a gap that follows it
   size_t bytes = 0;
   bool would_block = false;  // too little is cached for ReadMode::cached_only: read again with may_block
 
@@ -54,8 +54,8 @@ class LogReader {
   Result<ReadResult> read(Offset from, size_t max_bytes, Offset upper_bound, bool at_least_one,
                           ReadMode mode = ReadMode::may_block);
   /// read() for a consumer: skips leading batches that compaction has left without records, if a batch with
-  /// records follows below the bound. Some clients take a response without records for a record that is too
-  /// large.
+  /// records follows below the bound. Some clients wrongly report "record too large" if a response has only
+  /// empty batches.
   Result<ReadResult> read_records(Offset from, size_t max_bytes, Offset upper_bound, bool at_least_one,
                                   ReadMode mode = ReadMode::may_block);
   /// Aborted transactions that overlap [from, upper_bound), in the order of their markers (FetchResponse).

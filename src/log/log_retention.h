@@ -23,7 +23,7 @@ class SegmentList;
 
 /// The segments that retention may delete: by age, by size, or because they lie below the log start.
 struct ExpiredSegments {
-  Offset end = kNoOffset;  // the segments below it
+  Offset end = kNoOffset;  // the segments below this offset have expired
   uint64_t generation = 0;
   std::string reason;                      // "retention.ms", ...: for the trace line
   std::optional<ProducerState> producers;  // state at `end`, if it had to be replayed from the batches
@@ -65,11 +65,11 @@ class LogRetention {
   Result<ExpiredSegments> find_expired(Now now, Offset high_watermark);
   /// True if the producer state at offset `at` is known without ProducerHistory::producers_at().
   bool knows_producers_at(Offset at) const;
-  /// Prepares the deletion of the segments that were found, except those that have changed since. Rolls the
-  /// active segment if it is one of them. The log start advances at once. Before retire_below() is called,
-  /// the new log start must be recorded durably and a sync that was planned after this call must be complete:
-  /// a log that begins after its recorded start counts as damaged, and of the deleted batches only the
-  /// producer snapshot at the new start remains.
+  /// Prepares the deletion of the `expired` segments, except those that have changed since find_expired().
+  /// Rolls the active segment if it is one of them. The log start advances at once. Two steps must precede
+  /// retire_below(). Record the new log start durably, because a log that begins after its recorded start
+  /// counts as damaged. Also complete a sync planned after this call, because the snapshot at the new start
+  /// will be the only source for the producer state of the deleted batches.
   Result<Retention> plan_retention(const ExpiredSegments& expired, Now now);
   /// find_expired(), producers_at() and plan_retention() in one call, where blocking is allowed.
   Result<Retention> plan_retention(Now now, Offset high_watermark);
@@ -83,10 +83,11 @@ class LogRetention {
 
   /// Sets the wall time of the last append before the log was opened.
   void set_written_before(int64_t wall_ms) { written_before_ms_ = wall_ms; }
-  /// Wall time of the last append. After an open it may be later than that, if the time is not recorded.
+  /// Wall time of the last append. If that append was before the open and its time is unknown, returns the
+  /// time of the open.
   int64_t last_written_ms() const;
-  /// Wall time in ms that counts for the age of records without timestamps: the last append to their segment.
-  /// For a segment without an append since the open it is the last known append before that.
+  /// Wall time in ms of the last append to `segment`. Retention uses it for records without timestamps. If
+  /// the segment had no append since the log was opened, returns the time given to set_written_before().
   int64_t written_by(const Segment& segment) const;
 
  private:
@@ -99,7 +100,7 @@ class LogRetention {
   ProducerHistory& producers_;
   LogAppender& appender_;
   const LogCompactor& compactor_;
-  int64_t written_before_ms_ = 0;  // last append before the open, or the open itself
+  int64_t written_before_ms_ = 0;  // time of the last append before the open; if unknown, of the open
 };
 
 }  // namespace millrace::log

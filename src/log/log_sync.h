@@ -3,7 +3,7 @@
 //
 // Three ends, in order: recovery_point <= durable_end <= log_end_offset.
 //   durable_end     record bytes below it are synced: acks=all relies on it
-//   recovery_point  indexes, snapshot and leader epochs below it are synced too: opening skips up to here
+//   recovery_point  indexes, snapshot and leader epochs below it are synced too: recovery scans from it
 #pragma once
 
 #include <cstdint>
@@ -28,8 +28,9 @@ class LogSync {
   Offset durable_end() const { return durable_end_; }
   Offset recovery_point() const { return recovery_point_; }
   /// True while a power failure can still bring back the bytes of a failed write. Until the next sync nothing
-  /// is appended as leader: a follower could copy the new batch while this log ends up with the old one, at
-  /// the same offset and in the same leader epoch, and no fetch would find the difference.
+  /// is appended as leader. Otherwise a follower could copy a new batch, and a power failure could then
+  /// restore the failed batch in this log. Both would have the same offset and leader epoch, so no fetch
+  /// would find the difference.
   bool cut_unsynced() const { return cuts_synced_ < torn_cut_; }
   bool needs_sync() const;
   /// True if the files hold the whole in-memory state, synced: a close has nothing to write, a checkpoint has
@@ -37,14 +38,15 @@ class LogSync {
   bool settled() const;
 
   /// Writes (without sync) the files that `scope` includes and lists what must be synced. Several plans may
-  /// be in flight. Errors: no_space, io_error (indexes or checkpoint could not be written; `records` never
-  /// fails for them).
+  /// be in flight. Errors: no_space, io_error (indexes or checkpoint could not be written; not with
+  /// SyncScope::records).
   Result<SyncPlan> plan_sync(SyncScope scope);
   /// Reports the outcome of a plan. After an error the log is failed, because a failed fsync is never
   /// retried. Exception: after no_space the plan has no effect and must be made again. A plan from before a
   /// truncation has no effect either.
   void synced(const SyncPlan& plan, const Status& outcome);
-  /// The records of the plan were made durable in the journal. The segment files must still be synced.
+  /// Reports that the plan's records were made durable in the journal (journal_file.h). The segment files
+  /// must still be synced.
   void journaled(const SyncPlan& plan);
   /// plan_sync(), run() and synced() in one call; blocks. Also replaces index files that were found to be
   /// wrong.

@@ -26,7 +26,7 @@ struct LostRange {
 };
 
 std::string lost_name(const LostRange& range);
-/// True if a repair gave up all offsets in [from, to).
+/// True if a repair removed all offsets in [from, to).
 inline bool given_up(const std::vector<LostRange>& lost, Offset from, Offset to) {
   return std::any_of(lost.begin(), lost.end(),
                      [&](const LostRange& range) { return range.from <= from && to <= range.to; });

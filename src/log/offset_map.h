@@ -30,8 +30,8 @@ class OffsetMap {
  public:
   static constexpr size_t kSlotBytes = 24;
 
-  /// Takes at most `bytes_max` bytes, filled to `load_factor` (0..1], and no more than `keys_expected` keys
-  /// need. Has room for at least one key.
+  /// Uses at most `bytes_max` bytes, or less if that is enough for `keys_expected` keys. The map is full when
+  /// the fraction `load_factor` (0..1] of its slots is used. It has room for at least one key.
   OffsetMap(const HashSecret& secret, size_t bytes_max, double load_factor, uint64_t keys_expected);
 
   /// Stores `offset` as the last offset of `key`. Returns false if the key is new and the map is full.

@@ -1,4 +1,4 @@
-// What the owner of a log knows about it before it is opened.
+// The parameters for opening a log, mostly from the files of its data directory.
 #pragma once
 
 #include <cstdint>

@@ -24,8 +24,8 @@ std::string encode_partition_metadata(const PartitionMetadata& metadata);
 /// Errors: parse_error.
 Result<PartitionMetadata> parse_partition_metadata(std::string_view text);
 
-/// True if `read` is `topic_id` with one flipped bit. The file has no checksum, and two random ids never
-/// differ in one bit only.
+/// True if `read` is `topic_id` with one flipped bit. That indicates a damaged file (it has no checksum), not
+/// another topic: two random ids never differ in one bit only.
 bool is_flipped(const Uuid& read, const Uuid& topic_id);
 
 /// Reads the file from a partition directory; nullopt if there is none.

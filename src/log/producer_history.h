@@ -43,9 +43,10 @@ class ProducerHistory {
   void note_snapshot(Offset at);
   bool has_snapshot_at(Offset at) const;
   bool has_snapshot_at_end() const;
-  /// Writes (without sync) the snapshot at the log end, and removes those that it makes unnecessary.
+  /// Writes (without sync) the snapshot at the log end, and removes the snapshots that it makes unnecessary.
   Status write_snapshot();
-  /// Writes without sync. Errors (no file is left): no_space, io_error.
+  /// Writes (without sync) `state` as the snapshot at offset `at`. Errors (no file is left): no_space,
+  /// io_error.
   Status write_snapshot_of(const ProducerState& state, Offset at);
   /// Removes the snapshots in [from, below).
   void remove_snapshots(Offset from, Offset below);

@@ -6,8 +6,8 @@
 //   0 version i16 = 1 | 2 CRC-32C of everything after it u32 | 6 entries i32 | 10 entries, 46 bytes each:
 //     0 producer id i64 | 8 epoch i16 | 10 last sequence i32 | 14 last offset i64 | 22 offset delta i32
 //     26 timestamp i64 | 34 coordinator epoch i32 | 38 first offset of the open transaction i64 or -1
-// The file has only the last batch of each producer. After a restart the log reads the earlier ones from its
-// segments, as far back as it searches (ProducerHistory::recall_in_flight).
+// The file has only the last batch of each producer. After a restart the log searches a limited part of its
+// segments for the earlier batches (ProducerHistory::recall_in_flight).
 #pragma once
 
 #include <array>
@@ -57,8 +57,8 @@ struct ProducerEntry {
 
 /// The decision about a batch that a client wants to append.
 struct ProducerVerdict {
-  ErrorCode error = ErrorCode::none;          // 45, 47 or 48
-  std::optional<ProducerBatch> duplicate_of;  // with error none: already appended, as this batch
+  ErrorCode error = ErrorCode::none;          // wrong sequence, producer epoch or transaction state
+  std::optional<ProducerBatch> duplicate_of;  // for a retry: the original batch; `error` is none
   std::string message;
 };
 
@@ -91,7 +91,8 @@ class ProducerState {
   /// The first offset that is not both decided and replicated: the beginning of the oldest open transaction,
   /// or of the oldest completed one whose marker is at or above `high_watermark`. nullopt if there is none.
   std::optional<Offset> first_unstable_offset(Offset high_watermark) const;
-  /// The same as if `txn` were replicated: the last stable offset for its entry in the transaction index.
+  /// The last stable offset once `txn` and all other completed transactions are replicated. It is stored in
+  /// the transaction index entry of `txn`.
   Offset last_stable_offset_after(const CompletedTxn& txn) const;
   /// Drops completed transactions whose marker is below the high watermark.
   void on_high_watermark(Offset high_watermark);

@@ -18,8 +18,8 @@
 namespace millrace::log {
 
 enum class RepairMode : uint8_t {
-  drop_from_damage,  // the log ends before the first damage; everything after it is given up
-  skip_damaged,      // only damaged bytes are given up: their offsets become a hole
+  drop_from_damage,  // the log ends before the first damage; everything after it is removed
+  skip_damaged,      // only damaged bytes are removed: their offsets become a hole
 };
 
 struct Loss {
@@ -40,13 +40,13 @@ struct RepairPlan {
   std::vector<Offset> segments;  // base offsets before the repair
 };
 
-/// Reads everything and lists what a repair would give up. `check` has the log start and the ends from the
-/// files of the data directory. Errors: not_found, io_error.
+/// Reads the whole partition and lists the ranges that a repair would remove. `check` has the log start,
+/// recovery point and durable end from the files of the data directory. Errors: not_found, io_error.
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
                                const PartitionCheck& check);
-/// Carries out the plan: saves the bytes that are given up in .lost files beside the segments, cuts the
-/// segments, and removes files that were derived from these bytes (indexes, later snapshots, leader epochs).
-/// Errors: io_error, no_space.
+/// Carries out the plan: saves the removed bytes in .lost files beside the segments, cuts the segments, and
+/// removes files that were derived from these bytes (indexes, later snapshots, leader epochs). Errors:
+/// io_error, no_space.
 Status carry_out(io::Disk& disk, const RepairPlan& plan);
 
 /// Identifies a partition in the files of its data directory.
@@ -55,19 +55,19 @@ struct PartitionKey {
   std::optional<Uuid> topic_id;
 };
 /// Records in the checkpoints and the commit file of `data_directory` that the partition ends at `end` and is
-/// durable up to there. nullopt: removes the partition from these files, so that the whole partition is
-/// recovered.
+/// durable up to there. If `end` is nullopt, removes the partition from these files, so that the whole
+/// partition is recovered.
 Status record_end(io::Disk& disk, const std::string& data_directory, const PartitionKey& key,
                   std::optional<Offset> end);
 
-/// Sets the durable end of a partition in the commit file of `data_directory`, if there is one. The whole
+/// Sets the durable end of a partition in the commit file of `data_directory`, if that file exists. The whole
 /// partition is still recovered at the next start, but anything missing below `end` then counts as damaged or
 /// compacted.
 Status vouch(io::Disk& disk, const std::string& data_directory, const CommitKey& key, Offset end);
 
 struct Adoption {
   Uuid topic_id;
-  LeaderEpoch leader_epoch{0};  // for every batch: the new cluster has its own epochs
+  LeaderEpoch leader_epoch{0};  // written into every batch: the new cluster has its own epochs
 };
 struct Adopted {
   uint64_t batches = 0;

@@ -1,5 +1,6 @@
-// The description of a log that is not open. A closed log is durable up to its end, so it has one end instead
-// of three. A partition that was never written has such a description too, with nothing on disk.
+// The description of a log that is not open. A closed log is durable up to its end, so its log end, durable
+// end and recovery point are equal. A partition that was never written has such a description too, with
+// nothing on disk.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +19,8 @@ struct RestingLog {
   Offset cleaned_end{0};  // the log is compacted below it
   uint64_t bytes = 0;
   uint32_t segments = 0;  // 0: nothing is on disk, not even the directory
-  // Of the oldest segment, for retention.
-  int64_t oldest_timestamp = -1;  // greatest timestamp; else time of the last append; -1: unknown
+  // The next three fields describe the oldest segment, for retention.
+  int64_t oldest_timestamp = -1;  // greatest timestamp or, without one, time of the last append; -1: unknown
   uint64_t oldest_bytes = 0;
   Offset oldest_end{0};  // offset after its last record
 

@@ -18,7 +18,7 @@
 
 namespace millrace::log {
 
-/// A closed segment at the time of the call. Its file stays readable after the segment is deleted.
+/// A closed segment that is to be checked. Its file stays readable after the segment is deleted.
 struct ScrubTarget {
   Offset base;
   Offset next_base;  // of the segment after it
@@ -31,7 +31,7 @@ struct ScrubTarget {
 struct DamagedRange {
   Offset segment;                                  // base offset
   uint64_t position = 0;                           // of the first damaged byte
-  uint64_t end = 0;                                // position after the last
+  uint64_t end = 0;                                // position after the last damaged byte
   std::string what;                                // a sentence naming file, position and offset
   std::shared_ptr<const io::File> file = nullptr;  // set by the log: compaction may replace the file
 };

@@ -61,7 +61,7 @@ class Segment {
   // --- growth (the active segment) ---
   /// Records a batch that was just written at size_bytes(): advances the end, adds index entries.
   void note_appended(const BatchHeader& batch, int32_t index_interval_bytes);
-  /// Adds the closing entry of the time index, as at a roll.
+  /// Adds a last entry with the segment's greatest timestamp to the time index, as a roll does.
   void finish_time_index();
   /// Cuts off the batch that holds `offset` and everything after it (file, indexes). The new end is
   /// next_offset(). The indexes must be loaded. Errors: io_error, corrupt.
@@ -72,8 +72,8 @@ class Segment {
   // --- indexes ---
   bool indexes_loaded() const { return indexes_loaded_; }
   /// Makes the indexes available: reads their files, and rebuilds them from the log file if one is missing or
-  /// does not fit. A rebuild increments `rebuilt` (may be null). Errors: io_error, corrupt (the log file
-  /// itself).
+  /// does not match the log file. A rebuild increments `rebuilt` (may be null). Errors: io_error, corrupt
+  /// (the log file itself).
   Status load_indexes(Bytes& scratch, int32_t index_interval_bytes, uint32_t* rebuilt);
   /// Rebuilds offset and time index from all batch headers up to next_offset()/size_bytes().
   Status rebuild_indexes(Bytes& scratch, int32_t index_interval_bytes);
@@ -82,8 +82,8 @@ class Segment {
   /// Drops the loaded indexes of a closed segment from memory, if the files hold them.
   void unload_indexes();
   /// Writes the entries that are not in the files yet, and adds the written files to `files`, to be synced.
-  /// Files that must be replaced as a whole stay as they are: a reader detects that they do not fit and
-  /// rebuilds the indexes.
+  /// Files that must be replaced as a whole stay as they are: the indexes are rebuilt when these files are
+  /// read and do not match the log file.
   Status write_indexes(std::vector<std::shared_ptr<io::File>>& files);
   /// True if write_indexes() would write nothing.
   bool indexes_written() const;
@@ -91,25 +91,28 @@ class Segment {
   Status write_txn_index(std::vector<std::shared_ptr<io::File>>& files);
 
   /// The place of the batch that holds `offset` or, if none does, of the next batch. nullopt if there is
-  /// none, or if `would_block`. Checks the index entry that it uses and rebuilds indexes that do not fit.
+  /// none, or if `would_block`. Checks the index entry that it uses and rebuilds indexes that do not match
+  /// the log file.
   Result<std::optional<Place>> locate(Offset offset, Bytes& scratch, int32_t index_interval_bytes,
                                       ReadMode mode, bool& would_block);
 
-  /// The beginning of a batch between `at_least` and `position`, to start reading from: the batch that the
-  /// index names if it exists, else `at_least`. The indexes must be loaded.
+  /// A position between `at_least` and `position` at which a batch begins, to start a scan from. Uses the
+  /// nearest index entry; returns `at_least` if the range has no entry or the entry is wrong. The indexes
+  /// must be loaded.
   uint64_t near_position(uint64_t position, uint64_t at_least, Bytes& scratch, ReadMode mode) const;
 
   const OffsetIndex& offset_index() const { return offset_index_; }
   const TimeIndex& time_index() const { return time_index_; }
-  /// The last time entry with a timestamp <= `timestamp`. It is compared with the batch that it names, and an
-  /// index that does not fit is rebuilt. The indexes must be loaded.
+  /// The last time entry with a timestamp <= `timestamp`. The entry is checked against its batch; if they do
+  /// not match, the index is rebuilt. The indexes must be loaded.
   Result<std::optional<TimeIndex::Entry>> time_floor(int64_t timestamp, Bytes& scratch,
                                                      int32_t index_interval_bytes);
 
   /// The aborted transactions. The first call loads the file. Errors: corrupt, io_error.
   Result<TxnIndex*> txn_index();
   bool txn_index_loaded() const { return txn_loaded_; }
-  /// Adds a transaction that a marker has aborted. Does nothing if it is known, as it may be in a replay.
+  /// Adds a transaction that a marker has aborted. Does nothing if the index already has the transaction,
+  /// which can happen in a replay.
   Status note_aborted(const AbortedTxn& txn);
   /// Drops transactions whose marker is at or beyond `offset`. Errors: as txn_index().
   Status truncate_txn_index(Offset offset);
@@ -119,7 +122,7 @@ class Segment {
   /// Greatest timestamp of the segment; -1 if no batch has one. For a closed segment this may read the time
   /// index. Errors: as load_indexes().
   Result<int64_t> max_timestamp(Bytes& scratch, int32_t index_interval_bytes);
-  /// The same for the batches below `bound`.
+  /// Like max_timestamp(), for the batches below `bound`.
   Result<int64_t> max_timestamp_below(Offset bound, Bytes& scratch, int32_t index_interval_bytes);
   /// Last offset of the first batch with the greatest timestamp; valid after max_timestamp().
   Offset max_timestamp_offset() const { return max_timestamp_offset_; }
@@ -146,7 +149,7 @@ class Segment {
                           const std::function<void(const BatchHeader&)>& each);
   /// Cuts the file where the scan ended, and syncs it.
   Status cut_at_end();
-  /// False if compaction has removed all records. Data that cannot be read counts as records.
+  /// False if compaction has removed all records. True if the segment cannot be read.
   bool holds_records(Bytes& scratch) const;
   /// Header of the first batch; nullopt if empty.
   Result<std::optional<BatchHeader>> first_header(Bytes& scratch);
@@ -162,8 +165,8 @@ class Segment {
   // The content of an index file. Entries that were synced are never rewritten in place.
   enum class FileState : uint8_t {
     absent,
-    prefix,   // the entries counted in *_entries_written_
-    longer,   // those, then others that must be cut off
+    prefix,   // the file has exactly the entries counted in *_entries_written_
+    longer,   // like prefix, followed by entries that must be cut off
     unknown,  // must be replaced as a whole
   };
 

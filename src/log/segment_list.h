@@ -40,7 +40,7 @@ class SegmentList {
   Offset log_start_offset() const { return log_start_offset_; }
   Offset log_end_offset() const { return log_end_offset_; }
   uint64_t size_bytes() const { return size_bytes_; }
-  /// Counts truncations. A plan with another generation is void.
+  /// Counts truncations. A sync, retention or compaction plan from an earlier generation is invalid.
   uint64_t generation() const { return generation_; }
 
   size_t size() const { return segments_.size(); }
@@ -56,12 +56,13 @@ class SegmentList {
   std::shared_ptr<const io::File> file_of(Offset base) const;
 
   // --- finding batches ---
-  /// Segment::locate() in the segment with this number, unless the place is known.
+  /// Calls Segment::locate() on segment number `segment`, unless places() has the result cached.
   Result<std::optional<Place>> locate(size_t segment, Offset offset, ReadMode mode, bool& would_block);
   KnownPlaces& places() { return places_; }
-  /// The buffer for reading batch headers. A call from outside the log holds a ScratchGuard while it is used.
+  /// The buffer for reading batch headers. Every entry point of the log that uses the buffer holds a
+  /// ScratchGuard.
   Bytes& scratch() { return scratch_; }
-  /// The indexes of this closed segment were used. Unloads the least recently used ones.
+  /// Marks the indexes of this closed segment as recently used, and unloads the least recently used indexes.
   void note_index_use(const Segment& segment);
   /// Rebuilds the indexes of a closed segment. Reads the whole segment; can run on a copy.
   Status rebuild_indexes_of(Offset base);
@@ -73,14 +74,14 @@ class SegmentList {
   Status load(const std::vector<Offset>& bases);
   /// Sets the offsets of the log and adds up its size, once the end of the active segment is known.
   void set_range(Offset log_start, Offset log_end);
-  /// Creates a new active segment. If the current one is empty, it is retired.
+  /// Creates a new active segment. If the current one is empty, it is removed with retire().
   Status begin_segment(Offset base_offset, Now now);
   /// Records a batch that was just written at the end of the active segment.
   void note_appended(const BatchHeader& batch);
 
   // --- removal ---
   void set_log_start(Offset offset) { log_start_offset_ = offset; }
-  /// Retires the files of a segment (LogDirectory::retire). The segment stays in the list.
+  /// Renames the files of a segment for later deletion (LogDirectory::retire). The segment stays in the list.
   Status retire(Segment& segment, Now now);
   /// Retires the first segment and takes it out of the list.
   Status retire_first(Now now);
@@ -92,7 +93,7 @@ class SegmentList {
   Status truncate_active(Offset offset);
   /// Syncs the active segment and the directory. Blocks.
   Status sync_cut();
-  /// Makes all plans and known places void.
+  /// Increases generation(), which invalidates all plans, and clears places().
   void next_generation();
 
  private:

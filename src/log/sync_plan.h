@@ -1,4 +1,5 @@
-// The files and directories that one sync of a log covers. LogSync makes the plan and takes its outcome.
+// The files and directories that one sync of a log covers. LogSync makes the plan and receives the result of
+// running it.
 #pragma once
 
 #include <atomic>
@@ -27,8 +28,9 @@ struct SyncPlan {
   std::vector<std::string> directories;
   std::vector<std::pair<std::string, std::string>> replacements;  // path and content of small files
   Offset end = kNoOffset;                                         // record bytes below it become durable
-  /// The records that this plan makes durable. `records.file` is null if the plan does more than that. If the
-  /// records are made durable elsewhere (in the journal), the plan need not be run.
+  /// The records that this plan makes durable. `records.file` is null if the plan must sync anything besides
+  /// new records of the active segment. If the records are made durable elsewhere (in the journal), the plan
+  /// need not be run.
   Stretch records;
   Offset recovery_point = kNoOffset;  // indexes, snapshots and epochs below it become durable
   uint64_t generation = 0;

@@ -24,8 +24,8 @@ class TimeIndex {
 
   /// Errors: corrupt (size no multiple of an entry, not ascending, negative offset).
   static Result<TimeIndex> parse(ByteView file);
-  /// The entries before the first one that parse() would refuse. `whole`: set to true if it would refuse
-  /// none.
+  /// The entries before the first one that parse() would refuse. Sets `whole` to true if the entire file is
+  /// valid.
   static TimeIndex sound_prefix(ByteView file, bool& whole);
   Bytes encode(size_t first = 0) const;
 

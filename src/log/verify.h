@@ -38,7 +38,7 @@ struct Finding {
 /// "PATH: position 17, offset 42: what"
 std::string text_of(const Finding& finding);
 
-/// Findings that are stored for one partition or directory; further ones are only counted.
+/// The maximum number of findings stored for one partition or directory; further ones are only counted.
 inline constexpr size_t kFindingsMax = 200;
 
 struct Findings {
@@ -50,7 +50,7 @@ struct Findings {
   void append(const Findings& other);
 };
 
-// --- one segment, read past damage ---
+// --- reading one segment, continuing after damage ---
 
 /// Bytes that are not a valid batch. The batches before them end at `expected`; the next valid batch begins
 /// at `next` (kNoOffset: there is none in this file).
@@ -65,14 +65,14 @@ struct DamagedSpan {
 struct WalkedBatch {
   BatchHeader header;
   uint64_t position = 0;
-  ByteView bytes;  // the whole batch; valid during the call
+  ByteView bytes;  // the whole batch; valid only during the callback
 };
 
 struct SegmentWalk {
   uint64_t batches = 0;
   uint64_t records = 0;
   uint64_t file_bytes = 0;
-  Offset end = kNoOffset;            // after the last sound batch; the base offset if there is none
+  Offset end = kNoOffset;            // offset after the last valid batch; the base offset if there is none
   std::vector<DamagedSpan> damaged;  // at most kFindingsMax
 };
 
@@ -139,7 +139,7 @@ struct DirectoryVerdict {
 /// not_found, io_error.
 Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& path);
 
-/// What the files of the data directory say about one of its partitions.
+/// Collects the offsets and other facts that the data directory's files record for one partition.
 PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirectory& partition);
 
 }  // namespace millrace::log

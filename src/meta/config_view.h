@@ -1,6 +1,6 @@
-// The effective value of a configuration key, its source, and the values that would apply without it. The
-// order is: topic or group override, this broker's dynamic value, the cluster-wide dynamic default, the
-// properties file, the built-in default.
+// Looks up the effective value of a configuration key, its source, and the values that it overrides. The
+// order of precedence is: topic or group override, this broker's dynamic value, the cluster-wide dynamic
+// default, the properties file, the built-in default.
 #pragma once
 
 #include <optional>
@@ -14,7 +14,7 @@
 
 namespace millrace::meta {
 
-/// Kafka's numbers, as DescribeConfigs carries them.
+/// The values are those of Kafka's DescribeConfigs response.
 enum class ConfigSource : int8_t {
   unknown = 0,
   dynamic_topic = 1,
@@ -35,10 +35,10 @@ struct ConfigSynonym {
 struct EffectiveConfig {
   std::optional<std::string> value;  // unset: the key has no value
   ConfigSource source = ConfigSource::default_config;
-  std::vector<ConfigSynonym> synonyms;  // strongest first; the first is the effective value
+  std::vector<ConfigSynonym> synonyms;  // highest precedence first; the first is the effective value
 };
 
-/// Refers to the image and the static settings without copying them: create it for a few queries only.
+/// Holds references to the metadata image and the static settings, and must not outlive them.
 class ConfigView {
  public:
   /// `settings`: the properties file of broker `self`.
@@ -60,7 +60,7 @@ class ConfigView {
   /// Keys that are set for this broker, at run time or in its properties file, but are not in the table of
   /// options.
   std::set<std::string> unlisted_broker_keys() const;
-  /// The same for keys that are set for all brokers at run time.
+  /// Keys that are set for all brokers at run time, but are not in the table of options.
   std::set<std::string> unlisted_default_keys() const;
 
   /// The effective value only; nullopt for keys that are not in the table.

@@ -32,7 +32,7 @@ struct Topic {
 using TopicRef = std::shared_ptr<const Topic>;
 using BrokerRef = std::shared_ptr<const Broker>;
 
-/// Overrides of one resource, by key.
+/// The configuration values that are set for one topic, broker or group, by key.
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
 
 struct HashConfigResource {
@@ -45,7 +45,7 @@ struct HashConfigResource {
 /// it, removed.
 struct Delta {
   std::set<Uuid> topics;
-  std::map<Uuid, std::set<PartitionId>> partitions;  // of `topics`: the added and changed ones
+  std::map<Uuid, std::set<PartitionId>> partitions;  // the added and changed partitions, by topic id
   std::set<BrokerId> brokers;
   std::set<ConfigResource> configs;
   bool features = false;
@@ -129,8 +129,8 @@ void for_each_record(const Image& image, const std::function<void(Record)>& out)
 Bytes encode_snapshot(const Image& image);
 Result<Image> decode_snapshot(ByteView bytes);
 
-/// Writes the same bytes in pieces of about kSnapshotPiece bytes (at most one record more), in order. An
-/// error returned by `out` stops the writing and is returned.
+/// write_snapshot() passes the bytes of encode_snapshot() to `out`, in order, in pieces of about
+/// kSnapshotPiece bytes (at most one record more). An error from `out` stops the writing and is returned.
 inline constexpr size_t kSnapshotPiece = 256 * 1024;
 Status write_snapshot(const Image& image, const std::function<Status(ByteView)>& out);
 

@@ -15,8 +15,8 @@ inline constexpr std::string_view kMinInsyncReplicas = "min.insync.replicas";
 /// The default value: the minimum then depends on the number of replicas.
 inline constexpr size_t kMinInsyncByReplicas = 0;
 
-/// For a partition with `replicas` replicas (one or more). By default 1, 1, 2, 2, 3 for one to five replicas;
-/// a configured number is limited to `replicas`.
+/// The effective minimum for a partition with `replicas` replicas (one or more). By default 1, 1, 2, 2, 3 for
+/// one to five replicas; a configured number is limited to `replicas`.
 inline size_t min_insync_replicas(size_t configured, size_t replicas) {
   return configured == kMinInsyncByReplicas ? (replicas + 1) / 2 : std::min(configured, replicas);
 }

@@ -1,9 +1,10 @@
 // The table of all configuration keys: topic keys, group keys, broker keys, and the keys of Kafka that
-// Millrace accepts but does not use. The server's properties file, AlterConfigs and DescribeConfigs use it to
-// validate and describe.
+// Millrace accepts but does not use. The table is used to validate the properties file and AlterConfigs
+// requests, and to answer DescribeConfigs.
 //
-// The value of a topic key is the first of: the topic's own override; for each broker key in its `synonyms`,
-// this broker's dynamic value, the cluster-wide dynamic value, the properties file; the default.
+// A topic key takes the topic's own override, if there is one. Otherwise each broker key in its `synonyms` is
+// looked up in this broker's dynamic values, the cluster-wide dynamic values, and the properties file, in
+// that order. If none is set, the default applies.
 #pragma once
 
 #include <cstdint>
@@ -18,7 +19,7 @@
 
 namespace millrace::meta {
 
-/// Kafka's numbers, as DescribeConfigs carries them.
+/// The values are those of Kafka's DescribeConfigs response.
 enum class ConfigType : int8_t {
   unknown = 0,
   boolean = 1,
@@ -64,9 +65,8 @@ struct OptionDef {
   OptionScope scope = OptionScope::broker;
   OptionMode mode = OptionMode::read_only;
   Importance importance = Importance::medium;
-  /// Topic and group keys: the broker keys that set it, strongest first. Broker keys: alternative keys,
-  /// strongest first, which apply if the key itself is not set (log.retention.ms: log.retention.minutes,
-  /// ...).
+  /// For a topic or group key: the broker keys that supply its default. For a broker key: alternative keys
+  /// that apply if it is not set (log.retention.minutes for log.retention.ms). Highest precedence first.
   std::span<const OptionSynonym> synonyms = {};
   /// Group keys: the broker keys that hold the smallest and the greatest allowed value.
   std::string_view min_key = {};
@@ -74,8 +74,8 @@ struct OptionDef {
   bool sensitive = false;
   /// Whether Millrace uses the key. Other keys are accepted with a warning.
   bool used = true;
-  /// Topic keys: not one of Kafka's. DescribeConfigs reports it as read-only, so that mirroring tools
-  /// (MirrorMaker) leave it out: another cluster would refuse the whole topic because of it.
+  /// True for a topic key that Kafka does not have. DescribeConfigs reports the key as read-only, so that
+  /// MirrorMaker does not copy it: a Kafka cluster would refuse to create a topic with this key.
   bool millrace_only = false;
 };
 
@@ -110,8 +110,8 @@ Result<double> parse_config_double(std::string_view text);
 /// Items between commas, trimmed; an empty text is an empty list.
 std::vector<std::string> parse_config_list(std::string_view text);
 
-/// A valid value as DescribeConfigs shows it: without meaningless blanks, signs and capitals, a list of words
-/// without repetitions, a floating-point number as Java prints it.
+/// Normalizes a valid value for DescribeConfigs. Removes needless blanks, signs and capitals, removes
+/// duplicates from a list of words, and prints a floating-point number as Java does.
 std::string plain_config_value(const OptionDef& option, std::string_view value);
 
 /// "BOOLEAN", "INT", ...: for documentation and messages.

@@ -22,19 +22,19 @@ struct Partition {
   std::vector<BrokerId> adding_replicas;
   std::vector<BrokerId> removing_replicas;
   std::vector<BrokerId> elr;             // eligible leaders outside the ISR (KIP-966)
-  std::vector<BrokerId> last_known_elr;  // for operators
+  std::vector<BrokerId> last_known_elr;  // the last known leader; may be elected if ISR and ELR are empty
   BrokerId leader = kNoBroker;
   LeaderEpoch leader_epoch{0};
   int32_t partition_epoch = 0;     // incremented by every change
   bool leader_recovering = false;  // elected uncleanly, not yet recovered
-  std::vector<Uuid> directories;   // parallel to replicas, or empty
+  std::vector<Uuid> directories;   // the data directory of each of `replicas`, or empty
 
   /// The data directory of this broker's replica; zero if it is not known or there is no replica.
   Uuid directory_of(BrokerId broker) const;
   bool operator==(const Partition&) const = default;
 };
 
-/// Kafka's numbers.
+/// The values are those of the Kafka protocol.
 enum class ResourceType : int8_t {
   unknown = 0,
   topic = 2,
@@ -52,7 +52,7 @@ struct ConfigResource {
   auto operator<=>(const ConfigResource&) const = default;
 };
 
-/// Kafka's numbers.
+/// The values are those of the Kafka protocol.
 enum class SecurityProtocol : int16_t { plaintext = 0, ssl = 1, sasl_plaintext = 2, sasl_ssl = 3 };
 
 struct Endpoint {
@@ -115,8 +115,8 @@ struct PartitionRecord {
   bool operator==(const PartitionRecord&) const = default;
 };
 
-/// Absent fields stay unchanged. Increments the partition epoch; if `leader` is set, even to the same broker,
-/// also the leader epoch.
+/// Absent fields stay unchanged. Applying the record increments the partition epoch. If `leader` is set, even
+/// to the current leader, the leader epoch is incremented too.
 struct PartitionChangeRecord {
   Uuid topic_id;
   PartitionId partition;

@@ -53,14 +53,14 @@ struct TopicConfig {
   Log log;
   Validation validation;
   Compaction compaction;
-  bool fsync = true;  // durability=fsync; false: replicated
+  bool fsync = true;  // true: durability=fsync; false: durability=replicated
   int64_t flush_messages = std::numeric_limits<int64_t>::max();
   int64_t flush_ms = std::numeric_limits<int64_t>::max();
   bool log_append_time = false;     // message.timestamp.type=LogAppendTime
-  int32_t min_insync_replicas = 0;  // for meta::min_insync_replicas()
+  int32_t min_insync_replicas = 0;  // as configured; meta::min_insync_replicas() gives the effective value
   bool unclean_leader_election = false;
   std::vector<std::string> leader_throttled_replicas;    // "partition:broker", or "*" alone
-  std::vector<std::string> follower_throttled_replicas;  // the same
+  std::vector<std::string> follower_throttled_replicas;  // "partition:broker", or "*" alone
 
   bool operator==(const TopicConfig&) const = default;
 };

@@ -30,7 +30,7 @@ namespace millrace::net {
 
 struct LoopOptions {
   std::string name = "loop";  // the thread's name; the kernel shows 15 characters of it
-  int64_t spin_us = 0;        // polls for so long after the last event before it sleeps
+  int64_t spin_us = 0;        // how long the loop keeps polling after the last event before it sleeps
 };
 
 class LoopThread final : public io::Loop {
@@ -53,8 +53,8 @@ class LoopThread final : public io::Loop {
   void at_end_of_tick(std::function<void()> f) override;
 
   const std::string& name() const { return options_.name; }
-  /// The longest turn of the last one to two minutes, including the unfinished current one. A turn is one
-  /// pass of the loop, during which it handles no new event. From any thread.
+  /// The duration of the longest tick ("turn") in the last one to two minutes, including the unfinished
+  /// current one. New events may have had to wait that long. From any thread.
   int64_t longest_turn_ns() const;
 
   // For use inside `net` only.
@@ -64,7 +64,7 @@ class LoopThread final : public io::Loop {
   void woken() {
     if (turn_began_ns_.load(std::memory_order_relaxed) == kAsleep) begin_turn();
   }
-  /// True on the loop's thread, and while the loop does not run: only then may its objects be used.
+  /// Whether the caller may use the loop's objects: true on the loop's thread, or if the loop is not running.
   bool may_touch() const { return is_here() || !running_.load(std::memory_order_acquire); }
 
  private:

@@ -23,7 +23,7 @@ class SendQueue {
   enum class Progress {
     drained,  // everything was sent
     blocked,  // the socket takes no more for now
-    yielded,  // the limit for one turn is reached
+    yielded,  // the limit for one call of write_to() is reached
     cold,     // file data must be read first: see cold_read()
     broken,   // the socket or a file failed
   };

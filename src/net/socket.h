@@ -39,7 +39,7 @@ struct Address {
   static bool parse(const std::string& host, uint16_t port, Address& out);
   const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
   int family() const { return storage.ss_family; }
-  /// IPv4 inside IPv6 is shown as IPv4.
+  /// An IPv4-mapped IPv6 address is returned as IPv4.
   io::Endpoint endpoint() const;
 };
 
@@ -49,7 +49,8 @@ struct SocketOptions {
   int keep_alive_idle_s = 60;      // idle time before the first probe
   int keep_alive_interval_s = 10;  // between probes
   int keep_alive_probes = 3;       // unanswered probes before the connection is closed
-  int silence_max_ms = 0;          // data unacknowledged for so long close it; 0: kernel's limit (minutes)
+  /// The connection is closed if sent data stays unacknowledged this long; 0: the kernel's limit (minutes).
+  int silence_max_ms = 0;
   int send_buffer_bytes = 0;       // 0: the kernel tunes it
   int receive_buffer_bytes = 0;    // 0: the kernel tunes it
   std::string congestion_control;  // "": the system's default

@@ -35,8 +35,8 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
 
   /// On the home loop.
   void start();
-  /// Thread-safe. After it returns, the port is free and `accepted` is neither running nor called again,
-  /// unless the caller is inside it.
+  /// Thread-safe. After stop() returns, the port is free and `accepted` is not called again. A running
+  /// `accepted` has finished by then, unless it called stop() itself.
   void stop();
 
  private:
@@ -53,7 +53,7 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
   const FirstBytes first_;
   size_t undecided_ = 0;
   TraceLimit complaints_;
-  SocketDescriptor unwatched_;  // until start()
+  SocketDescriptor unwatched_;  // holds the listening socket until start()
   asio::posix::stream_descriptor socket_;
 
   // Held while `choose_` and `accepted_` run, so that stop() waits for them. Recursive, as they may call

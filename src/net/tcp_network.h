@@ -18,7 +18,7 @@ struct TcpOptions {
   int64_t flush_ms_max = 30'000;  // how long a close with flush waits for a peer that does not read
 };
 
-/// What a connection must have sent before its loop is chosen.
+/// How many bytes a new connection must send, and within what time, before its loop is chosen.
 struct FirstBytes {
   size_t count = 0;
   int64_t timeout_ms = 0;

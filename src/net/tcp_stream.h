@@ -5,8 +5,9 @@
 // closes the connection, at once or, after close(true), when the queued bytes have been sent.
 //
 // Reading: bytes are read only when asio reports that some are there, into a buffer of the loop's pool, so an
-// idle connection holds no memory. Sending: everything given to send() in a tick is written at its end. The
-// handler is called from the loop only, never from inside a method of the stream.
+// idle connection holds no memory. Sending: everything given to send() during one iteration of the loop is
+// written at the end of that iteration. The handler is called from the loop only, never from inside a method
+// of the stream.
 #pragma once
 
 #include <asio/posix/stream_descriptor.hpp>
@@ -52,7 +53,8 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
   void arm_write();
   void start_cold_read();
 
-  /// Closes the socket. Calls on_closed at once if `now` (only from the loop), otherwise later from the loop.
+  /// Closes the socket. With `now`, on_closed is called at once, which is not allowed inside a method of the
+  /// stream. Otherwise the call is posted to the loop.
   void finish(Status why, bool now);
   void report();
 

@@ -1,4 +1,4 @@
-// Makes appends to one partition wait: while its log at rest is being opened, and while its leadership or its
+// Makes appends to one partition wait: while its closed log is being opened, and while its leadership or its
 // log is being moved. Thread-safe; never blocks.
 #pragma once
 
@@ -21,15 +21,15 @@ class AppendGate {
   ~AppendGate();
 
   /// True if Partition::append() can be called at once, without opening files. If false, `then` is called on
-  /// `loop` when it can, or with the error if the log could not be opened (nothing was appended). Callers of
-  /// one loop continue in the order of their calls.
+  /// `loop` as soon as appending is possible, or with an error if the log could not be opened (nothing was
+  /// appended). Callers of one loop continue in the order of their calls.
   bool wake(io::Loop& loop, std::function<void(const Status&)> then);
   /// Whether wake() would return true.
   bool awake_for(const io::Loop& loop) const;
   /// To be called by a leader before leadership moves to another broker or, with `for_others` false, before
   /// the log moves to another data directory. Callers of wake() then wait until release_appends();
-  /// Partition::append() without wake() still works. A follower whose log moves stops fetching until then.
-  /// False: there is nothing to hold back.
+  /// Partition::append() without wake() still works. A follower whose log moves stops fetching until
+  /// release_appends(). Returns false if this call held nothing back.
   bool hold_appends(bool for_others = true);
   /// Lets the callers of wake() continue. Their appends are refused if another broker leads by now.
   void release_appends();
@@ -48,7 +48,7 @@ class AppendGate {
   LogRest& rest_;
   std::unique_ptr<Waking> waking_;
   std::atomic<bool> has_waking_ = false;  // waking_ != nullptr; read without the lock
-  bool fetch_held_ = false;               // as a follower, by hold_appends()
+  bool fetch_held_ = false;               // hold_appends() has paused this follower's fetches
 };
 
 }  // namespace millrace::partition

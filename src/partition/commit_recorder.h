@@ -1,16 +1,16 @@
-// Keeps the commit file of one data directory (log/commit_file.h) up to date. Any thread reports the durable
-// ends that group commit has reached; they are written a moment later on the disk's pool, in one frame for
-// all partitions. No response waits for that write. After a crash, an invalid batch below the recorded end is
-// damage, and one above it is a torn tail.
+// Keeps the commit file of one data directory (log/commit_file.h) up to date. Any thread reports new durable
+// ends (offsets below which all records are synced); they are written a moment later on the disk's pool, in
+// one frame for all partitions. No response waits for that write. After a crash, an invalid batch below the
+// recorded end is damage, and one above it is a torn tail (an unfinished write).
 //
-// Only lower() is waited for. Before a log is truncated, its lower durable end must be on disk: otherwise the
-// truncated log would look damaged. The recovery point in the checkpoint file is capped until that file is
-// written again.
+// The caller waits only when it lowers a durable end, with lower(). Before a log is truncated, its lower
+// durable end must be on disk: otherwise the truncated log would look damaged. lower() also records a "cap":
+// an upper limit for the recovery point in the checkpoint file, valid until that file is written again.
 //
 // Log start offsets are recorded here, too: advance_start() must return before any records below are removed.
 //
-// After an error the directory is fenced. A full disk is not such an error: the newest ends stay in memory
-// and are written later. Thread-safe. One object per data directory, shared by its partitions.
+// After an error the directory is fenced (taken offline). A full disk is not such an error: the newest ends
+// stay in memory and are written later. Thread-safe. One object per data directory, shared by its partitions.
 #pragma once
 
 #include <atomic>
@@ -36,7 +36,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
  public:
   struct Environment {
     io::Disk* disk = nullptr;
-    // For timers; it is never blocked. null: only flush() and close() write.
+    // Runs the timers and is never blocked. If null, reported ends are not written in the background.
     io::Loop* loop = nullptr;
     Trace trace;
     /// Called when the file could not be written or synced and the directory must be fenced. On any thread.
@@ -49,7 +49,7 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   /// The contents of the file when it was opened, for log::OpenParams.
   struct Known {
     Offset durable_end{0};
-    std::optional<Offset> recovery_cap;  // the checkpointed recovery point counts at most up to here
+    std::optional<Offset> recovery_cap;  // upper limit for the recovery point from the checkpoint file
     std::optional<Offset> log_start;     // recorded before records below it were removed
   };
   std::optional<Known> known(const log::CommitKey& key) const;
@@ -59,9 +59,10 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   /// Records a new log start offset. Records below it may be removed after this returns ok. A lower offset
   /// than the recorded one is ignored. Blocks. Errors: no_space, io_error: nothing may be removed.
   Status advance_start(const log::CommitKey& key, Offset log_start);
-  /// Lowers the recorded durable end, and a log start above it, to `end` before the log is truncated there.
-  /// With `new_start` the log is about to be emptied and to begin at that offset. The log may be truncated
-  /// only after this returns ok. Blocks. Errors: no_space, io_error: the log must not be truncated.
+  /// Lowers the recorded durable end to `end` before the log is truncated there. A recorded log start above
+  /// `end` is lowered too. With `new_start` the log is about to be emptied and to begin at that offset. The
+  /// log may be truncated only after this returns ok. Blocks. Errors: no_space, io_error: the log must not be
+  /// truncated.
   Status lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start = std::nullopt);
   /// To be called when the partition is deleted.
   void forget(const log::CommitKey& key);
@@ -71,7 +72,8 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   /// The number of lower() calls so far. Read it before collecting the recovery points for the checkpoint
   /// file, and pass it to checkpointed() afterwards.
   uint64_t serial() const;
-  /// The checkpoint file is written: removes the caps of all lower() calls up to `serial`. Blocks.
+  /// Call it after the checkpoint file was written. Removes the caps of all lower() calls up to `serial`.
+  /// Blocks.
   Status checkpointed(uint64_t serial);
 
   /// Writes all reported ends now; blocks. Errors: as lower().
@@ -108,10 +110,10 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   bool full_told_ = false;                 // guarded by file_mutex_
 
   mutable std::mutex mutex_;  // never held across a write
-  Changes noted_;             // not yet written
-  Changes noted_starts_;      // the same
+  Changes noted_;             // durable ends that are not yet written
+  Changes noted_starts_;      // log starts that are not yet written
   std::vector<log::CommitKey> forgotten_;
-  std::map<log::CommitKey, uint64_t> capped_;  // the value is the serial of the cap
+  std::map<log::CommitKey, uint64_t> capped_;  // serial() of each partition's last lower()
   log::DurableEnds known_ends_;
   log::DurableEnds known_caps_;
   log::DurableEnds known_starts_;

@@ -1,8 +1,8 @@
 // The state of one data directory: whether it serves, and how much free space it has. One object per
-// directory. The broker's disk watch writes it; every partition in the directory reads it before an append,
-// from any thread and without a lock.
+// directory. The broker's free space monitor (the "disk watch") updates it; every partition in the directory
+// reads it before an append, from any thread and without a lock.
 //
-//   serving   more free space than the floor
+//   serving   more free space than the configured minimum (the "floor")
 //   full      less free space than the floor: clients' batches are refused before anything is written. The
 //             broker's own appends (group offsets, metadata) may use the rest, and reads continue
 //   failed    a file operation failed because of the disk: no more reads or writes before a restart
@@ -47,14 +47,14 @@ class DirectoryState {
   std::string failure() const;
 
   /// Records the free space that the file system reports. Below `floor_bytes` (0: no floor) the directory
-  /// becomes full. It serves again when there is a little more free space than that, so that the state does
-  /// not change with every batch. True if the state changed.
+  /// becomes full. It serves again when there is a little more free space than the floor, so that the state
+  /// does not change with every batch. True if the state changed.
   bool note_room(uint64_t free_bytes, uint64_t total_bytes, uint64_t floor_bytes);
-  /// A write failed with no_space. If there is a floor, clients are refused until note_room() finds enough
-  /// space.
+  /// Reports that a write failed with no_space. If there is a floor, clients are refused until note_room()
+  /// finds enough space.
   void note_no_space();
 
-  /// A file in the directory is damaged.
+  /// Reports that a file in the directory is damaged.
   void note_damage() { damaged_.store(true, std::memory_order_relaxed); }
   /// Whether damage was found since the start. If false, no partition needs to be checked for it.
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }

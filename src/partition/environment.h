@@ -23,8 +23,8 @@ struct PartitionEnvironment {
   /// Belongs to the data directory that holds the log, like `recorder`, `shared_sync` and `sync`; see
   /// LogHome.
   std::shared_ptr<DirectoryState> directory_state;
-  /// Called when a file operation has failed for good and the directory must be fenced. Outside the lock,
-  /// on any thread.
+  /// Called when a file operation has failed permanently and the directory must be taken offline. Runs
+  /// outside the lock, on any thread.
   std::function<void(const std::string& directory, const Error&)> on_storage_failure;
   std::shared_ptr<CommitRecorder> recorder;
   std::shared_ptr<SharedSync> shared_sync;

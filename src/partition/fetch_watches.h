@@ -1,6 +1,6 @@
 // The fetches that wait for a change of one partition: requests of consumers, requests of other replicas, and
-// this broker's own fetcher while it follows. Guarded by the partition's lock. Each of them gets one notice,
-// and the next one only after it was re-armed.
+// this broker's own fetcher while it follows. Guarded by the partition's lock. Each waiter is notified once,
+// and must be re-armed to be notified again.
 #pragma once
 
 #include <memory>

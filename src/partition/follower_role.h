@@ -44,23 +44,26 @@ class FollowerRole {
 
   /// See Partition::follow().
   void follow(LeaderEpoch epoch, BrokerId leader);
-  /// Whether the metadata lists this broker's replica in the ISR: if so, it is not throttled. From any loop.
+  /// Records whether the metadata lists this broker's replica in the ISR. A replica in the ISR is not
+  /// throttled. From any loop.
   void note_in_sync(bool in_sync) { in_sync_.store(in_sync, std::memory_order_relaxed); }
   bool noted_in_sync() const { return in_sync_.load(std::memory_order_relaxed); }
 
-  /// Sets the fetcher of this partition. It is notified on its loop when there is a durable end that the
-  /// leader has not received. A fetch in flight, perhaps by an earlier fetcher or to an earlier leader, is
-  /// given up and sent again.
+  /// Sets the fetcher of this partition. The fetcher is notified on its loop when there is a new durable end
+  /// (end of the synced records) to report to the leader. A fetch in flight, perhaps by an earlier fetcher or
+  /// to an earlier leader, is given up and sent again.
   void set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag);
-  /// The position of the next fetch. Nothing if a fetch is in flight, the back-off is not over, there is no
-  /// leader, or `asker` is not the current fetcher: a fetcher that still follows an earlier leader must not
-  /// take the position from the current one.
+  /// The position of the next fetch. Returns nullopt if a fetch is in flight, the back-off is not over, there
+  /// is no leader, or `asker` is not the current fetcher. The last rule keeps the fetcher for an earlier
+  /// leader from fetching in place of the current fetcher.
   std::optional<replica::FetchPosition> next_fetch(Now now, const DataWaiter* asker);
   /// When to call next_fetch() again; kNoDeadline: no timer is needed.
   int64_t next_fetch_mono_ms() const;
-  /// A durable end that the fetcher has to report at once, in a request beside the fetch in flight.
+  /// Returns a position if the fetcher has to report a new durable end at once. The fetcher sends it in a
+  /// separate request while the normal fetch is in flight.
   std::optional<replica::FetchPosition> owed_durable_end(const DataWaiter* asker);
-  /// Checks the leader's answer and appends its records. `problem`: the error in the answer, or none.
+  /// Checks the leader's answer and appends its records. Sets `problem` to the error in the answer, or to
+  /// none.
   Followed on_replica_answer(const ReplicaAnswer& answer, io::Loop& loop, Now now, ErrorCode& problem);
   /// Truncates the log or records its new start, as the last answer requires. Does nothing if the role has
   /// changed meanwhile.

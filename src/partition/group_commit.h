@@ -2,9 +2,9 @@
 // call covers everything appended before it began, and later appends wait for the next one. If many
 // partitions wait, one sync of the data directory's journal serves them all (shared_sync.h).
 //
-// Invariant: while records wait to be synced, a sync is scheduled, or one is running (another follows if it
-// is wanted), or a timer is set. A checkpoint may run at the same time and advance the durable end, but it
-// does not clear any of these. Thread-safe; local_replica.h describes the locks.
+// Invariant: while records wait to be synced, a sync is scheduled, or one is running (followed by another, if
+// requested), or a timer is set. A checkpoint may run at the same time and advance the durable end, but it
+// cancels neither a sync nor the timer. Thread-safe; local_replica.h describes the locks.
 #pragma once
 
 #include <memory>
@@ -22,23 +22,24 @@ class GroupCommit {
  public:
   GroupCommit(LocalReplica& local, PartitionLog& log) : local_(local), log_(log) {}
 
-  /// Starts a sync at the end of the tick if `somebody_waits`, otherwise by a timer. On `loop`.
+  /// Starts a sync at the end of the tick (the loop's current iteration) if `somebody_waits`, otherwise by a
+  /// timer. Call it on `loop`.
   void request_sync_locked(io::Loop& loop, bool somebody_waits);
   /// Counts appended batches for SyncMetrics.
   void count_batches_locked(uint64_t batches) { batches_appended_ += batches; }
-  /// Starts a sync at the end of the tick if the log has records beyond its durable end. After a crash no
-  /// append would start one, and without it this replica would stay out of the ISR. Records appended with
-  /// acks=1 would otherwise wait for a timer. On `loop`.
+  /// With durability=fsync, starts a sync at the end of the tick if the log has unsynced records. This is
+  /// needed after a crash: no append would start a sync, and this replica would stay out of the ISR. It also
+  /// syncs records appended with acks=1 without waiting for their timer. Call it on `loop`.
   void sync_tail(io::Loop& loop);
-  /// Starts a sync of everything dirty, indexes included, so that the recovery point advances. It runs in the
-  /// background lane, independently of group commit. The indexes are written in the calling thread, so this
-  /// may block.
+  /// Starts a sync of everything dirty, indexes included, so that the recovery point advances. It runs on the
+  /// disk's background threads, independently of group commit. The indexes are written in the calling thread,
+  /// so this may block.
   void checkpoint(io::Loop& loop);
   /// Whether anything that a checkpoint records may have changed since the last call.
   bool take_changed();
   /// Syncs the records in this partition's own files. Blocks, without the lock.
   Status sync_own_files(Notices& notices);
-  /// The same for `scope`. The caller holds LocalReplica::files_mutex().
+  /// Like sync_own_files(), for the given `scope`. The caller holds LocalReplica::files_mutex().
   Status sync_held(log::SyncScope scope, Notices& notices);
   /// While this is set, records are synced in the partition's own files only.
   void bypass_journal(bool bypass);
@@ -48,8 +49,8 @@ class GroupCommit {
   bool checkpoint_running_locked() const { return checkpoint_running_; }
   /// Whether a sync was requested since the last one was planned.
   bool sync_wanted_locked() const { return sync_wanted_; }
-  /// These two enclose a sync that the caller runs itself; this class starts only checkpoints meanwhile.
-  /// True: another sync was requested, and the caller has to run it, too.
+  /// Call these two before and after a sync that the caller runs itself; this class starts only checkpoints
+  /// meanwhile. The second returns true if another sync was requested, which the caller has to run, too.
   void begin_external_sync_locked();
   bool end_external_sync_locked();
 
@@ -67,7 +68,7 @@ class GroupCommit {
   bool sync_scheduled_ = false;  // at the end of this tick
   bool sync_running_ = false;
   bool sync_counted_ = false;          // counted in LogHome::shared_sync
-  bool sync_wanted_ = false;           // requested since the running one was planned
+  bool sync_wanted_ = false;           // a sync was requested after the running sync was planned
   int64_t sync_timer_ms_ = INT64_MAX;  // delay of the shortest timer that is set; INT64_MAX: none
   bool checkpoint_running_ = false;
   bool out_of_journal_ = false;  // records are synced in the partition's own files only

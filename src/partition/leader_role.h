@@ -37,19 +37,19 @@ class LeaderRole {
 
   /// See Partition::lead().
   Status lead(const Leadership& leadership);
-  /// Applies new metadata of the epoch in which this broker already leads. False: it does not lead in that
-  /// epoch; call lead().
+  /// Applies new metadata of the epoch in which this broker already leads. Returns false if the broker does
+  /// not lead in that epoch; call lead() then.
   bool on_assignment(const Leadership& leadership);
   /// Records a follower's fetch; to be called once for each request, before Partition::fetch() with
-  /// Isolation::replica. `proposes`: tick() now has an ISR change for the controller.
-  /// not_leader_or_follower while the log is at rest.
+  /// Isolation::replica. Sets `proposes` if the next tick() will return an ISR change for the controller.
+  /// Fails with not_leader_or_follower while the log is not open.
   replica::FetchOutcome on_replica_fetch(const replica::FollowerFetch& fetch, Now now, bool& proposes);
   /// Checks the followers' lag. Returns the ISR change that is to be proposed to the controller now, if any.
   std::optional<replica::IsrProposal> tick(Now now);
   /// Applies the controller's answer to a proposal of tick().
   void on_isr_answer(const replica::IsrAnswer& answer, Now now);
-  /// Registers a replica's fetch. It is notified of appends and of every other change that its response would
-  /// report.
+  /// Registers a replica's fetch. `waiter` is notified of appends and of every other change that its response
+  /// would report.
   DataWatches::Id watch_as_replica(std::shared_ptr<DataWaiter> waiter, uint64_t tag);
   /// Whether a produce request waits until its records are committed.
   bool commits_awaited() const;

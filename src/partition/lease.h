@@ -1,7 +1,7 @@
-// This broker's lease: the time until which the controller counts this broker as alive, according to its last
-// answers. Also records which replicas still fetch from this broker. If neither the controller nor the ISR
-// has contacted a leader for a session, another leader may have been elected. Records that the old leader
-// accepts then could never be committed, and would be truncated later.
+// This broker's lease: the time until which the controller counts this broker as alive, according to the
+// controller's last answers. Also records which replicas still fetch from this broker. If neither the
+// controller nor the ISR has contacted a leader for a session timeout, another leader may have been elected.
+// Records that the old leader accepts then could never be committed, and would be truncated later.
 //
 // One object per broker, shared by its partitions. The control loop records the controller's answers, the
 // data loops record fetches. Any thread may read it. While the lease is valid, a check costs one atomic read.
@@ -18,8 +18,8 @@ namespace millrace::partition {
 
 class Lease {
  public:
-  /// Extends the lease to `mono_ms`. A replica that sends no fetch for `silence_ms` counts as silent.
-  /// kNoDeadline: the lease never expires, because no other broker could take over.
+  /// Extends the lease to `mono_ms`. A replica that sends no fetch for `silence_ms` counts as silent. With
+  /// `mono_ms` = kNoDeadline the lease never expires; use that if no other broker could take over.
   void hold_until(int64_t mono_ms, int64_t silence_ms);
   bool session_over(int64_t now_mono_ms) const {
     return now_mono_ms > until_ms_.load(std::memory_order_relaxed);
@@ -30,17 +30,18 @@ class Lease {
   /// Records a replica's fetch.
   void note_fetch(BrokerId replica, int64_t now_mono_ms);
   /// Whether `replica` fetches from this broker. After a silence, it must have fetched for a moment (500 ms)
-  /// before this is true again: if this process was stopped for a while, the requests that had waited in its
-  /// sockets prove nothing.
+  /// before this is true again. If this process was paused, old requests waiting in its sockets do not prove
+  /// that the replica still follows this broker.
   bool hears(BrokerId replica, int64_t now_mono_ms) const;
 
-  /// Set by the control loop. True: this broker is of no use to clients now, and Metadata responses omit it.
+  /// Set by the control loop. True if the lease has expired and this broker can serve no partition as leader.
+  /// Metadata responses then omit this broker.
   void set_aside(bool aside) { aside_.store(aside, std::memory_order_relaxed); }
   bool aside() const { return aside_.load(std::memory_order_relaxed); }
 
  private:
   struct Heard {
-    int64_t since_ms = 0;  // start of the fetches without a silence
+    int64_t since_ms = 0;  // time of the first fetch after the last silence
     int64_t last_ms = 0;
   };
 

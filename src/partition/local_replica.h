@@ -1,12 +1,12 @@
 // This broker's replica of one partition: its role, its high watermark, and the two locks that all parts of
-// the partition (partition.h) share. The parts change the log and report that here; this class then updates
-// the role's state machine and completes the requests that waited for the change.
+// the partition (partition.h) share. The parts change the log and report each change to this class, which
+// then updates the role's state machine and completes the requests that waited for the change.
 //
 // mutex(), "the lock", is taken by data loops and by the control loop (Raft votes). Under it, files are
 // written to the page cache and renamed, but no call waits for the disk and no waiter's callback runs.
 // Operations that read files use a copy of the log (log::Log::copy) without the lock, and check afterwards
-// that the log has not changed. Operations that truncate or close the log take it out (PartitionLog).
-// In all parts, the caller of a function named ..._locked holds the lock.
+// that the log has not changed. Operations that truncate or close the log first take exclusive ownership of
+// it (PartitionLog::take_out). In all parts, the caller of a function named ..._locked holds the lock.
 //
 // files_mutex() is held while files are written by path, and while the log is opened, truncated, closed or
 // renamed. It is taken before mutex(), and only where blocking is allowed.
@@ -36,7 +36,7 @@ struct Leadership {
   std::vector<BrokerId> isr;
   size_t replicas = 1;  // caps min.insync.replicas
   int32_t partition_epoch = 0;
-  std::vector<replica::BrokerState> brokers{};  // of the replicas; empty: the ISR never changes
+  std::vector<replica::BrokerState> brokers{};  // the replicas' brokers; empty: the ISR never changes
   int64_t lag_time_max_ms = 30'000;
 
   replica::Assignment assignment() const;
@@ -61,7 +61,7 @@ class LocalReplica {
   void notify(Notices notices);
 
   // --- state; the caller holds the lock ---
-  /// Null in any other role.
+  /// leader() is null unless this broker leads; follower() is null unless it follows.
   replica::Leader* leader() { return leader_ ? &*leader_ : nullptr; }
   const replica::Leader* leader() const { return leader_ ? &*leader_ : nullptr; }
   replica::Follower* follower() { return follower_ ? &*follower_ : nullptr; }
@@ -74,27 +74,29 @@ class LocalReplica {
   size_t replicas() const { return replicas_; }
   /// Increases when this broker stops leading, but not when it continues to lead in a new leader epoch.
   uint64_t leadership_id() const { return leadership_id_; }
-  /// none while leading; otherwise the error for a request that needs the leader.
+  /// ErrorCode::none while leading; otherwise the error for a request that needs the leader.
   ErrorCode stopped() const { return stopped_; }
-  /// none while leading or following: only then do retention and compaction run.
+  /// ErrorCode::none while leading or following, otherwise stopped(). Retention and compaction run only in
+  /// these two roles.
   ErrorCode hosting_locked() const { return follower_ ? ErrorCode::none : stopped_; }
-  /// none if a read with this leader epoch may be served; otherwise the error for its response.
+  /// ErrorCode::none if a read with this leader epoch may be served; otherwise the error for its response.
   ErrorCode serving_locked(EpochCheck check) const;
   /// See Partition::in_doubt().
   bool in_doubt_locked(int64_t now_mono_ms) const;
-  /// kNoLeaderEpoch without a role.
+  /// The leader epoch in which this broker leads or follows; kNoLeaderEpoch without a role.
   LeaderEpoch epoch_locked() const;
   Offsets offsets_locked() const;
 
   // --- changes of role ---
   void lead_locked(const Leadership& leadership, Notices& notices);
-  /// Becomes a follower, if it is none yet. The caller then passes the leader to follower().
+  /// Makes this replica a follower, unless it already is one. The caller then sets the leader with
+  /// follower()->on_leader().
   void follow_locked(Notices& notices);
   /// Ends any role and completes all waiting requests. Later requests fail with `why`.
   void stop_locked(ErrorCode why, Notices& notices);
   /// Stops with kafka_storage_error, and reports the data directory as failed.
   void fail_locked(const Error& error, Notices& notices);
-  /// Takes only this partition offline, because its log at rest could not be opened.
+  /// Takes only this partition offline, because its closed log could not be opened.
   void on_unreadable_log_locked(Notices& notices);
   /// Sets replicas() and applies min.insync.replicas. True: the high watermark has advanced.
   bool set_replicas_locked(size_t replicas);
@@ -106,7 +108,7 @@ class LocalReplica {
   void on_high_watermark_locked(Notices& notices);
   /// To be called after any change of a follower's log.
   void on_follower_log_locked(Notices& notices);
-  /// The records from `end` on were removed.
+  /// To be called after the records from `end` on were removed.
   void on_cut_locked(Offset end) { known_high_watermark_ = std::min(known_high_watermark_, end); }
   /// Signals the cleaner if the append has closed a segment of a compacted log.
   void note_roll_locked(const log::AppendResult& appended);

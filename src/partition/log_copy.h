@@ -27,7 +27,7 @@ namespace millrace::partition {
 
 class Partition;
 
-/// A file in the directory of a log that was a copy; removed once the original directory is gone. If both
+/// A marker file in the copy's directory; it is removed once the original directory is gone. If both
 /// directories of a partition exist, the one without this file is used. Both had the same records when the
 /// copy was renamed.
 inline constexpr std::string_view kUnconfirmedCopyName = "unconfirmed-copy";
@@ -74,7 +74,7 @@ class LogCopy {
   const Uuid id_;
   const std::string path_;  // of the copy
   std::unique_ptr<log::Log> log_;
-  uint64_t cuts_ = 0;  // of the partition when the copy was begun
+  uint64_t cuts_ = 0;  // the partition's truncation count when the copy was begun
   std::string left_;   // the old log's directory after replace()
   std::atomic<uint64_t> bytes_{0};
   std::atomic<int64_t> end_{0};

@@ -22,7 +22,8 @@ class LogExchange {
               PartitionCompaction& compaction)
       : local_(local), log_(log), commit_(commit), rest_(rest), compaction_(compaction) {}
 
-  /// The number of truncations so far. A copy of the log that was begun before the last one is invalid.
+  /// The number of truncations so far. A copy of the log that was begun before the last truncation is
+  /// invalid.
   uint64_t cuts() const;
   /// Replaces the log by `copy`, which was begun after `cuts` truncations. The old log's directory is renamed
   /// to `left`. Returns false if the copy is incomplete, or the log is being synced or compacted. Blocks for

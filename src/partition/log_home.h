@@ -1,4 +1,4 @@
-// The data directory that holds a partition's log, and what all partitions in it share.
+// The data directory that holds a partition's log, and the objects shared by all its partitions.
 #pragma once
 
 #include <memory>

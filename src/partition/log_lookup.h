@@ -34,14 +34,16 @@ class LogLookup {
  public:
   LogLookup(LocalReplica& local, PartitionLog& log, LogRest& rest) : local_(local), log_(log), rest_(rest) {}
 
-  /// The first record below the visible end with a timestamp of at least `timestamp_ms`. Blocks, without the
-  /// lock.
+  /// The first record with a timestamp of at least `timestamp_ms`, among the records visible with
+  /// `isolation`. Blocks, but does not hold the partition's lock meanwhile.
   Result<TimestampAnswer> offset_for_timestamp(int64_t timestamp_ms, Isolation isolation, EpochCheck check);
-  /// The first committed record with the greatest timestamp; none if it is beyond the visible end. Blocks.
+  /// The first committed record with the greatest timestamp; offset -1 if that record is not visible with
+  /// `isolation`. Blocks.
   Result<TimestampAnswer> offset_of_max_timestamp(Isolation isolation, EpochCheck check);
   /// The leader epoch that `offset` belongs to, for ListOffsets v4+ responses.
   LeaderEpoch epoch_of(Offset offset) const;
-  /// nullopt: the log is at rest and the answer is in its files. Call Partition::open() and try again.
+  /// The answer to OffsetForLeaderEpoch. Returns nullopt if the log is not open and its files are needed:
+  /// call Partition::open() and try again.
   Result<std::optional<log::EpochEnd>> end_offset_for_epoch(LeaderEpoch epoch, EpochCheck check) const;
   /// The idempotent and transactional producers in the leader's producer state, ordered by id. May open the
   /// log.

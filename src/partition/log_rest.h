@@ -24,15 +24,16 @@ class LogRest {
   bool must_wake_to_read(Offset from) const;
   /// Syncs and closes the log, unless it is in use, replicated or compacted. Blocks.
   void lay_to_rest();
-  /// Closes a log that was taken out; it is then at rest. It is put back instead if it could not be closed,
-  /// or if the next start has to open it. Blocks. The caller holds LocalReplica::files_mutex().
+  /// Closes a log from PartitionLog::take_out(); the log is then at rest. The log is put back instead if
+  /// closing it or reading its description (log::Log::at_rest) fails. Blocks. The caller holds
+  /// LocalReplica::files_mutex().
   Status put_to_rest(std::unique_ptr<log::Log> log);
 
  private:
   LocalReplica& local_;
   PartitionLog& log_;
   GroupCommit& commit_;
-  int64_t last_written_ms_ = -1;  // time of the last write before the log was closed here
+  int64_t last_written_ms_ = -1;  // time of the last write before put_to_rest() closed the log
 };
 
 }  // namespace millrace::partition

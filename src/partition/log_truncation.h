@@ -1,6 +1,6 @@
-// Removes records from the end of a partition's log, in an order of writes that a crash may interrupt
-// anywhere. The log is taken out meanwhile (partition_log.h), so the partition's lock is free. All functions
-// block. Thread-safe. It has no state; Partition::truncation() creates it.
+// Removes records from the end of a partition's log. The writes are ordered so that a crash at any point is
+// safe. The calling thread owns the log meanwhile (PartitionLog::take_out), so the partition's lock is free.
+// All functions block. Thread-safe. It has no state; Partition::truncation() creates it.
 #pragma once
 
 #include <functional>
@@ -27,7 +27,7 @@ class LogTruncation {
 
   // --- for a log that the caller has taken out; the caller holds LocalReplica::files_mutex() ---
   using CutWork = std::function<Status(log::Log& log, Offset& cut_at)>;
-  /// Does the work and puts the log back into the partition.
+  /// Runs `work` and puts the log back into the partition.
   Status cut(std::unique_ptr<log::Log> log, const CutWork& work);
   /// As truncate_to() and restart_at(). Sets `cut_at`: records at this offset and above are removed.
   Status truncate(log::Log& log, Offset offset, Now now, Offset& cut_at) const;

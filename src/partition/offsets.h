@@ -23,7 +23,7 @@ struct Offsets {
 /// The current leader epoch given in a Fetch, ListOffsets or OffsetForLeaderEpoch request; -1: not checked.
 struct EpochCheck {
   LeaderEpoch current = kNoLeaderEpoch;
-  /// A follower may answer, too (a consumer's fetch, KIP-392).
+  /// True if a follower may answer, too (a consumer's fetch, KIP-392).
   bool from_follower = false;
 };
 

@@ -1,11 +1,11 @@
 // One partition on this broker: the entry point for requests, and the produce path. Any thread may call it.
 // It must be owned by a shared_ptr.
 //
-// It consists of parts with one subject each, all behind one short lock. PartitionLog holds the log;
-// partition_log.h explains which values of the log start offset and the durable end are authoritative.
-// LocalReplica holds the locks, the role and the waiting requests; its header has the rules for locking. The
-// other parts build on these two. A part uses only the parts that its constructor takes, and never calls
-// Partition.
+// It consists of parts with one subject each, all guarded by one lock that is held only briefly. PartitionLog
+// holds the log; partition_log.h explains which values of the log start offset and the durable end are
+// authoritative. LocalReplica holds the locks, the role and the waiting requests; its header has the rules
+// for locking. The other parts build on these two. A part uses only the parts that its constructor takes, and
+// never calls Partition.
 //
 // The log may be at rest, that is, not open. A call that needs the log opens it first: gate().wake() from a
 // loop, open() where blocking is allowed.
@@ -84,8 +84,8 @@ class Partition final : public std::enable_shared_from_this<Partition> {
 
   // --- role ---
   /// Starts to lead the partition in `leadership.epoch`. The log is synced first, so that a restarted broker
-  /// serves no records that a power failure could still take back. Blocks. not_leader_or_follower if a later
-  /// epoch is known or the ISR does not contain this broker.
+  /// serves no records that a power failure could still destroy. Blocks. Fails with not_leader_or_follower if
+  /// a later epoch is known or the ISR does not contain this broker.
   Status lead(const Leadership& leadership) { return leading_.lead(leadership); }
   /// Follows `leader` (kNoBroker: there is no leader) in `epoch`. Waiting produce requests get
   /// request_timed_out, because their records may or may not survive. An older epoch is ignored. Does nothing
@@ -96,37 +96,38 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   Role role() const;
   /// The epoch in which this broker leads or follows; kNoLeaderEpoch before lead() or follow().
   LeaderEpoch leader_epoch() const;
-  /// The log is at rest and could not be opened for the assigned role because the disk was full. The caller
-  /// has to assign the role again.
+  /// True if the log is at rest and could not be opened for the assigned role because the disk was full. The
+  /// caller has to assign the role again.
   bool waits_for_room() const;
-  /// This broker leads, but another one may have been elected: its lease has expired (no answer from the
-  /// controller for a session) and at least one other member of the ISR does not fetch from it, so that
-  /// nothing could be committed. append() and consumers' reads then fail with not_leader_or_follower, and
-  /// LeaderRole::tick() completes waiting produce requests with request_timed_out. The state ends by itself
-  /// when the controller answers or the ISR fetches again.
+  /// True if this broker leads, but another one may have been elected: its lease has expired (no answer from
+  /// the controller for a session timeout) and at least one other member of the ISR does not fetch from it,
+  /// so that nothing could be committed. append() and consumers' reads then fail with not_leader_or_follower,
+  /// and LeaderRole::tick() completes waiting produce requests with request_timed_out. The state ends by
+  /// itself when the controller answers or the ISR fetches again.
   bool in_doubt(Now now) const;
 
   // --- produce ---
   /// Appends one validated batch and patches its header in place. Errors: not_enough_replicas (with
   /// `acks_all`: the ISR is too small), kafka_storage_error (the directory has failed or, for clients, is
   /// full), no_space (the batch did not fit), not_leader_or_follower (also while the log is at rest: call
-  /// gate().wake() first), request_timed_out (the batch may or may not survive).
-  /// A sync starts at the end of the caller's tick if a request waits for it, otherwise within 10 ms.
+  /// gate().wake() first), request_timed_out (the batch may or may not survive). A sync starts at the end of
+  /// the current iteration of `loop` if a request waits for the sync, otherwise within 10 ms.
   Result<Appended> append(MutableByteView batch, bool acks_all, io::Loop& loop, Now now,
                           Origin origin = Origin::client) {
     return append(std::span<const MutableByteView>(&batch, 1), acks_all, loop, now, origin);
   }
-  /// The same for several consecutive batches in one write: all of them are appended, or none. After an error
-  /// the caller may append them one by one, to find out which one is wrong.
+  /// Like the overload above, for several consecutive batches in one write: all of them are appended, or
+  /// none. After an error the caller may append them one by one, to find out which one is wrong.
   Result<Appended> append(std::span<const MutableByteView> batches, bool acks_all, io::Loop& loop, Now now,
                           Origin origin = Origin::client);
-  /// Waits until everything below `committed_at` is committed (or until the conditions in `what` hold). True:
-  /// that is already so, and there is no callback. False: `waiter` is called later on its loop.
+  /// Waits until everything below `committed_at` is committed (or until the conditions in `what` hold). Never
+  /// blocks. Returns true, without a callback, if there is nothing to wait for. Otherwise `waiter` is called
+  /// later on its loop.
   bool await_commit(Offset committed_at, std::shared_ptr<CommitWaiter> waiter, uint64_t tag,
                     Awaited what = {});
-  /// To be called when the producer's timeout is over. True: the records are synced here; `waiter` is no
-  /// longer called. False: `waiter` is called once they are synced here, with request_timed_out if the other
-  /// replicas do not have them by then.
+  /// To be called when the producer's timeout is over. Returns true if the records need no further sync on
+  /// this broker; `waiter` is then not called. Otherwise `waiter` is called after that sync, with
+  /// request_timed_out if the other replicas do not have the records by then.
   bool stop_waiting_for_replicas(Offset committed_at, const CommitWaiter& waiter, uint64_t tag);
 
   // --- fetch ---
@@ -137,26 +138,26 @@ class Partition final : public std::enable_shared_from_this<Partition> {
                         EpochCheck check, Offsets& offsets) {
     return reads_.fetch(from, bytes_max, at_least_one, isolation, check, offsets);
   }
-  /// The same from the disk; blocks. The batches are read into memory and their checksums verified. Healthy
-  /// batches before a damaged one are returned; a read that begins at the damaged one fails with
-  /// kafka_storage_error, and its file and position are logged. The lock is not held while waiting for the
-  /// disk.
+  /// Like fetch(), but reads from the disk and blocks. The batches are read into memory and their checksums
+  /// verified. Healthy batches before a damaged one are returned; a read that begins at the damaged one fails
+  /// with kafka_storage_error, and its file and position are logged. The lock is not held while waiting for
+  /// the disk.
   Result<Fetched> fetch_cold(Offset from, size_t bytes_max, bool at_least_one, Isolation isolation,
                              EpochCheck check, Offsets& offsets) {
     return reads_.fetch_cold(from, bytes_max, at_least_one, isolation, check, offsets);
   }
   /// Notifies `waiter` once when more records may be readable. rearm() asks for the next notice.
   DataWatches::Id watch(std::shared_ptr<DataWaiter> waiter, uint64_t tag);
-  /// For ids of watch() and of LeaderRole::watch_as_replica().
+  /// These two accept ids from watch() and from LeaderRole::watch_as_replica().
   void rearm(DataWatches::Id id);
   void unwatch(DataWatches::Id id);
   Result<Offsets> offsets(EpochCheck check = {}) const;
 
   // --- the log's files ---
   bool needs_opening() const { return log_.at_rest(); }
-  /// Opens a log at rest; blocks. `for_role`: the partition is about to lead or to follow, so it need not
-  /// serve yet. Errors: no_space, kafka_storage_error (the partition is then offline), or the reason why it
-  /// does not serve.
+  /// Opens a log at rest; blocks. Pass `for_role` before lead() or follow(): the log is then opened even if
+  /// the partition has no role yet. Errors: no_space, kafka_storage_error (the partition is then offline), or
+  /// the reason why it does not serve.
   Status open(bool for_role = false) { return rest_.open(for_role); }
   /// Syncs the log and closes it cleanly; it is then at rest. Blocks. Call stop() first.
   Status close();

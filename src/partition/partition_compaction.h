@@ -1,4 +1,5 @@
-// Runs the steps of a compaction (log/compaction.h) on the log of a partition that serves. Thread-safe.
+// Runs the steps of a compaction (log/compaction.h) on the log of a partition, while the partition serves
+// requests. Thread-safe.
 #pragma once
 
 #include <memory>
@@ -23,9 +24,9 @@ class PartitionCompaction {
   /// Prepares a compaction run for compact(). One run at a time; blocks. The lock is held while files are
   /// renamed, never while data is read or written. nullptr: there is nothing to compact.
   Result<std::unique_ptr<log::Compaction>> begin(const log::CompactionLimits& limits, Now now);
-  /// Continues the run for about `bytes` of reading and writing. True: call it again. After an error the run
-  /// is over, its files are removed and the log is unchanged. Errors: cancelled (truncated, closed or stopped
-  /// meanwhile), corrupt (what and where), no_space, io_error, limit_exceeded, kafka_storage_error.
+  /// Continues the run for about `bytes` of reading and writing. Returns true if work remains. After an error
+  /// the run is over, its files are removed and the log is unchanged. Errors: cancelled (truncated, closed or
+  /// stopped meanwhile), corrupt (what and where), no_space, io_error, limit_exceeded, kafka_storage_error.
   Result<bool> compact(log::Compaction& run, uint64_t bytes, Now now);
   /// Pauses compaction while the log is copied. Otherwise the copy could contain a record, but not the
   /// tombstone that deletes it.

@@ -31,7 +31,8 @@ struct PartitionConfig {
   /// flush.messages: if this many records are unsynced after an append, its response waits until they are
   /// synced.
   int64_t flush_messages = INT64_MAX;
-  /// flush.ms: records are synced within this time. INT64_MAX: the checkpoint syncs them.
+  /// flush.ms: records are synced within this time. INT64_MAX: no limit; the periodic checkpoint syncs the
+  /// records.
   int64_t flush_ms = INT64_MAX;
   size_t min_insync_replicas = 1;
   ThrottledPartitions throttled_as_leader;    // leader.replication.throttled.replicas

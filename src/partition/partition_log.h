@@ -2,10 +2,11 @@
 //   - open: this object converts to true, and `->` gives the log::Log; or
 //   - at rest: it was never written, was closed cleanly before the last start, or was closed when idle; or
 //   - taken out: one thread truncates or closes it without the partition's lock.
-// In the last two states only its offsets and sizes are here (outline()).
+// In the last two states this object holds only the log's offsets and sizes, called its "outline".
 //
-// Where the log begins and how far it is durable: the truth is the log::Log. While the log is not here, the
-// outline replaces it; this object never holds both. start() and durable_end() read the one that exists.
+// The log::Log has the authoritative log start offset and durable end (the end of the synced records). In the
+// other two states the outline has them; this object never holds both. start() and durable_end() read from
+// whichever exists.
 // All other places hold copies:
 //   - replica::Leader and replica::Follower, to calculate the high watermark and the next fetch without I/O.
 //     LocalReplica updates them. With durability=replicated they get the log end as the durable end.
@@ -78,15 +79,15 @@ class PartitionLog {
   void configure(std::shared_ptr<const PartitionConfig> config);
 
   // --- changes of state; the caller also holds LocalReplica::files_mutex() ---
-  /// Ends the rest with the log that was just opened.
+  /// Installs the log that was just opened; at_rest() becomes false.
   void set_opened(std::unique_ptr<log::Log> log);
   /// Takes the log out for work that blocks. The caller holds files_mutex() until put_back() or set_closed().
-  /// `to_rest`: at_rest() is true from now on, so that new requests wait and then open the log again.
+  /// With `to_rest`, at_rest() is true from now on, so that new requests wait and then open the log again.
   std::unique_ptr<log::Log> take_out(bool to_rest = false);
   void put_back(std::unique_ptr<log::Log> log);
-  /// The log that was taken out is closed and at rest.
+  /// Reports that the log that was taken out is now closed and at rest.
   void set_closed(const log::RestingLog& rest);
-  /// The records from `end` on were removed. cuts() counts these calls.
+  /// Reports that the records from `end` on were removed. cuts() counts these calls.
   void note_cut(Offset end);
   uint64_t cuts() const { return cuts_; }
   /// Swaps the open log with `other`, which is in the data directory `to`.
@@ -95,18 +96,19 @@ class PartitionLog {
   void set_exchanging(bool exchanging) { exchanging_ = exchanging; }
   void mark_removed() { removed_ = true; }
 
-  // --- with either of the two locks ---
+  // --- the caller holds the partition's lock or files_mutex() ---
   bool exchanging() const { return exchanging_; }
-  /// If true, the log's paths may belong to a new partition of the same name.
+  /// True after the partition was deleted. The log's paths may then belong to a new partition of the same
+  /// name.
   bool removed() const { return removed_; }
 
   // --- the page cache ---
   VerifiedRanges& verified() { return verified_; }
-  /// To be called after anything was read from the disk without verification: the read may also have loaded
-  /// pages anew that were verified earlier.
+  /// Forgets which records had their checksums verified. To be called after any read from the disk that does
+  /// not verify checksums, because that read may have reloaded pages that were verified earlier.
   void forget_verified();
-  /// Takes over what a copy of the log has loaded. The copy has read from the disk, so this also calls
-  /// forget_verified().
+  /// Takes over the indexes that a copy of the log has loaded. The copy has read from the disk, so this also
+  /// calls forget_verified().
   void take_over(const log::Log& copy);
 
   // --- for housekeeping; take_...() returns the flag and clears it ---
@@ -124,11 +126,11 @@ class PartitionLog {
 
   const PartitionName name_;
   const Uuid topic_id_;
-  std::vector<std::unique_ptr<const LogHome>> homes_;  // all so far; threads may still use an older one
+  std::vector<std::unique_ptr<const LogHome>> homes_;  // old ones are kept: threads may still use them
   std::atomic<const LogHome*> home_;                   // the current one
   std::shared_ptr<const PartitionConfig> config_;
   std::unique_ptr<log::Log> log_;          // null while at rest (resting_) or taken out
-  std::unique_ptr<log::RestingLog> rest_;  // its offsets and sizes while log_ is null
+  std::unique_ptr<log::RestingLog> rest_;  // the outline, while log_ is null
   VerifiedRanges verified_;
   uint64_t cuts_ = 0;
   std::atomic<bool> resting_;

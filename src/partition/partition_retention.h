@@ -26,7 +26,7 @@ class PartitionRetention {
   /// Expires producers and takes expired segments out of the open log; Partition::keep_house() deletes their
   /// files later. Blocks. Errors: those of reading, syncing and renaming files.
   Status retain(Now now, Notices& notices);
-  /// Whether a log at rest has to be opened for retain().
+  /// Whether a closed log has to be opened for retain().
   bool due_locked(Now now) const;
 
  private:

@@ -1,5 +1,5 @@
-// Gives the background scrub (log/scrub.h) access to the log of a partition that serves. Thread-safe. It has
-// no state; Partition::scrub() creates it.
+// Gives the background checksum check (log/scrub.h) access to a partition's log, while the partition serves
+// requests. Thread-safe. It has no state; Partition::scrub() creates it.
 #pragma once
 
 #include <memory>
@@ -20,12 +20,12 @@ class PartitionScrub {
 
   /// The next closed segment to verify, from offset `from` on. May open the log, and blocks then.
   std::optional<log::ScrubTarget> target(Offset from);
-  /// Records damage that was found in a target's `file`. False: it is known already, the file no
-  /// longer belongs to the log, or the log is not open.
+  /// Records damage that was found in a target's `file`. Returns false if the damage is known already, the
+  /// file no longer belongs to the log, or the log is not open.
   bool note_damage(log::DamagedRange range, const std::shared_ptr<const io::File>& file);
   /// Writes new index files for the segment that begins at `base`. Blocks. Errors: those of its files.
   Status rebuild_indexes_of(Offset base);
-  /// The number of recorded ranges; 0 while the log is not open.
+  /// The number of known damaged ranges; 0 while the log is not open.
   size_t damaged_ranges() const;
 
  private:

@@ -24,7 +24,8 @@ class ProduceWaits {
   /// See Partition::stop_waiting_for_replicas(). `stored`: the records need no further sync on this broker.
   bool stop_waiting_for_replicas(Offset end, const CommitWaiter& waiter, uint64_t tag, bool stored);
 
-  /// Call on_high_watermark() afterwards: the synced records may be committed already.
+  /// Handles the waits whose records are now synced. Call on_high_watermark() afterwards: the synced records
+  /// may be committed already.
   void on_durable_end(Offset durable_end, Notices& notices);
   void on_high_watermark(Offset high_watermark, Notices& notices);
   /// Completes the waits whose timeout is over and whose records are synced: with request_timed_out if the
@@ -35,7 +36,8 @@ class ProduceWaits {
 
   /// Whether a request waits until its records are committed.
   bool need_commit() const { return !commit_waits_.empty() || !flush_commit_waits_.empty(); }
-  /// Whether a request waits for a sync. `fsync`: only synced records are committed.
+  /// Whether a request waits for a sync. With `fsync` (durability=fsync), a wait for a commit also needs a
+  /// sync.
   bool need_sync(bool fsync) const;
   size_t size() const;
   bool empty() const { return size() == 0; }

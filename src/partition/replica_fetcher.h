@@ -1,11 +1,11 @@
 // Fetches from one leader all the partitions that it leads and this broker replicates. It uses one connection
 // to the leader's internal listener and Fetch v17 in an incremental session (KIP-227), so that a request
-// costs only what changed. It runs on one loop; Partition processes the answers.
+// lists only the partitions that changed. It runs on one loop; Partition processes the answers.
 //
-// One fetch is in flight at a time; the leader parks it (does not answer yet) while there is nothing new. A
-// new durable end that the leader waits for is not delayed by that: it is sent at once in a separate fetch
-// outside the session that asks for no bytes (the private tagged field of Fetch). If it moves the high
-// watermark, the leader completes the parked fetch.
+// One fetch is in flight at a time; the leader parks it (does not answer yet) while there is nothing new.
+// Meanwhile the leader may be waiting for this replica's new durable end (the end of its synced records).
+// That offset is sent at once, in a private tagged field of a separate fetch, which is outside the session
+// and asks for no bytes. If the offset advances the high watermark, the leader completes the parked fetch.
 //
 // A partition whose answer was an error leaves the session until its back-off is over. Otherwise it would
 // complete every parked fetch at once.
@@ -63,10 +63,10 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   void forget(const std::shared_ptr<Partition>& partition);
   /// The broker epoch of this broker's registration, sent with every fetch.
   void set_broker_epoch(BrokerEpoch epoch);
-  /// Stops for good.
+  /// Stops fetching permanently.
   void close();
 
-  /// A partition has a new durable end to report to the leader.
+  /// Called when a partition has a new durable end to report to the leader.
   void on_data(uint64_t tag) override;
 
  private:
@@ -74,11 +74,11 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   struct Entry {
     std::shared_ptr<Partition> partition;
     Key key;
-    bool out = false;  // a fetch of it is in flight
+    bool out = false;  // a fetch of this partition is in flight
     bool in_session = false;
     bool owes = false;  // the next fetch has to report a durable end
     bool cutting = false;
-    bool throttled = false;           // when the fetch was sent
+    bool throttled = false;           // the partition was throttled when the fetch was sent
     replica::FetchPosition position;  // of the fetch in flight
   };
 
@@ -98,7 +98,7 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   void kick();
   void arm(int64_t at_mono_ms);
   wire::FetchRequest blank() const;
-  /// False: the connection was lost or closed after the request was sent on it.
+  /// False if `connection`, on which a request was sent, has been lost or closed since.
   bool is_current(const std::shared_ptr<link::ClientConnection>& connection) const {
     return link_ != nullptr && link_->connection() == connection;
   }
@@ -110,15 +110,15 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   BrokerEpoch broker_epoch_ = replica::kNoBrokerEpoch;
   std::shared_ptr<link::BrokerLink> link_;  // null after close()
   bool fetching_ = false;                   // the session's fetch is in flight
-  size_t nudges_ = 0;                       // in flight
+  size_t nudges_ = 0;                       // fetches in flight that only report durable ends
   bool kicking_ = false;
   int32_t session_id_ = 0;
   int32_t session_epoch_ = 0;
   std::map<uint64_t, Entry> entries_;
   std::map<Key, uint64_t> tags_;
-  std::set<uint64_t> idle_;     // no fetch in flight: fetched again after their back-off
-  std::set<uint64_t> owing_;    // have a durable end to report
-  std::vector<Key> forgotten_;  // still in the leader's session
+  std::set<uint64_t> idle_;     // partitions without a fetch in flight; fetched after their back-off
+  std::set<uint64_t> owing_;    // partitions with a durable end to report
+  std::vector<Key> forgotten_;  // partitions that the next fetch removes from the session
   uint64_t last_tag_ = 0;
   io::TimerId timer_ = 0;
   int64_t timer_at_ms_ = 0;

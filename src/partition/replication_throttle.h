@@ -20,7 +20,8 @@ class ReplicationThrottle {
   bool is_limited() const { return rate_.load(std::memory_order_relaxed) != kNoLimit; }
   /// The most bytes to request at a time: what the rate allows in a second.
   int64_t bytes_at_once() const { return std::max<int64_t>(rate_.load(std::memory_order_relaxed), 1); }
-  /// The time from which throttled bytes may be transferred; `now_ms` or earlier: now. From any loop.
+  /// The time from which throttled bytes may be transferred. A result <= `now_ms` means at once. From any
+  /// loop.
   int64_t open_at_mono_ms(int64_t now_ms) const {
     const int64_t rate = rate_.load(std::memory_order_relaxed);
     if (rate == kNoLimit) return now_ms;

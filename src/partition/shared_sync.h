@@ -1,13 +1,14 @@
 // Group commit across partitions. When many partitions of a data directory have to be synced at once, their
 // new records are copied to the directory's journal (log/journal_file.h), and one sync makes all of them
-// durable. A few partitions are synced one by one, which is faster for them.
+// durable. If only a few partitions wait, each syncs its own files, which is faster.
 //
 // Records in the journal are also in their segments. When a journal file is full, those segments are synced
 // before the file is used again. Before files of a log are truncated, replaced or removed, the partition must
 // leave the journal (leave()).
 //
-// After an error the directory is fenced. While there is no disk space, or both journal files are full, each
-// partition syncs its own files. Thread-safe. One object per data directory, shared by its partitions.
+// After an error the directory is fenced (taken offline). While there is no disk space, or both journal files
+// are full, each partition syncs its own files. Thread-safe. One object per data directory, shared by its
+// partitions.
 #pragma once
 
 #include <array>
@@ -31,7 +32,7 @@ namespace millrace::partition {
 class SharedSync final : public std::enable_shared_from_this<SharedSync> {
  public:
   struct Options {
-    /// Up to this number of partitions at once are synced one by one.
+    /// The journal is used only if more than this number of partitions need a sync at the same time.
     size_t few = 4;
     /// Size at which a journal file is full; 0: no journal is used.
     uint64_t file_bytes = 64u << 20;
@@ -50,7 +51,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
     Uuid topic_id;
     log::Stretch records;
     std::function<void(const Status&)> done;
-    std::function<void()> alone;  // the journal cannot be used now: sync the partition's own files
+    std::function<void()> alone;  // called if the journal cannot be used; syncs the partition's own files
     /// Syncs the partition's own files; blocks. Called on any thread, at any later time.
     std::function<Status()> settle;
   };
@@ -65,15 +66,15 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   bool crowded() const {
     return busy_.load(std::memory_order_relaxed) > options_.few && available_.load(std::memory_order_relaxed);
   }
-  /// From the request's loop.
+  /// Queues the request for the next sync of the journal. Call it on the request's loop.
   void add(Request request);
 
-  /// Whether records of the partition are in the journal and may not be durable in their own files, or are
-  /// about to be.
+  /// Whether the journal has, or is about to get, records of the partition that may not be durable in the
+  /// partition's own files.
   bool holds(const std::string& partition) const;
-  /// Takes the partition out of the journal: after a crash, nothing that the journal holds of it is restored.
-  /// Its records must be durable in their own files, or no longer needed. Waiting requests are completed with
-  /// `outcome`. Blocks; durable on return. Errors: those of writing.
+  /// Takes the partition out of the journal: after a crash, none of its records are restored from the
+  /// journal. Its records must be durable in their own files, or no longer needed. Waiting requests are
+  /// completed with `outcome`. Blocks; durable on return. Errors: those of writing.
   Status leave(const std::string& partition, const Status& outcome);
   /// Completes waiting requests of the partition with `outcome`.
   void cancel(const std::string& partition, const Status& outcome);
@@ -84,7 +85,8 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
  private:
   struct File {
     std::unique_ptr<log::JournalFile> journal;  // guarded by file_mutex_
-    // Partitions with records in it, and the functions that sync these records in the partitions' own files.
+    // Partitions with records in this file, and the functions that sync these records in the partitions' own
+    // files.
     std::map<std::string, std::function<Status()>> partitions;
   };
 
@@ -116,7 +118,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   std::array<File, log::kJournalFiles> files_;
   std::vector<Request> waiting_;
   bool round_runs_ = false;
-  bool taken_ = false;  // a round has taken requests from waiting_ and not yet entered them in files_
+  bool taken_ = false;  // a running sync took requests from waiting_ and has not yet entered them in files_
 };
 
 }  // namespace millrace::partition

@@ -1,6 +1,6 @@
 // Which records of a log may be sent from the page cache without verifying their checksums: those that this
-// process wrote, and those that it has read and verified. A read from the disk may also load the data behind
-// it (read-ahead), which must then be verified again. Guarded by the partition's lock.
+// process wrote, and those that it has read and verified. A read from the disk may also load the data that
+// follows (read-ahead), which must then be verified again. Guarded by the partition's lock.
 #pragma once
 
 #include "log/log.h"
@@ -13,24 +13,25 @@ class VerifiedRanges {
   /// Nothing below `log_end` is verified.
   explicit VerifiedRanges(Offset log_end) : own_from_(log_end) {}
 
-  /// Whether all data of `read`, which is not empty, is in the page cache. If not, the records that reading
-  /// it from the disk may load anew are no longer verified. Never blocks.
+  /// Whether all data of `read`, which is not empty, is in the page cache. If not, a read from the disk will
+  /// follow, so all records that such a read may reload are marked as unverified. Never blocks.
   bool check_cached(const log::Log& log, const log::ReadResult& read);
   bool covers(const log::ReadResult& read) const {
     return read.base_offset >= own_from_ || verified_.covers(read.base_offset, read.next_offset);
   }
-  /// The checksums of the records in [from, to) were verified.
+  /// Reports that the checksums of the records in [from, to) were verified.
   void add(Offset from, Offset to) {
     if (unverified_reads_ == 0) verified_.add(from, to);
   }
 
-  /// Forgets all verified ranges, and that this process wrote the records below `log_end`.
+  /// Marks all records below `log_end` as unverified, including those that this process wrote.
   void forget(Offset log_end);
-  /// The records from `end` on were removed.
+  /// Reports that the records from `end` on were removed.
   void truncate(Offset end);
-  /// Other files hold the log now; they end at `log_end`.
+  /// Call it when the log's files were replaced. The new log ends at `log_end`.
   void reset(Offset log_end);
-  /// These two enclose a read from the disk that verifies nothing. add() has no effect meanwhile.
+  /// Call these two before and after a read from the disk that verifies nothing. add() has no effect
+  /// meanwhile.
   void begin_unverified_read() { ++unverified_reads_; }
   void end_unverified_read() { --unverified_reads_; }
 

@@ -42,7 +42,7 @@ class CommitWaits {
   void add(Offset committed_at, std::shared_ptr<CommitWaiter> waiter, uint64_t tag) {
     waits_.emplace(committed_at, Fired{std::move(waiter), tag, ErrorCode::none});
   }
-  /// Moves out every wait for `reached` or less.
+  /// Moves every wait for an offset <= `reached` to `out`.
   void take_up_to(Offset reached, std::vector<Fired>& out, ErrorCode outcome = ErrorCode::none) {
     auto end = waits_.upper_bound(reached);
     for (auto it = waits_.begin(); it != end; ++it) {
@@ -51,7 +51,7 @@ class CommitWaits {
     }
     waits_.erase(waits_.begin(), end);
   }
-  /// Moves one wait to `next`. False if it is not here.
+  /// Moves one wait to `next`. False if there is no such wait.
   bool move_one(Offset committed_at, const CommitWaiter& waiter, uint64_t tag, CommitWaits& next) {
     const auto [begin, end] = waits_.equal_range(committed_at);
     for (auto it = begin; it != end; ++it) {
@@ -61,7 +61,7 @@ class CommitWaits {
     }
     return false;
   }
-  /// Moves every wait for `reached` or less to `next`.
+  /// Moves every wait for an offset <= `reached` to `next`.
   void move_up_to(Offset reached, CommitWaits& next) {
     const auto end = waits_.upper_bound(reached);
     next.waits_.insert(waits_.begin(), end);

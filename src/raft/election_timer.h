@@ -1,5 +1,5 @@
-// When a Raft node that does not lead starts its next election. Owned by Raft. Times are monotonic
-// milliseconds; random numbers come from Options::seed.
+// Decides when a Raft node that is not the leader starts its next election. Owned by Raft. Times are
+// monotonic milliseconds; random numbers come from Options::seed.
 #pragma once
 
 #include <cstdint>
@@ -20,10 +20,10 @@ class ElectionTimer {
   /// This node starts an election: sets the deadline for the next attempt.
   void on_campaign(const Membership& membership, int64_t now_ms);
 
-  /// The leader's process has ended. For one election timeout, the voters stand for election in quick turns,
-  /// in the order of their ids. `may_stand`: this node takes part.
+  /// Call when the leader's process has ended. For one election timeout, the voters use short delays, so that
+  /// they start elections in the order of their ids. `may_stand`: this node may be a candidate.
   void on_leader_gone(NodeId leader, const Membership& membership, bool may_stand, int64_t now_ms);
-  /// Ends the quick turns.
+  /// Ends the period of short delays that on_leader_gone() began.
   void on_leader_found() { hasty_until_ms_ = 0; }
 
  private:

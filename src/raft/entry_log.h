@@ -23,13 +23,13 @@ class EntryLog {
   std::optional<Term> term_at(LogIndex index) const;
   const Entry& at(LogIndex index) const;
 
-  /// Appends the next entry. A membership entry must decode: the caller has checked it, and this asserts it.
+  /// Appends the next entry. Asserts that a membership entry can be decoded, so the caller must check first.
   void append(Entry entry);
   void truncate_from(LogIndex index);
   /// Drops the entries up to `index`.
   void compact_to(LogIndex index);
 
-  /// The entries from `from` on: the first one in any case, then as many as fit in `bytes_max`.
+  /// The entries starting at `from` that fit in `bytes_max`. The first is returned even if it is larger.
   std::vector<Entry> slice(LogIndex from, size_t bytes_max) const;
   /// The newest index <= `upto` whose term is <= `term`; the base if there is none.
   LogIndex newest_at_or_below(LogIndex upto, Term term) const;
@@ -44,7 +44,7 @@ class EntryLog {
   LogIndex base_index_;
   Term base_term_;
   std::deque<Entry> entries_;
-  std::vector<std::pair<LogIndex, Membership>> memberships_;  // never empty; the first is the base's
+  std::vector<std::pair<LogIndex, Membership>> memberships_;  // never empty; [0] is as of base_index_
 };
 
 }  // namespace millrace::raft

@@ -45,7 +45,7 @@ class Followers {
   void send_to(NodeId node, const LeaderState& leader) { replicate(node, progress_.at(node), false, leader); }
   void send_to_all(const LeaderState& leader);
   void send_due_heartbeats(const LeaderState& leader);
-  /// kNoDeadline without followers.
+  /// When the next heartbeat is due; kNoDeadline if there are no followers.
   int64_t next_heartbeat_ms() const;
 
   /// True: the follower has acknowledged entries. The caller then advances the commit index and sends more.
@@ -56,7 +56,8 @@ class Followers {
   std::optional<LogIndex> match_of(NodeId node) const;
   /// The last entry that a majority of the voters holds durably. `own`: the leader's last durable entry.
   LogIndex majority_match(LogIndex own) const;
-  /// A majority has answered a message that was sent at this time or later. INT64_MAX: no other voter exists.
+  /// The latest time T such that a majority has answered a message sent at T or later. INT64_MAX if there is
+  /// no other voter.
   int64_t majority_answered_ms() const;
   /// Whether a majority has answered within the last election timeout.
   bool is_majority_active(int64_t now_ms) const;

@@ -10,7 +10,7 @@ namespace millrace::raft {
 
 struct Options {
   NodeId self = kNobody;
-  /// For election timeouts; different on every node.
+  /// The random seed for election timeouts; must be different on every node.
   uint64_t seed = 0;
   int64_t election_timeout_ms = 1000;  // the minimum; each timeout is random, up to twice that
   int64_t heartbeat_ms = 250;
@@ -18,12 +18,12 @@ struct Options {
   size_t inflight_max = 16;                 // unanswered messages with entries, per follower
   size_t uncommitted_bytes_max = 64 << 20;  // beyond this, proposals are refused
   size_t snapshot_chunk_bytes = 1 << 20;
-  uint64_t snapshot_bytes_max = uint64_t{2} << 30;  // a larger one from a leader is refused
+  uint64_t snapshot_bytes_max = uint64_t{2} << 30;  // a larger snapshot from a leader is refused
   // Entries kept in the log although a snapshot covers them, for followers that lag a little.
   int64_t trailing_entries = 1000;
   int64_t promotable_lag = 100;  // entries a learner may lack when it becomes a voter
-  /// The id of the directory with this node's Raft state. If the membership names another directory for this
-  /// node, that one was lost.
+  /// The id of the directory with this node's Raft state. If the membership has another id for this node, the
+  /// node has lost its earlier state and does not vote.
   Uuid directory;
   /// False: this voter has lost its Raft state. It follows and acknowledges entries, but does not stand for
   /// election or grant votes: it may have lost entries and votes that other nodes rely on. Used only while

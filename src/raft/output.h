@@ -15,18 +15,19 @@ struct Leadership {
 };
 
 struct Output {
-  /// Not 0: persist the next three, in one write or in this order.
+  /// If not 0: persist `hard_state`, `snapshot` and `entries`, in one write or in this order. Then pass the
+  /// ticket to Raft::persisted().
   uint64_t ticket = 0;
   std::optional<HardState> hard_state;
   /// Replaces the whole log and the state machine's state. The log continues after the snapshot's index.
   std::optional<Snapshot> snapshot;
-  /// To be appended, after the store has removed its entries from the first one's index on.
+  /// Entries to append. The store must first remove its entries at and after entries.front().index.
   std::vector<Entry> entries;
 
   std::vector<Message> send;
   /// Newly committed entries, in order, each once. Apply them after `snapshot`.
   std::vector<Entry> committed;
-  /// Set if it has changed. Valid after `committed` has been applied.
+  /// Set if the leadership has changed. Takes effect after `committed` has been applied.
   std::optional<Leadership> leadership;
 };
 

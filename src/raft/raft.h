@@ -10,10 +10,10 @@
 //   if (out.ticket != 0) write out.hard_state, out.snapshot, out.entries durably, then
 //   raft.persisted(out.ticket, now) and take_output() again
 //
-// Writes may overlap later rounds but must finish in ticket order. Messages that depend on a write (votes,
-// vote requests, acknowledgements) are held back until its ticket is reported. Replication to followers is
-// not held back: it overlaps the leader's own write (thesis 10.2.1), which counts towards the majority only
-// when it is reported.
+// A ticket is the number of a write. The loop may continue while writes run, but they must finish in ticket
+// order. Messages that depend on a write (votes, vote requests, acknowledgements) are held back until
+// persisted() reports its ticket. Replication to followers is not held back: it overlaps the leader's own
+// write (thesis 10.2.1), which counts towards the majority only after persisted().
 //
 // Beyond the basic algorithm: pre-vote (9.6), check-quorum (6.2), no votes while the leader is active
 // (4.2.3), leadership transfer (3.10), learners, one membership change at a time (4.1, and only after the
@@ -47,7 +47,7 @@ struct Restored {
   HardState hard_state;
   std::optional<Snapshot> snapshot;
   std::vector<Entry> entries;  // consecutive; may include entries that the snapshot covers
-  Membership initial;          // used if neither snapshot nor entries contain one
+  Membership initial;          // used if neither the snapshot nor the entries contain a membership
 };
 
 enum class ChangeKind : uint8_t { add_learner, promote_learner, remove };
@@ -61,7 +61,7 @@ class Raft {
 
   void step(Message message, Now now);
   void tick(Now now);
-  /// The time of the next tick().
+  /// When tick(), which handles timeouts and heartbeats, must be called next.
   int64_t next_deadline_mono_ms() const;
 
   /// Appends one entry per payload and returns the index of the first. Errors: not_controller (this node does
@@ -69,21 +69,20 @@ class Raft {
   Result<LogIndex> propose(std::span<const Slice> payloads, Now now);
   /// Proposes a membership change. Errors: not_controller; invalid_argument (the node is unknown, is the last
   /// voter, or is too far behind); concurrent_transactions (another change, or the leader's first entry, is
-  /// not committed yet: try again). `directory`: the directory with which a promoted learner votes; zero: not
-  /// recorded.
+  /// not committed yet: try again). `directory`: the id of the directory that holds a promoted learner's Raft
+  /// state; if zero, no id is recorded.
   Result<LogIndex> change_membership(ChangeKind kind, NodeId node, Now now, const Uuid& directory = {});
-  /// `node` has joined again and may have lost its log: the leader finds out again which entries it has.
+  /// Call when `node` has rejoined and may have lost its log. The leader probes the node's log again.
   void restart_peer(NodeId node);
-  /// Whether this node may vote with its directory, if it is a voter.
+  /// False if this node has lost its Raft state and so must not vote (see Options::directory and may_vote).
   bool may_vote() const;
   /// Transfers leadership to the voter `to`. The attempt ends after an election timeout. Errors:
   /// not_controller, invalid_argument.
   Status transfer_leadership(NodeId to, Now now);
 
-  /// The process of `node` has ended: its machine refuses connections. If it was the leader, the voters do
-  /// not wait for the election timeout: they stand for election one after the other within a fraction of it.
-  /// They still use pre-votes, so a false report changes nothing while a majority receives the leader's
-  /// messages.
+  /// Reports that the process of `node` has ended: its machine refuses connections. If `node` was the leader,
+  /// the voters start elections one after the other, well before the election timeout. They still use
+  /// pre-votes, so a false report changes nothing while a majority receives the leader's messages.
   void node_gone(NodeId node, Now now);
   /// Reports that everything up to `ticket` is durable.
   void persisted(uint64_t ticket, Now now);
@@ -95,7 +94,7 @@ class Raft {
   /// followers.
   void snapshot_taken(Snapshot snapshot);
 
-  /// `may_persist` false: nothing to persist is returned yet, because a write is still running.
+  /// Pass `may_persist` = false while a write is running: changes to persist are then kept for a later call.
   Output take_output(bool may_persist = true);
 
   Role role() const { return role_; }
@@ -109,9 +108,8 @@ class Raft {
   const Membership& membership() const { return log_.membership(); }
   /// The followers' states; empty unless this node leads.
   std::vector<PeerStatus> peers() const { return followers_.statuses(); }
-  /// While leading: no other node led before this time, because a majority has answered a message that this
-  /// leader sent at that time or later. INT64_MAX: there is no other voter. INT64_MIN: this node does not
-  /// lead.
+  /// The time until which this node was certainly still the leader: a majority has answered a message sent at
+  /// that time or later. INT64_MAX: there is no other voter. INT64_MIN: this node does not lead.
   int64_t led_until_mono_ms() const;
   /// Whether a snapshot from the leader has arrived in part.
   bool is_taking_snapshot() const { return incoming_.has_value(); }

@@ -36,8 +36,8 @@ struct Entry {
 struct Membership {
   std::vector<NodeId> voters;
   std::vector<NodeId> learners;
-  /// The directories with which voters vote, as far as known; ascending by node. A listed voter may vote with
-  /// no other directory: if it lost that directory, it has also lost its votes and entries.
+  /// For each voter, the id of the directory with its Raft state, if known; sorted by node. A listed voter
+  /// that now has another directory must not vote, because it has lost its earlier votes and entries.
   std::vector<std::pair<NodeId, Uuid>> directories{};
 
   const Uuid* directory_of(NodeId node) const;
@@ -60,7 +60,7 @@ Result<Membership> decode_membership(ByteView bytes);
 /// The state that must survive a crash, besides log and snapshot.
 struct HardState {
   Term term{0};
-  NodeId vote = kNobody;  // in `term`
+  NodeId vote = kNobody;  // the candidate that this node voted for in `term`
 
   bool operator==(const HardState&) const = default;
 };
@@ -89,7 +89,7 @@ struct VoteRequest {
   bool transfer = false;
   LogIndex last_index;
   Term last_term;
-  /// The directory with which the receiver votes, according to the candidate's membership (KIP-853).
+  /// The id of the receiver's Raft directory, according to the candidate's membership (KIP-853).
   Uuid voter_directory{};
 };
 
@@ -98,7 +98,7 @@ struct VoteReply {
   bool granted = false;
 };
 
-/// Without entries it is the heartbeat.
+/// An AppendRequest without entries is a heartbeat.
 struct AppendRequest {
   LogIndex prev_index;
   Term prev_term;
@@ -108,10 +108,10 @@ struct AppendRequest {
 
 struct AppendReply {
   bool success = false;
-  LogIndex prev_index;  // of the request
+  LogIndex prev_index;  // copied from the request
   LogIndex match;       // success: up to here the log is durable and agrees with the leader's
-  LogIndex hint_index;  // failure: the newest entry that may agree,
-  Term hint_term;       // and its term
+  LogIndex hint_index;  // failure: the newest entry that may match the leader's log
+  Term hint_term;       // failure: the term of that entry
 };
 
 /// One chunk of a snapshot.

@@ -1,5 +1,5 @@
-// Which changes of a Raft node's state must still be written, which are being written and which are durable.
-// It also holds the messages that may be sent only after a write. Owned by Raft.
+// Tracks which changes of a Raft node's state are unwritten, being written, or durable. Also holds the
+// messages that may be sent only after a write. Owned by Raft.
 //
 // Every change of the hard state or the log gets a number. A ticket is the number of the last change that a
 // write contains.

@@ -73,12 +73,12 @@ class BatchBuilder {
   bool empty() const { return count_ == 0; }
   /// Bytes of the batch so far, before compression.
   size_t size() const { return batch_.size(); }
-  /// The maximum that append() of such a record would add.
+  /// The maximum number of bytes that append() of such a record would add.
   static size_t record_size_max(const OptionalBytes& key, const OptionalBytes& value,
                                 std::span<const Header> headers = {});
 
-  /// Returns the sealed batch. The builder is then empty and can be used again. Only without a codec
-  /// (asserted). A batch without records needs last_offset_delta in the options (asserted).
+  /// Returns the sealed batch. The builder is then empty and can be used again. The codec in the options must
+  /// be none (asserted). A batch without records needs last_offset_delta in the options (asserted).
   Bytes build();
   /// Like build(), but compresses as the options say. Errors: those of Codecs::compress().
   Result<Bytes> build(Codecs& codecs);

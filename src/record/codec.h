@@ -7,9 +7,10 @@
 //   zstd    frames (RFC 8878), content size usually unknown
 //
 // Compressed records are portable if every common client can read them (Java's clients, librdkafka, franz-go,
-// sarama, kafka-python, kafkajs): one gzip member, xerial stream or frame, nothing after it, no dictionary, a
-// zstd window of at most 128 MiB. librdkafka reads only the first gzip member and fails at a second xerial
-// header. Java stops after the first lz4 frame, or at an empty block in it, and fails at linked blocks.
+// sarama, kafka-python, kafkajs). That requires exactly one gzip member, xerial stream or lz4/zstd frame with
+// nothing after it, no dictionary, and a zstd window of at most 128 MiB. librdkafka reads only the first gzip
+// member and fails at a second xerial header. Java stops after the first lz4 frame, or at an empty block in
+// it, and fails at linked blocks.
 #pragma once
 
 #include <memory>
@@ -32,8 +33,8 @@ inline constexpr int kZstdWindowLogMax = 27;
 class InflatedReader {
  public:
   virtual ~InflatedReader() = default;
-  /// `bytes` begin with those that the previous call has not consumed. Returns how many are consumed; the
-  /// next call gets the rest again, followed by more. `last`: nothing follows. An error ends the
+  /// `bytes` starts with the bytes that the previous call has not consumed. Returns how many are consumed;
+  /// the next call gets the rest again, followed by more. `last` is true in the final call. An error ends the
   /// decompression.
   virtual Result<size_t> take(ByteView bytes, bool last) = 0;
 };
@@ -84,7 +85,7 @@ std::string_view codec_name(Codec codec);
 Result<Codec> parse_codec(std::string_view name);
 
 /// A topic's `compression.type`: the codec that the leader converts to; nullopt for "producer" (keep the
-/// codec of the producer). No compression is called "uncompressed" here.
+/// codec of the producer). In this setting, Codec::none is called "uncompressed".
 using TopicCompression = std::optional<Codec>;
 std::string_view topic_compression_name(TopicCompression compression);
 /// Errors: invalid_argument.

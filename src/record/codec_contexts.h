@@ -66,7 +66,7 @@ struct InflationBuffer {
 };
 
 /// Passes the bytes to a reader whenever the buffer is full. The buffer grows only if the reader leaves more
-/// than half of it, because a record is that long.
+/// than half of it unconsumed, which happens with a long record.
 class InflatedPieces final : public InflatedOutput {
  public:
   InflatedPieces(InflationBuffer& buffer, size_t inflated_max, InflatedReader& reader);

@@ -73,8 +73,8 @@ class HeaderRange {
 
 struct Record {
   int8_t attributes = 0;
-  int64_t timestamp_delta = 0;  // to the batch's base timestamp
-  int32_t offset_delta = 0;     // to the batch's base offset
+  int64_t timestamp_delta = 0;  // relative to the batch's base timestamp
+  int32_t offset_delta = 0;     // relative to the batch's base offset
   OptionalBytes key;
   OptionalBytes value;
   HeaderRange headers;
@@ -92,7 +92,7 @@ class RecordReader {
   RecordReader(ByteView records, int32_t count) : rest_(records), count_(count) {}
 
   /// Reads the next record and returns true, or returns false after the last one. Errors: corrupt (malformed
-  /// record, fewer records than `count`, bytes after the last one); no further call after an error.
+  /// record, fewer records than `count`, bytes after the last one). Do not call it again after an error.
   Result<bool> next(Record& out);
 
   int32_t records_read() const { return read_; }

@@ -7,7 +7,7 @@
 //
 // Every record is checked, also in compressed batches, because a consumer cannot get past a record that it
 // cannot read (codec.h lists what the common clients can read). Retention and lookups by time use the
-// greatest timestamp in the header, so it is corrected if the records say something else.
+// greatest timestamp in the header, so that field is corrected if it does not match the records.
 #pragma once
 
 #include <string>
@@ -21,7 +21,8 @@ namespace millrace::record {
 
 inline constexpr size_t kMaxMessageBytesDefault = 1048588;
 inline constexpr int64_t kTimestampAfterMaxDefaultMs = 3'600'000;
-/// What librdkafka inflates at most by default (receive.message.max.bytes). Other clients accept more.
+/// The largest decompressed size that librdkafka accepts by default (receive.message.max.bytes). Other
+/// clients accept more.
 inline constexpr size_t kInflatedMaxDefault = 100'000'000;
 /// At most this many record errors are reported. The whole batch is refused in any case.
 inline constexpr size_t kRecordErrorsMax = 100;
@@ -34,11 +35,11 @@ struct ValidationRules {
   bool compacted = false;                                        // every record needs a key
   TopicCompression compression = std::nullopt;                   // nullopt: as the producer sent it
   int compression_level = kDefaultLevel;
-  /// False: a compressed batch is inflated only if another rule needs its records (compacted topic, another
-  /// codec, limit for old timestamps). Otherwise its header is trusted.
+  /// If false, a compressed batch is inflated only if another rule needs its records (compacted topic,
+  /// another codec, limit for old timestamps). The header of a batch that is not inflated is trusted.
   bool open_compressed = true;
   size_t inflated_max = kInflatedMaxDefault;
-  int16_t produce_version = INT16_MAX;  // zstd needs 7
+  int16_t produce_version = INT16_MAX;  // version of the Produce request; zstd needs at least 7
 };
 
 /// Why one record was refused: `batch_index` counts from 0 within the batch (produce v8, KIP-467).

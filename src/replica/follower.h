@@ -44,7 +44,7 @@ struct FetchedRange {
 };
 
 struct FetchAnswer {
-  /// Both as in the FetchPosition from next_fetch().
+  /// `number` and `leader_epoch` are copied from the FetchPosition that next_fetch() returned.
   uint64_t number = 0;
   LeaderEpoch leader_epoch;
   ErrorCode error = ErrorCode::none;  // also network errors
@@ -59,16 +59,17 @@ struct Step {
   /// Call Log::truncate_to. The removed records were never committed, unless lost_committed is set.
   std::optional<Offset> truncate_to;
   /// Call Log::truncate_fully_and_start_at. Before that, the caller records log start, recovery point and
-  /// durable end as this offset. Otherwise, after a crash in between, more would be recorded than the log
-  /// holds.
+  /// durable end as this offset. Otherwise, after a crash in between, the recorded offsets would claim
+  /// records that the log no longer has.
   std::optional<Offset> reset_to;
   /// Append the answer's records, after reset_to if that is set.
   bool append = false;
   /// Call LogRetention::advance_log_start.
   std::optional<Offset> advance_log_start;
-  /// Committed records are removed: an unclean election, or a leader that lost its log. Must be logged.
+  /// True if this step removes committed records, after an unclean election or because the leader lost its
+  /// log. The caller must log this.
   bool lost_committed = false;
-  /// corrupt_message if the answer contradicts itself or the log, or the leader's error.
+  /// The error from the leader, or corrupt_message if the answer contradicts itself or the local log.
   ErrorCode problem = ErrorCode::none;
 };
 
@@ -82,8 +83,8 @@ class Follower {
   /// `high_watermark`: from the checkpoint, or from this replica's earlier role.
   Follower(LocalLog local, Offset high_watermark, FollowerSettings settings = {});
 
-  /// Sets the leader and its epoch. kNoBroker: there is no leader. False: nothing new, or an older epoch;
-  /// ignored.
+  /// Sets the leader and its epoch. kNoBroker: there is no leader. Returns false and does nothing if both are
+  /// unchanged or `epoch` is older than the current one.
   bool on_leader(LeaderEpoch epoch, BrokerId leader, Now now);
   /// The log has changed: a Step was carried out, or a sync has finished. True if the high watermark
   /// advanced.
@@ -99,16 +100,16 @@ class Follower {
   Step on_answer(const FetchAnswer& answer, const log::EpochCache& epochs, Now now);
   /// Gives up the fetch in flight: next_fetch() returns the position again.
   void give_up_fetch() { fetching_ = false; }
-  /// The Step from on_answer() failed (disk): fetches again after a back-off.
+  /// Call it if the Step from on_answer() failed with a disk error. The fetch is repeated after a back-off.
   void on_failed_step(Now now);
 
-  /// Whether the leader waits for a durable end that no fetch has reported yet. It should be sent at once,
-  /// beside the parked fetch.
+  /// Whether the leader waits for a durable end (the end of the synced records) that no fetch has reported
+  /// yet. The caller should report it at once, without waiting for the answer to the fetch in flight.
   bool owes_durable_end() const;
   /// Whether there is a durable end that no fetch has reported yet, whether or not the leader waits for it.
   bool durable_end_untold() const { return fetching_ && told_durable_end_ < local_.ends.durable_end; }
-  /// The position that reports it in a request beside the fetch in flight: the same position with the new
-  /// durable end. The answer to that request is ignored.
+  /// Returns the position of the fetch in flight with the new durable end, to be sent in a separate request.
+  /// The answer to that request is ignored.
   std::optional<FetchPosition> tell_durable_end();
 
   Offset high_watermark() const { return high_watermark_; }
@@ -132,7 +133,7 @@ class Follower {
   LeaderEpoch epoch_ = kNoLeaderEpoch;
   BrokerId leader_ = kNoBroker;
   bool fetching_ = false;
-  uint64_t fetches_ = 0;  // the number of the last one
+  uint64_t fetches_ = 0;  // FetchPosition::number of the last fetch
   Offset asked_offset_ = kNoOffset;
   Offset told_durable_end_ = kNoOffset;
   int64_t fetch_at_ms_ = 0;

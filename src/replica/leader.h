@@ -8,9 +8,10 @@
 // until the controller has answered. While the confirmed ISR has fewer members than the effective
 // min.insync.replicas, the high watermark does not advance (KIP-966).
 //
-// A proposal may have been applied although no answer arrived. It is dropped only after an answer that means
-// "not applied", is confirmed by an answer or by metadata with a later partition epoch, and is sent again
-// otherwise. The sender keeps the proposals of one leader epoch in order.
+// A proposal (an ISR change sent to the controller) may have been applied although no answer arrived. So it
+// is dropped only after an answer that means "not applied". An answer, or metadata with a later partition
+// epoch, can confirm it. Otherwise it is sent again. The caller must send the proposals of one leader epoch
+// in order.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +42,7 @@ struct BrokerState {
   bool may_join = true;                // neither fenced nor shutting down
 };
 
-/// The state in the metadata image of the partition that this broker leads.
+/// The metadata of the partition that this broker leads.
 struct Assignment {
   int32_t partition_epoch = 0;
   std::vector<BrokerState> replicas;  // the leader included
@@ -53,12 +54,13 @@ struct LeaderSettings {
   int64_t lag_time_max_ms = 30'000;
 };
 
-/// The replication fields of a follower's fetch. A `durable_end` above `fetch_offset` is reduced to it.
+/// The replication fields of a follower's fetch. A `durable_end` above `fetch_offset` is lowered to
+/// `fetch_offset`.
 struct FollowerFetch {
   BrokerId follower = kNoBroker;
   BrokerEpoch broker_epoch = kNoBrokerEpoch;
-  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // the epoch in which it follows
-  Offset fetch_offset{0};                     // its log end
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // the follower's current leader epoch
+  Offset fetch_offset{0};                     // the follower's log end offset
   Offset durable_end{0};
   LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;  // of its last record; none: an empty log
   Offset log_start{0};                              // DeleteRecords waits until it has advanced
@@ -70,7 +72,7 @@ struct FetchOutcome {
   ErrorCode error = ErrorCode::none;
   /// Set if the logs differ: the answer has no records, and the follower truncates its log and fetches again.
   std::optional<log::EpochEnd> diverging;
-  /// Waiting producers, consumers and followers must be notified.
+  /// If true, waiting producers, consumers and followers must be notified.
   bool high_watermark_advanced = false;
 
   bool accepted() const { return error == ErrorCode::none && !diverging; }
@@ -90,7 +92,7 @@ struct IsrProposal {
   std::vector<IsrMember> isr;  // ascending
 };
 
-/// The controller's answer, or the error if there was none.
+/// The controller's answer to a proposal, or an error if no answer arrived.
 struct IsrAnswer {
   uint64_t number = 0;
   ErrorCode error = ErrorCode::none;
@@ -120,8 +122,8 @@ class Leader {
 
   /// Processes a follower's fetch: checks the epochs and whether the two logs agree (`epochs`: the leader
   /// epochs of this log), then records the follower's offsets. It may cause a proposal: a follower joins the
-  /// ISR when it has everything committed on disk and its log does not begin before this one, at `log_start`.
-  /// Otherwise it could become leader and serve deleted records.
+  /// ISR when it has synced all committed records and its log start is at least the leader's `log_start`. A
+  /// follower with a lower log start could become leader and serve deleted records.
   FetchOutcome on_fetch(const FollowerFetch& fetch, Offset log_start, const log::EpochCache& epochs, Now now);
   /// Proposes to remove members that have not caught up for replica.lag.time.max.ms, and sends an unanswered
   /// proposal again when it is due. True if the high watermark advanced (because it no longer waits for a
@@ -133,10 +135,11 @@ class Leader {
   /// The proposal to send to the controller now. The caller must report the answer, or request_timed_out if
   /// there was none, with on_answer().
   std::optional<IsrProposal> take_proposal();
-  /// True if the high watermark advanced.
+  /// Applies the controller's answer to a proposal. True if the high watermark advanced.
   bool on_answer(const IsrAnswer& answer, Now now);
-  /// The metadata changed within the same leader epoch. With an older partition epoch it is ignored, with the
-  /// same one only the brokers' states are updated. True if the high watermark advanced.
+  /// Applies new metadata within the same leader epoch. An assignment with an older partition epoch is
+  /// ignored. With the current partition epoch, only the brokers' states are updated. True if the high
+  /// watermark advanced.
   bool on_assignment(const Assignment& assignment, Now now);
 
   /// Whether acks=all may be accepted now.
@@ -150,18 +153,18 @@ class Leader {
   LeaderEpoch epoch() const { return epoch_; }
   int32_t partition_epoch() const { return partition_epoch_; }
   Ends local() const { return local_; }
-  /// Confirmed by the controller, ascending.
+  /// The ISR that the controller has confirmed, in ascending order.
   std::vector<BrokerId> isr() const { return {isr_.begin(), isr_.end()}; }
   /// The confirmed ISR and the replicas that an unanswered proposal adds.
   std::vector<BrokerId> maximal_isr() const;
-  /// The smallest log start offset in the maximal ISR: `local` for this replica, for the others as in their
-  /// fetches of this leader epoch. 0 while one of them has not fetched, or while the ISR is too small: then a
-  /// replica that does not fetch could also become leader.
+  /// The smallest log start offset in the maximal ISR. `local` is the leader's; the followers' come from
+  /// their fetches in this leader epoch. Returns 0 until all these followers have fetched. Also returns 0
+  /// while the ISR is below min.insync.replicas, because a replica outside the ISR could then become leader.
   Offset log_start_of_isr(Offset local) const;
   /// The other replicas: assigned, or in the ISR.
   std::vector<BrokerId> known_replicas() const;
   bool proposal_pending() const { return pending_.has_value(); }
-  /// Nothing: the replica has not fetched in this leader epoch.
+  /// nullopt if the replica has not fetched in this leader epoch.
   std::optional<Ends> ends_of(BrokerId id) const;
   std::optional<int64_t> last_caught_up_mono_ms(BrokerId id) const;
 
@@ -172,7 +175,7 @@ class Leader {
     std::optional<Ends> ends;
     Offset log_start{0};
     std::optional<int64_t> last_fetch_ms;
-    Offset leader_end_at_last_fetch{0};  // durable
+    Offset leader_end_at_last_fetch{0};  // the leader's durable end
     std::optional<int64_t> last_caught_up_ms;
   };
   struct Pending {

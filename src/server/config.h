@@ -4,7 +4,7 @@
 //
 // Environment: KAFKA_LOG_DIRS sets log.dirs; MILLRACE_LOG_DIRS sets it too and overrides KAFKA_LOG_DIRS. One
 // underscore stands for a dot, two for an underscore, three for a dash, as in Kafka's own container image.
-// Ignored are the variables which that image uses for the JVM (KAFKA_HEAP_OPTS, ...) and those which an
+// The variables that this image uses for the JVM (KAFKA_HEAP_OPTS, ...) are ignored. So are those that an
 // orchestrator adds for a service called kafka or millrace. CLUSTER_ID sets cluster.id if nothing else does.
 #pragma once
 
@@ -77,16 +77,16 @@ class ServerConfig {
   std::vector<HostPort> bootstrap_controllers;  // controller.quorum.bootstrap.servers
   /// From log.dirs or log.dir, in the order given, without duplicates; the first also holds the metadata log.
   std::vector<std::string> log_dirs;
-  /// nullopt: switched off.
+  /// The HTTP address for metrics and health; nullopt: switched off.
   std::optional<HostPort> admin_listener;
-  /// 0: one per core.
+  /// The number of event loops that serve clients; 0: one per core.
   uint32_t loops = 0;
   uint32_t recovery_threads = 1;  // per data directory
   TraceLevel log_level = TraceLevel::info;
 
   // -- any key of meta::broker_options()
 
-  /// The key's own value. `key` must be in the table.
+  /// The key's own value, ignoring its synonyms. `key` must be in meta::broker_options().
   const ConfigValue& value(std::string_view key) const;
   /// The key's value if it was set, else the value of its first synonym that was set, else a default: the
   /// key's own, or that of its first synonym that has one. A synonym's value is not converted to the key's

@@ -50,9 +50,9 @@ struct BrokerReport {
   Reach reach = Reach::everyone;
   HostPort address;
   std::string directory;
-  bool controller = false;  // leads the metadata log, by its own view
-  size_t leads = 0;         // partitions it leads, by its own view
-  size_t hosts = 0;         // replicas, by its own view
+  bool controller = false;  // whether it leads the metadata log, according to the broker itself
+  size_t leads = 0;         // number of partitions it leads, according to the broker itself
+  size_t hosts = 0;         // number of replicas it hosts, according to the broker itself
   std::string error;        // why it stopped, if no command stopped it
 };
 
@@ -67,17 +67,17 @@ class EmbeddedCluster {
   /// Checks the options, creates the directory and chooses the ports. Call it at most once, before open();
   /// open() calls it otherwise.
   Status prepare();
-  /// Starts every broker. Blocks until all of them serve, one fails, or `give_up` (called often) returns
-  /// true. Once. Errors: those of Node::start, invalid_argument, timed_out, cancelled. After an error, call
-  /// close().
+  /// Starts every broker; call it once. Blocks until all of them serve, one fails, or `give_up` (called
+  /// often) returns true. Errors: those of Node::start, invalid_argument, timed_out, cancelled. After an
+  /// error, call close().
   Status open(std::chrono::milliseconds timeout, const std::function<bool()>& give_up = nullptr);
   /// Stops all brokers cleanly, whatever their state, and removes a temporary directory.
   Status close();
 
   // Commands for one broker, from any thread; they run one after the other. Errors: invalid_argument (no such
-  // broker, or not in a state for it).
-  /// Waits up to `timeout` until the broker serves; after timed_out the start continues. Does not wait if the
-  /// broker cannot serve yet, because too few brokers run or because it is isolated.
+  // broker, or the broker's state does not allow the command).
+  /// Starts the broker and waits up to `timeout` until it serves; after timed_out the start continues. Does
+  /// not wait if the broker cannot serve yet, because too few brokers run or because it is isolated.
   Status start(int broker, std::chrono::milliseconds timeout);
   /// Stops the broker at once, without any clean-up, as kill -9 would.
   Status kill(int broker);

@@ -21,7 +21,7 @@ class EndSignals {
     std::signal(SIGPIPE, SIG_IGN);
   }
 
-  /// Whether a signal is pending; takes it.
+  /// Returns whether a signal is pending, and consumes that signal.
   bool came() const {
     const timespec at_once{};
     return sigtimedwait(&signals_, nullptr, &at_once) > 0;

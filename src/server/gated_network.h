@@ -27,11 +27,11 @@ class GatedNetwork final : public io::Network {
  public:
   enum class Traffic : uint8_t { clients, nodes };
 
-  /// Its listeners and streams must be destroyed first; its loops may already be stopped.
+  /// Listeners and streams must be destroyed before this network. Its loops may have stopped by then.
   GatedNetwork(io::Network& inner, Reach reach);
   ~GatedNetwork() override;
 
-  // From any thread. Bytes already given to the kernel still arrive.
+  // Opens or shuts the gate. From any thread. Bytes already given to the kernel still arrive.
   void set(Reach reach);
   /// Permanent: closes connections without sending what is buffered, and refuses new ones.
   void cut();

@@ -29,8 +29,8 @@ namespace millrace::server {
 
 /// Settings for a node that shares its process with other nodes.
 struct Neighbourhood {
-  size_t nodes = 1;  // in this process: they share its file descriptors
-  /// Whether its network can be shut (set_reach) and cut (kill).
+  size_t nodes = 1;  // number of nodes in this process; they share its file descriptors
+  /// Whether the node uses a GatedNetwork, which set_reach() and kill() need to block its traffic.
   bool gated = false;
   Reach reach = Reach::everyone;  // initial value
 };
@@ -109,7 +109,7 @@ class Node {
   std::unique_ptr<GatedNetwork> gate_;            // around network_, if the node is gated
   std::unique_ptr<broker::BrokerServer> server_;  // listeners as in config_.listeners, then the internal ones
   std::unique_ptr<AdminHttp> admin_;
-  std::atomic<bool> has_broker_{false};  // the control loop reads it before the broker is created
+  std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};
   std::shared_ptr<Standstill> standstill_;  // while paused

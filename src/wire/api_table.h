@@ -13,12 +13,12 @@ namespace millrace::wire {
 struct ApiInfo {
   ApiKey key{};
   std::string_view name;  // Kafka's, e.g. "OffsetCommit"
-  int16_t min = 0;        // versions of the codec
+  int16_t min = 0;        // min..max: the versions that can be encoded and decoded
   int16_t max = 0;
   int16_t served_min = -1;  // versions that the broker answers; -1 if none
   int16_t served_max = -1;
-  int16_t advertised_min = -1;   // in ApiVersions; below served_min if clients check for refused versions
-  int16_t flexible_from = 0;     // kNeverFlexible if never
+  int16_t advertised_min = -1;   // sent in ApiVersions; may be below served_min, for old clients
+  int16_t flexible_from = 0;     // the first flexible version, or kNeverFlexible
   bool latest_unstable = false;  // Kafka does not advertise `max` yet
 
   constexpr bool served() const { return served_max >= 0; }

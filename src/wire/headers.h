@@ -17,8 +17,9 @@ inline ApiKey api_key(const RequestHeader& header) {
   return static_cast<ApiKey>(header.request_api_key);
 }
 
-/// The header version for a body of this API and version. Versions above the table's follow Kafka's rule:
-/// flexible from the API's first flexible version on. -1 for a key that is neither in the table nor private.
+/// The header version for a body of this API and version. Versions newer than those in the API table are
+/// flexible if the API has a flexible version. Returns -1 if the key is neither in the table nor one of
+/// Millrace's private APIs.
 int16_t request_header_version(ApiKey key, int16_t version);
 int16_t response_header_version(ApiKey key, int16_t version);
 

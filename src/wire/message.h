@@ -1,5 +1,5 @@
-// Included by every generated message header: the field types. Reader and Writer are only declared, to keep
-// it small.
+// The field types; included by every generated message header. Reader and Writer are only forward-declared,
+// to keep this header small.
 #pragma once
 
 #include <cstdint>

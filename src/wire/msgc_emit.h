@@ -37,7 +37,7 @@ class Text {
   int depth_ = 0;
 };
 
-/// A C++ condition for `versions`, e.g. "version >= 3 && version <= 7"; empty if they are all of `all`.
+/// A C++ condition for `versions`, e.g. "version >= 3 && version <= 7"; empty if `versions` covers `all`.
 std::string version_condition(const Range& versions, const Range& all);
 /// The C++ type, e.g. std::vector<TopicProduceData>; struct names get the prefix `scope`
 /// ("ProduceRequest::").

@@ -1,5 +1,5 @@
-// msgc's model of the schema text in proto/kafka (see the README there), and its parser. msgc runs only on
-// the build machine; like a compiler it stops at the first error and prints file:line.
+// The schema model and parser of msgc, which generates the message codecs from proto/kafka (see the README
+// there). msgc runs only on the build machine; it stops at the first error and prints file:line.
 #pragma once
 
 #include <cstdint>

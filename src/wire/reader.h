@@ -50,8 +50,9 @@ class Reader {
   /// The next `n` bytes, not copied; empty if there are fewer.
   ByteView read_view(size_t n);
 
-  // Lengths: i16 (string), i32 (bytes, records, arrays), -1 for null; flexible: unsigned varint of length +
-  // 1, 0 for null. Null is an error where it is not allowed.
+  // These values begin with a length: i16 for strings, i32 for bytes, records and arrays; -1 means null. If
+  // `flexible`, it is an unsigned varint of length + 1, and 0 means null. Null in a non-nullable field is an
+  // error.
   std::string read_string(bool flexible);
   std::optional<std::string> read_nullable_string(bool flexible);
   Bytes read_bytes(bool flexible);
@@ -61,7 +62,7 @@ class Reader {
   /// The element count of an array. Each element takes at least `element_min` bytes: a count that cannot fit
   /// into the remaining bytes is an error.
   size_t read_count(bool flexible, size_t element_min);
-  /// The same; empty if the array is null.
+  /// As read_count(); nullopt if the array is null.
   std::optional<size_t> read_nullable_count(bool flexible, size_t element_min);
   /// How many elements to reserve before the first is read: limits the memory that a false count can cost.
   static size_t first_reserve(size_t count) { return std::min<size_t>(count, 1024); }
@@ -94,7 +95,7 @@ class Reader {
     p_ += sizeof(T);
     return v;
   }
-  /// -1 for null; checked against remaining().
+  /// Reads a length and checks it against remaining(). Returns -1 for null.
   int64_t length(bool flexible, bool wide);
   int64_t string_length(bool flexible);
 

@@ -25,7 +25,7 @@ struct Records {
 
   size_t size() const { return view.size() + payload.size(); }
   bool empty() const { return size() == 0; }
-  /// One contiguous copy. Only without file ranges (asserted).
+  /// Returns one contiguous copy. Asserts that the payload has no file ranges.
   Bytes flatten() const;
   /// Compares nullness and bytes. A file range equals only the same FileRegion object.
   bool operator==(const Records& other) const;

@@ -47,7 +47,8 @@ class Writer {
     used_ += v.size();
   }
 
-  // Lengths as in Reader. A string longer than 32767 bytes is truncated, as readers refuse it.
+  // Lengths are encoded as described in reader.h. A string longer than 32767 bytes is truncated, because
+  // readers would refuse it.
   void write_string(std::string_view v, bool flexible);
   void write_nullable_string(const std::optional<std::string>& v, bool flexible);
   void write_bytes(ByteView v, bool flexible);
@@ -63,12 +64,12 @@ class Writer {
   size_t begin_tag(uint32_t tag);
   void end_tag(size_t mark);
 
-  // After one of these the writer is empty and must not be used again.
+  // After any of the take functions, the writer is empty and must not be used again.
   /// What was written, without the frame size.
   Payload take();
   /// The frame as it is sent on a connection: its size as i32, then what was written.
   Payload take_framed();
-  /// take() as one contiguous buffer. Only without file ranges (asserted).
+  /// As take(), but returns one contiguous buffer. Asserts that no file range was appended.
   Bytes take_bytes();
 
  private:

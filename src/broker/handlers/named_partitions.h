@@ -10,11 +10,11 @@
 
 namespace millrace::broker {
 
-/// How many partitions are copied from a request for the controller: one more than the controller accepts, so
-/// that it refuses the request.
+/// The maximum number of partitions to copy. It is one more than the controller accepts, so that the
+/// controller still refuses a request with too many.
 inline constexpr size_t kNamedPartitionsMax = control::Limits{}.partitions_per_request + 1;
-/// Cuts a name that is too long for a topic. It stays invalid, and costs less: it is copied for each of its
-/// partitions.
+/// Shortens a topic name that is too long, because the name is copied once for each partition. The result is
+/// still too long to be valid.
 inline void clip_topic_name(std::string& name) {
   name.resize(std::min(name.size(), control::kTopicNameMax + 1));
 }
