@@ -2,9 +2,9 @@
 //
 // Renames and removals through PosixDisk are tracked. A renamed file is reopened under its new name. A
 // removed file keeps its descriptor (opened first if necessary) until the last handle is destroyed, so that
-// readers of a deleted segment can finish; once half of the descriptor limit is used by such files, further
-// ones answer not_found. If another program renamed or replaced a file, its inode differs when it is reopened
-// (io_error).
+// readers of a deleted segment can finish. Removed files may use half of the descriptor limit. Beyond that,
+// operations on a newly removed file fail with not_found. If another program renamed or replaced a file, its
+// inode differs when it is reopened (io_error).
 #pragma once
 
 #include <sys/types.h>
@@ -85,12 +85,13 @@ class PosixFile final : public File {
 
   PosixFile(std::shared_ptr<DescriptorCache> cache, std::string path, std::string location, int flags);
 
-  /// Pins the descriptor and opens it first if it is closed. With names_mutex() held, shared or exclusive.
+  /// Pins the descriptor and opens it first if it is closed. The caller holds names_mutex(), shared or
+  /// exclusive.
   Result<PinnedDescriptor> pin_named(int flags) const;
   void unpin() const { state_.fetch_sub(1, std::memory_order_release); }
   Error error_of(int number, const char* what) const;
   /// Called when the file's name is removed or replaced: forgets the name and keeps the descriptor open if
-  /// possible. With names_mutex() held exclusively.
+  /// possible. The caller holds names_mutex() exclusively.
   void become_orphan();
 
   const std::shared_ptr<DescriptorCache> cache_;

@@ -22,13 +22,14 @@ class LogExchange {
               PartitionCompaction& compaction)
       : local_(local), log_(log), commit_(commit), rest_(rest), compaction_(compaction) {}
 
-  /// The number of truncations so far. A copy of the log that was begun before the last one is invalid.
+  /// The number of truncations so far. A copy of the log that was begun before the last truncation is
+  /// invalid.
   uint64_t cuts() const;
   /// Replaces the log by `copy`, which was begun after `cuts` truncations. The old log's directory is renamed
-  /// to `left`. False: the copy is incomplete, or the log is being synced or compacted. Blocks for two
-  /// renames and their syncs. Appends meanwhile fail with not_enough_replicas: nothing is wrong, and nothing
-  /// was written. Errors: cancelled (the partition does not serve), no_space, io_error, kafka_storage_error,
-  /// corrupt.
+  /// to `left`. Returns false if the copy is incomplete, or the log is being synced or compacted. Blocks for
+  /// two renames and their syncs. Appends meanwhile fail with not_enough_replicas: nothing is wrong, and
+  /// nothing was written. Errors: cancelled (the partition does not serve), no_space, io_error,
+  /// kafka_storage_error, corrupt.
   Result<bool> replace_log(log::Log& copy, const LogHome& to, uint64_t cuts, const std::string& left);
 
  private:
