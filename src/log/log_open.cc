@@ -111,7 +111,7 @@ Status LogOpener::run() {
       return replaced;
     if (segment.get() != &segments_.active()) TRY(segment->write_txn_index(files_.unsynced()));
   }
-  if (!params_.clean_shutdown) TRY(producers_.sync_last_snapshot());
+  if (!params_.clean_shutdown) TRY(producers_.sync_snapshots());
   stats_.segments = static_cast<uint32_t>(segments_.size());
   log_.compactor().set_cleaned_end(params_.cleaned_end);
   return {};

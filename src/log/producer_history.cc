@@ -110,9 +110,9 @@ void ProducerHistory::remove_snapshots(Offset from, Offset below) {
   });
 }
 
-// The previous process may have written the last snapshot without syncing it. Later recovery points rely on
-// it.
-Status ProducerHistory::sync_last_snapshot() {
+// The previous process may have written snapshots without syncing them. Later recovery points rely on the
+// last one, and truncation relies on the one at the log's beginning.
+Status ProducerHistory::sync_snapshots() {
   if (snapshots_.empty()) return {};
   // Of the other snapshots only the one at the log's beginning is useful, and it has not been checked yet.
   const Offset used = snapshots_.back();
@@ -122,10 +122,10 @@ Status ProducerHistory::sync_last_snapshot() {
     const Result<Bytes> first = read_snapshot(snapshots_.front());
     if (!first || !ProducerState::decode_snapshot(*first)) remove_snapshots(Offset(0), used);
   }
-  Result<std::shared_ptr<io::File>> file =
-      files_.disk().open(snapshot_path(snapshots_.back()), io::OpenMode::write);
-  if (!file) return file.error();
-  files_.unsynced().push_back(std::move(*file));
+  for (const Offset at : snapshots_) {
+    TRY_ASSIGN(std::shared_ptr<io::File> file, files_.disk().open(snapshot_path(at), io::OpenMode::write));
+    files_.unsynced().push_back(std::move(file));
+  }
   return {};
 }
 

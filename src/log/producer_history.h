@@ -50,8 +50,8 @@ class ProducerHistory {
   Status write_snapshot_of(const ProducerState& state, Offset at);
   /// Removes the snapshots in [from, below).
   void remove_snapshots(Offset from, Offset below);
-  /// After an unclean stop: adds the last snapshot to the next sync, and removes useless ones. Blocks.
-  Status sync_last_snapshot();
+  /// After an unclean stop: removes useless snapshots and adds the others to the next sync. Blocks.
+  Status sync_snapshots();
 
   // --- replay; these calls block ---
   /// Restores state() after an open or a truncation. `stats` may be null. Errors: io_error, corrupt.
