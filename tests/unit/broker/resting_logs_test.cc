@@ -8,7 +8,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int kOldEpoch = 5;  // of the records; the partition is led in the next one
-constexpr int kBatches = 3;
+constexpr int kRestingBatches = 3;
 
 struct RestingLogsRig : test_rig::BrokerRig {
   partition::rig::Rig door;
@@ -17,7 +17,7 @@ struct RestingLogsRig : test_rig::BrokerRig {
   RestingLogsRig() {
     add_partition(1, kOldEpoch + 2);
     door.lead();
-    for (int i = 0; i < kBatches; ++i) (void)door.append();
+    for (int i = 0; i < kRestingBatches; ++i) (void)door.append();
     REQUIRE(door.partition->lead({LeaderEpoch(kOldEpoch + 1), {BrokerId(1)}, 1}).ok());
     (void)door.append();
     door.run_all();
@@ -51,7 +51,7 @@ TEST_CASE("where an old epoch of a log at rest ends is looked up on the pool", "
     p.leader_epoch = kOldEpoch + 1;
     const auto answer = r.ask(std::move(request), 4);
     REQUIRE(answer->has_value());
-    CHECK((*answer)->topics.at(0).partitions.at(0).end_offset == kBatches + 1);
+    CHECK((*answer)->topics.at(0).partitions.at(0).end_offset == kRestingBatches + 1);
     CHECK(r.door.partition->resting().has_value());
   }
   SECTION("of older ones") {
@@ -60,7 +60,7 @@ TEST_CASE("where an old epoch of a log at rest ends is looked up on the pool", "
     r.loop.settle();
     REQUIRE(answer->has_value());
     CHECK((*answer)->topics.at(0).partitions.at(0).error_code == 0);
-    CHECK((*answer)->topics.at(0).partitions.at(0).end_offset == kBatches);
+    CHECK((*answer)->topics.at(0).partitions.at(0).end_offset == kRestingBatches);
   }
   CHECK(r.opened_on_a_loop == "");
 }
