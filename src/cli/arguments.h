@@ -33,9 +33,9 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
 /// is given), or a time before now such as "-15m" (s, m, h, d). Errors: invalid_argument.
 Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms);
 
-/// "key=value" at the first '='. Errors: invalid_argument.
+/// Splits "key=value" at the first '='. Errors: invalid_argument.
 Result<std::pair<std::string, std::string>> parse_pair(std::string_view text);
-/// "topic" or "topic:0,3,5-7"; no partitions mean all. Errors: invalid_argument.
+/// Parses "topic" or "topic:0,3,5-7". An empty list means all partitions. Errors: invalid_argument.
 Result<std::pair<std::string, std::vector<int32_t>>> parse_topic_partitions(std::string_view text);
 /// The new replicas for some partitions of a topic.
 struct ReassignmentSpec {

@@ -36,7 +36,7 @@ struct ClusterState {
   client::ClusterView view;
   OngoingMoves moves;
 
-  /// Where the replicas are; a partition that is being moved counts as moved.
+  /// The placement of all replicas. A partition that is being moved is listed with its target replicas.
   Layout layout() const;
   int64_t living() const;
 };
@@ -45,7 +45,7 @@ struct QuorumReplica {
   int32_t node = -1;
   Uuid directory;
   int64_t end = 0;
-  int64_t heard_ms = -1;  // last fetch from the leader, Unix; -1: never
+  int64_t heard_ms = -1;  // time of its last fetch from the leader, Unix ms; -1: never
 };
 
 struct QuorumState {
@@ -62,18 +62,17 @@ struct QuorumState {
   const QuorumReplica* observer(int32_t node) const;
 };
 
-/// `names`: only these topics; nullopt: all.
+/// Reads the cluster's state, with only the topics in `names` (nullopt: all topics).
 Result<ClusterState> read_cluster(Session& session,
                                   std::optional<std::vector<std::string>> names = std::nullopt);
 Result<std::map<int32_t, BrokerState>> read_brokers(Session& session);
 Result<OngoingMoves> read_moves(Session& session);
 Result<QuorumState> read_quorum(Session& session);
 
-/// Whether a retry may soon succeed, as while the controller or a broker changes.
+/// Whether the error is temporary, as during a change of controller, so that a retry may soon succeed.
 bool is_passing(ErrorCode code);
 
-/// Calls `f`, which returns a Result, again while is_passing() is true for its error and `deadline_mono_ms`
-/// is not reached.
+/// Calls `f`, which returns a Result. Retries after temporary errors (is_passing()) until `deadline_mono_ms`.
 template <class F>
 auto patiently(Session& session, int64_t deadline_mono_ms, F f) -> decltype(f()) {
   constexpr int64_t kAgainMs = 200;

@@ -33,7 +33,7 @@ class Commands {
 std::unique_ptr<Commands> add_commands(CLI::App& app);
 
 /// Parses the command line, prints help and usage errors (exit codes 0 and 2), then runs the chosen command.
-/// If that is none of `commands`, `others` runs and returns the exit code.
+/// If the chosen command is not one of `commands`, calls `others` and returns its exit code.
 int parse_and_run(CLI::App& app, Commands& commands, int argc, char** argv,
                   const std::function<int()>& others);
 

@@ -1,6 +1,5 @@
-// Commands for data directories that no broker uses: check all files, give up damaged data, adopt a partition
-// from elsewhere. They need no broker. They refuse to work while a broker runs, because it has locked the
-// directory.
+// Commands that work directly on data directories: check all files, remove damaged data, adopt a partition
+// from another cluster. They need no broker, and refuse a directory that a running broker has locked.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +15,7 @@ struct VerifyDisk {
   std::vector<std::string> paths;  // data directories or partition directories
   std::string config;              // a properties file whose log.dirs are checked, too
   bool records = false;            // also decode every record
-  bool force = false;              // also while a broker runs
+  bool force = false;              // check even if a broker is running
   bool quiet = false;              // print only damage and the summary
   size_t threads = 0;              // 0: one per processor, at most 8
 };

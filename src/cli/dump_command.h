@@ -19,7 +19,7 @@ struct Dump {
 /// Exit code `failed` if anything was damaged.
 ExitCode run(const Dump& options, Output output);
 /// Dumps one path: the content is appended to `out`, problems to `problems`. Errors: not_found, io_error,
-/// invalid_argument (not a file that a data directory has).
+/// invalid_argument (not a kind of file that belongs in a data directory).
 Status dump_path(io::Disk& disk, const std::string& path, const Dump& options, Output output,
                  std::string& out, std::vector<std::string>& problems);
 

@@ -13,7 +13,7 @@ enum class ExitCode : int {
   not_found = 4,      // the topic, group, partition or file does not exist
   refused = 5,        // the broker refused the request
   damaged = 6,        // stored data are damaged
-  unfinished = 7,     // the time was over first; the operation continues
+  unfinished = 7,     // the wait timed out; the operation continues in the cluster
   interrupted = 130,  // Ctrl-C before the work was done
 };
 

@@ -1,5 +1,5 @@
-// Makes Ctrl-C and SIGTERM a state that can be queried: while this object exists, the first of them does not
-// end the process. Create it before starting threads, which inherit the blocked signals.
+// Catches Ctrl-C and SIGTERM so that a command can poll for them. While this object exists, the first signal
+// does not end the process. Create it before starting threads, which inherit the blocked signals.
 #pragma once
 
 #include <csignal>

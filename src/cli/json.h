@@ -1,5 +1,5 @@
-// The tool's JSON output: fields in a fixed order, invalid UTF-8 replaced, a line end after it. Include this
-// from .cc files only (the library's header is heavy).
+// The tool's JSON output: fields are in a fixed order, invalid UTF-8 is replaced, and a newline is appended.
+// Include this from .cc files only (the library's header is slow to compile).
 #pragma once
 
 #include <nlohmann/json.hpp>

@@ -17,7 +17,7 @@ struct PartitionReassign {
   bool yes = false;
 };
 struct PartitionElect {
-  std::vector<std::string> partitions;  // TOPIC or TOPIC:P; none: all that need it
+  std::vector<std::string> partitions;  // TOPIC or TOPIC:P; empty: all partitions that need an election
   bool preferred = false;               // the default
   bool unclean = false;
   bool yes = false;

@@ -1,6 +1,6 @@
 // Plans where replicas go when a broker is drained or the load is balanced. A pure function of the brokers
-// and the present placement: the same layout gives the same plan; if a part of a plan is carried out, the
-// next plan is the rest.
+// and the present placement: the same layout gives the same plan. If a plan is carried out in part, planning
+// again gives the remaining moves.
 #pragma once
 
 #include <cstdint>
@@ -45,7 +45,7 @@ struct BrokerLoad {
   int64_t preferred = 0;
 };
 
-/// For every broker, also for those that appear only as replicas.
+/// The load of every broker, including brokers that appear only in replica lists.
 std::map<int32_t, BrokerLoad> loads_of(const Layout& layout);
 /// The layout after `plan` is carried out.
 Layout after(Layout layout, const std::vector<PartitionMove>& plan);
@@ -55,10 +55,10 @@ Layout after(Layout layout, const std::vector<PartitionMove>& plan);
 /// already have a replica of some partition.
 Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leaving);
 
-/// The fewest moves after which the numbers of replicas, and of partitions by preferred leader, differ by at
-/// most one between living brokers. First, replicas that share a rack without need are separated. No move
-/// puts more replicas into one rack than before, so with racks of unequal size some difference may remain.
-/// Replicas on brokers that are not alive are not moved.
+/// Plans the fewest moves that balance the live brokers: their numbers of replicas, and of preferred leaders,
+/// then differ by at most one. First, a partition's replicas that needlessly share a rack are separated. No
+/// move concentrates a partition's replicas in a rack more than before, so with racks of unequal size some
+/// difference may remain. Replicas on brokers that are not alive are not moved.
 std::vector<PartitionMove> plan_rebalance(const Layout& layout);
 
 }  // namespace millrace::cli

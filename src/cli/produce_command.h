@@ -23,14 +23,14 @@ struct Produce {
   std::string compression = "none";
   std::string acks = "all";
   int32_t partition = -1;
-  bool idempotent = false;  // always true with acks=all ...
-  bool may_repeat = false;  // ... unless this is set
+  bool idempotent = false;  // --idempotent; implied by acks=all unless `may_repeat` is set
+  bool may_repeat = false;  // --no-idempotent: retries may create duplicates
   int64_t timestamp_ms = -1;
 };
 
 ExitCode run(const Produce& options, const Context& context);
 
-/// The record for one line (without its end). Errors: invalid_argument (no separator in it).
+/// The record for one line, given without its newline. Errors: invalid_argument (no key separator).
 Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line);
 
 }  // namespace millrace::cli

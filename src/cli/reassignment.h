@@ -16,7 +16,7 @@ namespace millrace::cli {
 inline constexpr int32_t kMovesAtOnce = 20;
 
 struct MoveLimits {
-  size_t at_once = kMovesAtOnce;  // partitions
+  size_t at_once = kMovesAtOnce;  // partitions that are moved at the same time
   int64_t deadline_mono_ms = 0;
 };
 
@@ -42,7 +42,7 @@ struct Election {
   ErrorCode error = ErrorCode::none;
   std::string message;
 };
-/// Elects leaders; `which` nullopt: for all partitions that need one. Errors: as for carry_out().
+/// Elects leaders for `which` (nullopt: all partitions that need an election). Errors: as for carry_out().
 Result<std::vector<Election>> elect_leaders(Session& session,
                                             const std::optional<std::vector<client::TopicPartition>>& which,
                                             bool unclean, int64_t deadline_mono_ms);

@@ -15,7 +15,7 @@ namespace millrace::cli {
 
 class RecordFormat {
  public:
-  /// Errors: invalid_argument (an unknown letter, at its position).
+  /// Errors: invalid_argument (an unknown letter; the message gives its position).
   static Result<RecordFormat> parse(std::string_view text);
   /// Appends the record to `out`. A null key or value is empty.
   void append(std::string& out, const client::ConsumedRecord& record) const;

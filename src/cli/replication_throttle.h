@@ -1,5 +1,5 @@
 // Limits the network traffic of replicas that are being moved (KIP-73): sets a rate on the brokers that take
-// part, and on the topics the replicas to which it applies.
+// part, and lists the throttled replicas in the configuration of their topics.
 #pragma once
 
 #include <cstdint>

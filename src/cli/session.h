@@ -1,5 +1,5 @@
-// A client with its own loop, and functions that wait for it, so that commands run step by step on the main
-// thread.
+// A client with its own event loop thread, and blocking wrappers for its calls, so that commands can run step
+// by step on the main thread.
 #pragma once
 
 #include <chrono>
@@ -43,8 +43,9 @@ class Session {
   /// Runs `f` on the loop and waits until it returns.
   void on_loop(std::function<void()> f);
 
-  /// Runs `start` on the loop and waits for the callback that it is given. Errors: those of the callback;
-  /// cancelled (an interrupt came, unless `interruptible` is false; a late callback is then dropped).
+  /// Runs `start` on the loop, passes it a callback, and waits until that callback is called. Errors: those
+  /// passed to the callback; cancelled (an interrupt arrived and `interruptible` is true; a later result is
+  /// dropped).
   template <class T>
   Result<T> wait(std::function<void(client::Done<T>)> start, bool interruptible = true) {
     struct Shared {
@@ -65,7 +66,7 @@ class Session {
       shared->ready.notify_one();
     });
     std::unique_lock lock(shared->mutex);
-    // `start` may refer to local variables of the caller, so this must not return before it has run.
+    // `start` may refer to local variables of the caller, so wait() must not return before `start` has run.
     shared->ready.wait(lock, [&] { return shared->started; });
     while (!shared->result) {
       shared->ready.wait_for(lock, std::chrono::milliseconds(kInterruptCheckMs));

@@ -23,7 +23,7 @@ class Table {
  public:
   explicit Table(std::vector<Column> columns) : columns_(std::move(columns)) {}
 
-  /// As many cells as columns (asserted).
+  /// Adds a row, which must have one cell per column (asserted).
   void add(std::vector<Cell> row);
   size_t size() const { return rows_.size(); }
 

@@ -24,7 +24,7 @@ struct TopicDurability {
   std::string refusal_of(const client::PartitionInfo& partition) const;
 };
 
-/// Requests it from the brokers; fields that cannot be read stay empty.
+/// Queries the brokers for the topic's durability; fields that cannot be read stay empty.
 TopicDurability topic_durability(Session& session, const client::TopicInfo& topic);
 
 }  // namespace millrace::cli

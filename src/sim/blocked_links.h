@@ -1,4 +1,4 @@
-// The links that faults have blocked. Faults overlap: a link opens when the last of them ends.
+// The network links that faults have blocked. If several faults block a link, it opens when the last ends.
 #pragma once
 
 #include <cstddef>

@@ -26,15 +26,15 @@ struct KnownOffsets {
   using Offsets = std::map<std::pair<std::string, int32_t>, int64_t>;  // by topic and partition
   Offsets ends;                                                        // log end offsets
   Offsets read_to;     // every offset below it was read by some reader
-  Offsets deleted_to;  // DeleteRecords was requested up to here
-  Offsets gone_to;     // DeleteRecords was acknowledged up to here
-  Offsets starts;      // log starts of topics with a retention: the greatest of any replica
+  Offsets deleted_to;  // DeleteRecords was requested up to this offset
+  Offsets gone_to;     // DeleteRecords was acknowledged up to this offset
+  Offsets starts;      // for topics with retention: the greatest log start offset of any replica
 };
 
 /// Nodes that lost stored data, by id.
 struct NodeLosses {
   std::set<int32_t> emptied;    // nodes that lost their disks or metadata and have not recovered yet
-  std::set<int32_t> forgetful;  // nodes that ever lost a disk, and with it what they acknowledged
+  std::set<int32_t> forgetful;  // nodes that ever lost a disk, and so records they had acknowledged
   std::set<int32_t> voteless;   // nodes that ever lost their metadata log, and with it their votes
 };
 
@@ -52,10 +52,10 @@ struct World {
   Recorder recorder;
   Counts counts;
   std::vector<io::Endpoint> bootstrap;
-  /// The topics whose records are checked, as far as they exist.
+  /// The existing topics whose records the simulation checks.
   std::map<std::string, int32_t> topics;  // partition count, as far as the administrator knows
   std::set<std::string> doomed;           // topics whose deletion was requested
-  std::set<std::string> compacted;        // of `topics`
+  std::set<std::string> compacted;        // those of `topics` that are compacted
   RareCounts met{};
   // -- the run's own record of the cluster; no node has this information
   KnownOffsets offsets;
@@ -70,7 +70,7 @@ struct World {
   /// value.
   std::set<std::pair<std::string, int32_t>> stale;
   NodeLosses losses;
-  int64_t votes_in_doubt_until_us = 0;  // until then a node may still lose or get its vote
+  int64_t votes_in_doubt_until_us = 0;  // a requested change of voters may take effect until this time
   int32_t draining = -1;                // the node that is being drained
   size_t blocked_links = 0;             // number of blocked links between nodes
   bool log_was_cut = false;             // a log was truncated since the last check
@@ -94,7 +94,7 @@ struct World {
       counts.emplace(name, n);
     }
   }
-  /// `state`: rare("name").
+  /// Counts one occurrence of a rare state (rare_states.h). Pass rare("name") as `state`.
   void meet(size_t state) { ++met[state]; }
   void fail(std::string what) {
     if (!violation.empty()) return;

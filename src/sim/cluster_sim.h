@@ -1,5 +1,5 @@
 // Simulates a whole cluster in one thread, from one seed: brokers, disks, network and clients in virtual
-// time, with all the faults of the fault catalogue. Every answer that a client gets is checked.
+// time, with all the faults that nemesis.h injects. Every answer that a client gets is checked.
 //
 // A run: the nodes form a quorum and the topics are created. Clients work while faults occur (safety). All
 // faults are repaired, and everything that waits must finish in bounded time (liveness). Then everything is
@@ -21,7 +21,7 @@ struct ClusterSimOptions {
   /// Called with a line for every step, if set; with `verbose` also with the nodes' log lines.
   std::function<void(const std::string&)> narrate;
   bool verbose = false;
-  Plant plant = Plant::none;  // a planted mistake; only in a build that has them
+  Plant plant = Plant::none;  // a deliberate bug to turn on; needs a build with planted bugs
 };
 
 struct ClusterSimOutcome {
@@ -31,7 +31,7 @@ struct ClusterSimOutcome {
   std::string knobs;
   uint64_t hash = 0;
   uint64_t faults = 0;
-  uint64_t acknowledged = 0;  // writes
+  uint64_t acknowledged = 0;  // number of acknowledged writes
   uint64_t operations = 0;
   uint64_t events = 0;
   int64_t simulated_ms = 0;

@@ -1,6 +1,6 @@
-// Records how far each partition was ever committed, and checks that every member of its ISR has all of that,
-// because each of them may be the next leader. The leader alone cannot tell: a new leader begins with the
-// high watermark of the last checkpoint on its disk.
+// Records the greatest committed offset of each partition, and checks that every ISR member has all records
+// below it, because any member may be the next leader. The current leader's high watermark is not enough for
+// this check: a new leader may begin with an older one, from the last checkpoint on its disk.
 #pragma once
 
 #include <cstdint>

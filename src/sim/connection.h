@@ -20,7 +20,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
   struct End {
     SimHost* host = nullptr;
-    uint64_t life = 0;  // number of the host's process, see SimHost::life_
+    uint64_t life = 0;  // which of the host's successive processes owns this end
     io::Loop* loop = nullptr;
     io::Endpoint at;
     io::StreamHandler* handler = nullptr;
@@ -28,7 +28,9 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     Bytes unsent;  // given to send(); [0, sent_from) was sent
     size_t sent_from = 0;
     size_t on_the_way = 0;  // sent, and not yet reported as read by the other end
-    Bytes arrived;          // [0, used) consumed, [used, offered) kept by the handler, the rest new
+    /// Received bytes: [0, used) are consumed, [used, offered) were shown to the handler but not consumed,
+    /// and the rest are new.
+    Bytes arrived;
     size_t used = 0;
     size_t offered = 0;
     size_t unreported = 0;   // read, and not yet reported to the other end
@@ -40,11 +42,11 @@ class Connection final : public std::enable_shared_from_this<Connection> {
 
     bool open = false;  // can send and receive
     bool paused = false;
-    bool closing = false;      // by the owner; finishes when everything is sent
+    bool closing = false;      // the owner called close(); the end closes when everything is sent
     bool fin_arrived = false;  // the other end sends nothing more
     bool peer_closed = false;  // ... and all bytes before that were read
     bool offer_posted = false;
-    bool again = false;  // offer the kept bytes again, too
+    bool again = false;  // also show the unconsumed bytes to the handler again
     bool flush_posted = false;
     bool reported = false;
   };
@@ -58,7 +60,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void arrive(SimNetwork::Packet packet);
   /// The connection breaks between the hosts. `ends`: bit mask of the ends that detect it now.
   void cut(size_t ends);
-  /// The process at end `i` is gone. `tell`: the other end gets a FIN or a reset.
+  /// The process at end `i` has ended. With `tell`, the other end gets a FIN or a reset.
   void orphan(size_t i, bool tell);
 
   // -- called by the streams
@@ -71,7 +73,8 @@ class Connection final : public std::enable_shared_from_this<Connection> {
   void abandon(size_t i);
 
   // -- connecting
-  std::function<void(Result<std::unique_ptr<io::Stream>>)> connected;  // until connect() has called it
+  /// The callback of connect(); empty once it has been called.
+  std::function<void(Result<std::unique_ptr<io::Stream>>)> connected;
   io::TimerId connect_timer = 0;
   void connect_failed(Error why);
 

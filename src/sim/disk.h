@@ -6,17 +6,17 @@
 //           between, content torn at a sector of 512 bytes, or garbage or zeros in sectors that held nothing
 //           durable. A sector that held durable bytes is old or new, never garbage. The size is that of any
 //           moment since the last sync.
-//   names   (create, rename, remove) per directory a prefix of the changes since its last sync
-//   one cut in ten loses nothing
+//   names   (create, rename, remove) each directory keeps a prefix of its changes since its last sync
+// One power cut in ten loses nothing.
 // When a process is killed, all files stay as they were, synced or not: the page cache survives.
 //
 // Bytes that were written or read are in the page cache until a power cut or evict(). Only reads from the
 // medium can go wrong (bit flips, unreadable sectors).
 //
-// Each data directory is a device with its own capacity and faults. As with the real disk, an error of the
-// medium is reported to the failure watch, lack of space is not, and a file whose sync failed once never
-// syncs again. A power cut can be set to happen after a given number of further changes to the medium, so in
-// the middle of any operation.
+// Each data directory is a device with its own capacity and faults. As with the real disk, an I/O error is
+// reported to the watch_failures() callback, lack of space is not, and a file whose sync failed once never
+// syncs again. A power cut can be scheduled after a given number of further changes to the medium, so it can
+// hit the middle of any operation.
 #pragma once
 
 #include <array>
@@ -38,7 +38,7 @@
 
 namespace millrace::sim {
 
-/// Mistakes that a test can plant: the disk behaves as if the program had left out a step.
+/// Deliberate bugs that a test can turn on: the disk behaves as if the program had left out a step.
 struct DiskBugs {
   bool skip_directory_sync = false;   // sync_directory does nothing
   bool skip_file_sync = false;        // fdatasync does nothing
@@ -65,12 +65,12 @@ class SimDisk final : public io::Disk {
     std::string root;
     uint64_t capacity = UINT64_MAX;
     uint64_t used = 0;
-    // -- chances of one call, per million
+    // -- probability of each fault, per million calls
     std::array<uint64_t, kCalls> errors{};    // the medium reports an error
     std::array<uint64_t, kCalls> no_space{};  // no space left: create, rename, make, write
     uint64_t read_flip = 0;                   // a bit flips on a read from the medium
     bool dead = false;                        // every call fails
-    uint64_t syncs_until_error = 0;           // 1: the next one fails; 0: none does
+    uint64_t syncs_until_error = 0;           // n: the n-th sync from now fails; 0: none fails
   };
   struct Timing {
     int64_t work_us_max = 300;      // from run() to the work
@@ -104,7 +104,7 @@ class SimDisk final : public io::Disk {
   /// Ends the process: jobs, handles and locks are gone, files stay as they were.
   void kill_process();
 
-  // --- damage at rest ---
+  // --- damage to stored data ---
   /// Replaces all devices by empty ones. No process may be running.
   void replace_all();
   void replace(size_t device);
@@ -120,14 +120,14 @@ class SimDisk final : public io::Disk {
   void fill_with(const std::string& path, uint8_t byte);
   /// Drops the file from the page cache.
   void evict(const std::string& path);
-  /// Drops everything from the page cache, and with it the bits that flipped on the way into it.
+  /// Empties the page cache. This also undoes the bit flips that happened during reads.
   void evict_all();
 
-  // --- for the oracle ---
+  // --- for the checks of the simulation ---
   std::vector<std::string> files_under(const std::string& directory) const;
   const Bytes* content(const std::string& path) const;
   const Bytes* durable_content(const std::string& path) const;
-  /// The file's bytes as the network sends them from the page cache; nullopt if the file ends before them.
+  /// A range of the file as sendfile would send it from the page cache; nullopt if the file is too short.
   std::optional<Bytes> cached_content(const io::File& file, uint64_t position, size_t length) const;
 
   // --- io::Disk ---
@@ -146,7 +146,7 @@ class SimDisk final : public io::Disk {
   void watch_failures(io::FailureWatch watch) override { watch_ = std::move(watch); }
 
  private:
-  /// An error of the medium; also reports it to the failure watch.
+  /// Makes an I/O error and reports it to the watch_failures() callback.
   Error refused(const std::string& path, std::string_view what) const;
   class SimFile;
   class Lock;
@@ -155,7 +155,7 @@ class SimDisk final : public io::Disk {
   Status truncate(Inode& inode, const std::string& path, uint64_t size);
   Status sync(Inode& inode, const std::string& path);
   Result<size_t> read(Inode& inode, const std::string& path, uint64_t position, MutableByteView out);
-  /// The error with which the device refuses the call; nullopt: it does not.
+  /// The error with which the device refuses the call; nullopt if the call may proceed.
   std::optional<Error> refuses(Call call, size_t device, const std::string& path);
   /// Counts a change to the medium. False: power is out, and the change must not happen.
   bool powered();

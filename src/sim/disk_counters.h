@@ -30,8 +30,8 @@ struct DiskCounters {
   uint64_t short_writes = 0, write_errors = 0, sync_errors = 0, read_errors = 0, read_flips = 0,
            slow_syncs = 0, bits_flipped = 0, files_lost = 0, sectors_lost = 0, files_cut = 0, evictions = 0,
            dead_devices = 0;
-  std::array<uint64_t, kCalls> refused{};       // with an error of the medium
-  std::array<uint64_t, kCalls> without_room{};  // for lack of space
+  std::array<uint64_t, kCalls> refused{};       // calls that failed with an I/O error, by Call
+  std::array<uint64_t, kCalls> without_room{};  // calls that failed for lack of space, by Call
 };
 
 }  // namespace millrace::sim

@@ -16,8 +16,8 @@ class DiskJobs {
  public:
   explicit DiskJobs(Scheduler& scheduler) : scheduler_(scheduler) {}
 
-  /// Runs `work` after `work_us`, and posts `done` to `home` another `done_us` later. `swapped` is a planted
-  /// mistake: `done` comes first.
+  /// Runs `work` after `work_us`, and posts `done` to `home` another `done_us` later. `swapped` turns on a
+  /// deliberate bug: `done` runs before `work`.
   void start(io::Loop& home, int64_t work_us, int64_t done_us, bool swapped, std::function<void()> work,
              std::function<void()> done);
   /// While `held`, work that is due waits.

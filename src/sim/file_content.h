@@ -25,13 +25,14 @@ class FileContent {
   bool is_dirty() const { return !pending_.empty(); }
 
   void store(ByteChange change);
-  /// How many bytes a write has stored if it stopped after `count`. A sector that holds durable bytes is
-  /// never written in part.
+  /// How many bytes a write stores if it is interrupted after `count` bytes. This may differ from `count`,
+  /// because a sector that holds durable bytes is never written in part.
   size_t whole_sectors(uint64_t position, size_t count) const;
   void sync();
-  /// Some pages reach the medium. The others count as clean: no later sync will write them.
+  /// A failed sync: only some pages reach the medium. The others count as clean, so no later sync writes
+  /// them.
   void fail_sync(Dice& dice, DiskCounters& counters);
-  /// `lossless`: all changes reach the medium.
+  /// Loses a random part of the unsynced changes. With `lossless`, all changes reach the medium.
   void cut_power(bool lossless, Dice& dice, DiskCounters& counters);
 
   // --- the page cache ---
@@ -46,7 +47,7 @@ class FileContent {
   void flip_on_medium(uint64_t position, uint8_t mask);
   /// Whether a wrong byte from flip_on_medium() is still on the medium or in the page cache.
   bool is_rotten() const;
-  /// The sector at `position` is lost until it is written.
+  /// Makes the sector at `position` unreadable until it is written again.
   void lose_sector(uint64_t position) { lost_sectors_.insert(position / kSector); }
   bool has_lost_sector(uint64_t position, size_t length) const;
   void cut(uint64_t size);

@@ -1,7 +1,7 @@
 // Checks what must be true of a running cluster at every moment, by reading the state of its nodes: one
 // leader of the metadata log per term, terms that never fall and committed entries that never change, one
 // leader of a partition per leader epoch, high watermarks that only rise, and consistent partition
-// assignments.
+// assignments. A "life" is one run of a node's process, from its start to its end.
 #pragma once
 
 #include <cstdint>
@@ -44,7 +44,7 @@ class Invariants {
   };
   struct Quorum {
     uint64_t life = 0;
-    int64_t checked = 0;  // committed entries up to here were checked, in this life
+    int64_t checked = 0;  // last committed index that was checked in this life
     int64_t term = 0;     // newest term seen
   };
   struct Leadership {
@@ -53,19 +53,19 @@ class Invariants {
     int64_t high_watermark = 0;
     int64_t log_end = 0;
     int64_t first_high_watermark = 0;
-    int64_t since_us = 0;  // when it was first seen, virtual time
+    int64_t since_us = 0;  // when this leadership was first seen, in virtual time
   };
   void look_at_copies(const Leadership& leadership, const Uuid& topic, size_t number,
                       const partition::Partition& led);
 
   struct Memory {
     uint64_t life = 0;
-    int64_t kept = 0;  // end of what was committed and on disk
+    int64_t kept = 0;  // records below this offset were committed and on this node's disk
   };
   World& world_;
   std::vector<std::unique_ptr<SimNode>>& nodes_;
-  /// The newest image of any node so far, also of nodes that have ended: after a restart a node may have an
-  /// older one.
+  /// The newest metadata image seen on any node so far. It is kept because a node may have an older image
+  /// after a restart.
   std::shared_ptr<const meta::Image> newest_;
   std::map<int64_t, int32_t> term_leaders_;
   std::map<int64_t, Committed> committed_;
@@ -73,7 +73,8 @@ class Invariants {
   std::map<int32_t, Quorum> quorums_;
   std::map<int32_t, uint64_t> read_;  // by node: the life in which its logs were read
   std::map<std::tuple<int32_t, Uuid, int32_t>, Memory> memories_;  // node, topic id, partition
-  std::map<int32_t, std::pair<uint64_t, LogIndex>> images_;        // by node, last checked: life, applied
+  /// By node: its life and applied index at the last check.
+  std::map<int32_t, std::pair<uint64_t, LogIndex>> images_;
   std::map<std::tuple<std::string, int32_t, int32_t>, Leadership> leaderships_;  // topic id, partition, epoch
   std::map<std::pair<std::string, int32_t>, std::pair<int32_t, int32_t>>
       epochs_;  // newest leader epoch and partition epoch

@@ -1,5 +1,5 @@
-// The settings that differ between runs of the cluster simulation. They are drawn from the seed, each by
-// itself, so that every run is likely to be extreme in a few of them.
+// Knobs are the settings that differ between runs of the cluster simulation. Each is drawn independently from
+// the seed, so that every run is likely to have a few extreme values.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@ struct LogKnobs {
   uint64_t journal_bytes = 16'384;
   int32_t index_interval = 4'096;
   int64_t checkpoint_ms = 60'000;
-  int64_t scrub_interval_ms = 0;  // 0: no scrub
+  int64_t scrub_interval_ms = 0;  // interval of the background check of segments; 0: off
   int64_t retention_check_ms = 300'000;
   int64_t free_bytes_min = 0;  // with less free space, writes of clients are refused
   int64_t delete_retention_ms = 86'400'000;
@@ -110,7 +110,7 @@ struct Knobs {
   bool clocks_agree() const { return !faults.clock && !faults.drift; }
 };
 
-/// With Knobs::racks there are two.
+/// The name of a rack. A run with Knobs::racks has two racks.
 inline std::string rack_name(size_t number) {
   return "rack" + std::to_string(number);
 }

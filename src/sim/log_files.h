@@ -12,12 +12,13 @@
 namespace millrace::sim {
 
 struct FoundLog {
-  int64_t end = 0;             // of the longest valid prefix
-  bool torn = false;           // there are bytes after it
-  bool segments_lost = false;  // there are segments after it
+  int64_t end = 0;             // end offset of the longest valid prefix
+  bool torn = false;           // there are bytes after that prefix
+  bool segments_lost = false;  // there are segments after that prefix
 };
-/// `holes`: the log is compacted, so offsets may be missing. Segments wholly below `log_start` are ignored.
-/// nullopt if there is a compacted segment that had not yet replaced the old ones.
+/// Finds the longest valid prefix of the log. `holes`: the log is compacted, so offsets may be missing.
+/// Segments wholly below `log_start` are ignored. Returns nullopt if a compacted segment has not yet replaced
+/// the old ones.
 std::optional<FoundLog> find_log(const SimDisk& disk, const std::string& directory, bool holes,
                                  int64_t log_start);
 

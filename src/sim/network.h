@@ -58,7 +58,7 @@ class SimNetwork {
   void block(const SimHost& from, const SimHost& to);
   /// Also delivers the packets that waited, in order.
   void unblock(const SimHost& from, const SimHost& to);
-  /// By host numbers.
+  /// Like unblock(), with the hosts given by number.
   void unblock_numbers(size_t from, size_t to) { unblock(*hosts_[from], *hosts_[to]); }
   /// Ends the effect of clog() on all links.
   void unclog();
@@ -83,7 +83,7 @@ class SimNetwork {
     PacketKind kind = PacketKind::data;
     Bytes bytes;
     size_t window = 0;      // in a window packet: bytes that were read
-    uint64_t sequence = 0;  // numbers the packets to this end
+    uint64_t sequence = 0;  // position among the packets sent to end `to`
   };
 
   Link& link_of(size_t from, size_t to);
@@ -97,7 +97,7 @@ class SimNetwork {
   Dice dice_;
   std::vector<std::unique_ptr<SimHost>> hosts_;
   std::map<std::pair<size_t, size_t>, Link> links_;
-  std::map<std::pair<size_t, size_t>, std::vector<Packet>> held_;  // wait on blocked links
+  std::map<std::pair<size_t, size_t>, std::vector<Packet>> held_;  // packets that wait on blocked links
   std::map<uint64_t, std::weak_ptr<Connection>> connections_;      // by number, in order of creation
   uint64_t last_connection_ = 0;
 };
@@ -149,7 +149,7 @@ class SimHost final : public io::Network {
   const std::string name_;
   io::Loop& acceptor_;
   bool on_ = true;
-  uint64_t life_ = 1;  // number of the process; streams and listeners of earlier ones are dead
+  uint64_t life_ = 1;  // number of the current process; streams and listeners of earlier ones are dead
   uint16_t next_port_ = 40'000;
   std::map<uint16_t, std::shared_ptr<Port>> ports_;
 };

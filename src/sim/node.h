@@ -1,6 +1,6 @@
-// One node of a simulated cluster: a machine with a disk, clocks and a network host and, while it runs, a
-// process: a broker::BrokerServer, as in production, on simulated parts. All its loops run in the simulation's
-// one thread.
+// One node of a simulated cluster: a machine with a disk, clocks and a network host. The node's process is
+// the production broker::BrokerServer, running on these simulated parts. All its event loops run in the
+// simulation's single thread.
 #pragma once
 
 #include <functional>
@@ -70,7 +70,7 @@ class SimNode final : private io::Host {
   }
   BrokerId id() const { return plan_.id; }
   const NodePlan& plan() const { return plan_; }
-  /// Only while it runs.
+  /// Call these two only while the process runs.
   broker::Broker& broker() { return process_->server->broker(); }
   const broker::View& view() { return *broker().loop_state(0).view; }
   SimDisk& disk() { return disk_; }
@@ -79,7 +79,7 @@ class SimNode final : private io::Host {
   std::string metadata_path() const;
   NodeClock& clock() { return clock_; }
   SimHost& host() { return *host_; }
-  /// The number of processes so far.
+  /// How many times the node's process has been started.
   uint64_t life() const { return life_; }
   /// When the running process was started, in microseconds of virtual time.
   int64_t started_us() const { return started_us_; }
@@ -108,8 +108,8 @@ class SimNode final : private io::Host {
 
   Scheduler& scheduler_;
   const NodePlan plan_;
-  /// One per process, the newest last. They are kept because a killed process frees nothing: a request that
-  /// waits for a partition and the partition refer to each other.
+  /// One per process, the newest last. Old ones are kept because requests can outlive a killed process: a
+  /// waiting request and its partition refer to each other, so neither is freed.
   std::vector<std::unique_ptr<link::RequestMemory>> request_memories_;
   Trace trace_;
   NodeClock clock_;
@@ -122,7 +122,7 @@ class SimNode final : private io::Host {
   State state_ = State::dead;
   bool paused_ = false;
   bool over_ = false;    // the process has ended itself, see reap()
-  std::string died_of_;  // the reason, unless it was a stop
+  std::string died_of_;  // why the process ended, unless it stopped cleanly
   uint64_t life_ = 0;
   int64_t started_us_ = 0;
   size_t next_loop_ = 0;

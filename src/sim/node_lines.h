@@ -1,6 +1,6 @@
-// Receives the log lines of one node: prints them if wanted, and finds the rare states that they report. It
-// searches for parts of the lines that the program writes. If such a text changes, its state is never met
-// again, and the long runs fail.
+// Receives the log lines of one node, prints them if wanted, and counts the rare states (rare_states.h) that
+// they report. States are recognised by substrings of the broker's messages. If a message is reworded, its
+// state is no longer counted, and long runs fail because that state seems never to occur.
 #pragma once
 
 #include <string>

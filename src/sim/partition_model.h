@@ -1,6 +1,7 @@
-// The expected content of one partition, against which the storage simulation checks it. The model has every
-// batch that was appended and what was promised (acknowledged, consumed, synced). For a compacted log it
-// derives from a plain map of key to last value which records may be gone.
+// The expected content of one partition, against which the storage simulation checks the real one. The model
+// has every batch that was appended, and tracks which records are "promised": acknowledged, consumed or
+// synced. For a compacted log, a plain map of key to last value decides which records may be gone. A "survey"
+// is one read of the whole log that notes which records are missing.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +21,7 @@ struct ModelRecord {
   int32_t key = -1;  // -1: none (markers)
   bool tombstone = false;
   bool gone = false;      // removed by compaction, according to the last survey ...
-  bool was_gone = false;  // ... and to the one before
+  bool was_gone = false;  // as `gone`, according to the survey before the last
 };
 
 struct ModelBatch {
@@ -35,10 +36,10 @@ struct ModelBatch {
   int32_t sequence = -1;
   bool transactional = false;
   bool control = false;
-  bool commit = false;  // for a marker
-  /// Compaction must keep the tombstones until then: delete.retention.ms after it first read them.
+  bool commit = false;  // for a transaction marker: commit, not abort
+  /// Tombstones must be kept until this time: delete.retention.ms after compaction first read them.
   int64_t tombstones_until_ms = INT64_MAX;
-  std::optional<bool> once;  // outcome of a marker that was lost again; true: committed
+  std::optional<bool> once;  // set if the transaction's marker was written and then lost; true: commit
 
   int32_t next_sequence() const {
     return record::advance_sequence(sequence, static_cast<int32_t>(records.size()));
@@ -75,8 +76,8 @@ class PartitionModel {
   /// Recovery found the log to be [start, end). Until that is synced, a power cut may bring missing batches
   /// back.
   void recovered(int64_t start, int64_t end);
-  /// A follower truncated its log, as its leader's answer required. The leader never promised the records
-  /// there.
+  /// A follower truncated its log to `end`, as its leader's answer required. The removed records were never
+  /// promised by the leader.
   void truncate(int64_t end);
   /// A follower starts again with an empty log at `offset`.
   void restart_at(int64_t offset);
@@ -85,17 +86,17 @@ class PartitionModel {
   void compacting(int64_t end, int64_t until_ms);
 
   // --- checks: they return what is wrong, or an empty string ---
-  /// Checks a batch that the partition returned. `adopt`: at the end, accept a batch that may have been
-  /// written when power failed. During a survey of a compacted log, also notes which records are missing.
+  /// Checks a batch that the partition returned. With `adopt`, a batch from may_appear() is accepted at the
+  /// end of the log. During a survey of a compacted log, also notes which records are missing.
   std::string judge(const record::BatchView& batch, bool adopt);
-  /// Call it before judge() is called for everything from the log start to `end` ...
+  /// Begins a survey. Call judge() for every batch from the log start on, then end_survey().
   void begin_survey();
-  /// ... and this afterwards. Checks that the missing records may be gone, and that no key has got back a
-  /// deleted value.
+  /// Ends a survey that read up to `end`. Checks that compaction was allowed to remove the missing records,
+  /// and that no deleted value has come back.
   std::string end_survey(int64_t end, bool complete, int64_t wall_ms);
   /// The log is compacted below `end`: checks that no key has two values there.
   std::string judge_cleaned(int64_t end) const;
-  /// When the oldest tombstone was written that no compaction has read.
+  /// The write time of the oldest tombstone that no compaction has read yet.
   std::optional<int64_t> oldest_new_tombstone_ms() const;
   /// Retention has moved the log start to `start`. Checks that every deleted batch is older than
   /// retention.ms, or that the batches after it have at least retention.bytes.
@@ -110,12 +111,13 @@ class PartitionModel {
   /// The expected result of appending this batch of an idempotent producer. `original`: the batch that it
   /// repeats, or nullptr.
   Expect expect(const ModelBatch& batch, const ModelBatch** original) const;
-  /// The outcome of the producer's open transaction by a marker that was lost again; nullopt: there was none.
+  /// If the marker of the producer's open transaction was written and then lost: whether it was a commit.
+  /// Otherwise nullopt.
   std::optional<bool> decided_before(int64_t producer) const;
-  /// The last stable offset. Below the log start it belongs to a transaction whose beginning was deleted,
-  /// which the partition may have forgotten. `decided`: a transaction whose marker is in the log holds
-  /// nothing back, even if the marker is not committed; so it is after a restart. `cleaned`: an open
-  /// transaction begins with its first record that compaction has left.
+  /// The last stable offset. A result below the log start means that a transaction's beginning was deleted;
+  /// the partition may have forgotten that transaction. With `decided`, a transaction counts as ended once
+  /// its marker is in the log, even above the high watermark, as happens after a restart. With `cleaned`, a
+  /// transaction begins at its first batch that compaction has not emptied.
   int64_t last_stable(int64_t high_watermark, bool decided = false, bool cleaned = false) const;
   /// First record at or after the log start with a timestamp >= `timestamp`, below `bound`; -1: none.
   int64_t offset_for_timestamp(int64_t timestamp, int64_t bound) const;
@@ -127,12 +129,12 @@ class PartitionModel {
   int64_t log_start = 0;
   int64_t promised = 0;        // a power cut must not lose records below it
   int64_t promised_start = 0;  // records below it must not come back
-  int64_t deleted_below = 0;   // the log once began there
-  bool damaged = false;        // its records were damaged on purpose: errors are right, wrong data never
-  bool cut_short = false;      // one of its files was truncated as damage, maybe while it was open
-  bool suspect = false;        // other files were damaged: it may be offline, but its records are intact
-  bool compacted = false;      // it was compacted, or may have been
-  bool loose_epochs = false;   // bits flip on reads: the epoch of a batch has no checksum
+  int64_t deleted_below = 0;   // the greatest earlier log start; records below it may be missing
+  bool damaged = false;        // records were damaged on purpose: errors are allowed, wrong data are not
+  bool cut_short = false;      // a fault truncated one of the log's files, maybe while it was open
+  bool suspect = false;        // only files without records were damaged: the partition may be offline
+  bool compacted = false;      // the log was compacted, or may have been
+  bool loose_epochs = false;   // epochs are not compared: reads flip bits, and no checksum covers them
   bool stale = false;          // the last survey could not read everything
   bool relaxed = false;        // committed records need not be synced
   bool lost_marker = false;    // a power cut removed the end marker of a transaction

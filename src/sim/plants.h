@@ -1,4 +1,5 @@
-// The planted mistakes of base/plants.h by name, as `millrace-sim --plant` takes and lists them.
+// Names for the plants of base/plants.h, as used by `millrace-sim --plant`. A plant is a deliberate bug that
+// tests whether the simulation finds it.
 #pragma once
 
 #include <span>
@@ -11,16 +12,15 @@ namespace millrace::sim {
 struct PlantName {
   Plant plant;
   std::string_view name;
-  std::string_view room;  // the source folder that has it
+  std::string_view room;  // the source folder that contains the bug
 };
 
-/// All of them, grouped by folder.
+/// All plants, grouped by folder.
 std::span<const PlantName> plant_names();
-/// nullptr: there is no such mistake.
+/// Returns nullptr if no plant has this name.
 const PlantName* find_plant(std::string_view name);
 
-/// While this object exists, the code that this thread runs has the mistake. No effect in a build without
-/// plants.
+/// Turns the plant on for this thread while this object exists. No effect in a build without plants.
 class Planting {
  public:
   explicit Planting(Plant plant);

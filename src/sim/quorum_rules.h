@@ -10,7 +10,7 @@
 
 namespace millrace::sim {
 
-/// A node that runs. Nodes that are down are not checked: what they remember is not known.
+/// A running node. Nodes that are down are not checked, because their Raft state cannot be read.
 struct QuorumVoter {
   BrokerId id;
   const raft::Raft* core = nullptr;
@@ -20,9 +20,9 @@ struct QuorumVoter {
 /// later leader replaced it. Returns what is wrong; empty: nothing.
 std::string forgotten_entry(const std::vector<QuorumVoter>& nodes);
 
-/// Checks that no node which lacks the committed entries up to `newest`, of `term`, could be elected with the
-/// present logs (Raft's leader completeness, checked before an election). Returns what is wrong; empty:
-/// nothing.
+/// Checks Raft's leader completeness before any election: a node that lacks the newest committed entry (index
+/// `newest`, term `term`) must be unable to win with the present logs. Returns the violation, or an empty
+/// string.
 std::string incomplete_candidate(const std::vector<QuorumVoter>& nodes, LogIndex newest, Term term);
 
 /// Remembers the leader of each term and which voters cannot have voted for it. A voter remembers its vote
@@ -38,7 +38,7 @@ class VoteMemory {
     raft::Membership members;
     std::set<BrokerId> deniers;
   };
-  std::map<Term, Leadership> leaderships_;  // the newest terms
+  std::map<Term, Leadership> leaderships_;  // only the newest terms are kept
 };
 
 }  // namespace millrace::sim

@@ -1,8 +1,8 @@
-// The states that a cluster is seldom in and in which its bugs show, and how often a run met each. If a run
-// of many minutes never meets one of them, it does not test that state: this is a failure of the simulation.
+// Rare states of a cluster, in which bugs tend to show, and how often a run reached each. A run of many
+// minutes fails if it never reaches one of them, because that state was then not tested.
 //
 // They are detected in the log lines of the nodes (node_lines.h), in the state of the nodes (state_watch.h),
-// by the clients, and by the nemesis.
+// by the clients, and by the fault injector (nemesis.h).
 #pragma once
 
 #include <algorithm>

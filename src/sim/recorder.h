@@ -18,7 +18,7 @@ class Recorder {
 
   /// Records a call that is made now. `o` has its kind and what is known so far.
   Id invoke(check::Operation o, std::vector<check::Item> items = {});
-  /// The call returned now. An operation that never returns keeps the outcome info.
+  /// Records that the call returned now. A call that never returns keeps Outcome::info (result unknown).
   void finish(Id id, check::Outcome outcome);
   void finish(Id id, check::Outcome outcome, std::vector<check::Item> items);
   std::vector<check::Item>& items(Id id) { return all_[id].items; }
@@ -34,7 +34,7 @@ class Recorder {
   void set_compacted(const std::string& topic, int32_t number, int64_t tombstones_kept_us) {
     history_.set_compacted(partition(topic, number), tombstones_kept_us);
   }
-  /// DeleteRecords is being sent: what lies below `offset` may go.
+  /// Records that DeleteRecords is being sent: records below `offset` may disappear from now on.
   void add_deletion(const std::string& topic, int32_t number, int64_t offset) {
     history_.add_deletion(partition(topic, number), stamp(), offset);
   }
@@ -44,7 +44,7 @@ class Recorder {
 
   size_t operations() const { return all_.size(); }
   uint64_t acknowledged_writes() const { return acknowledged_; }
-  /// Returns everything, in order of invocation. No other call may follow.
+  /// Returns all operations, in order of invocation. The recorder must not be used afterwards.
   check::History take(bool final_reads_complete);
 
  private:

@@ -37,7 +37,7 @@ class Scheduler {
   /// Removes all events without running them, also those that are scheduled while the removed ones are
   /// destroyed.
   void clear();
-  /// Covers every event run and every value noted.
+  /// A hash of all events that have run and of all values given to note().
   uint64_t hash() const { return hash_; }
   void note(uint64_t value) { hash_ = (hash_ ^ value) * 0x100000001B3U; }
   void note_bytes(ByteView bytes);
@@ -85,8 +85,8 @@ class NodeClock final : public io::Clock {
   int64_t drifted_us_ = 0;  // total drift until then
 };
 
-/// One loop of a node. A tick is as in production: a batch of posted functions and due timers, then the
-/// functions given to at_end_of_tick().
+/// One event loop of a node. As in production, each iteration ("tick") runs a batch of posted functions and
+/// due timers, then the functions given to at_end_of_tick().
 class NodeLoop final : public io::Loop {
  public:
   /// `clock`: the node's clock, by which the timers run; nullptr: they run by virtual time.
@@ -98,7 +98,7 @@ class NodeLoop final : public io::Loop {
   bool is_here() const override { return inside_; }
   void at_end_of_tick(std::function<void()> f) override { at_end_.push_back(std::move(f)); }
 
-  /// Runs `f` now, as one whole tick. Not from inside a tick.
+  /// Runs `f` now, as one whole tick. Must not be called from inside a tick.
   void in_tick(const std::function<void()>& f);
   /// Ends the process: nothing that was posted or scheduled runs any more. The loop can be used again.
   void kill();

@@ -42,17 +42,17 @@ void invoke_send(World& world, Dice& dice, const std::string& producer, int64_t 
                  const record::BatchOptions& options, SentBatch& batch);
 /// Call it before each attempt to send the batch.
 void note_attempt(World& world, SentBatch& batch);
-/// Counts the rare states that the acknowledgement of an idempotent producer's batch shows. `base_offset` -1:
-/// unknown.
+/// Call it when an idempotent producer's batch is acknowledged: counts rare states (rare_states.h).
+/// `base_offset` is -1 if unknown.
 void note_acknowledged(World& world, const SentBatch& batch, int64_t base_offset);
-/// `base_offset` -1: unknown.
+/// Records the outcome of the send. `base_offset` is -1 if unknown.
 void finish_send(World& world, const SentBatch& batch, check::Outcome outcome, int64_t base_offset);
 
 struct ProducerIdentity {
   int64_t id = -1;
   int16_t epoch = -1;
 };
-/// The first sequence number of a new producer in a partition. Some begin just below the greatest one, so
+/// The first sequence number of a new producer in a partition. Some producers begin just below 2^31-1, so
 /// that their numbers wrap.
 int32_t draw_first_sequence(Dice& dice);
 /// Requests a producer id and epoch; the id is -1 if the request failed.

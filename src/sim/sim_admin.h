@@ -17,8 +17,8 @@ class SimAdmin final : public ClientProcess {
   bool prepared() const { return prepared_; }
   /// Starts no more operations. Reassignments that still run are cancelled or finished by the cluster.
   void rest() { resting_ = true; }
-  /// A topic setting whose value is neither the last acknowledged one nor one whose answer was lost; empty:
-  /// none.
+  /// Describes a topic setting that has a wrong value in `image`; empty if there is none. A value is right if
+  /// it was the last one acknowledged, or was sent in a request that got no answer.
   std::string lost_setting(const meta::Image& image) const;
 
  private:

@@ -1,6 +1,6 @@
-// A simulated client that keeps offsets in groups without members, as tools do that assign partitions
-// themselves. It commits offsets, some of which expire, reads them, deletes some of them, and deletes groups.
-// Each committed offset is a number that is used once.
+// A simulated client that keeps offsets in groups without members, like a tool that assigns partitions
+// itself. It commits offsets (some of which expire), reads and deletes offsets, and deletes groups. Each
+// committed offset is a unique number.
 //
 // Several of these clients use the same groups, so that offsets are read while commits are pending. The
 // history is checked by the rule about offsets of groups.
@@ -42,8 +42,8 @@ class SimCommitter final : public ClientProcess {
             std::function<void(const Result<typename Request::Response>&)> done);
 
   bool busy_ = false;
-  /// For the group whose offsets expire, which only this client uses: when the last acknowledged commit
-  /// expires.
+  /// When the last acknowledged commit of each partition expires. Only for the group with expiring offsets,
+  /// which no other client uses.
   std::map<Place, int64_t> expires_us_;
   std::map<std::pair<std::string, Place>, int64_t> in_doubt_;  // offsets of commits without an answer
 };

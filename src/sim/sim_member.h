@@ -16,10 +16,10 @@ class SimMember final : public ClientProcess {
 
   bool idle() const override { return !polling_ && !committing_; }
   const std::string& group() const { return group_; }
-  /// Whether it has an assignment (maybe an empty one) in the group's present generation, as far as it knows.
+  /// Whether this member has an assignment (maybe an empty one) in the latest generation that it has seen.
   bool settled() const;
   int32_t generation() const;
-  /// Whether it has asked to join, or waits for its assignment.
+  /// Whether this member is joining the group or waiting for its assignment.
   bool joins() const { return consumer_ && !settled(); }
   bool commits() const { return committing_; }
   std::vector<client::TopicPartition> owned() const;

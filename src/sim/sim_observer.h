@@ -1,5 +1,5 @@
 // A simulated monitor: repeatedly requests the end offsets of the partitions and the committed offsets of the
-// group. The answers are the evidence for two rules of the checker.
+// group. The answers are recorded in the history, which check/rules.h checks.
 #pragma once
 
 #include "client/topic_partition.h"

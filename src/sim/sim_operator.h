@@ -13,8 +13,8 @@ class SimOperator final : public ClientProcess {
   SimOperator(World& world, std::string name) : ClientProcess(world, std::move(name)) {}
 
   bool idle() const override { return !busy_; }
-  /// From now on only the votes of lost directories are removed, and every node that should vote gets its
-  /// vote back.
+  /// Stops making random changes. From now on the operator only removes voters whose directory was lost, and
+  /// adds back every node that should be a voter.
   void rest() { resting_ = true; }
 
  private:

@@ -2,9 +2,9 @@
 // partition in flight on one connection. When all of them have been answered, those that were not
 // acknowledged are sent again, in order.
 //
-// Such a producer never leaves a gap in its sequence numbers, so no answer may report one. Client libraries
-// take that error for lost records and begin a new epoch, in which everything in doubt is stored a second
-// time.
+// Such a producer never leaves a gap in its sequence numbers, so it must never get
+// OUT_OF_ORDER_SEQUENCE_NUMBER. After that error, client libraries begin a new producer epoch and resend all
+// batches with unknown results, which may store them twice.
 #pragma once
 
 #include <memory>
@@ -26,7 +26,7 @@ class SimPipeline final : public ClientProcess {
 
  private:
   struct Batch : SentBatch {
-    ErrorCode answer = ErrorCode::none;  // to the last attempt
+    ErrorCode answer = ErrorCode::none;  // result of the last attempt
     int64_t base_offset = -1;
     bool acknowledged() const {
       return answer == ErrorCode::none || answer == ErrorCode::duplicate_sequence_number;
@@ -45,7 +45,7 @@ class SimPipeline final : public ClientProcess {
 
   ProducerIdentity identity_;
   std::map<std::pair<std::string, int32_t>, int32_t> sequences_;  // the next sequence number
-  int32_t first_sequence_ = 0;                                    // in every partition
+  int32_t first_sequence_ = 0;                                    // where each partition's numbers begin
   std::vector<std::unique_ptr<Batch>> batches_;                   // all for one partition, in order
   size_t unanswered_ = 0;
   int64_t deadline_ms_ = 0;

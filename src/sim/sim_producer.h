@@ -36,8 +36,9 @@ class SimProducer final : public ClientProcess {
   const bool idempotent_;
   const int16_t acks_;
   ProducerIdentity identity_;
-  std::map<std::pair<std::string, int32_t>, int32_t> sequences_;  // the next number, where a batch was stored
-  int32_t first_sequence_ = 0;                                    // ... and where none was
+  /// Next sequence number, for partitions that have stored a batch.
+  std::map<std::pair<std::string, int32_t>, int32_t> sequences_;
+  int32_t first_sequence_ = 0;  // sequence number to use in all other partitions
   std::unique_ptr<Batch> batch_;
 };
 

@@ -15,14 +15,14 @@ class SimReader final : public ClientProcess {
   SimReader(World& world, std::string name) : ClientProcess(world, std::move(name)) {}
 
   using Place = std::pair<std::string, int32_t>;
-  /// From now on it is idle when it has read up to `ends`.
+  /// From now on the reader counts as idle once it has read up to `ends`.
   void read_up_to(std::map<Place, int64_t> ends) { ends_ = std::move(ends); }
   bool idle() const override;
-  /// Runs `f` with its client, on its loop.
+  /// Runs `f` on the reader's loop, with the reader's client.
   void with_client(std::function<void(client::Client&)> f) {
     loop_.post([this, f = std::move(f)] { f(client()); });
   }
-  /// Its position in every partition that it has not finished.
+  /// The reader's offset in every partition that it has not finished, as text.
   std::string progress_text() const;
 
  private:
@@ -54,7 +54,7 @@ class SimReader final : public ClientProcess {
     int32_t broker = -1;
     int64_t until_ms = 0;
   };
-  std::map<Place, Preferred> preferred_;  // as named by leaders (KIP-392)
+  std::map<Place, Preferred> preferred_;  // preferred read replicas, as named by leaders (KIP-392)
   std::optional<std::map<Place, int64_t>> ends_;
   size_t turn_ = 0;
   bool reset_ = true;

@@ -1,8 +1,8 @@
 // A simulated client of a topic with a retention, which only this client uses. It writes records of different
 // ages, looks records up by time, and compares the results with the records that were acknowledged.
 //
-// A record may be deleted only if it is older than retention.ms, or if the remaining records have
-// retention.bytes. A look-up by time must not skip a record that exists.
+// A record may be deleted only if it is older than retention.ms, or if at least retention.bytes remain after
+// it. A look-up by time must not skip a record that exists.
 #pragma once
 
 #include <map>
@@ -38,7 +38,7 @@ class SimRetained final : public ClientProcess {
   void ask_for_greatest();
   void judge_found(int64_t asked, Found found, const std::map<int64_t, Batch>& known);
   void ask_for_start();
-  /// Everything below `start` is deleted: checks that it may be.
+  /// Checks that retention was allowed to delete all records below `start`.
   void judge_start(int64_t start);
   int64_t draw_timestamp();
 

@@ -20,11 +20,11 @@
 
 namespace millrace::sim {
 
-/// Counts the rare states that a partition's change from `before` to `now` shows.
+/// Counts the rare states (rare_states.h) that a partition reached by changing from `before` to `now`.
 void note_partition_change(World& world, const meta::Image& was, const meta::Image& is,
                            const meta::Partition& before, const meta::Partition& now, int32_t min_insync);
-/// The same for the brokers. `fenced`: those that were fenced in their present broker epoch; kept by the
-/// caller.
+/// Counts the rare states that brokers reached between the images `was` and `is`. `fenced`: the brokers that
+/// were fenced in their present broker epoch; the caller keeps this set between calls.
 void note_broker_changes(World& world, const meta::Image& was, const meta::Image& is,
                          std::set<int32_t>& fenced);
 
@@ -66,7 +66,7 @@ class StateWatch {
   int64_t membership_at_ = -1;
   raft::NodeId controller_ = raft::kNobody;
   int64_t controller_term_ = 0;
-  std::set<Place> following_;  // at the last look
+  std::set<Place> following_;  // replicas that were followers at the last look()
   std::set<Place> held_, zombies_;
   /// For compacted partitions: (time, committed end), for the last half of delete.retention.ms.
   std::map<std::pair<std::string, int32_t>, std::deque<std::pair<int64_t, int64_t>>> committed_;

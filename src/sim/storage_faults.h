@@ -1,4 +1,5 @@
-// Injects disk faults and damage into the storage simulation, and decides which errors they excuse.
+// Injects disk faults and damage into the storage simulation. Also decides whether an error is "excused",
+// that is, explained by an injected fault.
 #pragma once
 
 #include <utility>
@@ -21,7 +22,7 @@ class StorageFaults {
   void damage_tail(Slot& slot);
   void evict(const Slot& slot);
 
-  /// Called when the process starts: faults of its earlier lives no longer excuse errors.
+  /// Called when the process starts: faults from before this start no longer excuse errors.
   void begin_start() {
     trouble_since_start_ = start_trouble_;
     sync_errors_at_start_ = disk_.counters.sync_errors;
@@ -36,7 +37,7 @@ class StorageFaults {
   bool flips_bits(const Slot& slot) const;
   /// The device that holds the path.
   SimDisk::Device& device_of(const std::string& path);
-  /// A sync failed in this life: pages that count as clean are not on the medium.
+  /// Whether a sync has failed since the process started. Pages marked clean may then not be on the medium.
   bool page_cache_lies() const { return disk_.counters.sync_errors > sync_errors_at_start_; }
   bool tampered() const { return tampered_; }
   bool start_trouble() const { return start_trouble_; }
@@ -54,10 +55,10 @@ class StorageFaults {
   const std::vector<std::string>& roots_;
   const std::vector<std::unique_ptr<Slot>>& slots_;
   bool tampered_ = false;
-  bool trouble_since_start_ = false;  // faults were active in this life
+  bool trouble_since_start_ = false;  // faults were active since the process started
   uint64_t sync_errors_at_start_ = 0;
   bool start_trouble_ = false;        // faults are active during the start
-  bool small_files_damaged_ = false;  // in any directory
+  bool small_files_damaged_ = false;  // a file such as a checkpoint was damaged, in any directory
 };
 
 }  // namespace millrace::sim

@@ -1,4 +1,5 @@
-// What a run of the storage simulation reports: its narration, its counts and its first failure.
+// What a run of the storage simulation reports: its step-by-step log ("narration"), its counts and its first
+// failure.
 #pragma once
 
 #include <fmt/format.h>

@@ -1,7 +1,7 @@
 // The internals of the storage simulation, shared by its source files. One object is one run; storage_sim.h
 // describes what it is for.
 //
-//   storage_sim.cc      the run: knobs, steps, counts
+//   storage_sim.cc      the run: random settings ("knobs"), steps, counts
 //   storage_life.cc     starts, stops and crashes, and the checks after a start
 //   storage_writes.cc   producers and transactions
 //   storage_replica.cc  the partition as a follower
@@ -73,7 +73,7 @@ class StorageSim {
   void choose_knobs();
   void add_topic(const std::string& name, int32_t partitions);
   Policy random_policy();
-  /// The configuration that the partition gets: the slot's own, unless a planted bug changes it.
+  /// The configuration passed to the real partition: `slot.config`, unless a deliberate bug changes it.
   std::shared_ptr<const partition::PartitionConfig> given_config(const Slot& slot) const;
   void take_config(Slot& slot, const std::shared_ptr<const partition::PartitionConfig>& config);
   std::shared_ptr<const partition::PartitionConfig> random_config(bool fsync, Policy policy);

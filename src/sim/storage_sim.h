@@ -14,7 +14,8 @@
 
 namespace millrace::sim {
 
-/// Mistakes planted in the program around the partitions; those of the disk are in DiskBugs.
+/// Deliberate bugs in the code that uses the partitions, to test whether the simulation finds them. Bugs of
+/// the disk are in DiskBugs.
 struct StorageBugs {
   DiskBugs disk;
   bool checkpoint_ahead = false;         // the log end is used as the recovery point
@@ -29,11 +30,11 @@ struct StorageBugs {
   bool serve_open_transactions = false;  // read_committed is handled as read_uncommitted
   bool cut_to_mark = false;              // a follower truncates its log to the high watermark
   bool forget_tombstones = false;        // compaction uses 0 for delete.retention.ms
-  bool count_from_writing = false;       // ... counts it from when the tombstone was written
+  bool count_from_writing = false;       // delete.retention.ms counts from the tombstone's write
   bool halve_retention_ms = false;       // records are deleted at half of retention.ms
   bool halve_retention_bytes = false;    // ... at half of retention.bytes
 };
-/// Turns on the mistake with this name; false: no such name.
+/// Turns on the bug with this name; false: no such name.
 bool plant(StorageBugs& bugs, std::string_view name);
 /// The names that plant() accepts.
 std::vector<std::string_view> plantable_bugs();
@@ -42,8 +43,8 @@ struct StorageSimOptions {
   uint64_t seed = 0;
   StorageBugs bugs;
   /// Bits may flip when they are read from the medium, and stay wrong in the page cache. A failure of such a
-  /// run does not prove a bug yet: the model does not know everything that a flipped bit can excuse
-  /// (docs/simulation.md).
+  /// run may be a false alarm, because the model does not cover every effect of a flipped bit
+  /// (docs/storage-simulation.md).
   bool flips_on_the_way = false;
   /// Called with a line for every step, if set.
   std::function<void(const std::string&)> narrate;

@@ -1,4 +1,4 @@
-// One partition of the storage simulation, with its model, its producers and the leader that it follows.
+// A slot is one partition of the storage simulation, with its model, its producers and its simulated leader.
 #pragma once
 
 #include <deque>
@@ -40,7 +40,7 @@ struct Slot {
   int32_t number = 0;
   Uuid id;
   int32_t leader_epoch = 0;
-  uint64_t incarnation = 0;  // of the topic; commit waits of an earlier one are ignored
+  uint64_t incarnation = 0;  // changes when the topic is recreated; older waits for commits are ignored
   std::shared_ptr<const partition::PartitionConfig> config;
   broker::PartitionRef ref;  // null: offline
   std::string path;
@@ -48,14 +48,14 @@ struct Slot {
   std::vector<Producer> producers;
   bool failed = false;      // its data directory has failed
   bool cut_unseen = false;  // power was cut, and the partition has not been opened since
-  // Recovered on a full disk: torn index files may have stayed. The log rebuilds them when it needs them.
+  // The log was recovered on a full disk, so torn index files may remain. It rebuilds them when needed.
   bool torn_indexes = false;
   int64_t high_watermark = 0;
   bool follows = false;
   bool told_leader = false;           // follow() was called since the start
   int64_t committed = 0;              // the greatest high watermark seen
-  int64_t cutting_to = INT64_MAX;     // where the log is truncated to, until that is finished
-  int64_t nameless_from = INT64_MAX;  // from here on the records are in a removed file
+  int64_t cutting_to = INT64_MAX;     // target offset of a truncation that is in progress
+  int64_t nameless_from = INT64_MAX;  // records from this offset on were written to a removed file
   bool restarting = false;            // a power cut hit a follower that was starting again with an empty log
   LeaderLog leader;
   std::unique_ptr<log::Compaction> compaction;

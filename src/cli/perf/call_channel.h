@@ -1,8 +1,8 @@
-// A connection with several requests in flight. Each has its own prepared frame, and they are answered in
-// order.
+// A connection with several requests in flight, which are answered in order. Each request occupies a slot,
+// which has its own prepared frame.
 //
-// Closed loop: each answer starts the next request. Open loop: offer() tells when a request is due. While all
-// slots are taken the request waits here, and its latency counts from the due time.
+// Closed loop: each answer starts the next request. Open loop: the caller calls offer() when a request is
+// due. If all slots are taken the request is queued, and its latency still counts from the due time.
 #pragma once
 
 #include <deque>
@@ -28,7 +28,7 @@ class Calls {
   virtual bool answered() const { return true; }
   /// Checks an answer, given without its size field. Errors: corrupt.
   virtual Result<Verdict> judge(ByteView answer) = 0;
-  /// For one request.
+  /// The number of records, and of bytes, in one request.
   virtual uint64_t records() const = 0;
   virtual uint64_t bytes() const = 0;
 };
@@ -67,8 +67,8 @@ class CallChannel final : public Channel {
   std::vector<Slot> slots_;  // a ring: [first_, first_ + under_way_) wait for answers
   size_t first_ = 0;
   size_t under_way_ = 0;
-  size_t unsent_ = 0;         // the last so many of them are not completely sent
-  size_t sent_of_front_ = 0;  // bytes sent of the first of those
+  size_t unsent_ = 0;         // how many of the newest requests are not completely sent
+  size_t sent_of_front_ = 0;  // bytes already sent of the oldest such request
   std::deque<int64_t> due_;
   Bytes buffer_;
   size_t begin_ = 0;

@@ -1,5 +1,5 @@
-// The requests that loads repeat: Produce, OffsetCommit, and ApiVersions for connections that only have to
-// exist.
+// The requests that the load generator repeats: Produce, OffsetCommit and, on otherwise idle connections,
+// ApiVersions.
 #pragma once
 
 #include <string>

@@ -14,9 +14,9 @@
 
 namespace millrace::cli::perf {
 
-/// The results of one direction of a load since the window began.
+/// The results of either the calls or the fetches of a load, since the measurement began.
 struct Tally {
-  uint64_t requests = 0;  // answered
+  uint64_t requests = 0;  // requests that were answered
   uint64_t records = 0;
   uint64_t bytes = 0;  // of batches, as stored in the log
   uint64_t empty = 0;  // fetches that returned no records

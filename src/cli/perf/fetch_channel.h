@@ -19,8 +19,8 @@ class FetchChannel final : public Channel {
   struct Options {
     std::string topic;
     FetchLimits limits;
-    std::vector<FetchPosition> positions;  // where it begins
-    /// Stop reading at this offset, by partition; -1: no end. As many as positions, or none.
+    std::vector<FetchPosition> positions;  // where reading begins in each partition
+    /// For each entry of `positions`, the offset at which reading stops (-1: never). May be empty.
     std::vector<int64_t> ends;
     bool read_committed = false;
     bool session = true;
@@ -51,7 +51,7 @@ class FetchChannel final : public Channel {
   static constexpr size_t kBufferBytes = size_t{256} << 10;
   static constexpr size_t kDiscardBytes = size_t{1} << 20;
   static constexpr size_t kDiscardMin = size_t{16} << 10;
-  static constexpr size_t kHeadBytesMax = size_t{4} << 10;  // everything between records
+  static constexpr size_t kHeadBytesMax = size_t{4} << 10;  // limit for the response fields between records
   static constexpr size_t kBatchBytesMax = size_t{128} << 20;
 
   void ask();

@@ -42,7 +42,7 @@ inline constexpr size_t kStampBytes = 16;
 
 struct ProduceFrame {
   struct Spot {
-    size_t partition_at = 0;  // i32
+    size_t partition_at = 0;  // position of the partition number (i32) in the frame
     size_t batch_at = 0;
     size_t batch_bytes = 0;
   };
@@ -85,7 +85,7 @@ void encode_fetch(Bytes& out, int32_t correlation_id, std::string_view topic, co
 struct Verdict {
   ErrorCode code = ErrorCode::none;
 };
-/// The first error in a Produce answer of our versions; none if there is none. Errors: corrupt.
+/// The first error code in a Produce answer, or ErrorCode::none. Errors: corrupt.
 Result<Verdict> judge_produce(int16_t version, ByteView answer);
 Result<Verdict> judge_commit(ByteView answer);
 Result<Verdict> judge_versions(ByteView answer);

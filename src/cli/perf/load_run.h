@@ -2,8 +2,8 @@
 // an orderly end.
 //
 // Open loop: request i is due at start + i / rate, whatever the broker does. Requests go to the channels in
-// turn. Latency counts from the due time, so a broker that stalls is charged for every request that was due
-// meanwhile.
+// turn. Latency counts from the due time, so a stall of the broker adds to the latency of every request that
+// was due during the stall. Closed loop: each answer starts the next request.
 #pragma once
 
 #include <functional>
@@ -19,13 +19,13 @@ namespace millrace::cli::perf {
 struct LoadOptions {
   double warmup_s = 3;
   double seconds = 10;
-  /// Ends after so many answers to calls (to fetches, if there are no calls), without warm-up; 0: ends by
-  /// time.
+  /// If not 0, the run has no warm-up and ends after this many answered calls (or fetches, if the load only
+  /// fetches). If 0, the run ends after `seconds`.
   uint64_t requests_max = 0;
   /// Ends when the fetches have read everything.
   bool until_ends = false;
   double rate = 0;    // requests per second; 0: closed loop
-  bool spin = false;  // never sleep: latencies without the wake-up of the generator
+  bool spin = false;  // never sleep, so that latencies exclude the generator's wake-up time
   std::vector<int32_t> broker_pids;
 };
 
@@ -61,8 +61,9 @@ class LoadRun {
   void add(std::unique_ptr<CallChannel> channel) { calls_.push_back(std::move(channel)); }
   void add(std::unique_ptr<FetchChannel> channel) { fetches_.push_back(std::move(channel)); }
 
-  /// `on_second` gets every sample when it is taken, also those before the window (negative at_s); false
-  /// cancels the run. Errors: the error of a channel; cancelled; timed_out (requests were never answered).
+  /// `on_second` gets every sample when it is taken, also during the warm-up (negative at_s). If it returns
+  /// false, the run is cancelled. Errors: the error of a channel; cancelled; timed_out (requests were never
+  /// answered).
   Result<LoadOutcome> run(const std::function<bool(const LoadSample&)>& on_second);
 
  private:
@@ -92,7 +93,7 @@ class LoadRun {
   int64_t began_ns_ = 0;
   uint64_t offered_ = 0;
   size_t next_channel_ = 0;
-  int64_t window_ns_ = 0;  // when it began; 0: not yet
+  int64_t window_ns_ = 0;  // when the measured window began; 0: not yet
   std::vector<ProcessCost> costs_before_;
   ProcessCost own_before_;
 };

@@ -12,9 +12,9 @@ struct LoadScene {
   size_t partitions = 0;
   size_t brokers = 0;
   int32_t records_per_batch = 0;
-  size_t batch_bytes = 0;    // in the log
+  size_t batch_bytes = 0;    // size of a batch as stored in the log
   size_t payload_bytes = 0;  // keys and values of a batch, before compression
-  std::string congestion;    // of the generator's sockets
+  std::string congestion;    // TCP congestion control algorithm of the generator's sockets
 };
 
 /// Creates the topic if that is requested, and connects every channel of `run`. Errors: those of the client,

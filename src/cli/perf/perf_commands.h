@@ -19,7 +19,7 @@ struct ProduceLoad {
   std::string acks = "all";
   RecordShape shape;
   std::string compression = "none";
-  size_t batch_bytes = 0;  // as many records as fit; 0: shape.records
+  size_t batch_bytes = 0;  // fill each batch up to this size; 0: use shape.records
   size_t partitions_per_request = 1;
   bool idempotent = false;
 };
@@ -27,7 +27,7 @@ struct ProduceLoad {
 /// How many consumers there are, and how they fetch.
 struct FetchLoad {
   size_t consumers = 1;  // each reads everything
-  size_t fetchers = 1;   // connections of each to every broker
+  size_t fetchers = 1;   // connections from each consumer to each broker
   FetchLimits limits;
   bool from_beginning = false;
   bool until_end = false;
@@ -41,12 +41,12 @@ struct PerfLoad {
 
   LoadKind kind;
   std::string topic = "perf";
-  int32_t create_partitions = 0;  // 0: the topic exists
+  int32_t create_partitions = 0;  // create the topic with this many partitions; 0: it already exists
   int16_t replication_factor = 1;
   std::vector<std::string> configs;
 
-  size_t connections = 8;  // that produce or commit
-  size_t in_flight = 5;    // requests on each of them
+  size_t connections = 8;  // connections that produce or commit
+  size_t in_flight = 5;    // requests in flight per connection
   ProduceLoad produce;
   FetchLoad fetch;
   std::string group = "perf";  // prefix of the groups that commit

@@ -8,7 +8,7 @@
 
 namespace millrace::cli::perf {
 
-/// If the generator used a larger share of a core, it may have been the limit, not the broker.
+/// If the generator uses more than this share of a core, it may be the bottleneck instead of the broker.
 inline constexpr double kGeneratorBoundAt = 0.85;
 
 Json report_json(const PerfLoad& options, const LoadScene& scene, const LoadOutcome& outcome);
