@@ -164,7 +164,10 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
     if (known->recovery_cap) plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
     if (known->log_start) {
       plan.log_start = *known->log_start;
-      plan.log_start_exact = true;
+      // A log start alone may be what is left of a commit file that has lost its end. The log may be far
+      // beyond it, and must not go back. A follower that is about to go back has recorded a cap first.
+      plan.log_start_exact =
+          known->recovery_cap || std::max(plan.durable_end, plan.recovery_point) > Offset(0);
     }
   }
 }

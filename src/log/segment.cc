@@ -82,8 +82,8 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
   } else {
     while (true) {
       TRY_ASSIGN(const bool more, scanner.next());
-      if (!more) return {};  // nothing at or beyond `offset`
-      if (scanner.header().last_offset() >= offset) break;
+      // A compacted segment may have no batch at `offset` or later. It then ends with its last batch.
+      if (!more || scanner.header().last_offset() >= offset) break;
       end = scanner.header().next_offset();
       position = scanner.next_position();
     }
@@ -92,6 +92,7 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
   dirty = true;
   size_bytes_ = position;
   next_offset_ = end;
+  if (empty()) first_append_wall_ms.reset();
   offset_index_.truncate_to_position(position);
   TRY(truncate_txn_index(end));
   // The timestamps after the last time entry are found again by reading from the last offset entry.

@@ -107,6 +107,25 @@ TEST_CASE("a directory that cannot be read is offline, the other serves", "[brok
   CHECK((*fresh)->directory() == "/a");
 }
 
+TEST_CASE("an empty log goes back to an older start only if a truncation was recorded", "[broker]") {
+  const bool truncating = GENERATE(false, true);
+  HostRig r;
+  (void)r.populate();
+  r.host = nullptr;
+  for (const std::string& path : r.files.paths()) {
+    if (path.starts_with("/a/t-0/0")) r.files.erase(path);
+  }
+  r.files.put("/a/t-0/00000000000000000035.log", {});  // retention has deleted all records
+  log::CommitFile::Replayed left;
+  left.starts[{r.topic, PartitionId(0)}] = Offset(0);
+  if (truncating) left.caps = left.starts;
+  r.files.put(io::join_path("/a", log::kCommitFileName), log::CommitFile::encode_all(left));
+  REQUIRE(r.open().ok());
+  const Result<PartitionRef> p = r.place(0, true);
+  REQUIRE(p.ok());
+  CHECK((*p)->usage().offsets.log_end == Offset(truncating ? 0 : 35));
+}
+
 TEST_CASE("a directory goes offline at the start after its checkpoints were read", "[broker]") {
   HostRig r;
   const std::vector<Uuid> ids = r.populate();

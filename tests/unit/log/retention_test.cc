@@ -66,7 +66,7 @@ TEST_CASE("a log that begins beyond its recorded start misses data; one that beg
   CHECK(f.try_open(p).ok());
 }
 
-TEST_CASE("a commit file that has lost its newest entries costs no records") {
+TEST_CASE("a log with records is not emptied because its recorded start is older") {
   Fixture f;
   f.config.retention_ms = 1000;
   fill(f, 35);
@@ -88,6 +88,16 @@ TEST_CASE("truncation does not hide a lost segment") {
   REQUIRE(f.log->truncate_to(Offset(20), at_ms(0)).ok());
   CHECK(f.append(BatchSpec{}, 0, LeaderEpoch(3)).base_offset == Offset(20));
   CHECK(f.log->reader().read(Offset(15), 1000, Offset(21), true).code() == ErrorCode::corrupt);
+}
+
+TEST_CASE("truncation into a gap between compacted segments ends the log before the gap") {
+  Fixture f;
+  f.config.compact_policy = true;
+  fill(f, 35);
+  REQUIRE(f.disk.remove(f.path(Offset(10), FileKind::log)).ok());  // as Kafka's compaction leaves it
+  f.reopen_clean();
+  REQUIRE(f.log->truncate_to(Offset(15), at_ms(0)).ok());
+  CHECK(f.log->log_end_offset() == Offset(10));
 }
 
 TEST_CASE("where the log begins a snapshot of the producers stays, also if none was written there") {
