@@ -12,6 +12,7 @@ The disk is an ext4 file system on a loop device (root). usage: tests/e2e/disk_f
 import argparse
 import os
 import pathlib
+import subprocess
 import sys
 import tempfile
 import time
@@ -19,7 +20,7 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
 import loop_image
 from disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR, Acked, create_topic, delete_topic, metadata
-from harness import Broker, Checks, Connection, batch, eventually
+from harness import BINARY, OWN_ENVIRONMENT, Broker, Checks, Connection, batch, eventually
 
 CHUNK = 1 << 18
 
@@ -151,6 +152,12 @@ def run(checks, folder, name, megabytes, floor):
         if not hard:
             checks.that(f"{name}: and names what refuses writes", eventually(lambda: "kept: " in broker.get("/health")[1], 3),
                         broker.get("/health")[1])
+            line = "topic kept: 1 of its partitions refuse writes"
+            checks.that(f"{name}: so does the log", eventually(lambda: line in broker.log()), broker.log()[-500:])
+            for command in ("topic describe kept", "cluster status"):
+                said = subprocess.run([BINARY, *command.split(), "-b", f"127.0.0.1:{broker.port}"], env=OWN_ENVIRONMENT,
+                                      capture_output=True, text=True, timeout=60)
+                checks.that(f"{name}: and `{command}`", "nearly full" in said.stdout, said.stdout + said.stderr)
         outside.unlink(missing_ok=True)
         began = time.monotonic()
         write_again(checks, f"{name}, file removed", acked, began)
