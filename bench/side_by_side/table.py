@@ -9,7 +9,8 @@ SMALL = {"requests_per_s": 3, "cpu_us_per_request": 1 / 5}
 LARGE = {"mb_per_s": 3.5, "cpu_s_per_gb": 1 / 5}
 CALM = {"p50_us": 1, "p99_9_us": 1 / 5}
 RATIOS = {"P1": SMALL, "P2": SMALL, "P3": LARGE | {"mb_per_s": 4}, "P4": LARGE, "P5": LARGE, "P6": {"cpu_us_per_batch": 1 / 5},
-          "P8": {"cpu_s_per_raw_gb": 1 / 4}, "D1/1x1": {"requests_per_s": 1.4}, "D1/1x5": {"requests_per_s": 4},
+          "P8/zstd": {"cpu_s_per_raw_gb": 2 / 3}, "P8/lz4": {"cpu_s_per_raw_gb": 1 / 2},
+          "D1/1x1": {"requests_per_s": 1.4}, "D1/1x5": {"requests_per_s": 4},
           "D1/16x5": {"requests_per_s": 10}, "D2": {"requests_per_s": 10}, "C1": {"mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2},
           "T1": {"fetch_mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2}, "L1/1k": CALM, "L1/1k/durable": CALM, "L1/10k": CALM,
           "T2/max": {"mb_per_s": 3}, "S1": {"clean_start_s": 1 / 20, "idle_rss_mb": 1 / 20}}

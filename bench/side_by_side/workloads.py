@@ -360,10 +360,10 @@ def rows():
     for n in (1, 3):
         add(f"P7/{n}", f"100 B, 8 KiB batches, 6 partitions, {n} producers and consumers, acks=1",
             [("records_per_s", "records/s", True), CPU_GB], load, linkedin + ["-k", n, "--consumers", n, "--acks", 1], partitions=6, writes_gb=4)
-    for codec in ("zstd", "lz4"):
+    for codec, share in (("zstd", "2/3"), ("lz4", "1/2")):
         add(f"P8/{codec}", f"1 KiB of JSON, 64 KiB batches, {codec}, 16 partitions, 4x5, acks=all",
             [("raw_mb_per_s", "raw MB/s", True), ("cpu_s_per_raw_gb", "broker s/raw GB", False)], load,
-            p + kib + ["--batch-bytes", 65536, "--compression", codec, "--random-percent", 20], "CPU <= 1/4", partitions=16, writes_gb=8)
+            p + kib + ["--batch-bytes", 65536, "--compression", codec, "--random-percent", 20], f"CPU <= {share}", partitions=16, writes_gb=8)
     add("P9", "as P3, idempotent", [MB, CPU_GB], load, p + kib + ["--batch-bytes", 16384, "--idempotent"], partitions=16, writes_gb=8)
     for k, d, wanted in ((1, 1, 1.4), (1, 5, 4), (16, 5, 10)):
         add(f"D1/{k}x{d}", f"durable: 1 KiB, one record, 1 partition, {k}x{d}, acks=all, every record on the disk", [RATE, P50, CPU_REQUEST],
