@@ -5,8 +5,8 @@
 
 namespace millrace::check {
 
-/// Whether a produce request with this error has certainly stored nothing: its operation is then
-/// Outcome::fail. After any other error the records may be stored, now or later: Outcome::info.
+/// Whether a produce request with this error has certainly stored nothing. If false, the result is unknown
+/// (Outcome::info in check/history.h): the records may have been stored, or may still be stored later.
 bool says_nothing_stored(ErrorCode code);
 /// Whether a commit or deletion of a group's offsets that got this error has certainly changed nothing.
 bool says_nothing_committed(ErrorCode code);

@@ -74,7 +74,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   bool holds(const std::string& partition) const;
   /// Takes the partition out of the journal: after a crash, none of its records are restored from the
   /// journal. Its records must be durable in their own files, or no longer needed. Waiting requests are
-  /// completed with `outcome`. Blocks; durable on return. Errors: those of writing.
+  /// completed with `outcome`. Blocks; durable on return. Errors: no_space, io_error, kafka_storage_error.
   Status leave(const std::string& partition, const Status& outcome);
   /// Completes waiting requests of the partition with `outcome`.
   void cancel(const std::string& partition, const Status& outcome);

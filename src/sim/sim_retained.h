@@ -48,7 +48,7 @@ class SimRetained final : public ClientProcess {
   bool created_ = false;
   bool busy_ = false;
   std::map<int64_t, Batch> batches_;  // acknowledged and not known to be deleted, by base offset
-  int64_t doubtful_bytes_ = 0;        // of batches that may be stored, at unknown offsets
+  int64_t doubtful_bytes_ = 0;        // total size of the batches whose produce result is unknown
   int64_t under_way_bytes_ = 0;
 };
 
