@@ -22,16 +22,20 @@ bool ProduceWaits::stop_waiting_for_replicas(Offset end, const CommitWaiter& wai
   return false;  // also if its callback is already on its way
 }
 
+// The next three run for every append, and most of their queues are empty most of the time.
 void ProduceWaits::on_durable_end(Offset durable_end, Notices& notices) {
+  if (flush_waits_.empty() && flush_commit_waits_.empty()) return;
   flush_waits_.take_up_to(durable_end, notices.commits);
   flush_commit_waits_.move_up_to(durable_end, commit_waits_);
 }
 
 void ProduceWaits::on_high_watermark(Offset high_watermark, Notices& notices) {
+  if (commit_waits_.empty()) return;
   commit_waits_.take_up_to(high_watermark, notices.commits);
 }
 
 void ProduceWaits::complete_late(Offset high_watermark, Offset durable_end, Notices& notices) {
+  if (late_waits_.empty()) return;
   late_waits_.take_up_to(std::min(high_watermark, durable_end), notices.commits);
   late_waits_.take_up_to(durable_end, notices.commits, ErrorCode::request_timed_out);
 }
