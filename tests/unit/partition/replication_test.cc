@@ -403,6 +403,8 @@ TEST_CASE("a leader that hears neither the controller nor its ISR takes nothing 
 
 TEST_CASE("without the controller a leader goes on where nobody else could be elected", "[replication]") {
   Cluster c;
+  c.one.config.min_insync_replicas = 1;
+  c.one.configure();
   REQUIRE(c.lead(1, 1, {1}).ok());
   c.one.lease->hold_until(c.one.clock.now().mono_ms - 1, 3'000);
   CHECK(c.one.lease->session_over(c.one.clock.now().mono_ms));
@@ -411,6 +413,24 @@ TEST_CASE("without the controller a leader goes on where nobody else could be el
   // One who follows is asked for its own epoch, not for this.
   c.follow(1, 2, 2);
   CHECK_FALSE(c.one.partition->in_doubt(c.one.clock.now()));
+}
+
+TEST_CASE("without the controller a leader stops if a replica outside its ISR could be elected",
+          "[replication]") {
+  Cluster c;
+  SECTION("an eligible leader replica") {
+    REQUIRE(c.lead(1, 1, {1}).ok());
+  }
+  SECTION("a replica that it has proposed") {
+    c.one.config.min_insync_replicas = 1;
+    c.one.configure();
+    REQUIRE(c.lead(1, 1, {1}).ok());
+    c.follow(2, 1, 1);
+    c.catch_up(2, 1);
+    REQUIRE(c.one.partition->as_leader().tick(c.one.clock.now()).has_value());
+  }
+  c.one.lease->hold_until(c.one.clock.now().mono_ms - 1, 3'000);
+  CHECK(c.one.try_append({}, false).code() == ErrorCode::not_leader_or_follower);
 }
 
 TEST_CASE("who was in sync before it might join is proposed without another fetch", "[replication]") {
