@@ -80,6 +80,7 @@ bool LocalReplica::in_doubt_locked(int64_t now_mono_ms) const {
   return std::any_of(isr.begin(), isr.end(), [&](BrokerId id) {
     if (id == env_.self) return false;
     // The replica may fetch other partitions from this broker, but this one from a newer leader.
+    if (!leader_->ends_of(id)) return true;  // it has not fetched in this leader epoch
     const std::optional<int64_t> here = leader_->last_caught_up_mono_ms(id);
     return !env_.lease->hears(id, now_mono_ms) || (here && now_mono_ms - *here > kFollowedWithinMs);
   });

@@ -433,6 +433,20 @@ TEST_CASE("without the controller a leader stops if a replica outside its ISR co
   CHECK(c.one.try_append({}, false).code() == ErrorCode::not_leader_or_follower);
 }
 
+TEST_CASE("a new leader without a lease waits for fetches of its own partition", "[replication]") {
+  Cluster c;
+  c.one.lease->hold_until(c.one.clock.now().mono_ms - 1, 3'000);
+  REQUIRE(c.lead(1, 1, {1, 2}).ok());
+  for (int i = 0; i < 2; ++i) {
+    c.one.clock.advance(600);
+    c.one.lease->note_fetch(BrokerId(2), c.one.clock.now().mono_ms);  // of other partitions
+  }
+  CHECK(c.one.partition->in_doubt(c.one.clock.now()));
+  c.follow(2, 1, 1);
+  c.catch_up(2, 1);
+  CHECK_FALSE(c.one.partition->in_doubt(c.one.clock.now()));
+}
+
 TEST_CASE("who was in sync before it might join is proposed without another fetch", "[replication]") {
   Cluster c;
   Partition::Leadership fenced = c.leadership(1, {1, 2}, 0);
