@@ -269,6 +269,8 @@ void Invariants::look_at_disk(SimNode& node) {
   const DiskCounters& c = node.disk().counters;
   if (c.sync_errors + c.write_errors + c.read_errors + c.bits_flipped > 0) return;
   if (node.broker().host().damaged().empty() || world_.losses.forgetful.contains(node.id().v)) return;
+  // The replica may have been removed by metadata that no node shows yet: a later call decides.
+  if (newest_->applied_index() < commit_index_) return;
   for (const log::CommitKey& key : node.broker().host().damaged()) {
     const meta::Partition* p = newest_->partition(key.topic_id, key.partition);
     if (p == nullptr || (!contains(p->isr, node.id()) && !contains(p->elr, node.id()))) continue;
