@@ -18,6 +18,25 @@ constexpr int64_t kLeaveTimeoutMs = 10'000;
 constexpr int64_t kLeaseStepMs = 250;
 constexpr size_t kDamagedPerBeat = 1'000;
 
+// While a data directory is missing, a replica whose files are not found stays offline, because they may be
+// in that directory. The controller does not expect this of a replica that it has recorded in another
+// directory, and would elect it. So such replicas are reported, if another replica can lead instead.
+void report_replicas_not_found(const View& view, control::RegisterBroker& request) {
+  const meta::Broker* before = view.image->broker(request.id);
+  const auto present = [&](const Uuid& directory) { return contains(request.log_dirs, directory); };
+  if (before == nullptr || std::ranges::all_of(before->log_dirs, present)) return;
+  const auto other = [&](BrokerId id) { return id != request.id; };
+  view.image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
+    for (size_t i = 0; i < topic->partitions.size(); ++i) {
+      const meta::Partition& p = topic->partitions[i];
+      const PartitionId number(static_cast<int32_t>(i));
+      if (!present(p.directory_of(request.id)) || view.partition(topic->id, number.v) != nullptr) continue;
+      if (std::ranges::any_of(p.isr, other) || std::ranges::any_of(p.elr, other))
+        request.unsynced.push_back({topic->id, number});
+    }
+  });
+}
+
 }  // namespace
 
 Membership::Membership(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
@@ -93,6 +112,7 @@ control::RegisterBroker Membership::registration() const {
   // Other brokers take over the leadership of these partitions, which are then copied from there.
   for (const log::CommitKey& k : host_.damaged()) request.damaged.push_back({k.topic_id, k.partition});
   for (const log::CommitKey& k : host_.unsynced()) request.unsynced.push_back({k.topic_id, k.partition});
+  report_replicas_not_found(views_.newest(), request);
   request.clean_epoch = host_.data_directories().clean_epoch();
   // From the properties file, or the default: values that the cluster sets are the same on every broker.
   const meta::Image no_settings;

@@ -28,7 +28,7 @@ struct RegisterBroker {
   /// Replicas that have lost records: their log ends before the offset that was recorded as synced to disk.
   std::vector<PartitionKey> damaged = {};
   /// Replicas of topics that have durability=fsync now, but had another durability at some time during the
-  /// broker's previous run.
+  /// broker's previous run. Also replicas whose files were not found while a data directory is missing.
   std::vector<PartitionKey> unsynced = {};
   /// min.insync.replicas of the broker's properties file; must be the cluster's value. Absent: not compared.
   std::optional<int32_t> min_insync_replicas = {};
