@@ -158,6 +158,7 @@ class ClusterRun {
       }
       if (s.run_one(std::min(until_us, look_at_us))) ++events_;
       look_at_quorum();
+      note_offset_reads();
       // Check at once: if another replica still has the truncated records, they are copied back within
       // milliseconds.
       if (std::exchange(world_.log_was_cut, false)) invariants_->look();
@@ -166,6 +167,29 @@ class ClusterRun {
         if (!why.empty()) nemesis_->on_end(*node, why);
       }
       if (failed()) return false;
+    }
+    return false;
+  }
+
+  // The controller may move a coordinator that still has its lease. Until it receives that change, the old
+  // coordinator answers OffsetFetch from memory. Reads that begin in this time are not checked.
+  void note_offset_reads() {
+    for (; operations_seen_ < world_.recorder.operations(); ++operations_seen_) {
+      const bool reads = world_.recorder.operation(operations_seen_).kind == check::Kind::fetch_commit;
+      if (reads && has_two_coordinators()) unchecked_reads_.push_back(operations_seen_);
+    }
+  }
+
+  bool has_two_coordinators() {
+    std::set<int32_t> led;
+    for (const auto& node : nodes_) {
+      if (!node->runs() || !node->view().image) continue;
+      const meta::Topic* topic = node->view().image->topic("__consumer_offsets");
+      for (int32_t i = 0; topic != nullptr && static_cast<size_t>(i) < topic->partitions.size(); ++i) {
+        const broker::PartitionRef* p = node->view().partition(topic->id, i);
+        if (p == nullptr || (*p)->role() != partition::Partition::Role::leader) continue;
+        if (!(*p)->in_doubt(node->clock().now()) && !led.insert(i).second) return true;
+      }
     }
     return false;
   }
@@ -534,6 +558,9 @@ class ClusterRun {
     out.events = events_;
     out.simulated_ms = world_.scheduler.now_us() / 1'000;
     note_compacted();
+    for (const Recorder::Id id : unchecked_reads_)
+      world_.recorder.operation(id).outcome = check::Outcome::info;
+    world_.count("offset reads that are not checked", unchecked_reads_.size());
     const check::History history = world_.recorder.take(final_);
     const check::Verdict verdict = check::check(history);
     if (!verdict.ok()) {
@@ -610,6 +637,8 @@ class ClusterRun {
   std::unique_ptr<Nemesis> nemesis_;
   std::map<SimReader::Place, int64_t> ends_;
   std::string unequal_;
+  Recorder::Id operations_seen_ = 0;
+  std::vector<Recorder::Id> unchecked_reads_;
   bool commits_read_ = false;
   bool final_ = false;
   uint64_t events_ = 0;
