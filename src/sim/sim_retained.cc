@@ -211,13 +211,20 @@ void SimRetained::ask_for_start() {
 }
 
 void SimRetained::judge_start(int64_t start) {
-  int64_t left_bytes = doubtful_bytes_ + under_way_bytes_;
-  for (const auto& [base, batch] : batches_) {
-    if (base + static_cast<int64_t>(batch.timestamps.size()) > start) left_bytes += batch.bytes;
-  }
-  const bool too_large = retention_bytes_ >= 0 && left_bytes >= retention_bytes_;
   const int64_t fast_ms = world_.knobs.faults.drift ? world_.scheduler.now_us() / 1'000 / kDriftShare : 0;
   const int64_t now_ms = clock_.now().wall_ms + fast_ms;
+  int64_t left_bytes = doubtful_bytes_ + under_way_bytes_;
+  int64_t expired_bytes = 0;  // of the last deleted batches: they may have gone by age after others by size
+  for (const auto& [base, batch] : batches_) {
+    if (base + static_cast<int64_t>(batch.timestamps.size()) > start) {
+      left_bytes += batch.bytes;
+    } else if (retention_ms_ >= 0 && now_ms - std::ranges::max(batch.timestamps) > retention_ms_) {
+      expired_bytes += batch.bytes;
+    } else {
+      expired_bytes = 0;
+    }
+  }
+  const bool too_large = retention_bytes_ >= 0 && left_bytes + expired_bytes >= retention_bytes_;
   while (!batches_.empty()) {
     const auto& [base, batch] = *batches_.begin();
     if (base + static_cast<int64_t>(batch.timestamps.size()) > start) return;
