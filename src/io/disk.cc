@@ -25,6 +25,11 @@ Status Disk::replace_file(const std::string& path, ByteView content) {
   return sync_directory(parent_path(path));
 }
 
+Status Disk::remove_if_exists(const std::string& path) {
+  Status removed = remove(path);
+  return removed.code() == ErrorCode::not_found ? Status() : removed;
+}
+
 std::string join_path(std::string_view directory, std::string_view name) {
   std::string out(directory);
   if (!out.empty() && out.back() != '/') out.push_back('/');

@@ -126,6 +126,8 @@ class Disk {
     run(home, std::move(work), std::move(done));
   }
 
+  /// As remove(), but a missing file is no error.
+  Status remove_if_exists(const std::string& path);
   /// Reads a whole file of at most `max_bytes` (limit_exceeded otherwise).
   Result<Bytes> read_file(const std::string& path, size_t max_bytes);
   /// Writes `path`.tmp, syncs it, renames it over `path` and syncs the directory: after a crash the file has

@@ -10,12 +10,6 @@ namespace {
 
 constexpr size_t kCleanedWriteBytes = 1u << 20;
 
-Status remove_if_there(io::Disk& disk, const std::string& path) {
-  Status removed = disk.remove(path);
-  if (!removed && removed.code() == ErrorCode::not_found) return {};
-  return removed;
-}
-
 }  // namespace
 
 std::string cleaned_name(Offset base_offset, FileKind kind) {
@@ -26,7 +20,7 @@ Result<std::unique_ptr<CleanedSegment>> CleanedSegment::create(io::Disk& disk, c
                                                                Offset base_offset, const LogConfig& config) {
   for (const FileKind kind :
        {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
-    TRY(remove_if_there(disk, io::join_path(directory, cleaned_name(base_offset, kind))));
+    TRY(disk.remove_if_exists(io::join_path(directory, cleaned_name(base_offset, kind))));
   }
   const std::string path = io::join_path(directory, cleaned_name(base_offset, FileKind::log));
   TRY_ASSIGN(std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::create_new));

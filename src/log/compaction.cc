@@ -284,12 +284,12 @@ Status Compaction::clean_one(const record::BatchView& batch, bool& differs) {
                             .producers = &plan_.producers};
   const Result<bool> needless = transactions_.needless(batch);
   if (!needless) return located(needless.error());
-  const Result<CleanedBatch> judged = clean_batch(rules, batch, *needless, codecs_);
+  TRY_ASSIGN(const bool needed, batch.is_control() ? markers_.needed(batch.producer_id(), batch.base_offset())
+                                                   : Result<bool>(false));
+  const Result<CleanedBatch> judged = clean_batch(rules, batch, *needless && !needed, codecs_);
   if (!judged) return located(judged.error());
   const CleanedBatch& cleaned = *judged;
-  last_epoch_ = batch.leader_epoch();
-  last_base_ = batch.base_offset();
-  last_timestamp_ = batch.max_timestamp();
+  last_batch_ = BatchHeader::of(batch);
   if (looking_) {
     // The batch that fills the gap to the next segment is no reason for a rewrite.
     const bool filler = batch.record_count() == 0 && !batch.has_producer() &&
@@ -324,8 +324,8 @@ Status Compaction::finish_group() {
   }
   const Offset end = plan_.sources[group_end_ - 1].next_offset;
   if (output_->next_offset() < end) {
-    const Offset base = std::max({last_base_, output_->next_offset(), end - INT32_MAX});
-    const Bytes filler = filler_batch(base, end, last_epoch_, last_timestamp_);
+    const Offset base = std::max({last_batch_.base_offset, output_->next_offset(), end - INT32_MAX});
+    const Bytes filler = filler_batch(base, end, last_batch_.leader_epoch, last_batch_.max_timestamp);
     TRY_ASSIGN(const record::BatchView view, record::BatchView::parse(filler));
     stats_.bytes_written += view.size();
     TRY(written(output_->append(filler, BatchHeader::of(view))));

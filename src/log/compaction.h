@@ -37,6 +37,7 @@
 #include "log/log_config.h"
 #include "log/offset_map.h"
 #include "log/producer_state.h"
+#include "log/snapshot_markers.h"
 #include "record/codec.h"
 
 namespace millrace::log {
@@ -58,6 +59,7 @@ struct CompactionPlan {
   std::vector<Source> sources;  // from the first segment on, ascending, contiguous
   std::vector<Source> later;    // the remaining segments; transactions of the sources may end there
   std::unordered_map<ProducerId, LastOfProducer> producers;
+  std::vector<Offset> snapshots;  // offsets of the log's producer snapshots, ascending
 
   Offset end() const { return sources.empty() ? first_dirty : sources.back().next_offset; }
 };
@@ -157,6 +159,7 @@ class Compaction {
   std::optional<ProducerState> fates_;  // set when the dirty part contains a transaction
   std::vector<AbortedTxn> aborted_;
   PassingTransactions transactions_;
+  SnapshotMarkers markers_{disk_, plan_.directory, plan_.snapshots};
 
   // The read position.
   size_t source_ = 0;
@@ -168,9 +171,7 @@ class Compaction {
   size_t group_end_ = 0;
   bool looking_ = false;  // dry run, so that a segment in which nothing changes is not rewritten
   PassingTransactions transactions_before_;
-  LeaderEpoch last_epoch_ = kNoLeaderEpoch;
-  Offset last_base_{0};
-  int64_t last_timestamp_ = -1;
+  BatchHeader last_batch_{};
   std::unique_ptr<CleanedSegment> output_;
   bool write_failed_ = false;
   CleanedGroup ready_;

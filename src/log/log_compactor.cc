@@ -119,6 +119,7 @@ Status LogCompactor::add_producers(CompactionPlan& plan) const {
   if (files_.closed() || plan.generation != segments_.generation())
     return Error(ErrorCode::cancelled, fmt::format("{}: the log changed under compaction", files_.path()));
   const Offset end = plan.end();
+  plan.snapshots = producers_.snapshots();
   producers_.state().for_each([&](const ProducerEntry& p) {
     if (p.batch_count == 0) plan.producers[p.id] = {kNoOffset, p.epoch};
     // The last batch inside the plan: later ones may still be truncated, and then this one is the producer's

@@ -13,7 +13,6 @@ namespace millrace::log {
 
 namespace {
 
-constexpr size_t kSnapshotBytesMax = 512u << 20;
 constexpr size_t kReplayWindow = 256 * 1024;
 constexpr uint64_t kRecallBytes = 1u << 20;  // searched before a snapshot, see recall_in_flight()
 

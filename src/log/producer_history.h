@@ -41,6 +41,7 @@ class ProducerHistory {
   // --- snapshots ---
   /// Records that a snapshot file exists.
   void note_snapshot(Offset at);
+  const std::vector<Offset>& snapshots() const { return snapshots_; }
   bool has_snapshot_at(Offset at) const;
   bool has_snapshot_at_end() const;
   /// Writes (without sync) the snapshot at the log end, and removes the snapshots that it makes unnecessary.

@@ -27,6 +27,7 @@
 namespace millrace::log {
 
 inline constexpr size_t kProducerBatchesKept = 5;
+inline constexpr size_t kSnapshotBytesMax = 512u << 20;
 inline constexpr int32_t kNoCoordinatorEpoch = -1;
 
 struct ProducerBatch {

@@ -53,16 +53,10 @@ Status copy_bytes(const io::File& source, uint64_t from, uint64_t to, io::File& 
   return {};
 }
 
-Status remove_if_found(io::Disk& disk, const std::string& path) {
-  Status removed = disk.remove(path);
-  if (!removed && removed.code() == ErrorCode::not_found) return {};
-  return removed;
-}
-
 Status remove_indexes(io::Disk& disk, const std::string& directory, Offset base, bool txns) {
-  TRY(remove_if_found(disk, io::join_path(directory, file_name(base, FileKind::offset_index))));
-  TRY(remove_if_found(disk, io::join_path(directory, file_name(base, FileKind::time_index))));
-  if (txns) TRY(remove_if_found(disk, io::join_path(directory, file_name(base, FileKind::txn_index))));
+  TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::offset_index))));
+  TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::time_index))));
+  if (txns) TRY(disk.remove_if_exists(io::join_path(directory, file_name(base, FileKind::txn_index))));
   return {};
 }
 
@@ -100,7 +94,7 @@ Status cut_epochs(io::Disk& disk, const std::string& directory, Offset end) {
   const Result<Bytes> content = disk.read_file(path, kRepairFileBytesMax);
   if (!content) return content.code() == ErrorCode::not_found ? Status() : Status(content.error());
   Result<EpochCache> epochs = EpochCache::parse(as_text(*content));
-  if (!epochs) return remove_if_found(disk, path);  // rebuilt at the next start
+  if (!epochs) return disk.remove_if_exists(path);  // rebuilt at the next start
   if (!epochs->truncate_from_end(end)) return {};
   return disk.replace_file(path, as_bytes(epochs->encode()));
 }

@@ -217,6 +217,30 @@ TEST_CASE("data of aborted transactions goes; the markers go a retention later")
   CHECK(f.log->last_stable_offset(Offset(9)) == Offset(9));
 }
 
+TEST_CASE("a marker stays while a producer snapshot has its transaction open") {
+  CompactionFixture f;
+  f.open();
+  const ProducerId p(9);
+  f.append_keyed({{"a", "0"}},
+                 {.producer = p, .epoch = ProducerEpoch(0), .sequence = 0, .transactional = true});
+  f.settle();  // the snapshot at offset 1
+  f.append(end_marker(p, GENERATE(true, false)));
+  f.append_keyed({{"b", "2"}});
+  f.settle();
+  REQUIRE(f.log->retention().advance_log_start(Offset(1)).ok());
+  const Result<Retention> plan = f.log->retention().plan_retention(at_ms(0), Offset(3));
+  REQUIRE(plan.ok());
+  REQUIRE(f.log->retention().retire_below(*plan, at_ms(0)).ok());
+  REQUIRE(f.log->segments().front().base_offset == Offset(1));
+  for (const int64_t ms : {0, 2'000, 4'000}) {
+    f.append_keyed({{"c", "later"}});
+    f.settle();
+    f.compact(ms);
+  }
+  REQUIRE(f.log->truncate_to(Offset(3), at_ms(4'000)).ok());  // replays from the snapshot
+  CHECK(f.log->last_stable_offset(Offset(3)) == Offset(3));
+}
+
 TEST_CASE("a transaction index that is lost costs no value") {
   CompactionFixture f;
   f.open();
