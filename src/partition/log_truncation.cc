@@ -7,15 +7,29 @@
 
 namespace millrace::partition {
 
+namespace {
+
+/// Where the log ends if the batch that holds `offset` and all later ones are removed. Compaction may have left
+/// a gap before that batch.
+Result<Offset> end_after_truncation(log::Log& log, Offset offset) {
+  const auto batch_from = [&](Offset at) { return log.reader().read(at, 1, log.log_end_offset(), true); };
+  TRY_ASSIGN(const log::ReadResult removed, batch_from(offset));
+  Offset high = std::min(offset, removed.base_offset);
+  Offset low = log.log_start_offset();
+  for (Offset probe = high - 1; low < high; probe = low + (high - low) / 2) {
+    const Result<log::ReadResult> found = batch_from(probe);
+    if (found.ok() && found->base_offset == removed.base_offset) {
+      high = probe;
+    } else {
+      low = probe + 1;
+    }
+  }
+  return high;
+}
+
+}  // namespace
+
 Status LogTruncation::truncate_to(Offset offset, Now now) {
-  return cut_alone([&](log::Log& log, Offset& cut_at) { return truncate(log, offset, now, cut_at); });
-}
-
-Status LogTruncation::restart_at(Offset offset, Now now) {
-  return cut_alone([&](log::Log& log, Offset& cut_at) { return restart(log, offset, now, cut_at); });
-}
-
-Status LogTruncation::cut_alone(const CutWork& work) {
   const std::lock_guard files(local_.files_mutex());
   std::unique_ptr<log::Log> log;
   {
@@ -25,7 +39,8 @@ Status LogTruncation::cut_alone(const CutWork& work) {
       return Error(ErrorCode::kafka_storage_error, log_.name().text());
     log = log_.take_out();
   }
-  const Status done = cut(std::move(log), work);
+  const Status done = cut(
+      std::move(log), [&](log::Log& taken, Offset& cut_at) { return truncate(taken, offset, now, cut_at); });
   Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
@@ -51,11 +66,9 @@ Status LogTruncation::cut(std::unique_ptr<log::Log> log, const CutWork& work) {
 
 Status LogTruncation::truncate(log::Log& log, Offset offset, Now now, Offset& cut_at) const {
   if (offset >= log.log_end_offset()) return {};
-  // The whole batch is removed, so the new end may be below `offset`.
   Offset end{0};
   if (offset >= log.log_start_offset()) {
-    TRY_ASSIGN(const log::ReadResult holds, log.reader().read(offset, 1, log.log_end_offset(), true));
-    end = std::min(offset, holds.base_offset);
+    TRY_ASSIGN(end, end_after_truncation(log, offset));
   } else if (const Offset first = log.segments().front().base_offset; offset >= first) {
     end = first;
   }

@@ -22,21 +22,19 @@ class LogTruncation {
   /// durable end is synced to the commit file before anything is removed. Blocks. Errors: no_space, io_error
   /// (nothing was removed), kafka_storage_error.
   Status truncate_to(Offset offset, Now now);
-  /// Removes all records; the empty log begins at `offset`. Otherwise like truncate_to().
-  Status restart_at(Offset offset, Now now);
 
   // --- for a log that the caller has taken out; the caller holds LocalReplica::files_mutex() ---
   using CutWork = std::function<Status(log::Log& log, Offset& cut_at)>;
   /// Runs `work` and puts the log back into the partition.
   Status cut(std::unique_ptr<log::Log> log, const CutWork& work);
-  /// As truncate_to() and restart_at(). Sets `cut_at`: records at this offset and above are removed.
+  /// As truncate_to(). Sets `cut_at`: records at this offset and above are removed.
   Status truncate(log::Log& log, Offset offset, Now now, Offset& cut_at) const;
+  /// Removes all records; the empty log begins at `offset`. Otherwise like truncate().
   Status restart(log::Log& log, Offset offset, Now now, Offset& cut_at) const;
   /// Syncs everything, or at least the records if the disk is full.
   Status flush(log::Log& log) const;
 
  private:
-  Status cut_alone(const CutWork& work);
   Status sync_records(log::Log& log) const;
   /// To be called before the log is truncated at `end`. Syncs the records that are durable only in the
   /// directory's journal, and lowers the recorded durable end to `end`. `new_start`: the log will be emptied

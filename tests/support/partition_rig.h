@@ -69,6 +69,7 @@ struct Rig {
   std::vector<std::pair<std::string, ErrorCode>> failures;  // on_storage_failure
   PartitionConfig config;
   BrokerId self{1};
+  int32_t followed_epoch = 5;
   std::shared_ptr<DirectoryState> directory_state;  // none: a directory that is never full and never fails
   std::shared_ptr<SharedSync> shared_sync;          // none: it always syncs alone
   std::shared_ptr<Lease> lease = std::make_shared<Lease>();  // a session without end
@@ -117,6 +118,26 @@ struct Rig {
     if (!partition) open();
     const Status led = partition->lead({LeaderEpoch(5), {BrokerId(1)}, 1});
     REQUIRE(led.ok());
+  }
+  /// Follows broker 2 in a new epoch, and handles this answer to the first fetch.
+  void follow_with(ReplicaAnswer answer) {
+    partition->follow(LeaderEpoch(++followed_epoch), BrokerId(2));
+    const auto asked = partition->as_follower().next_fetch(clock.now(), nullptr);
+    REQUIRE(asked);
+    answer.number = asked->number;
+    answer.leader_epoch = LeaderEpoch(followed_epoch);
+    ErrorCode problem = ErrorCode::none;
+    loop.in_tick(
+        [&] { (void)partition->as_follower().on_replica_answer(answer, loop, clock.now(), problem); });
+    partition->as_follower().cut_log(clock.now());
+  }
+  /// Follows a leader whose log begins at `offset`. True if the local log was emptied and begins there.
+  bool restart_at(Offset offset) {
+    ReplicaAnswer answer;
+    answer.error = ErrorCode::offset_out_of_range;
+    answer.high_watermark = answer.log_start = offset;
+    follow_with(answer);
+    return partition->usage().offsets.log_end == offset;
   }
   void configure() { partition->configure(std::make_shared<const PartitionConfig>(config), 1); }
 

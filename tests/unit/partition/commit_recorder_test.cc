@@ -401,6 +401,24 @@ TEST_CASE("a truncation is recorded before it is done, and appends go on", "[rec
     CHECK(r.recorder->known(kRecorderKey)->recovery_cap <= Offset(10));
     CHECK(r.reopen().ok());
   }
+  SECTION("in or after a gap that compaction has left") {
+    record::BatchOptions options;
+    options.base_offset = Offset(40);
+    options.leader_epoch = LeaderEpoch(5);
+    record::BatchBuilder builder(options);
+    builder.append(1'700'000'000'000, as_bytes("key"), as_bytes("value"));
+    const Bytes after_gap = builder.build();
+    ReplicaAnswer answer;
+    answer.records = after_gap;
+    r.follow_with(answer);
+    r.settle_all();
+    REQUIRE(r.partition->usage().durable_end == Offset(41));
+    REQUIRE(r.partition->truncation().truncate_to(Offset(GENERATE(30, 40)), r.clock.now()).ok());
+    r.files.crash();
+    r.partition.reset();
+    CHECK(r.reopen().ok());
+    CHECK(r.recorder->known(kRecorderKey)->durable_end == Offset(20));
+  }
   SECTION("cut off before the log was touched") {
     r.files.fault = [](test::DiskOp op, const std::string& path) {
       return op == test::DiskOp::truncate && path.ends_with(".log") ? ErrorCode::io_error : ErrorCode::none;
@@ -427,14 +445,14 @@ TEST_CASE("a truncation is recorded before it is done, and appends go on", "[rec
         const bool chosen = op == test::DiskOp::write && path.ends_with("commit-file") && writes++ == failing;
         return chosen ? ErrorCode::no_space : ErrorCode::none;
       };
-      if (r.partition->truncation().restart_at(Offset(100), r.clock.now()).ok()) break;
+      if (r.restart_at(Offset(100))) break;
       CHECK(r.partition->usage().offsets.log_end == Offset(20));
     }
     CHECK(r.partition->usage().offsets.log_end == Offset(100));
   }
   SECTION("a fresh start") {
-    REQUIRE(r.partition->truncation().restart_at(Offset(100), r.clock.now()).ok());
-    REQUIRE(r.partition->lead({LeaderEpoch(6), {BrokerId(1)}, 1}).ok());
+    REQUIRE(r.restart_at(Offset(100)));
+    REQUIRE(r.partition->lead({LeaderEpoch(7), {BrokerId(1)}, 1}).ok());
     CHECK(r.append().base_offset == Offset(100));
   }
 }

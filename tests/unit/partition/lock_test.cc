@@ -150,7 +150,7 @@ TEST_CASE("a log that is cut, closed or removed holds up nobody", "[lock]") {
     CHECK(r.partition->usage().offsets.log_end == Offset(7));
   }
   SECTION("begun anew") {
-    REQUIRE(r.partition->truncation().restart_at(Offset(50), r.clock.now()).ok());
+    REQUIRE(r.restart_at(Offset(50)));
     CHECK(r.partition->usage().offsets.log_end == Offset(50));
   }
   SECTION("closed") {
