@@ -124,6 +124,7 @@ void Replication::tick() {
 void Replication::collect(const PartitionRef& partition) {
   std::optional<replica::IsrProposal> proposal = partition->as_leader().tick(env_.clock->now());
   if (!proposal) return;
+  env_.trace.debug("{}: proposes an ISR of {} replicas", partition->name().text(), proposal->isr.size());
   proposals_[{partition->topic_id(), partition->name().partition.v}] = {partition, std::move(*proposal)};
   arm_send();
 }

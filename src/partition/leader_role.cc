@@ -152,6 +152,7 @@ std::vector<ReplicaState> LeaderRole::replica_states() const {
     ReplicaState& r = out.emplace_back();
     r.id = id;
     r.in_sync = contains(isr, id);
+    r.joining = !r.in_sync && contains(local_.leader()->maximal_isr(), id);
     if (const auto ends = local_.leader()->ends_of(id)) {
       r.log_end = ends->log_end;
       r.durable_end = ends->durable_end;

@@ -24,6 +24,7 @@ struct Leadership;
 struct ReplicaState {
   BrokerId id = kNoBroker;
   bool in_sync = false;
+  bool joining = false;        // proposed for the ISR; the controller has not answered
   Offset log_end = kNoOffset;  // none: no fetch in this leader epoch yet
   Offset durable_end = kNoOffset;
   int64_t behind_ms = 0;  // time since it was last caught up

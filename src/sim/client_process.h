@@ -73,7 +73,8 @@ struct World {
   int64_t votes_in_doubt_until_us = 0;  // a requested change of voters may take effect until this time
   int32_t draining = -1;                // the node that is being drained
   size_t blocked_links = 0;             // number of blocked links between nodes
-  bool log_was_cut = false;             // a log was truncated since the last check
+  bool look_now = false;                // the nodes are checked right after the current event
+  bool group_expired = false;           // the members' group was removed: its generations start at 1 again
   bool producing = false;
   bool consuming = false;
   /// Whether the partition's leader was started after `since_us`, and `offset` is not in its newest segment.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/internal_topics.h"
 #include "broker/metadata_ledger.h"
 #include "check/timeline.h"
 #include "client/offsets.h"
@@ -103,7 +104,7 @@ class ClusterRun {
       lines_.push_back(std::make_unique<NodeLines>(world_, SimNode::host_name(plan.id),
                                                    options_.narrate && options_.verbose));
       nodes_.push_back(std::make_unique<SimNode>(world_.scheduler, world_.network, plan, lines_.back().get(),
-                                                 TraceLevel::info));
+                                                 TraceLevel::debug));
     }
   }
 
@@ -150,18 +151,14 @@ class ClusterRun {
     while (s.now_us() < until_us) {
       if (s.now_us() >= look_at_us) {
         look_at_us = s.now_us() + kLookUs;
-        invariants_->look();
-        committed_ends_->look();
-        watch_->look();
+        look();
         if (failed()) return false;
         if (done()) return true;
       }
       if (s.run_one(std::min(until_us, look_at_us))) ++events_;
       look_at_quorum();
       note_offset_reads();
-      // Check at once: if another replica still has the truncated records, they are copied back within
-      // milliseconds.
-      if (std::exchange(world_.log_was_cut, false)) invariants_->look();
+      if (std::exchange(world_.look_now, false)) look();
       for (const auto& node : nodes_) {
         const std::string why = node->reap();
         if (!why.empty()) nemesis_->on_end(*node, why);
@@ -169,6 +166,12 @@ class ClusterRun {
       if (failed()) return false;
     }
     return false;
+  }
+
+  void look() {
+    invariants_->look();
+    committed_ends_->look();
+    watch_->look();
   }
 
   // The controller may move a coordinator that still has its lease. Until it receives that change, the old
@@ -184,7 +187,7 @@ class ClusterRun {
     std::set<int32_t> led;
     for (const auto& node : nodes_) {
       if (!node->runs() || !node->view().image) continue;
-      const meta::Topic* topic = node->view().image->topic("__consumer_offsets");
+      const meta::Topic* topic = node->view().image->topic(broker::kOffsetsTopic);
       for (int32_t i = 0; topic != nullptr && static_cast<size_t>(i) < topic->partitions.size(); ++i) {
         const broker::PartitionRef* p = node->view().partition(topic->id, i);
         if (p == nullptr || (*p)->role() != partition::Partition::Role::leader) continue;

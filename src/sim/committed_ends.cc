@@ -1,9 +1,10 @@
 #include "sim/committed_ends.h"
-#include "broker/metadata_ledger.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+
+#include "broker/metadata_ledger.h"
 
 namespace millrace::sim {
 
@@ -38,6 +39,8 @@ void CommittedEnds::look() {
 void CommittedEnds::learn(const partition::Partition& partition, const Place& place) {
   const partition::Partition::Usage usage = partition.usage();
   int64_t& committed = committed_[place];
+  LeaderEpoch& newest_epoch = epochs_[place];
+  newest_epoch = std::max(newest_epoch, partition.leader_epoch());
   const int64_t mark = usage.offsets.high_watermark.v;
   if (usage.role == partition::Partition::Role::leader && mark < committed) {
     // A replica that has everything below this mark, but not everything that was committed, must not join the
@@ -46,6 +49,13 @@ void CommittedEnds::learn(const partition::Partition& partition, const Place& pl
     const bool held_back = std::any_of(replicas.begin(), replicas.end(), [&](const auto& r) {
       return !r.in_sync && r.durable_end.v >= mark && r.durable_end.v < committed;
     });
+    for (const partition::ReplicaState& r : replicas) {
+      // The controller refuses the proposals of a leader that has been replaced.
+      if (!r.joining || r.durable_end.v >= committed || partition.leader_epoch() < newest_epoch) continue;
+      world_.fail(
+          fmt::format("isr: {} was committed up to {}, and node {}, which has it up to {}, is proposed",
+                      partition.name().text(), committed, r.id.v, r.durable_end.v));
+    }
     if (held_back && held_back_.insert(place).second) world_.meet(rare("isr-join-held-back"));
   } else if (usage.role == partition::Partition::Role::leader) {
     held_back_.erase(place);

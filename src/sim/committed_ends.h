@@ -30,6 +30,7 @@ class CommittedEnds {
   std::vector<std::unique_ptr<SimNode>>& nodes_;
   std::shared_ptr<const meta::Image> newest_;
   std::map<Place, int64_t> committed_;
+  std::map<Place, LeaderEpoch> epochs_;  // the greatest leader epoch of any replica
   std::set<Place> held_back_;  // partitions where a replica may not join the ISR yet, at the last look()
 };
 

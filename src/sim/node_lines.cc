@@ -36,6 +36,9 @@ constexpr Mark kMarks[] = {
     {"; the coordinator is loaded again", rare("coordinator-reloaded")},
 };
 
+// These report states that may be over before the next periodic check.
+constexpr std::string_view kShortLived[] = {": truncated to ", "), log starts at ", ": proposes an ISR "};
+
 /// The number after `word`; -1: there is none.
 int64_t number_after(std::string_view message, std::string_view word) {
   const size_t at = message.find(word);
@@ -54,7 +57,9 @@ int64_t epochs_behind(std::string_view message) {
 
 void NodeLines::write(TraceLevel, std::string_view component, std::string_view message) {
   if (told_) world_.say(fmt::format("  {} {}: {}", node_, component, message));
-  if (message.find(": truncated to ") != std::string_view::npos) world_.log_was_cut = true;
+  for (const std::string_view part : kShortLived)
+    if (message.find(part) != std::string_view::npos) world_.look_now = true;
+  if (message.starts_with("group group was empty and unused")) world_.group_expired = true;
   for (const Mark& mark : kMarks) {
     if (message.find(mark.part) == std::string_view::npos) continue;
     world_.meet(mark.state);

@@ -75,7 +75,7 @@ void SimMember::note_assignment() {
   o.kind = check::Kind::assign;
   o.client = world_.recorder.client(name_);
   o.group = world_.recorder.group(group_);
-  o.generation = generation;
+  if (!world_.group_expired) o.generation = generation;
   std::vector<check::Item> items;
   for (const client::TopicPartition& where : owned()) {
     check::Item item;
@@ -165,7 +165,7 @@ void SimMember::commit() {
   o.kind = check::Kind::commit;
   o.client = world_.recorder.client(name_);
   o.group = world_.recorder.group(group_);
-  o.generation = identity.generation;
+  if (!world_.group_expired) o.generation = identity.generation;
   committing_ = true;
   const Recorder::Id operation = world_.recorder.invoke(o, std::move(items));
   client::CallOptions options;

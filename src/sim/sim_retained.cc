@@ -213,12 +213,16 @@ void SimRetained::ask_for_start() {
 void SimRetained::judge_start(int64_t start) {
   const int64_t fast_ms = world_.knobs.faults.drift ? world_.scheduler.now_us() / 1'000 / kDriftShare : 0;
   const int64_t now_ms = clock_.now().wall_ms + fast_ms;
+  const auto age_ms = [&](const Batch& batch) { return now_ms - std::ranges::max(batch.timestamps); };
+  const auto expired = [&](const Batch& batch) {
+    return retention_ms_ >= 0 && age_ms(batch) > retention_ms_;
+  };
   int64_t left_bytes = doubtful_bytes_ + under_way_bytes_;
   int64_t expired_bytes = 0;  // of the last deleted batches: they may have gone by age after others by size
   for (const auto& [base, batch] : batches_) {
     if (base + static_cast<int64_t>(batch.timestamps.size()) > start) {
       left_bytes += batch.bytes;
-    } else if (retention_ms_ >= 0 && now_ms - std::ranges::max(batch.timestamps) > retention_ms_) {
+    } else if (expired(batch)) {
       expired_bytes += batch.bytes;
     } else {
       expired_bytes = 0;
@@ -228,13 +232,12 @@ void SimRetained::judge_start(int64_t start) {
   while (!batches_.empty()) {
     const auto& [base, batch] = *batches_.begin();
     if (base + static_cast<int64_t>(batch.timestamps.size()) > start) return;
-    const int64_t newest = *std::max_element(batch.timestamps.begin(), batch.timestamps.end());
-    const bool too_old = retention_ms_ >= 0 && now_ms - newest > retention_ms_;
+    const bool too_old = expired(batch);
     if (!too_old && !too_large) {
       return world_.fail(
           fmt::format("retention: {}-0 begins at {}: the batch at {} is gone after {} ms, and {} bytes are "
                       "left; retention.ms is {}, retention.bytes is {}",
-                      kTopic, start, base, now_ms - newest, left_bytes, retention_ms_, retention_bytes_));
+                      kTopic, start, base, age_ms(batch), left_bytes, retention_ms_, retention_bytes_));
     }
     world_.meet(too_old ? rare("deleted-by-age") : rare("deleted-by-size"));
     batches_.erase(batches_.begin());

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/contains.h"
+#include "broker/internal_topics.h"
 #include "broker/metadata_ledger.h"
 #include "broker/partition_host.h"
 #include "group/partition_for.h"
@@ -15,7 +16,7 @@ namespace millrace::sim {
 
 namespace {
 
-constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
+using broker::kOffsetsTopic;
 
 bool is_fenced(const meta::Image& image, BrokerId id) {
   const meta::Broker* b = image.broker(id);
