@@ -19,10 +19,13 @@ foreach(room base io wire raft link record log meta control group txn replica pa
   endif()
 endforeach()
 
+foreach(target millrace_proto millrace_cli millrace_server millrace_server_config millrace)
+  millrace_cold(${target})
+endforeach()
 if(MILLRACE_SANITIZE)
   # Instrumented code is slow to optimize, and the tests spend little of their time in these large targets.
   foreach(target millrace_broker millrace_client millrace_cli millrace_server millrace_server_config millrace_wire
-                 millrace_proto millrace)
+                 millrace_wire_cold millrace_proto millrace_control millrace_partition millrace_sim millrace_cli_perf millrace)
     millrace_unoptimized(${target})
   endforeach()
 endif()
@@ -36,4 +39,7 @@ if(PROJECT_IS_TOP_LEVEL AND EXISTS ${PROJECT_SOURCE_DIR}/bench/CMakeLists.txt)
 endif()
 if(MILLRACE_FUZZ)
   add_subdirectory(tests/fuzz)
+endif()
+if(MILLRACE_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  millrace_precompile_headers(${PROJECT_SOURCE_DIR})
 endif()

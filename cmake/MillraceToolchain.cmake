@@ -15,7 +15,8 @@ endif()
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  # Without this setting ccache does not cache files that use a precompiled header.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
 endif()
 
@@ -37,8 +38,14 @@ endif()
 if(MILLRACE_SANITIZE)
   add_compile_options(-fsanitize=${MILLRACE_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${MILLRACE_SANITIZE})
+  set(CMAKE_CXX_COMPILE_OPTIONS_PIE -fPIC)  # programs and libraries share the precompiled headers
   if(MILLRACE_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=undefined)
+    if(NOT MILLRACE_FUZZ)
+      # These checks of every pointer use take a third of the compile time. The address sanitizer finds null pointers
+      # and most accesses outside an object, too.
+      add_compile_options(-fno-sanitize=null,alignment,vptr,object-size)
+    endif()
   endif()
 endif()
 

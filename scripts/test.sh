@@ -106,18 +106,22 @@ skip() {
   fi
 }
 
-# build PRESET [COMMAND...]: configures and builds everything, by way of the command. The trees are kept between runs.
+# build PRESET TARGET [COMMAND...]: configures and builds, by way of the command. The trees are kept between runs.
 build() {
-  local preset=$1
-  shift
-  SUITE_SECONDS=3600 execute "build-$preset" "$@" sh -c "cmake --preset $preset && cmake --build build/$preset -j $jobs"
+  local preset=$1 target=$2
+  shift 2
+  # With huge pages the compilers cause far fewer page faults.
+  GLIBC_TUNABLES=glibc.malloc.hugetlb=1 SUITE_SECONDS=3600 execute "build-$preset" "$@" \
+    sh -c "cmake --preset $preset && cmake --build build/$preset -j $jobs --target $target"
 }
 
 # Work that needs only processor time. It takes what the other suites leave, which mostly wait for brokers and clients.
-background_suites=(storage-sim cluster-sim planted-bugs storage-asan same-hashes)
+background_suites=(build-asan ctest-asan storage-sim cluster-sim planted-bugs storage-asan same-hashes)
 background() {
   local idle=(nice -n 19) failed_before=tests/sim/failed_seeds.txt
-  build asan "${idle[@]}"
+  build asan unit_tests "${idle[@]}"
+  # Some unit tests use real sockets and timers, so they get their share of the processor.
+  execute ctest-asan ctest --test-dir build/asan --output-on-failure --timeout 600 -LE 'lint|e2e|sim' &
   execute storage-sim "${idle[@]}" build/release/millrace-storage-sim --listed $failed_before \
     --seeds "$seed..$((seed + 2999))" --jobs "$jobs"
   execute cluster-sim "${idle[@]}" build/release/millrace-sim --listed $failed_before --seeds "$seed..$seed" \
@@ -125,6 +129,7 @@ background() {
   execute planted-bugs "${idle[@]}" build/release/millrace-storage-sim --plant all --seeds 1..2000 --jobs "$jobs"
   execute storage-asan "${idle[@]}" build/asan/millrace-storage-sim --seeds "$((seed + 3000))..$((seed + 3149))" --jobs "$jobs"
   execute same-hashes "${idle[@]}" scripts/same_hashes "$((seed + 3000))..$((seed + 3003))"
+  wait
 }
 
 scripts/install_packages build test || { echo "0 passed, 1 failed"; exit 1; }
@@ -138,13 +143,15 @@ if [ -z "$quick" ]; then
 fi
 echo "== build-release"
 release=''
-build release
+# The unit tests run once: with sanitizers, or in the release build if that is the only one.
+if [ -n "$quick" ]; then target=all labels='unit|cluster|sim|install'; else target=programs labels=install; fi
+build release $target
 report build-release && release=1
 wait
 [ -z "$quick" ] && [ -n "$release" ] && background &
 suite lint scripts/lint
 if [ -n "$release" ]; then
-  suite ctest-release ctest --test-dir build/release --output-on-failure --timeout 600 -j "$jobs" -LE 'lint|e2e'
+  suite ctest-release ctest --test-dir build/release --output-on-failure --timeout 600 -j "$jobs" -L "$labels"
 fi
 
 # run NAME FILE [ARGUMENT...]: a suite that needs the release binary, if it is there.
@@ -219,8 +226,6 @@ if [ -z "$quick" ] && [ -n "$release" ]; then
   echo "== the sanitizer build and the simulations (their seconds overlap with those above)"
   wait
   for name in "${background_suites[@]}"; do report "$name"; done
-  report build-asan &&
-    suite ctest-asan ctest --test-dir build/asan --output-on-failure --timeout 600 -j "$jobs" -LE 'lint|e2e|sim'
   # Suites that check rates or count costs have the machine to themselves.
   [ -x build/zoo/venv/bin/python ] && suite chaos build/zoo/venv/bin/python tests/chaos/run --seed "$seed" --minutes 2
   run bench-idle bench/idle

@@ -16,6 +16,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-mismatched-new-delete)
 endif()
 
+# A complete test run builds `programs` for release and `unit_tests` with sanitizers, so that no test is compiled twice.
+add_custom_target(programs DEPENDS millrace millrace_cluster millrace_options_dump millrace-sim millrace-storage-sim
+  millrace-chaos-client)
+add_custom_target(unit_tests DEPENDS test_cluster millrace-sim millrace-storage-sim)
+
 file(GLOB rooms CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/*)
 foreach(room ${rooms})
   file(GLOB sources CONFIGURE_DEPENDS unit/${room}/*.cc)
@@ -23,6 +28,7 @@ foreach(room ${rooms})
     add_executable(test_${room} ${sources})
     target_link_libraries(test_${room} PRIVATE millrace_${room} catch_main millrace_warnings)
     millrace_unoptimized(test_${room})
+    add_dependencies(unit_tests test_${room})
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${room}/extra.cmake)
       include(unit/${room}/extra.cmake)  # further libraries or custom targets of that room's tests
     endif()

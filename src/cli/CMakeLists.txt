@@ -1,2 +1,8 @@
-millrace_room(cli DEPS base io wire link record log meta raft ledger client check net PRIVATE_LIBS CLI11::CLI11
-  nlohmann_json::nlohmann_json fmt::fmt)
+# The load generator is a target of its own, because only it is optimized for speed.
+file(GLOB perf_sources CONFIGURE_DEPENDS perf/*.cc)
+add_library(millrace_cli_perf OBJECT ${perf_sources})
+target_link_libraries(millrace_cli_perf PRIVATE millrace_client millrace_net nlohmann_json::nlohmann_json millrace_warnings)
+
+millrace_room(cli EXCLUDE "/cli/perf/" SOURCES $<TARGET_OBJECTS:millrace_cli_perf>
+  DEPS base io wire link record log meta raft ledger client check net
+  PRIVATE_LIBS CLI11::CLI11 nlohmann_json::nlohmann_json fmt::fmt)

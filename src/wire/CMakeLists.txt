@@ -30,11 +30,22 @@ add_custom_command(OUTPUT ${gen_headers} ${gen_sources} ${case_sources}
 # Rooms above include generated headers without compiling wire: this target makes them wait for the generation.
 add_custom_target(wire_messages DEPENDS ${gen_headers} ${gen_sources} ${case_sources})
 
-millrace_room(wire DEPS base SOURCES ${gen_sources})
+# Only the messages that a busy broker handles all the time are optimized for speed.
+set(frequent "/(api_rows|produce|fetch|metadata|list_offsets|heartbeat|[a-z_]*offset_commit[a-z_]*|offset_fetch|[a-z]*_header)\\.cc$")
+set(cold_sources ${gen_sources})
+list(FILTER cold_sources EXCLUDE REGEX ${frequent})
+list(FILTER gen_sources INCLUDE REGEX ${frequent})
+add_library(millrace_wire_cold OBJECT ${cold_sources})
+add_dependencies(millrace_wire_cold wire_messages)
+target_include_directories(millrace_wire_cold PRIVATE ${gen})
+target_link_libraries(millrace_wire_cold PRIVATE millrace_base millrace_warnings)
+millrace_cold(millrace_wire_cold)
+
+millrace_room(wire DEPS base SOURCES ${gen_sources} $<TARGET_OBJECTS:millrace_wire_cold>)
 add_dependencies(millrace_wire wire_messages)
 target_include_directories(millrace_wire PUBLIC ${gen})
 # Nearly all of a generated file's compile time is the standard headers: many files share them.
-set_target_properties(millrace_wire PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 36)
+set_target_properties(millrace_wire millrace_wire_cold PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 36)
 
 # Random messages of every type, for tests/unit/wire and tests/fuzz only.
 if(EXISTS ${PROJECT_SOURCE_DIR}/tests/support/wire_cases.h)

@@ -18,5 +18,5 @@ if(NOT MILLRACE_SANITIZE)  # the outside project would have to be built with the
     -G ${CMAKE_GENERATOR} -DMILLRACE_SOURCE=${PROJECT_SOURCE_DIR})
   set_tests_properties(cluster.install PROPERTIES FIXTURES_SETUP installed)
   set_tests_properties(cluster.outside PROPERTIES FIXTURES_REQUIRED installed)
-  set_tests_properties(cluster.install cluster.outside cluster.subdirectory PROPERTIES LABELS cluster TIMEOUT 300)
+  set_tests_properties(cluster.install cluster.outside cluster.subdirectory PROPERTIES LABELS install TIMEOUT 300)
 endif()

@@ -10,19 +10,15 @@
 #include "record/opened_batch.h"
 #include "record/validate.h"
 
-// Counts what validate() allocates. Sanitizers bring their own operators.
+// Counts what validate() allocates.
 static size_t allocations = 0;
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer) || __has_feature(memory_sanitizer)
-#define MILLRACE_SANITIZED 1
-#endif
-#endif
-#if !defined(MILLRACE_SANITIZED) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
-#define MILLRACE_COUNTS_ALLOCATIONS 1
 void* operator new(size_t n) {
   ++allocations;
   if (void* p = std::malloc(n == 0 ? 1 : n)) return p;
   throw std::bad_alloc();
+}
+void* operator new(size_t n, const std::nothrow_t&) noexcept {
+  return operator new(n);
 }
 void operator delete(void* p) noexcept {
   std::free(p);
@@ -30,7 +26,6 @@ void operator delete(void* p) noexcept {
 void operator delete(void* p, size_t) noexcept {
   std::free(p);
 }
-#endif
 
 namespace millrace::record {
 namespace {
@@ -345,7 +340,6 @@ TEST_CASE("batches larger than the buffer are judged as small ones are") {
   }
 }
 
-#ifdef MILLRACE_COUNTS_ALLOCATIONS
 TEST_CASE("looking into a batch allocates nothing once the contexts are there") {
   Codecs codecs;
   for (const Codec codec : kAllCodecs) {
@@ -359,7 +353,6 @@ TEST_CASE("looking into a batch allocates nothing once the contexts are there") 
     CHECK(after == before);
   }
 }
-#endif
 
 }  // namespace
 }  // namespace millrace::record

@@ -11,12 +11,6 @@ namespace {
 std::atomic<size_t> largest_allocation{0};
 }
 
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer) || __has_feature(thread_sanitizer)
-#define MILLRACE_SANITIZED
-#endif
-#endif
-#if !defined(MILLRACE_SANITIZED) && !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 void* operator new(size_t n) {
   size_t seen = largest_allocation.load(std::memory_order_relaxed);
   while (n > seen && !largest_allocation.compare_exchange_weak(seen, n, std::memory_order_relaxed)) {
@@ -24,13 +18,15 @@ void* operator new(size_t n) {
   if (void* p = std::malloc(n == 0 ? 1 : n)) return p;
   throw std::bad_alloc();
 }
+void* operator new(size_t n, const std::nothrow_t&) noexcept {
+  return operator new(n);
+}
 void operator delete(void* p) noexcept {
   std::free(p);
 }
 void operator delete(void* p, size_t) noexcept {
   std::free(p);
 }
-#endif
 
 namespace millrace::wire::cases {
 namespace {
