@@ -93,8 +93,9 @@ class MILLRACE_API Cluster {
   /// Ends the broker's isolation. Data that was held back is delivered.
   void heal(int broker);
 
-  /// Blocks until all running brokers that are not isolated have each other in their metadata, every
-  /// partition is led by one of them, and all their replicas are in sync.
+  /// Blocks until the cluster is ready. Only running brokers that are not isolated count. Ready means that
+  /// these brokers list each other in their metadata, lead all partitions, and have all their replicas in
+  /// sync.
   void wait_until_ready(std::chrono::milliseconds timeout);
 
   /// The broker that leads the partition; nullopt if the partition has no leader or does not exist.

@@ -9,7 +9,7 @@ namespace millrace {
 
 /// Continues `crc` (0 for a new checksum) over `data`. Uses the CPU's CRC instruction if there is one.
 uint32_t crc32c(ByteView data, uint32_t crc = 0);
-/// The same without CPU-specific instructions, for comparison in tests.
+/// Like crc32c(), but without CPU-specific instructions, for comparison in tests.
 uint32_t crc32c_table(ByteView data, uint32_t crc = 0);
 
 }  // namespace millrace

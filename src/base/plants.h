@@ -56,7 +56,7 @@ enum class Plant : uint8_t {
   recovery_point_ahead,         // a sync also marks records as durable that were appended while it ran
   trust_page_cache_after_fail,  // records that a failed sync may have lost are not written again
   sequence_never_wraps,         // no sequence number is accepted after 2^31-1
-  forget_in_flight,             // of the batches before a snapshot, only each producer's last is remembered
+  forget_in_flight,             // recovery restores only each producer's last batch before a snapshot
   retention_by_oldest,          // a segment is deleted when its first batch is older than retention.ms
   retention_below_limit,        // segments are deleted until less than retention.bytes is left
   skip_equal_timestamp,         // a lookup of timestamp T skips segments whose greatest timestamp is T
@@ -73,7 +73,7 @@ enum class Plant : uint8_t {
   same_leader_epoch,    // a new leader gets the same leader epoch as the old one
   // broker
   vote_after_lost_log,  // a node that lost its metadata log votes under its old identity
-  put_aside_needed,     // a damaged log is given up even if it may still be needed
+  put_aside_needed,     // a damaged log is discarded even if the cluster may need its records
   // ledger and group: coordinators
   commit_answered_early,     // an offset commit is acknowledged when it is written, before it is replicated
   commit_of_old_generation,  // offset commits of any member and generation are accepted

@@ -1,5 +1,6 @@
-// The program's logging interface. A Trace is passed as an argument, never global. The TraceSink behind it
-// (spdlog in `server`, or one of a test) decides where lines go. A disabled level costs one comparison.
+// The program's logging interface. A Trace is passed as an argument, never global. Each Trace writes to a
+// TraceSink, which decides where lines go: `server` uses spdlog, and tests have their own sinks. A disabled
+// level costs one comparison.
 #pragma once
 
 #include <fmt/core.h>

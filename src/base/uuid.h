@@ -22,7 +22,7 @@ struct Uuid {
   /// 22 characters, e.g. "4L6g3nShT-eMCtK--X86sw".
   std::string to_string() const;
   static Result<Uuid> parse(std::string_view text);
-  /// Version 4 from 16 random bytes; like Kafka, never one whose text begins with '-'.
+  /// Makes a version 4 uuid from 16 random bytes. As in Kafka, its text never begins with '-'.
   static Uuid from_random(std::array<uint8_t, 16> random);
 };
 

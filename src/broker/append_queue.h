@@ -28,7 +28,8 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   void submit(Call call, wire::ProduceRequest& request);
   /// Whether a request of this connection waits for the end of the tick.
   bool any_of(const link::ConnectionContext& connection) const;
-  /// Appends the collected batches at once, because another operation must come after them.
+  /// Appends the collected batches at once, without waiting for the end of the tick. Call it before an
+  /// operation that must be ordered after those batches.
   void append_now();
 
  private:

@@ -1,5 +1,5 @@
-// Creates topics because a client uses them: __consumer_offsets, and others with auto.create.topics.enable.
-// Runs on the control loop.
+// Creates a missing topic when a client first uses it: always __consumer_offsets, and other topics if
+// auto.create.topics.enable is set. Runs on the control loop.
 #pragma once
 
 #include <set>

@@ -41,7 +41,8 @@ class Broker {
   Broker& operator=(const Broker&) = delete;
 
   /// Opens the directories, replays the metadata log, recovers and opens every partition, and publishes the
-  /// first view. Call once, from any thread; `ready` runs on the control loop.
+  /// first View (the snapshot of metadata and partitions that request handlers read). Call once, from any
+  /// thread; `ready` runs on the control loop.
   void start(std::function<void(Status)> ready);
   /// Hands the partitions that this broker leads, and the leadership of the metadata log, to other brokers.
   /// Call it before stop(), while clients are still answered. Gives up after some seconds. From any thread,
@@ -70,7 +71,7 @@ class Broker {
   /// Which topics refuse writes on this broker; empty if none does.
   std::string refused_writes() const;
 
-  // For the checks of the simulation.
+  // These accessors let the simulation check the broker's state.
   const PartitionHost& host() const { return *host_; }
   const MetadataLedger& ledger() const { return *ledger_; }
   const Membership& membership() const { return *membership_; }
@@ -82,7 +83,7 @@ class Broker {
   void build_replication();
   void build_moves();
 
-  // The start, in order.
+  // The steps of start(), in order.
   void run_at_start(std::function<void()> job, std::function<void()> then);
   void on_directories_open(const Status& status);
   void on_seat_found(const Status& status);
@@ -96,7 +97,7 @@ class Broker {
   void on_storage_failure(const std::string& path, const Error& error);
   void take_offline(const std::string& directory);
 
-  // The stop, in order.
+  // The steps of stop(), in order.
   void begin_stop();
   void stop_all(std::function<void(Status)> done);
   void close_partitions(std::function<void(Status)> done);

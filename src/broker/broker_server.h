@@ -47,7 +47,7 @@ class BrokerServer {
   void serve();
   bool serving() const { return serving_; }
 
-  /// After make_broker().
+  /// Call these only after make_broker().
   Broker& broker() { return *broker_; }
   const Broker& broker() const { return *broker_; }
   /// The bound address of a listener. Listeners are numbered from 0 in the order in which they were opened.

@@ -57,7 +57,7 @@ class Call {
         header_(std::move(header)),
         sink_(std::move(sink)),
         start_ns_(start_ns) {}
-  // Not inline: every handler would compile them again.
+  // These three functions are not inline, so that they are not compiled again for every handler.
   Call(Call&&) noexcept;
   Call& operator=(Call&&) noexcept;
   ~Call();
@@ -76,7 +76,7 @@ class Call {
   Now now() const;
   /// Whether the client is still connected.
   bool connected() const;
-  /// For a produce or a fetch: this many bytes of the request stay in memory until the reply.
+  /// Reports that `bytes` bytes of a Produce or Fetch request stay in memory until the reply.
   void keep(size_t bytes) { responder_.keep(bytes); }
 
   template <class Response>
@@ -93,7 +93,7 @@ class Call {
   }
   /// Replies with a body that another node encoded.
   void reply_encoded(ByteView body);
-  /// For Produce with acks=0.
+  /// Ends the call without a response (Produce with acks=0).
   void no_reply();
   void close_connection();
 

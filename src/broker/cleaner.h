@@ -72,8 +72,8 @@ class Cleaner {
 
   void arm();
   struct Search;
-  /// Searches for logs to clean. With `settle`, closed segments that cannot be cleaned until they are synced
-  /// get a checkpoint, and the search is repeated later.
+  /// Searches for logs to clean. A closed segment cannot be cleaned until it is synced. With `settle`, logs
+  /// that have such a segment are synced, and the search is repeated later.
   void look(bool settle);
   void on_looked(Search& search);
   void step(const std::shared_ptr<Run>& run);

@@ -15,8 +15,8 @@ class Quorum;
 
 class ControllerChannel {
  public:
-  /// The longest time that a remote controller's answer is held until this node has published the metadata
-  /// that the answer is based on.
+  /// An answer from a remote controller is delayed until this node's request handlers see the metadata that
+  /// the answer is based on. This constant limits the delay.
   static constexpr int64_t kSeenTimeoutMs = 5'000;
 
   ControllerChannel(io::Loop& loop, BrokerId self, Peers& peers, MetadataLedger& metadata,
@@ -27,7 +27,7 @@ class ControllerChannel {
   /// send (control::kTravels) go to that node. Other kinds are not sent on: the dispatcher has already
   /// forwarded the client's request to the controller's node. Errors: not_controller (there is no leader, or
   /// it lost the leadership), closed and timed_out (the change may or may not have been made), and the errors
-  /// of recording it.
+  /// of writing the change to the metadata log.
   template <class Request, class Done>
   void ask_from(io::Loop& home, Request request, Done done) {
     loop_.post([this, &home, request = std::move(request), done = std::move(done)]() mutable {
@@ -59,8 +59,8 @@ class ControllerChannel {
       home.post([done = std::move(done), r = std::move(r)]() mutable { done(std::move(r)); });
     });
   }
-  /// As ask(), but `done` does not wait until the metadata are published here. The exception is the heartbeat
-  /// of a broker that has no epoch yet: it waits for that without a time limit.
+  /// As ask(), but `done` does not wait until this node's metadata has caught up with the answer. Exception:
+  /// if the broker has no broker epoch yet, `done` waits for the metadata without a time limit.
   void heartbeat(control::BrokerHeartbeat request,
                  std::function<void(Result<control::BrokerHeartbeatReply>)> done);
   /// The controller's committed index in the metadata log, as of its latest answer.
@@ -72,7 +72,8 @@ class ControllerChannel {
   void on_broker_request(control::BrokerRequest request, std::function<void(control::BrokerAnswer)> done);
 
  private:
-  /// Waits up to `seen_timeout_ms` until the metadata that the answer is based on are published here.
+  /// Sends the request to the controller's node. After the answer, waits up to `seen_timeout_ms` until this
+  /// node's metadata has caught up with that answer.
   void ask_remote(const control::BrokerRequest& request, int64_t seen_timeout_ms,
                   std::function<void(Result<control::BrokerReply>)> done);
   /// Turns `done(Result<Reply>)` into a callback for ask_remote().

@@ -1,6 +1,6 @@
 // Tracks how far each broker has published the metadata log (made it visible to clients). The response to a
-// metadata change waits for that, so the client then sees the change on every broker. Used by the node that
-// leads the metadata log; runs on the control loop.
+// metadata change waits until the brokers have published the change, so the client then sees the change on
+// every broker. Used by the node that leads the metadata log; runs on the control loop.
 #pragma once
 
 #include <functional>

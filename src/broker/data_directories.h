@@ -1,6 +1,7 @@
-// The data directories of this broker (log.dirs): their locks, ids and states, and the commit file and
-// journal of each. A directory is named by its position in log.dirs. Used on the control loop; the functions
-// marked "blocking" run on the disk's thread pool. The list does not change after open().
+// The data directories of this broker (log.dirs): their locks, ids and states, and each directory's commit
+// file (how far each log is synced) and journal (a write-ahead file shared by its logs). A directory is named
+// by its position in log.dirs. Used on the control loop; the functions marked "blocking" run on the disk's
+// thread pool. The list does not change after open().
 #pragma once
 
 #include <cstdint>
@@ -57,7 +58,7 @@ class DataDirectories {
   /// Records the cluster id in directories that are new. Blocking. Errors: inconsistent_cluster_id, those of
   /// writing.
   Status claim(const std::string& cluster_id);
-  /// The broker epoch of the last stop, if it was clean in every directory.
+  /// The broker epoch at the last shutdown; nullopt unless every directory was closed cleanly.
   std::optional<BrokerEpoch> clean_epoch() const;
   /// Removes the clean-shutdown markers; needed before the first append. Blocking.
   Status begin_serving();

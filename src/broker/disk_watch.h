@@ -46,7 +46,7 @@ class DiskWatch {
 
   /// Starts; the first round runs at once.
   void start(std::vector<State> directories, Handlers handlers);
-  /// No round begins any more; the result of a running one is dropped.
+  /// Stops checking the free space. The result of a check in progress is dropped.
   void stop() { *running_ = false; }
 
  private:

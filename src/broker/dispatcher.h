@@ -1,5 +1,5 @@
-// From a request frame to its handler: version check, decoding, and the table of handlers. The response to an
-// ApiVersions request of an unknown version (KIP-511) is built in that handler's file.
+// Checks the version of each request, decodes the request and calls the handler of its API. The response to
+// an ApiVersions request of an unknown version (KIP-511) is built in that handler's file.
 #pragma once
 
 #include <memory>

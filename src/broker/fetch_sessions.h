@@ -4,8 +4,9 @@
 // back on another loop), the client has to send one full fetch.
 //
 // A follower's session watches its partitions for changes. An answer examines only the partitions that the
-// request names, that changed since the last answer, or that still had something to send after it. Partitions
-// without changes cost nothing, however many there are.
+// request names, that changed since the last answer, or that the last answer could not serve (because of an
+// error, a throttle or the size limit, for example). Partitions without changes cost nothing, however many
+// there are.
 #pragma once
 
 #include <cstdint>
@@ -49,7 +50,8 @@ struct FetchSession {
   /// note_change().
   void watch(const Key& key, const std::shared_ptr<partition::Partition>& partition,
              const std::shared_ptr<partition::DataWaiter>& waiter);
-  /// Marks the entry with this tag as due and returns its key; nullptr if it was removed from the session.
+  /// Marks the entry with this tag as changed (see `due`) and returns its key; nullptr if the entry was
+  /// removed from the session.
   const Key* note_change(uint64_t tag);
   void forget(const Key& key);
 
@@ -61,11 +63,11 @@ struct FetchSession {
   int64_t used_ms = 0;
   std::map<Key, Partition> partitions;
   /// The partition with which the next answer begins, so that the byte limit does not always exclude the same
-  /// ones.
+  /// partitions.
   Key first;
   std::set<Key> due;                              // replicas only: the entries that the next answer looks at
   std::shared_ptr<partition::DataWaiter> waiter;  // replicas only
-  uint64_t looks = 0;                             // entries that answers have looked at, in total
+  uint64_t looks = 0;                             // total number of entries examined for responses
 
  private:
   static void unwatch(Partition& p);

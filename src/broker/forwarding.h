@@ -1,6 +1,6 @@
-// Forwards clients' requests for the active controller to its node, and runs the requests that other nodes
-// forward to this one. A response waits until all live brokers have published the change. Runs on the control
-// loop.
+// Forwards client requests that need the active controller to the controller's node, and runs the requests
+// that other nodes forward to this one. A response waits until all live brokers have published the change
+// (made it visible to clients). Runs on the control loop.
 #pragma once
 
 #include <functional>

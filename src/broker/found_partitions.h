@@ -1,6 +1,7 @@
-// The partition directories that the start found on disk and that are not open yet. Decides which one holds a
-// partition's data if several have its name, and which ones are to be removed. Used on the control loop; the
-// functions marked "blocking" run on the disk's thread pool.
+// The partition directories that were found on disk at start-up and that are not open yet. If several
+// directories have the same name, this class decides which one holds the partition's data. It also decides
+// which directories are removed. Used on the control loop; the functions marked "blocking" run on the disk's
+// thread pool.
 #pragma once
 
 #include <map>
@@ -50,16 +51,17 @@ class FoundPartitions {
   /// are marked for removal (take_leftovers()). Call it after the last add(). Blocking.
   void drop_unconfirmed_copies();
 
-  /// Corrects a topic id that was read with a flipped bit; opening the partition writes it again.
+  /// If the topic id read from the partition's directory differs from `topic_id` in one bit, treats it as
+  /// `topic_id`. The file on disk is corrected when the partition is opened.
   void recognise(const log::TopicPartition& key, const Uuid& topic_id);
   /// Whether a directory of this name belongs to another topic.
   bool holds_another(const log::TopicPartition& key, const Uuid& topic_id) const;
-  /// Chooses among the directories with this partition name; the others are added to plan.stale. Normally
-  /// returns false. If two may hold the partition's records, the partition is damaged: the result is then
-  /// true if `expendable` (other replicas have the data), else the error corrupt.
+  /// Chooses among the directories with this partition name; the others are added to plan.stale. Returns
+  /// whether the partition is damaged, which is the case if two directories may both hold its records. Error:
+  /// corrupt, if the partition is damaged and not `expendable` (expendable: other replicas have the data).
   Result<bool> choose_directory(const log::TopicPartition& key, const Uuid& topic_id, bool expendable,
                                 OpenPlan& plan);
-  /// Adds the chosen directory to plan.stale, too.
+  /// Discards the directory that choose_directory() chose: adds it to plan.stale, to be renamed.
   void give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
   /// Sets plan.directory and plan.path to the chosen directory. False if there is none.
   bool claim(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
@@ -80,8 +82,8 @@ class FoundPartitions {
   /// if its topic was not in the metadata at the start, because the metadata log may have been recreated.
   /// `image` must not be older than this broker's registration.
   std::vector<Stray> take_strays(const meta::Image& image);
-  /// Call it after the first take_strays(): logs which directories are left alone, and drops the durable ends
-  /// of topics that do not exist.
+  /// Call it after the first take_strays(): logs which directories are left alone, and drops the recorded
+  /// durable ends (how far each log was synced) of topics that do not exist.
   void report_strays(const meta::Image& image);
 
  private:

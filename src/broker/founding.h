@@ -1,8 +1,8 @@
 // How a node with an empty directory gets into a metadata quorum, without a format step.
 //
 // A node either creates ("founds") a new quorum or follows an existing one:
-// - The only configured voter founds a quorum alone. So does a controller that is its own only bootstrap
-//   server.
+// - The only configured voter founds a quorum alone. So does a controller whose bootstrap servers all point
+//   to itself.
 // - One of several configured voters queries all the others. It founds a quorum only if they all report an
 //   empty directory, too. The quorum records the id of each voter's directory.
 // - A voter that the existing quorum lists with another directory id has lost its data. It follows, and does

@@ -26,7 +26,7 @@ using GroupRunner = ledger::MachineRunner<group::GroupShard, group::Token, group
 
 struct GroupShards {
   std::vector<std::shared_ptr<GroupRunner>> by_partition;  // null where another broker coordinates
-  std::vector<LeaderEpoch> epochs;                         // the leader epoch in which each was started
+  std::vector<LeaderEpoch> epochs;  // the leader epoch in which each runner was started
 
   /// Returns the partition's runner if it can continue after a metadata change, or null if a new one is
   /// needed. A new leader epoch always needs a new runner: another broker may have led in between, even if no
@@ -45,8 +45,8 @@ struct GroupNews {
 };
 std::shared_ptr<const GroupNews> group_news(const meta::Delta& delta, const meta::Image& before,
                                             std::shared_ptr<const meta::Image> after);
-/// Returns the function that gives `news` to a coordinator whose log is `partition`, together with the
-/// limits. The partition's max.message.bytes limits what the coordinator may write at once.
+/// Returns a function that passes `news` and `limits` to the coordinator whose log is `partition`. The
+/// partition's max.message.bytes limits what the coordinator may write at once.
 GroupRunner::Inform inform_group(group::GroupLimits limits, const partition::Partition& partition,
                                  std::shared_ptr<const GroupNews> news);
 
@@ -62,8 +62,9 @@ Result<std::shared_ptr<GroupRunner>> find_group_runner(const Call& call, std::st
 
 group::ClientContext group_context(const Call& call);
 
-/// Some clients give up if the answer to a join, a sync or a fetch of offsets is coordinator_not_available.
-/// With not_coordinator all clients look for the coordinator again.
+/// Replaces coordinator_not_available by not_coordinator. Some clients give up if the answer to a join, a
+/// sync or a fetch of offsets is coordinator_not_available. With not_coordinator all clients look for the
+/// coordinator again.
 inline ErrorCode coordinator_gone(ErrorCode code) {
   return code == ErrorCode::coordinator_not_available ? ErrorCode::not_coordinator : code;
 }

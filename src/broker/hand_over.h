@@ -21,8 +21,8 @@ class HandOver {
   /// Starts to hold back produce requests for those `partitions` that this broker leads and that have other
   /// replicas. `then` is called when all appended records are committed, or after a fraction of a second.
   void begin(const std::vector<PartitionRef>& partitions, std::function<void()> then);
-  /// Call it when a new view is published: producers of partitions that have another leader now stop waiting
-  /// and are refused.
+  /// Call it when new metadata is visible to request handlers: producers of partitions that have another
+  /// leader now stop waiting and are refused.
   void on_published();
   /// Releases all producers that still wait. Called when the hand-over has ended or takes too long.
   void end();

@@ -61,7 +61,7 @@ class HandlerContext {
   void on_isr_proposal(const PartitionRef& partition);
 
   // The controller and the metadata quorum.
-  /// For ControllerChannel::ask_from() and read_from().
+  /// Handlers use the channel's ask_from() and read_from(), which may be called from any loop.
   ControllerChannel& controller() { return controller_; }
   /// Creates `topic` with the default settings if it does not exist. Returns at once.
   void create_automatically(std::string_view topic);

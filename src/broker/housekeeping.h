@@ -31,7 +31,7 @@ class Housekeeping {
   void start();
   /// Asks for the checkpoints to be written soon. From any loop.
   void request_checkpoint();
-  /// Call it when a view is published in which these topics have changed.
+  /// Call it when a metadata change of these topics has become visible to request handlers.
   void on_applied(const std::vector<Uuid>& topics);
   /// Which topics refuse writes on this broker, as text for the operator; empty if none does.
   std::string refused_writes() const { return write_refusals_.text(); }
@@ -39,7 +39,8 @@ class Housekeeping {
   // The steps of the stop, in order.
   /// No retention and no checkpoint begins from now on.
   void begin_stop() { stopping_ = true; }
-  /// Ends the other work; `done` runs when the last step of a compaction is finished.
+  /// Stops the background work that begin_stop() left running; `done` runs when the last step of a compaction
+  /// is finished.
   void stop(std::function<void()> done);
   /// Calls `then` when the running checkpoint is written, at once if there is none.
   void after_checkpoint(std::function<void()> then);

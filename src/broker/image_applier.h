@@ -1,6 +1,6 @@
-// Turns committed metadata into partitions and roles, one image at a time. Each change is planned on the
-// control loop; partitions are removed, opened and made leaders on the disk's thread pool; then the result is
-// published as a View. Runs on the control loop.
+// Applies committed metadata to this broker's partitions, one metadata image at a time. Each change is
+// planned on the control loop; partitions are removed, opened and made leaders on the disk's thread pool;
+// then the result is published as a View (the snapshot that request handlers read). Runs on the control loop.
 #pragma once
 
 #include <deque>
@@ -71,7 +71,7 @@ class ImageApplier {
                                                  const meta::Partition& state) const;
   void retry_role_of(const partition::Partition& partition);
   void settle_role(const PartitionRef& partition, const meta::Partition& state);
-  /// Another broker leads the partition, and the replica here is neither in the ISR nor in the ELR.
+  /// True if another broker leads the partition, and the replica here is neither in the ISR nor in the ELR.
   bool is_expendable(const meta::Partition& state) const;
   bool may_put_aside(const partition::Partition& partition, const meta::Partition& state) const;
   void put_aside(Change& change, PartitionRef& partition);

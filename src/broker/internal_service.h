@@ -14,8 +14,8 @@ namespace millrace::broker {
 
 class Broker;
 
-/// Whether a connection that begins with these bytes (frame size, api key, ...) uses private APIs. Needs at
-/// least kFirstBytes of them.
+/// Whether a connection that begins with these bytes (frame size, api key, ...) uses private APIs. The caller
+/// must pass at least kFirstBytes bytes.
 inline constexpr size_t kFirstBytes = 6;
 bool begins_private(ByteView first_bytes);
 

@@ -9,8 +9,8 @@
 
 namespace millrace::broker {
 
-/// For a refused partition of a Produce or Fetch response: adds its leader, as far as it is known here, and
-/// the leader's address, unless `response` has it already.
+/// Adds the current leader, if this broker knows it, to a refused partition of a Produce or Fetch response.
+/// Also adds the leader's address to `response`, unless the address is listed already.
 template <class Partition, class Response>
 void hint_leader(const meta::Image& image, BrokerId self, std::string_view listener, const meta::Topic* topic,
                  int32_t number, Partition& partition, Response& response) {

@@ -52,8 +52,9 @@ class Lifecycle {
   ~Lifecycle();
 
   void begin();
-  /// Starts with a registration that is unfenced already: for the first broker, on a node that is the whole
-  /// quorum. While the controller is in the same process, no heartbeats are needed.
+  /// Starts in the serving state, with an existing registration that is already unfenced. Used for the
+  /// cluster's first broker if its node is the only member of the metadata quorum. While the controller is in
+  /// the same process, no heartbeats are needed.
   void adopt(BrokerEpoch epoch);
   /// Call it when the controller changes, because requests to the old one may never be answered. `known`:
   /// there is a controller now. `here`: the controller is in this process.

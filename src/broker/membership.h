@@ -39,12 +39,12 @@ class Membership {
   /// Call it when the metadata log gets a leader or loses it (kNoBroker). The registration begins with the
   /// first leader.
   void on_leader(BrokerId leader);
-  /// Call it when a view is published in which these topics have changed.
+  /// Call it when a metadata change of these topics has become visible to request handlers.
   void on_applied(const std::vector<Uuid>& topics);
   /// Whether another broker could take over the partitions that this one leads.
   bool can_leave() const;
-  /// Asks the controller to give those partitions to other brokers. `done` runs after that, or after some
-  /// seconds. Requires can_leave().
+  /// Asks the controller to move this broker's partition leaderships to other brokers. `done` runs after
+  /// that, or after some seconds. Requires can_leave().
   void leave(std::function<void()> done);
   /// Stops checking whether the session has expired; heartbeats continue until stop().
   void begin_stop() { stopping_ = true; }
@@ -59,7 +59,8 @@ class Membership {
   bool serves() const;
   /// What the registration is waiting for, as text for the operator; empty if nothing.
   std::string waiting_for() const;
-  /// The session, in the form that partitions and handlers read from any loop.
+  /// The lease: the time until which the controller counts this broker as alive. Partitions and handlers may
+  /// read it from any loop.
   const std::shared_ptr<partition::Lease>& lease() const { return lease_; }
 
  private:

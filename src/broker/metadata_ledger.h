@@ -1,7 +1,7 @@
-// This node's metadata log: follows the log, publishes what is committed and keeps snapshots. While this node
-// leads the log, it also runs the controller: requests are handled in order, their records become log
-// entries, and the reply is sent when the entries are committed and the change is published. Runs on the
-// control loop.
+// This node's metadata log: follows the log, publishes committed metadata (makes it visible to request
+// handlers) and keeps snapshots. While this node leads the log, it also runs the controller: requests are
+// handled in order, their records become log entries, and the reply is sent when the entries are committed
+// and the change is published. Runs on the control loop.
 #pragma once
 
 #include <deque>

@@ -27,10 +27,11 @@ class MissingDirectories {
   /// The directory ids to register: those of all open directories and, while any partition is missed, those
   /// of the missing directories.
   std::vector<Uuid> ids_to_register() const;
-  /// For a partition that was not found: ok if it may start empty. `in_offline_directory`: an offline
-  /// directory is known to have records of it. Error: kafka_storage_error; the partition is then missed.
+  /// Checks whether a partition that was not found on disk may start with an empty log.
+  /// `in_offline_directory`: an offline directory is known to have records of it. Error: kafka_storage_error;
+  /// the partition is then missed.
   Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
-  /// The partition counts as missed if any directory is missing.
+  /// Reports that the partition was not found on disk. It then counts as missed if any directory is missing.
   void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);
   /// The partition is not missed any more: it was found or removed.
   void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }

@@ -13,7 +13,7 @@
 
 namespace millrace::broker {
 
-/// What a partition should be, according to the image.
+/// The configuration and role that the metadata assigns to a partition.
 struct PartitionSpec {
   partition::PartitionName name;
   Uuid topic_id;
@@ -36,15 +36,15 @@ struct OpenPlan {
   std::string path;
   /// Directories to rename before the open: they are damaged, or belong to another topic of this name.
   std::vector<std::string> stale;
-  bool anew = false;  // the local data are given up, as other replicas have them
+  bool anew = false;  // discard the local data and copy them again from the leader
   bool create = false;
   bool clean = false;
-  std::optional<log::RestingLog> rest;  // if set, these offsets stand in for the log until it must be opened
+  std::optional<log::RestingLog> rest;  // offsets of a log that may stay closed until it is needed
   Offset recovery_point{0};
   Offset log_start{0};
   Offset cleaned_end{0};
   bool log_start_exact = false;  // if true, a log that begins after log_start has lost segments
-  Offset durable_end{0};         // synced up to here, according to the commit file
+  Offset durable_end{0};         // records below this offset were recorded as synced
   Offset high_watermark{0};      // from the checkpoint
 };
 

@@ -43,10 +43,10 @@ class PartitionHost {
   /// Opens the data directories, reads their checkpoints and lists the partitions. Blocking; call once.
   /// Errors: those of DataDirectories::open.
   Status open_directories(const DataDirectories::Params& params);
-  /// Call it after every partition was closed. Writes the last durable ends, the manifests (the offsets of
-  /// the closed logs), and then the clean-shutdown markers. A directory that holds other partitions (damaged
-  /// ones, or ones not assigned to this broker) gets no marker, because the marker would declare them clean,
-  /// too. Blocking.
+  /// Call it after every partition was closed. Writes the last durable ends (how far each log is synced), the
+  /// manifests (the offsets of the closed logs), and then the clean-shutdown markers. A directory that holds
+  /// other partitions (damaged ones, or ones not assigned to this broker) gets no marker, because the marker
+  /// would declare them clean, too. Blocking.
   Status write_clean_markers(const std::vector<PartitionRef>& partitions, BrokerEpoch epoch);
 
   /// Chooses the partition's directory: the one that holds its data, or for a new partition the one with the

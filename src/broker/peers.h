@@ -1,6 +1,7 @@
 // The connections to the other nodes of the cluster, over their internal listeners: one for each node
-// (link/broker_link.h). They carry what the control loop sends: Raft messages, hello, requests to the
-// controller. Replication has its own connections. Runs on the control loop.
+// (link/broker_link.h). They carry what the control loop sends: Raft messages, requests that discover the
+// metadata quorum ("hello"), requests to the controller. Replication has its own connections. Runs on the
+// control loop.
 #pragma once
 
 #include <functional>

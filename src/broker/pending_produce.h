@@ -1,6 +1,6 @@
 // A produce request whose reply waits: until its records are committed (acks=all) or synced (flush.messages),
-// and until each of its held batches (broker/append_queue.h) has a result. Runs on the loop of its
-// connection.
+// and until each of its held batches has a result. A batch is "held" while its partition cannot append
+// (broker/append_queue.h). Runs on the loop of its connection.
 //
 // The request's timeout_ms limits the wait for the other replicas. The wait for the local disk may be longer:
 // until the sync ends, it is not known whether the records are stored, and a producer that retries after a

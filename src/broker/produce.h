@@ -66,10 +66,10 @@ class Produce {
   std::optional<AcceptedBatch> accept(const meta::Topic* known, uint64_t tag, const wire::Records& records,
                                       Now now);
   /// Refuses a batch. If the error is temporary, the producer's next batches are refused, too
-  /// (broker/refused_batches.h). Returns nullopt, for accept().
+  /// (broker/refused_batches.h). Always returns nullopt, so that accept() can return the result.
   std::nullopt_t refuse(uint64_t tag, ByteView records, ErrorCode code, std::string message = {});
-  /// The error with which the batch must be refused because an earlier batch of its producer was refused;
-  /// otherwise none.
+  /// If an earlier batch of the same producer was refused, returns the error with which this batch must be
+  /// refused, too. Otherwise returns ErrorCode::none.
   ErrorCode error_behind_refused(uint64_t tag, const BatchNumber& number);
   /// Refuses the batch if error_behind_refused() gives an error. Returns whether the batch was refused.
   bool refuse_if_behind(uint64_t tag, ByteView records);
@@ -94,7 +94,8 @@ class Produce {
  private:
   using PartitionResponse = wire::ProduceResponse::PartitionProduceResponse;
 
-  // A tag is the position of the topic in the response << 32 | the position of the partition in the topic.
+  // A tag has the topic's position in the response in its high 32 bits, and the partition's position in that
+  // topic in its low 32 bits.
   PartitionResponse& at(uint64_t tag) {
     return response_.responses[tag >> 32].partition_responses[tag & 0xffffffff];
   }

@@ -68,7 +68,7 @@ class Quorum {
   MetadataLedger& ledger_;
   BrokerId leader_ = kNoBroker;                  // of the metadata log
   int64_t leader_heard_ms_ = 0;                  // when something last arrived from the leader
-  std::optional<BrokerId> join_hint_;            // the leader as another node named it
+  std::optional<BrokerId> join_hint_;            // the leader according to the last join reply
   BrokerId told_leader_ = kNoBroker;             // the leader that has this node's directory id
   Term told_term_{0};                            // the term in which told_leader_ received that id
   std::map<BrokerId, Uuid> joined_directories_;  // directory ids of nodes that joined while this node led

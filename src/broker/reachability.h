@@ -21,8 +21,8 @@ class Reachability {
 
   /// A connection to `node` was made, refused or lost.
   void on_peer_news(BrokerId node, link::PeerNews news);
-  /// Reports recent refusals to the controller, if it is in this process. Call it when the metadata log gets
-  /// a new leader.
+  /// If the controller is in this process, reports to it which brokers recently refused connections. Call it
+  /// when the metadata log gets a new leader.
   void report_refusals();
   /// Changes in the state of connections are ignored from now on.
   void begin_stop() { stopping_ = true; }

@@ -1,6 +1,7 @@
 // The offsets that the data directories record about their partitions: in the checkpoint files, in the
-// manifest of a clean stop and in the commit file. A directory is named by its position in log.dirs. Used on
-// the control loop; the functions marked "blocking" run on the disk's thread pool.
+// manifest (the offsets of all logs at a clean stop) and in the commit file (the durable end of each log: how
+// far it is synced). A directory is named by its position in log.dirs. Used on the control loop; the
+// functions marked "blocking" run on the disk's thread pool.
 #pragma once
 
 #include <optional>
@@ -56,23 +57,25 @@ class RecordedOffsets {
 
   /// Sets the offsets in the plan of a partition that was found in plan.directory.
   void fill_in_found(OpenPlan& plan) const;
-  /// For a partition that no directory holds: the data directory that recorded its durable end, and that end.
+  /// Looks up a partition whose files were not found. Returns the data directory that recorded the highest
+  /// durable end for it, and that offset; nullopt if no directory recorded synced records.
   std::optional<std::pair<size_t, Offset>> lost(const log::CommitKey& key) const;
-  /// Sets the log start in the plan of a partition that plan.directory has lost.
+  /// Sets the log start in the plan of a partition whose files are missing from plan.directory.
   void fill_in_lost(OpenPlan& plan) const;
   /// Sets the log start in the plan of a new partition.
   void fill_in_new(OpenPlan& plan) const;
   /// Whether the checkpoints of a directory that went offline during the start show records of the partition.
   bool in_offline_directory(const PartitionSpec& spec) const;
-  /// Checks that a partition that no directory holds was never written. Error: corrupt, if a manifest lists
-  /// the partition or a checkpoint shows records of it.
+  /// Checks that a partition whose files were not found never had any records. Error: corrupt, if a manifest
+  /// lists the partition or a checkpoint shows records of it.
   Status check_never_written(const PartitionSpec& spec) const;
 
   /// Removes the partition from all commit files, with their next write.
   void forget_durable_end(const log::CommitKey& key);
   /// Forgets that records of the partition ever were on disk: if it comes back, it may start empty.
   void forget_checkpoints(const log::TopicPartition& key);
-  /// Call it when every partition of the first image was planned: the manifests are not needed any more.
+  /// Call it when every partition in the first metadata image has an OpenPlan: the manifests are not needed
+  /// any more.
   void forget_manifests();
 
  private:

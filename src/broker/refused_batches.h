@@ -39,7 +39,8 @@ struct BatchNumber {
 class RefusedBatches {
  public:
   static constexpr size_t kEntriesMax = 10'000;
-  /// For this long, batches may arrive that were sent before the producer knew of the refusal.
+  /// How long a refusal is remembered. During this time, batches may still arrive that the producer sent
+  /// before it received the refusal.
   static constexpr int64_t kUnderWayMs = 30'000;
   static constexpr int64_t kSweepEveryMs = 100;
 
@@ -81,7 +82,7 @@ class RefusedBatches {
   }
 
   /// Call it when a batch is acknowledged. Clients then count all earlier batches as acknowledged and do not
-  /// resend them, so a refusal of one of those is forgotten.
+  /// resend them, so any refusal of an earlier batch is forgotten.
   void note_acknowledged(uint64_t connection, std::string_view topic, int32_t partition,
                          const BatchNumber& batch) {
     if (!batch.idempotent()) return;

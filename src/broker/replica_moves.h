@@ -1,9 +1,9 @@
-// Moves replicas to another data directory of this broker (AlterReplicaLogDirs, KIP-113): as many at a time
-// as there are directories, in bounded steps on the disk's thread pool, all together at most
-// replica.alter.log.dirs.io.max.bytes.per.second. A partition serves while it is copied
-// (partition/log_copy.h). When the copy is complete, producers wait for the short time in which it takes the
-// place of the log (the exchange). A copy that was unfinished when the broker ended starts again from the
-// beginning.
+// Moves replicas to another data directory of this broker (AlterReplicaLogDirs, KIP-113). The number of
+// concurrent moves is at most the number of directories. The moves run in bounded steps on the disk's thread
+// pool, and share the rate limit replica.alter.log.dirs.io.max.bytes.per.second. A partition serves while it
+// is copied (partition/log_copy.h). When the copy is complete, producers wait for the short time in which it
+// takes the place of the log (the exchange). A copy that was unfinished when the broker ended starts again
+// from the beginning.
 //
 // Used on the control loop.
 #pragma once
@@ -44,8 +44,8 @@ class ReplicaMoves {
 
   explicit ReplicaMoves(Environment environment) : env_(std::move(environment)) {}
 
-  /// Moves `partition` to log.dirs[directory]. Cancels a move of it to any other directory. Nothing else
-  /// happens if the partition is in this directory already, or on its way there.
+  /// Moves `partition` to log.dirs[directory]. Cancels a running move of the partition to any other
+  /// directory. Nothing else happens if the partition is in this directory already, or on its way there.
   void move(const PartitionRef& partition, size_t directory);
   /// Restarts the moves that the last stop interrupted, for the partitions that `hosted` returns. The
   /// unfinished copies are deleted.

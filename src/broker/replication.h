@@ -41,7 +41,8 @@ class Replication {
   explicit Replication(Environment environment) : env_(std::move(environment)) {}
 
   void set_broker_epoch(BrokerEpoch epoch);
-  /// From now on the partition follows `leader` (kNoBroker: it has none), or follows it in a new epoch.
+  /// Starts to fetch the partition from `leader` (kNoBroker: there is no leader). Also call it when only the
+  /// leader epoch has changed.
   void follow(const PartitionRef& partition, BrokerId leader);
   bool follows(const PartitionRef& partition, BrokerId leader) const {
     const auto it = followed_.find(partition);
@@ -86,7 +87,7 @@ class Replication {
   BrokerEpoch broker_epoch_ = replica::kNoBrokerEpoch;
   std::map<BrokerId, std::shared_ptr<partition::ReplicaFetcher>> fetchers_;
   std::map<PartitionRef, BrokerId, ByName> followed_;
-  std::set<PartitionRef, ByName> homeless_;  // the address of their leader is not known yet
+  std::set<PartitionRef, ByName> homeless_;  // partitions whose leader's address is not known yet
   std::set<PartitionRef, ByName> led_;
   std::map<Key, std::pair<PartitionRef, replica::IsrProposal>> proposals_;  // to be sent
   bool asking_ = false;

@@ -34,13 +34,13 @@ class Seat {
   // The steps of the start, in order.
   /// Fills in `stored` and opens the metadata log. Blocking. Errors: corrupt, those of the disk.
   Status load(Stored& stored);
-  /// Takes over what load() has read, also after an error.
+  /// Stores the result of load() in this object. Call it even if load() failed.
   void adopt(Stored stored);
-  /// Gives up the vote if the metadata log is lost, and prepares the search for the quorum. Errors: corrupt
-  /// (the only copy of the metadata is lost), invalid_config.
+  /// Prepares the search for the quorum. If this node has lost its metadata log, the node stops voting.
+  /// Errors: corrupt (the only copy of the metadata is lost), invalid_config.
   Status prepare();
-  /// Calls `done` when the quorum is known, at once if it was stored. Errors: corrupt, invalid_config,
-  /// inconsistent_cluster_id.
+  /// Calls `done` when the quorum is known, at once if the seat file names the quorum. Errors: corrupt,
+  /// invalid_config, inconsistent_cluster_id.
   void find(const std::function<void(const Status&)>& done);
   /// Whether the seat is already stored on disk. If false after find(), record() must succeed before
   /// settle().

@@ -113,7 +113,8 @@ class TickAppends {
         continue;
       }
       if (!all.ok()) {
-        // Nothing was written. Each is tried alone, so that its producer gets the error of its own batch.
+        // Nothing was written. Each batch is tried alone, so that its producer gets the error of its own
+        // batch.
         const ErrorCode behind = refused(entries_[e].ticket);
         told(entries_[e].ticket, g.partition,
              behind == ErrorCode::none ? g.partition->append(bytes_of(e), acks_all, loop, now)

@@ -61,7 +61,7 @@ struct View {
       return d.id == b.id && d.epoch == b.epoch && now_mono_ms < d.named_until_mono_ms;
     });
   }
-  /// The entry of `gone` for this broker; nullptr if it answers.
+  /// The entry of `gone` for this broker; nullptr if the broker counts as reachable.
   const Gone* in_doubt(const meta::Broker& b) const {
     for (const Gone& g : gone) {
       if (g.id == b.id && g.epoch == b.epoch) return &g;

@@ -1,5 +1,5 @@
-// Holds the newest View, and posts each new one to the data loops. Owns the state of those loops. Runs on the
-// control loop.
+// Holds the newest View (an immutable snapshot of the metadata and of this broker's partitions), and posts
+// each new one to the data loops. Owns the state of those loops. Runs on the control loop.
 #pragma once
 
 #include <functional>

@@ -24,7 +24,7 @@ struct ValueFacts {
   uint32_t partition = 0;
   uint32_t sent_by = kNoOperation;
   uint32_t read_by = kNoOperation;            // the first poll that saw it
-  uint32_t read_committed_by = kNoOperation;  // ... at read_committed
+  uint32_t read_committed_by = kNoOperation;  // the first read_committed poll that saw it
   int32_t key = -1;
   Outcome outcome = Outcome::info;
   bool several_places = false;
@@ -100,7 +100,8 @@ class Findings {
   Verdict& verdict_;
 };
 
-// The numbers are values of Rule. Rules about records: rules_records.cc
+// The number after each function is the Rule (check/rules.h) that the function checks. Rules about records:
+// rules_records.cc
 void check_offsets(const Evidence& e, Findings& out);           // 1, 12 (epochs)
 void check_duplicates(const Evidence& e, Findings& out);        // 2
 void check_lost_writes(const Evidence& e, Findings& out);       // 3

@@ -2,8 +2,8 @@
 // checked against it, without a running broker. Histories are written by the simulator, the chaos harness, or
 // any other program that produces unique values.
 //
-// Every produced value is a number that is used once in the whole history. Times are of one clock (the
-// harness's, monotonic, any unit): an operation that returned before another was invoked happened before it.
+// Every produced value is a number that is used once in the whole history. All times come from one monotonic
+// clock, in any unit: an operation that returned before another was invoked happened before it.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ enum class Kind : uint8_t {
   txn_abort,     // TxnEnd with abort
   list_end,      // ListOffsets latest / a fetch's high watermark
   assign,        // the partitions that a member owns from now on
-  revoke,        // ... and those that it no longer owns
+  revoke,        // the partitions that a member no longer owns
   state          // a sum that must never change, e.g. of all accounts in the bank test
 };
 

@@ -40,7 +40,8 @@ ExitCode run(const VerifyDisk& options, const Context& context);
 ExitCode run(const DiskRepair& options, const Context& context);
 ExitCode run(const DiskAdopt& options, const Context& context);
 
-// The same commands on any disk, for tests. `out` gets the text for standard output.
+// These functions run the three commands on a given io::Disk, so that tests can call them. `out` gets the
+// text for standard output.
 Result<ExitCode> verify_disk(io::Disk& disk, const VerifyDisk& options, Output output, std::string& out);
 Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Output output, std::string& out);
 Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Output output, std::string& out);

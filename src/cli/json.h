@@ -11,9 +11,9 @@ namespace millrace::cli {
 
 using Json = nlohmann::ordered_json;
 
-/// Indented.
+/// Renders `json` with indentation.
 std::string render_json(const Json& json);
-/// On one line.
+/// Renders `json` on one line.
 std::string render_json_line(const Json& json);
 Json json_of(const Table& table);
 

@@ -57,8 +57,8 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leav
 
 /// Plans the fewest moves that balance the live brokers: their numbers of replicas, and of preferred leaders,
 /// then differ by at most one. First, a partition's replicas that needlessly share a rack are separated. No
-/// move concentrates a partition's replicas in a rack more than before, so with racks of unequal size some
-/// difference may remain. Replicas on brokers that are not alive are not moved.
+/// move makes a partition's spread over the racks worse, so racks of unequal size may leave some imbalance.
+/// Replicas on brokers that are not alive are not moved.
 std::vector<PartitionMove> plan_rebalance(const Layout& layout);
 
 }  // namespace millrace::cli

@@ -26,7 +26,7 @@ std::string advice(const Error& error);
 bool progress_wanted();
 /// One line of progress that replaces the one before; no effect unless progress_wanted().
 void progress(std::string_view line);
-/// Whether a destructive command may continue: with `yes`, or if standard input is not a terminal.
+/// Succeeds if a destructive command may continue: if `yes` is set, or if standard input is not a terminal.
 Status confirm(bool yes, std::string_view what);
 
 /// `text` with control characters as \xNN, so that text from a broker cannot move the cursor.

@@ -1,9 +1,9 @@
 // A client of a Kafka cluster: finds brokers, leaders and coordinators, sends typed requests to them, and
 // retries requests when that can help.
 //
-// It uses callbacks on one loop, which the caller owns; nothing here blocks or starts a thread. Every call
-// ends with its callback, at its deadline at the latest, unless the client is destroyed first: then callbacks
-// are dropped. Destroy it on its loop.
+// The client runs its callbacks on one event loop, which the caller owns; nothing here blocks or starts a
+// thread. Every call ends with its callback, at its deadline at the latest, unless the client is destroyed
+// first: then callbacks are dropped. Destroy it on its loop.
 //
 // Data from brokers is not trusted: the codec checks it, and the maximum frame size limits how much is
 // stored.

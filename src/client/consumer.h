@@ -68,7 +68,8 @@ class Consumer {
 
   /// The next offset of each assigned partition, after the last returned record and any gap that follows it.
   std::map<TopicPartition, int64_t> positions() const;
-  /// Whether there is an assignment (perhaps an empty one) and positions() contains all of it.
+  /// Whether there is an assignment (perhaps an empty one) and positions() has an offset for each assigned
+  /// partition.
   bool assigned() const { return assigned_; }
   /// A number that changes with every assignment. Positions are reset then, even if the partitions stay the
   /// same.
@@ -81,7 +82,7 @@ class Consumer {
     ErrorCode error = ErrorCode::none;
     int64_t for_ms = 0;
   };
-  /// The trouble that has lasted longest; nullopt if all partitions can be read.
+  /// The read error that has lasted longest; nullopt if all partitions can be read.
   std::optional<Trouble> trouble() const;
 
   /// Reports that the reader has processed everything before these offsets. Ignored for partitions that are

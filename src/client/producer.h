@@ -1,9 +1,9 @@
 // A producer: gathers records into one batch per partition, sends batches to the leaders, retries where that
 // is possible, and reports the result of every record.
 //
-// Only one batch per partition is in flight, while the next one gathers: this keeps order, retries and
-// sequence numbers simple, and batches grow under load. With `idempotent` the broker drops the duplicates of
-// retries (KIP-98); after a batch whose outcome is unknown the producer requests a new producer id.
+// Only one batch per partition is in flight, while the next batch collects records: this keeps order, retries
+// and sequence numbers simple, and batches grow under load. With `idempotent` the broker drops the duplicates
+// of retries (KIP-98); after a batch whose outcome is unknown the producer requests a new producer id.
 #pragma once
 
 #include <deque>

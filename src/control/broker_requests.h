@@ -27,15 +27,16 @@ struct RegisterBroker {
   std::optional<BrokerEpoch> clean_epoch = {};
   /// Replicas that have lost records: their log ends before the offset that was recorded as synced to disk.
   std::vector<PartitionKey> damaged = {};
-  /// Replicas of topics that have durability=fsync now, but had another durability at some time during the
-  /// broker's previous run. Also replicas whose files were not found while a data directory is missing.
+  /// Replicas that may lack records although their topic has durability=fsync now. Either the topic had
+  /// another durability during the broker's previous run, or the replica's files were not found and a data
+  /// directory is missing.
   std::vector<PartitionKey> unsynced = {};
   /// min.insync.replicas of the broker's properties file; must be the cluster's value. Absent: not compared.
   std::optional<int32_t> min_insync_replicas = {};
   /// True if the broker runs in the controller's own process, so no older incarnation can be running.
   bool own = false;
-  /// As `own`, for a cluster of one node. The broker then needs no heartbeat session, is unfenced at once,
-  /// and keeps its leaderships.
+  /// True if the broker runs in the controller's process and is the cluster's only node. The broker then
+  /// needs no heartbeat session, is unfenced at once, and keeps its leaderships.
   bool alone = false;
 };
 

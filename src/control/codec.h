@@ -36,7 +36,7 @@ struct PositionIn<T, std::variant<Ts...>> {
 template <class Request>
 inline constexpr bool kTravels =
     detail::PositionIn<Request, BrokerRequest>::value < std::variant_size_v<BrokerRequest>;
-/// The type of the reply to such a request.
+/// The reply type that belongs to a request type of BrokerRequest.
 template <class Request>
 using ReplyTo = std::variant_alternative_t<detail::PositionIn<Request, BrokerRequest>::value, BrokerReply>;
 

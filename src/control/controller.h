@@ -98,7 +98,8 @@ class Controller {
   /// replicas out of the ISR that are in offline directories, or that are damaged and can be replaced by
   /// others. Errors: broker_id_not_registered, stale_broker_epoch.
   Decision<BrokerHeartbeatReply> handle(const BrokerHeartbeat& request, Now now);
-  /// Fences the broker at once and ends its session. Errors as above, for the broker or for the reporter.
+  /// Fences the broker at once and ends its session. Errors: broker_id_not_registered, stale_broker_epoch;
+  /// both the unreachable and the reporting broker are checked.
   Decision<BrokerUnreachableReply> handle(const BrokerUnreachable& request, Now now);
   Decision<AssignDirectoriesReply> handle(const AssignDirectories& request, Now now);
   Decision<UnregisterBrokerReply> handle(const UnregisterBroker& request, Now now);
@@ -126,8 +127,8 @@ class Controller {
   /// Runs the timed work that is due: expires sessions, elects leaders, and restores preferred leaders.
   Decision<Ticked> tick(Now now);
 
-  /// The only function that changes replicated state. Error: corrupt (the record does not fit; discard the
-  /// controller).
+  /// The only function that changes replicated state. Error: corrupt (the record contradicts the current
+  /// state; discard the controller).
   Status apply(const meta::Record& record, meta::Delta* delta = nullptr);
   /// Call it after the records of each entry.
   void set_applied(LogIndex index, Term term);

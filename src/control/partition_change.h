@@ -49,8 +49,8 @@ class PartitionChange {
   /// Takes the broker out of the ISR and the ELR, because it may have lost acknowledged records that were
   /// only in its page cache.
   PartitionChange& drop(BrokerId broker);
-  /// The broker is known to lack records: as drop(), and it cannot be elected as the last known leader
-  /// either.
+  /// Like drop(), for a broker that is known to lack records. In addition, the broker cannot be elected as
+  /// the last known leader.
   PartitionChange& distrust(BrokerId broker);
 
   /// Sets the data directory of the broker's replica; zero: unknown.

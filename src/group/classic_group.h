@@ -1,7 +1,8 @@
-// An active group of the classic protocol: members, their parked requests, the progress of the rebalance. All
-// of it is in-memory state; only the GroupMetadata record, which is kept in the GroupStore, survives a
-// restart. This class keeps the data consistent (counts, votes, parked requests); the protocol itself is in
-// join.cc, rebalance.cc, sync.cc, heartbeat.cc and leave.cc. Owned by the ClassicProtocol.
+// An active group of the classic protocol: members, their parked requests (those that wait for a response),
+// the progress of the rebalance. All of it is in-memory state; only the GroupMetadata record, which is kept
+// in the GroupStore, survives a restart. This class keeps the data consistent (counts, votes, parked
+// requests); the protocol itself is in join.cc, rebalance.cc, sync.cc, heartbeat.cc and leave.cc. Owned by
+// the ClassicProtocol.
 //
 //   empty <--> preparing_rebalance ---> completing_rebalance ---> stable
 //                    ^                           |                  |
@@ -135,7 +136,7 @@ class ClassicGroup {
   bool new_member_added = false;
   int32_t initial_delay_left_ms = 0;
   int64_t join_phase_deadline_ms = kNoDeadline;
-  /// Members that have not sent their SyncGroup by then are removed (completing_rebalance and stable).
+  /// Members that have not sent their SyncGroup by this time are removed (completing_rebalance and stable).
   int64_t sync_phase_deadline_ms = kNoDeadline;
 
   /// This group's deadline in GroupTimers; never later than next_deadline_ms().

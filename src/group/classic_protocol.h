@@ -1,6 +1,7 @@
-// The classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup) for the groups of one shard. It
-// owns the in-memory state of the active groups. It reads the replicated state, and changes it only by adding
-// records to the Output. Owned by the GroupShard; shard.h has the rules for tokens, replies and records.
+// The classic group protocol (JoinGroup, SyncGroup, Heartbeat, LeaveGroup) for the groups of one shard (one
+// `__consumer_offsets` partition). It owns the in-memory state of the active groups. It reads the replicated
+// state, and changes it only by adding records to the Output. Owned by the GroupShard; shard.h has the rules
+// for tokens, replies and records.
 #pragma once
 
 #include <concepts>
@@ -51,7 +52,8 @@ class ClassicProtocol {
   ErrorCode check_commit(const std::string& group_id, int32_t generation, const std::string& member_id,
                          const std::optional<std::string>& group_instance_id, bool transactional, Now now);
 
-  /// The group's in-memory state; nullptr if the group has neither members nor unused member ids.
+  /// The group's in-memory state; nullptr if the group has neither members nor pending member ids (assigned
+  /// to clients that have not joined yet).
   const ClassicGroup* live(const std::string& group_id) const;
   size_t live_count() const { return groups_.size(); }
   /// The next group with in-memory state after this one (nullopt: the first); nullptr if there is none.

@@ -1,4 +1,5 @@
-// The requests and responses of a group shard: the generated wire messages, under names of this namespace.
+// The requests and responses of a group shard (the coordinator of one `__consumer_offsets` partition): the
+// generated wire messages, under names of this namespace.
 //
 // The request handler has already done what needs the rest of the broker: authorization (errors 29, 30),
 // unknown topics (3), the conversion of topic ids to names and back, and the split of batches by group and

@@ -1,5 +1,6 @@
-// Committed offsets of all groups of one shard: replicated state, changed only by applied records. Offsets
-// committed in a transaction are stored under their producer until the transaction's marker is applied.
+// Committed offsets of all groups of one `__consumer_offsets` partition: replicated state, changed only by
+// applied records. Offsets committed in a transaction are stored under their producer until the transaction's
+// marker is applied.
 #pragma once
 
 #include <cstddef>
@@ -30,7 +31,7 @@ class OffsetStore {
   void end_transaction(ProducerId producer, bool committed);
 
   const CommittedOffset* find(std::string_view group, std::string_view topic, int32_t partition) const;
-  /// nullptr if the group has none.
+  /// The group's committed offsets by topic; nullptr if the group has none.
   const Topics* topics_of(std::string_view group) const;
   /// Number of partitions for which the group has a committed offset.
   size_t count(std::string_view group) const;

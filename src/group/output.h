@@ -1,5 +1,6 @@
-// The request context and the output of a GroupShard. The shard's owner, the runner, appends `records` as one
-// batch, applies each of them, and sends the replies when the last record is committed.
+// The request context and the output of a GroupShard (the coordinator of one `__consumer_offsets` partition).
+// The shard's owner, the runner, appends `records` as one batch, applies each of them, and sends the replies
+// when the last record is committed.
 #pragma once
 
 #include <cstdint>

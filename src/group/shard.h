@@ -1,5 +1,6 @@
-// GroupShard: the coordinator of all groups of one `__consumer_offsets` partition, as a state machine. Owned
-// by the runner (ledger) that hosts the partition's leader. It uses no clock, network or disk.
+// GroupShard: the coordinator of all groups of one `__consumer_offsets` partition, as a state machine. Its
+// owner, the "runner" (ledger/machine_runner.h), runs on the partition's leader. The shard uses no clock,
+// network or disk.
 //
 // handle() and tick() change only in-memory state (active groups) and return the records to append. Only
 // apply() changes replicated state (group metadata, offsets), both after an append and while loading. A reply
@@ -44,9 +45,9 @@ class GroupShard {
   /// Changes the limits from now on.
   void set_limits(const GroupLimits& limits);
   /// Sets the function that tells which topics exist; until the first call, every topic counts as existing.
-  /// Offsets of other topics count as deleted, so `exists` must use metadata at least as new as that used to
-  /// check any commit. `removed` names the topics deleted since the last call; later tick() calls write
-  /// tombstones for their offsets.
+  /// If `exists` returns false for a topic, the topic's offsets count as deleted. So the metadata behind
+  /// `exists` must not be older than the metadata against which commits were checked. `removed` names the
+  /// topics deleted since the last call; later tick() calls write tombstones for their offsets.
   void set_topics(TopicExists exists, const std::vector<std::string>& removed, Now now);
 
   // Requests. Each token is answered exactly once, in this Output or a later one.

@@ -1,5 +1,5 @@
-// The deadlines of the groups of one shard: at most one for each group, whatever its protocol is. Owned by
-// the GroupShard. Times are monotonic milliseconds.
+// The deadlines of the groups of one `__consumer_offsets` partition: at most one for each group, whatever its
+// protocol is. Owned by the GroupShard. Times are monotonic milliseconds.
 #pragma once
 
 #include <cstdint>

@@ -39,7 +39,8 @@ class DescriptorCache {
 
   /// From now on every change of the disk through these files fails. Thread-safe.
   void sever() { severed_.store(true, std::memory_order_release); }
-  /// Checked before each change: after sever() it fails with io_error and reports that.
+  /// Called before each change to the disk. After sever(), returns io_error and reports the error to the
+  /// watch.
   Status unsevered(const std::string& path) const {
     if (!severed_.load(std::memory_order_acquire)) return {};
     Error error(ErrorCode::io_error, path + ": the disk was cut off");

@@ -3,8 +3,9 @@
 // the completion to the caller's loop. In the simulator the operation and its completion both run on that
 // loop, at a time that the simulator chooses.
 //
-// Durability: written bytes are durable after File::sync (fdatasync); names (create, rename, remove) after
-// sync_directory of their parent. A failed sync is never retried: the caller takes the directory offline.
+// Durability: written bytes are durable after File::sync (fdatasync); a create, rename or remove is durable
+// after sync_directory of the parent directory. A failed sync is never retried: the caller takes the
+// directory offline.
 #pragma once
 
 #include <cstdint>
@@ -75,10 +76,11 @@ struct DirectoryEntry {
   bool is_directory = false;
 };
 
-/// Each lane has its own queue, so that work in one lane never waits behind work in another.
+/// A lane is a class of blocking disk work. Each lane has its own queue, so that work in one lane never waits
+/// behind work in another.
 enum class Lane : uint8_t {
   background,  // recovery, retention, compaction, checkpoints: may take long
-  sync,        // fdatasync that a reply waits for, and the commit file
+  sync,        // fdatasync that a reply waits for, and recording how far logs are synced
   read,        // reads that a client waits for
 };
 

@@ -285,7 +285,7 @@ class MachineRunner final
 
   // Fails all unanswered requests with `why`, except that those waiting for a commit get
   // coordinator_not_available. Their records may still be committed, by this or another leader, and
-  // not_coordinator would tell the client that they were not.
+  // not_coordinator would tell the client that nothing was committed.
   void abandon(ErrorCode why) {
     std::unordered_map<Token, Done> waiting = std::exchange(waiting_, {});
     std::vector<Done> in_doubt;

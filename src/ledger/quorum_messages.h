@@ -24,7 +24,8 @@ inline constexpr auto kHelloApi = static_cast<wire::ApiKey>(wire::kFirstPrivateA
 inline constexpr auto kJoinApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 2);
 inline constexpr auto kControllerApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 3);
 inline constexpr auto kForwardApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 4);
-/// Answered with an empty response when the node has published the given entry of the metadata log.
+/// Answered with an empty response when the node has applied the given entry of the metadata log and made it
+/// visible to clients.
 inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 5);
 
 struct NodeAddress {

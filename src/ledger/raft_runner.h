@@ -45,8 +45,8 @@ class RaftRunner {
   struct Handlers {
     /// Sends messages to other nodes. Messages may be lost.
     std::function<void(std::vector<raft::Message>)> send;
-    /// Replaces the state machine's whole state by the one as of entry `meta.index`. Called at start, and
-    /// when the leader has sent a snapshot because it no longer has the entries.
+    /// Replaces the state machine's whole state by `state`, a snapshot taken at entry `meta.index`. Called at
+    /// start, and when the leader has sent a snapshot because it no longer has the entries.
     std::function<void(const raft::SnapshotMeta& meta, const Slice& state)> on_snapshot;
     /// Newly committed entries of all kinds, in order, each once.
     std::function<void(const std::vector<raft::Entry>&)> on_commit;
@@ -98,7 +98,7 @@ class RaftRunner {
   bool leading() const;
   BrokerId leader() const { return raft_ ? raft_->leader() : kNoBroker; }
   Term term() const;
-  /// These are reported by DescribeQuorum.
+  /// DescribeQuorum reports the next four values.
   LogIndex commit_index() const { return raft_->commit_index(); }
   LogIndex end_index() const { return raft_->log().last_index(); }
   const raft::Membership& membership() const { return raft_->membership(); }

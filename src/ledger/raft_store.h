@@ -59,7 +59,7 @@ class RaftStore {
   /// state.
   bool is_blank() const { return blank_; }
 
-  /// Durable when it returns.
+  /// Writes term and vote; they are durable when the call returns.
   Status write_hard_state(const raft::HardState& state);
   /// Appends `entries`, first truncating the log at the index of the first of them. Durable when it returns.
   /// After no_space nothing was appended, and the call may be repeated.
@@ -76,8 +76,8 @@ class RaftStore {
   Status read_hard_state();
   Status renew_hard_state(const Error& damage);
   Status read_snapshot();
-  /// Removes entries that do not continue the snapshot: after a crash between install_snapshot()'s two steps,
-  /// the old log is still there.
+  /// Removes log entries that do not follow on from the snapshot. Such entries remain if install_snapshot()
+  /// wrote the snapshot, but a crash came before it removed the old log.
   Status join_snapshot();
   Status put_snapshot(const raft::Snapshot& snapshot);
   Status restart_log(Offset at);

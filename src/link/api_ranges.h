@@ -1,4 +1,5 @@
-// The API versions that a broker supports (from its ApiVersions response), and the choice of one.
+// The API versions that a broker supports (from its ApiVersions response), and the choice of the version to
+// use for a request.
 #pragma once
 
 #include <map>

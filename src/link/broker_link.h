@@ -1,5 +1,5 @@
-// The connection to one broker address: connects when it is used, and again after a loss. Brokers use it for
-// each other, clients for every broker. Use it only on its loop.
+// The connection to one broker address: connects when it is used, and again after a loss. Both brokers and
+// clients use this class to reach a broker. Use it only on its loop.
 //
 // This class keeps the state between two connections: the callbacks that wait for the connection, and the
 // pause after a failed attempt. Requests that are unanswered when the connection breaks fail with an error;
@@ -50,9 +50,9 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
   BrokerLink(io::Loop& loop, io::Network& network, const io::Clock& clock, io::Endpoint endpoint,
              Options options);
 
-  /// Calls `done` when requests can be sent, immediately if they can be already. Errors: closed (refused or
-  /// lost), timed_out, not_found (no such host), corrupt, unsupported_version; the message names the address.
-  /// Connects even during the pause after a failed attempt: see may_connect().
+  /// Calls `done` when the connection is ready for requests, which may be immediately. Errors: closed
+  /// (refused or lost), timed_out, not_found (no such host), corrupt, unsupported_version; the message names
+  /// the address. Connects even during the pause after a failed attempt: see may_connect().
   void when_ready(std::function<void(Status)> done);
   bool ready() const { return !connecting_ && connection_ != nullptr && connection_->open(); }
   bool connecting() const { return connecting_; }

@@ -19,7 +19,8 @@ struct ConnectionContext {
   // From ApiVersions v3+ (KIP-511). Empty before that request, and always with older clients.
   std::string software_name;
   std::string software_version;
-  /// The client has sent a Metadata request that names topics. Later ones may wait briefly for a change.
+  /// True once the client has sent a Metadata request that names topics. The broker may briefly delay later
+  /// Metadata requests to wait for a metadata change.
   bool asked_metadata = false;
 };
 

@@ -25,7 +25,8 @@ class ConnectionSet {
   /// connections. `memory` counts the bytes of the connection's requests, and reading pauses at its limit; it
   /// is null for connections of other nodes. On the loop.
   void add(const std::string& listener, std::unique_ptr<io::Stream> stream, RequestMemory* memory);
-  /// Closes connections that have been silent too long, now and then periodically. Call it once, on the loop.
+  /// Closes connections that have been idle too long, and repeats that check periodically. Call it once, on
+  /// the loop.
   void sweep();
   /// Closes all connections; with `flush`, after their queued responses are sent. New ones are refused. On
   /// the loop.

@@ -30,7 +30,8 @@ class RequestMemory {
  public:
   /// The largest request that counts as small: it fits in one socket read.
   static constexpr size_t kSmallMax = size_t{64} << 10;
-  /// Kept requests up to this size are not counted: they are smaller than the broker's own state for them.
+  /// A request up to this size is not counted while it waits for its response, because the broker's own
+  /// bookkeeping for the request is larger.
   static constexpr size_t kIgnoredMax = 1024;
 
   explicit RequestMemory(size_t bytes_max)

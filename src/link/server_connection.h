@@ -31,7 +31,7 @@ class ConnectionSet;
 class ServerConnection final : public io::StreamHandler,
                                public std::enable_shared_from_this<ServerConnection> {
  public:
-  /// `memory`: counts its requests; null: they are not counted.
+  /// `memory` counts the bytes of this connection's requests; if it is null, nothing is counted.
   ServerConnection(ConnectionSet& set, std::shared_ptr<ConnectionContext> context,
                    std::unique_ptr<io::Stream> stream, RequestMemory* memory);
   ~ServerConnection() override;

@@ -39,7 +39,7 @@ using DurableEnds = std::map<CommitKey, Offset>;
 inline constexpr std::string_view kCommitFileName = "commit-file";
 inline constexpr size_t kCommitFileMaxBytes = 64u << 20;
 
-/// Has one owner, the group commit of the data directory, which serialises the calls. Calls may block.
+/// Each CommitFile has a single owner, which serialises the calls. Calls may block.
 class CommitFile {
  public:
   /// Opens or creates the file; `ends` receives the recorded durable ends.

@@ -103,7 +103,8 @@ class DataDirectory {
   /// The ids of the topics that the checkpointed offsets belong to. nullopt: there is no such file, and the
   /// offsets belong to the topics with these names. A damaged file gives an empty map, because the offsets
   /// may belong to older topics with the same names. The file is written after the other checkpoints. After a
-  /// crash in between it may still have the id of an older topic, which only makes recovery slower.
+  /// crash between these writes, the file may still have the id of an older topic, which only makes recovery
+  /// slower.
   Result<std::optional<TopicIdCheckpoint>> read_topic_ids();
   Status write_topic_ids(const TopicIdCheckpoint& ids);
 

@@ -1,5 +1,5 @@
-// Restores the leader epochs while a log is opened: from their file as far as it can be trusted, and
-// otherwise from the batches. All calls may wait for the disk.
+// Restores the leader epochs while a log is opened: from leader-epoch-checkpoint as far as that file can be
+// trusted, and otherwise from the batches. All calls may wait for the disk.
 #pragma once
 
 #include <functional>

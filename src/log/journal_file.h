@@ -59,8 +59,8 @@ class JournalFile {
   Status add(std::string_view partition, const Uuid& topic_id, const Stretch& records);
   void add_left(std::string_view partition);
   /// Writes and syncs the added frames. After no_space these frames are discarded, and new ones may be added.
-  /// After any other error nothing more may be written. Frames with records leave some space free, so that
-  /// add_left() works on a full disk.
+  /// After any other error nothing more may be written. A commit of records also reserves spare space in the
+  /// file, so that add_left() works on a full disk.
   Status commit();
   /// Begins a new life: the old content becomes invalid. Durable on return. After no_space nothing has
   /// changed.

@@ -7,8 +7,8 @@
 // it at the end of this file. Log itself has the operations that change all parts (open, copy, truncate,
 // close) and the most frequent calls.
 //
-// A failed write is cut off before anything else is appended. If the cut fails, or if a sync fails, the log
-// is failed: reads still work, everything else is refused with kafka_storage_error.
+// The bytes of a failed write are truncated before anything else is appended. If that truncation or a sync
+// fails, the log is marked as failed: reads still work, everything else is refused with kafka_storage_error.
 //
 // Only some calls are allowed under a lock that an event loop may wait for. These are append, plan_sync, roll
 // and retire (renaming files for later deletion), which only write to the page cache and change file names,
@@ -80,7 +80,7 @@ class Log {
   std::unique_ptr<Log> copy() const;
   /// Takes over the indexes that a copy has loaded or rebuilt, unless the log was truncated meanwhile.
   void take_over(const Log& copy);
-  /// Equal for a log and its copies until the log is truncated.
+  /// A log and its copies have the same Version until the log is truncated.
   struct Version {
     std::shared_ptr<const void> log;
     uint64_t generation = 0;
@@ -141,9 +141,9 @@ class Log {
 
   // --- truncation ---
   /// Cuts off the batch that holds `offset` and everything after it; log_end_offset() is the new end. Before
-  /// the next append the caller makes the lowered recovery_point() and durable_end() durable (checkpoint,
-  /// commit file). The cut itself is on disk when the call returns. Errors: io_error (the log is then
-  /// failed).
+  /// the next append the caller makes the lowered recovery_point() and durable_end() durable (in the
+  /// checkpoint file and in the file of commit_file.h). The cut itself is on disk when the call returns.
+  /// Errors: io_error (the log is then failed).
   Status truncate_to(Offset offset, Now now);
   /// Deletes everything: the log is then empty and begins at `offset`. Before this call the caller records
   /// `offset` as log start, recovery point and durable end.
@@ -151,7 +151,8 @@ class Log {
 
   // --- end of life ---
   /// Closes the log. With `clean`, first writes and syncs indexes, epochs and a producer snapshot, so that
-  /// the next open scans nothing, and removes the retired files. No sync plan may be in flight.
+  /// the next open scans nothing, and removes the files that were renamed for deletion. No sync may be
+  /// running.
   Status close(bool clean);
   /// Writes (without sync) what a clean close would write. The next sync with SyncScope::everything makes
   /// these files durable.

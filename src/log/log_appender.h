@@ -1,6 +1,6 @@
 // Appends batches to one log: checks their producers, assigns offsets, rolls the active segment when it is
-// full or old, and writes. A failed write is cut off before anything else is appended. A part of Log: the
-// rules for locks in log.h apply.
+// full or old, and writes. The bytes of a failed write are truncated before anything else is appended. A part
+// of Log: the rules for locks in log.h apply.
 #pragma once
 
 #include <cstdint>
@@ -43,7 +43,7 @@ class LogAppender {
         producers_(producers),
         sync_(sync) {}
 
-  /// Log describes these three calls and their errors.
+  /// See the functions of the same names in log.h for the behaviour and the errors of these three calls.
   Result<AppendResult> append_as_leader(std::span<const MutableByteView> pieces, LeaderEpoch epoch, Now now);
   Result<AppendResult> append_as_follower(ByteView batches, Now now);
   Status roll(Now now);

@@ -55,8 +55,8 @@ class LogCompactor {
   /// Measures the clean and dirty parts. Changes nothing, so it can run on a Log::copy(). A copy has no
   /// producer state: pass the last stable offset as its `high_watermark`. Errors: io_error, corrupt.
   Result<CompactionNeed> compaction_need(Now now, Offset high_watermark);
-  /// Plans to compact everything that may be compacted now. The plan has no sources if nothing is dirty. Can
-  /// run on a copy, like compaction_need().
+  /// Plans to compact everything that may be compacted now. The plan has no source segments if nothing is
+  /// dirty. Can run on a copy, like compaction_need().
   Result<CompactionPlan> plan_compaction(Now now, Offset high_watermark);
   /// Adds the known producers to a plan that was made on a copy. Errors: cancelled (the log was truncated).
   Status add_producers(CompactionPlan& plan) const;

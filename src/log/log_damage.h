@@ -41,7 +41,7 @@ class LogDamage {
   const LogDirectory& files_;
   SegmentList& segments_;
   std::vector<DamagedRange> damaged_;  // found by scrubbing
-  std::vector<LostRange> lost_;        // offsets that a repair gave up, from the .lost files
+  std::vector<LostRange> lost_;        // offsets that a repair removed, from the .lost files
 };
 
 }  // namespace millrace::log

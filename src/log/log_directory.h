@@ -44,9 +44,9 @@ class LogDirectory {
   /// The small files that are written but not yet synced: indexes, snapshots, partition.metadata. Code that
   /// writes such a file adds it to this list.
   std::vector<std::shared_ptr<io::File>>& unsynced() { return unsynced_; }
-  /// True if a name or one of the unsynced() files must be synced.
+  /// True if a directory entry or one of the unsynced() files must be synced.
   bool dirty() const { return !unsynced_.empty() || names_version_ != names_synced_ || parent_dirty_; }
-  /// Sets the files and directories of a new plan.
+  /// Lists in `plan` the files and directories that the next sync must cover.
   void fill_in(SyncPlan& plan) const;
   /// Call it when `plan` has run without an error.
   void synced(const SyncPlan& plan);

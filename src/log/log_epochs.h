@@ -1,6 +1,6 @@
 // The leader epochs of one log, and whether their file is up to date. Every change increases a version; a
-// sync plan writes the file and reports the version that it wrote. A part of Log: the rules for locks in
-// log.h apply.
+// sync of the log (sync_plan.h) writes the file and reports the version that it wrote. A part of Log: the
+// rules for locks in log.h apply.
 #pragma once
 
 #include <atomic>

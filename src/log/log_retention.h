@@ -61,7 +61,7 @@ class LogRetention {
   void copy_from(const LogRetention& other) { written_before_ms_ = other.written_before_ms_; }
 
   /// Finds whole segments that retention may delete, including the active segment if it has expired. Only
-  /// durable segments below the high watermark are found. Changes nothing, so it can run on a copy.
+  /// durable segments below the high watermark are found. Changes nothing, so it can run on a Log::copy().
   Result<ExpiredSegments> find_expired(Now now, Offset high_watermark);
   /// True if the producer state at offset `at` is known without ProducerHistory::producers_at().
   bool knows_producers_at(Offset at) const;
@@ -73,7 +73,8 @@ class LogRetention {
   Result<Retention> plan_retention(const ExpiredSegments& expired, Now now);
   /// find_expired(), producers_at() and plan_retention() in one call, where blocking is allowed.
   Result<Retention> plan_retention(Now now, Offset high_watermark);
-  /// Retires the planned segments, at most `segments_max`. Their files are renamed now and removed later.
+  /// Takes at most `segments_max` of the planned segments out of the log. Their files are renamed now and
+  /// removed later.
   Result<DeletedSegments> retire_below(const Retention& retention, Now now, size_t segments_max = SIZE_MAX);
   /// plan_retention() and retire_below() in one call, for owners that do not record log starts.
   Result<DeletedSegments> delete_old_segments(Now now, Offset high_watermark);

@@ -1,7 +1,7 @@
 // How far one log is durable, and what the next sync must cover. A part of Log: the rules for locks in log.h
 // apply.
 //
-// Three ends, in order: recovery_point <= durable_end <= log_end_offset.
+// Three offsets, always in this order: recovery_point <= durable_end <= log_end_offset.
 //   durable_end     record bytes below it are synced: acks=all relies on it
 //   recovery_point  indexes, snapshot and leader epochs below it are synced too: recovery scans from it
 #pragma once

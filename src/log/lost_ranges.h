@@ -1,6 +1,6 @@
-// Files that a repair leaves in a partition directory. Each has damaged bytes that the repair removed from a
-// segment, unchanged. The file name has the offsets that were lost with them, so that a later check
-// recognises the hole:
+// Files that a repair leaves in a partition directory. Each file is an exact copy of damaged bytes that the
+// repair removed from a segment. The file name has the offsets that were lost with them, so that a later
+// check recognises the hole:
 //
 //   <first>-<end>-<position>.lost   20 digits each: offsets [first, end), and the position that the bytes had
 //                                   in their segment

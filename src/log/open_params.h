@@ -17,7 +17,7 @@ struct OpenParams {
   Now now;
   bool clean_shutdown = false;   // the log was closed cleanly: nothing needs scanning
   Offset recovery_point{0};      // from the checkpoint; after an unclean stop the scan begins here
-  Offset durable_end{0};         // from the commit file; damage below max(this, recovery_point) is `corrupt`
+  Offset durable_end{0};         // recorded as synced; damage below max(this, recovery_point) is `corrupt`
   Offset log_start_offset{0};    // from the checkpoint
   bool log_start_exact = false;  // log_start_offset is exact: if the log begins later, segments are missing
   Offset cleaned_end{0};         // from the cleaner's checkpoint: the log is compacted below it

@@ -79,7 +79,7 @@ class ProducerState {
 
   /// Whether the client's batch may be appended now (epoch, then sequence; KIP-98, KIP-360). Changes nothing.
   ProducerVerdict check(const BatchHeader& batch) const;
-  /// judge() is the rule of check() for a producer with the state `known` (may be null); fold() updates that
+  /// judge() does what check() does, for a producer with the state `known` (may be null); fold() updates that
   /// state with an appended batch. Together they check several batches of one producer in one append.
   static ProducerVerdict judge(const BatchHeader& batch, const ProducerEntry* known);
   static void fold(ProducerEntry& entry, const BatchHeader& batch, int64_t mono_ms);

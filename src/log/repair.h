@@ -41,7 +41,8 @@ struct RepairPlan {
 };
 
 /// Reads the whole partition and lists the ranges that a repair would remove. `check` has the log start,
-/// recovery point and durable end from the files of the data directory. Errors: not_found, io_error.
+/// recovery point and durable end (the end of the synced records) from the files of the data directory.
+/// Errors: not_found, io_error.
 Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, RepairMode mode,
                                const PartitionCheck& check);
 /// Carries out the plan: saves the removed bytes in .lost files beside the segments, cuts the segments, and
@@ -54,9 +55,9 @@ struct PartitionKey {
   TopicPartition name;
   std::optional<Uuid> topic_id;
 };
-/// Records in the checkpoints and the commit file of `data_directory` that the partition ends at `end` and is
-/// durable up to there. If `end` is nullopt, removes the partition from these files, so that the whole
-/// partition is recovered.
+/// Records in the checkpoints and the commit file (commit_file.h) of `data_directory` that the partition ends
+/// at `end` and is durable up to there. If `end` is nullopt, removes the partition from these files, so that
+/// the whole partition is recovered.
 Status record_end(io::Disk& disk, const std::string& data_directory, const PartitionKey& key,
                   std::optional<Offset> end);
 

@@ -1,6 +1,6 @@
-// The description of a log that is not open. A closed log is durable up to its end, so its log end, durable
-// end and recovery point are equal. A partition that was never written has such a description too, with
-// nothing on disk.
+// The description of a log that is not open. A closed log is fully synced, so its log end, durable end (the
+// end of the synced records) and recovery point are equal. A partition that was never written has such a
+// description too, with nothing on disk.
 #pragma once
 
 #include <cstdint>

@@ -82,8 +82,8 @@ class Segment {
   /// Drops the loaded indexes of a closed segment from memory, if the files hold them.
   void unload_indexes();
   /// Writes the entries that are not in the files yet, and adds the written files to `files`, to be synced.
-  /// Files that must be replaced as a whole stay as they are: the indexes are rebuilt when these files are
-  /// read and do not match the log file.
+  /// Skips an index file that needs a complete rewrite. That is safe, because an index that does not match
+  /// the log file is rebuilt when it is loaded.
   Status write_indexes(std::vector<std::shared_ptr<io::File>>& files);
   /// True if write_indexes() would write nothing.
   bool indexes_written() const;

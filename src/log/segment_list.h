@@ -34,7 +34,7 @@ class SegmentList {
   SegmentList(LogDirectory& files, const LogConfig& config) : files_(files), config_(config) {}
   /// For Log::copy().
   void copy_from(const SegmentList& other);
-  /// Takes over the indexes that a copy of the same generation has loaded or rebuilt.
+  /// Takes over the indexes that `copy` has loaded or rebuilt. Both lists must have the same generation().
   void take_over(const SegmentList& copy);
 
   Offset log_start_offset() const { return log_start_offset_; }
@@ -64,7 +64,7 @@ class SegmentList {
   Bytes& scratch() { return scratch_; }
   /// Marks the indexes of this closed segment as recently used, and unloads the least recently used indexes.
   void note_index_use(const Segment& segment);
-  /// Rebuilds the indexes of a closed segment. Reads the whole segment; can run on a copy.
+  /// Rebuilds the indexes of a closed segment. Reads the whole segment; can run on a Log::copy().
   Status rebuild_indexes_of(Offset base);
   /// Replaces the index files of a segment whose indexes were rebuilt. Syncs them.
   Status replace_index_files_of(Offset base);

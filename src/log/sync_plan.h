@@ -29,8 +29,8 @@ struct SyncPlan {
   std::vector<std::pair<std::string, std::string>> replacements;  // path and content of small files
   Offset end = kNoOffset;                                         // record bytes below it become durable
   /// The records that this plan makes durable. `records.file` is null if the plan must sync anything besides
-  /// new records of the active segment. If the records are made durable elsewhere (in the journal), the plan
-  /// need not be run.
+  /// new records of the active segment. If the records are made durable elsewhere (in the data directory's
+  /// write-ahead journal, journal_file.h), the plan need not be run.
   Stretch records;
   Offset recovery_point = kNoOffset;  // indexes, snapshots and epochs below it become durable
   uint64_t generation = 0;

@@ -3,8 +3,8 @@
 // result.
 //
 // `damage`: bytes that a broker would refuse or serve wrongly, or that are missing although they were
-// durable. `note`: something that the next start repairs itself (a missing index, a torn tail above the
-// durable end, leftovers), or that may be intended (holes in the offsets of a compacted log).
+// durable. `note`: something that the next start repairs itself (a missing index, an unfinished write after
+// the synced records, leftover files), or that may be intended (holes in the offsets of a compacted log).
 #pragma once
 
 #include <cstdint>

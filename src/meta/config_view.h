@@ -14,7 +14,7 @@
 
 namespace millrace::meta {
 
-/// The values are those of Kafka's DescribeConfigs response.
+/// The enumerators have the numbers used in Kafka's DescribeConfigs response.
 enum class ConfigSource : int8_t {
   unknown = 0,
   dynamic_topic = 1,

@@ -19,7 +19,7 @@
 
 namespace millrace::meta {
 
-/// The values are those of Kafka's DescribeConfigs response.
+/// The enumerators have the numbers used in Kafka's DescribeConfigs response.
 enum class ConfigType : int8_t {
   unknown = 0,
   boolean = 1,

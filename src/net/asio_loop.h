@@ -39,7 +39,7 @@ class LoopThread final : public io::Loop {
   /// Calls stop(). The streams and listeners of this loop must be destroyed before.
   ~LoopThread() override;
 
-  /// Starts the thread; call it once. Functions that were posted before run then.
+  /// Starts the thread; call it once. The thread first runs any functions that were posted earlier.
   void start();
   /// Runs what was posted before this call, ends the tick and joins the thread. Nothing runs on the loop
   /// afterwards: later posts are dropped, streams make no more callbacks and may be destroyed on the calling

@@ -21,7 +21,8 @@ class ReceiveBuffer {
   /// Number of bytes that are not consumed yet.
   size_t kept() const { return end_ - begin_; }
 
-  /// Makes room behind the kept bytes for a frame of `wanted` bytes, and for one read at least.
+  /// Makes room after the unconsumed bytes: enough for a frame of `wanted` bytes, and at least for one socket
+  /// read.
   void make_room(size_t wanted);
   MutableByteView room() { return {buffer_.data() + end_, buffer_.capacity() - end_}; }
   /// Keeps `count` bytes that were read into room().

@@ -1,5 +1,5 @@
 // One attempt to connect: resolves the name and tries its addresses in order, each with its share of the
-// remaining time. Runs on the loop of the future stream. Its pending operations keep it alive.
+// remaining time. Runs on the loop that will own the new stream. Pending operations keep the Connector alive.
 #pragma once
 
 #include <asio/ip/tcp.hpp>

@@ -33,7 +33,7 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
            FirstBytes first, std::function<io::Loop&(ByteView)> choose,
            std::function<void(io::Loop&, std::unique_ptr<io::Stream>)> accepted);
 
-  /// On the home loop.
+  /// Starts to accept connections. Call it on the loop `home`.
   void start();
   /// Thread-safe. After stop() returns, the port is free and `accepted` is not called again. A running
   /// `accepted` has finished by then, unless it called stop() itself.

@@ -24,8 +24,8 @@ struct FirstBytes {
   int64_t timeout_ms = 0;
 };
 
-/// All loops given to it (by `choose` or connect()) must be LoopThreads. They must outlive the listeners;
-/// streams must be destroyed before their loop.
+/// All loops given to a TcpNetwork (by `choose` or connect()) must be LoopThreads. They must outlive the
+/// listeners; streams must be destroyed before their loop.
 class TcpNetwork final : public io::Network {
  public:
   /// `home` watches the listening sockets. `disk` reads file regions that are not in the page cache; if it is

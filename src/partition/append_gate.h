@@ -26,10 +26,10 @@ class AppendGate {
   bool wake(io::Loop& loop, std::function<void(const Status&)> then);
   /// Whether wake() would return true.
   bool awake_for(const io::Loop& loop) const;
-  /// To be called by a leader before leadership moves to another broker or, with `for_others` false, before
-  /// the log moves to another data directory. Callers of wake() then wait until release_appends();
+  /// Pauses appends. Call it with `for_others` true before leadership moves to another broker, and with false
+  /// before the log moves to another data directory. Callers of wake() then wait until release_appends();
   /// Partition::append() without wake() still works. A follower whose log moves stops fetching until
-  /// release_appends(). Returns false if this call held nothing back.
+  /// release_appends(). Returns false if this call paused neither appends nor fetches.
   bool hold_appends(bool for_others = true);
   /// Lets the callers of wake() continue. Their appends are refused if another broker leads by now.
   void release_appends();

@@ -20,8 +20,8 @@ struct PartitionEnvironment {
   const io::Clock* clock = nullptr;
   BrokerId self;
   Trace trace;
-  /// Belongs to the data directory that holds the log, like `recorder`, `shared_sync` and `sync`; see
-  /// LogHome.
+  /// The state of the data directory that holds the log. `recorder`, `shared_sync` and `sync` also belong to
+  /// that directory; see LogHome.
   std::shared_ptr<DirectoryState> directory_state;
   /// Called when a file operation has failed permanently and the directory must be taken offline. Runs
   /// outside the lock, on any thread.

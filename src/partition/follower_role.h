@@ -54,8 +54,8 @@ class FollowerRole {
   /// to an earlier leader, is given up and sent again.
   void set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag);
   /// The position of the next fetch. Returns nullopt if a fetch is in flight, the back-off is not over, there
-  /// is no leader, or `asker` is not the current fetcher. The last rule keeps the fetcher for an earlier
-  /// leader from fetching in place of the current fetcher.
+  /// is no leader, or `asker` is not the current fetcher. Checking `asker` stops the fetcher of an earlier
+  /// leader from fetching this partition.
   std::optional<replica::FetchPosition> next_fetch(Now now, const DataWaiter* asker);
   /// When to call next_fetch() again; kNoDeadline: no timer is needed.
   int64_t next_fetch_mono_ms() const;
@@ -68,7 +68,8 @@ class FollowerRole {
   /// Truncates the log or records its new start, as the last answer requires. Does nothing if the role has
   /// changed meanwhile.
   void cut_log(Now now);
-  /// Drops the work for cut_log(), because this broker begins to lead.
+  /// Cancels the truncation or log start change that waits for cut_log(). Called when this broker begins to
+  /// lead.
   void cancel_cut_locked() { cut_.reset(); }
 
  private:

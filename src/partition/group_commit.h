@@ -1,10 +1,12 @@
 // Syncs the log of one partition. fdatasync runs on the disk's thread pool, outside the partition's lock: one
 // call covers everything appended before it began, and later appends wait for the next one. If many
-// partitions wait, one sync of the data directory's journal serves them all (shared_sync.h).
+// partitions wait, one sync of the data directory's journal (a shared write-ahead file) serves them all
+// (shared_sync.h).
 //
 // Invariant: while records wait to be synced, a sync is scheduled, or one is running (followed by another, if
-// requested), or a timer is set. A checkpoint may run at the same time and advance the durable end, but it
-// cancels neither a sync nor the timer. Thread-safe; local_replica.h describes the locks.
+// requested), or a timer is set. A checkpoint may run at the same time and advance the durable end (the end
+// of the synced records), but it cancels neither a sync nor the timer. Thread-safe; local_replica.h describes
+// the locks.
 #pragma once
 
 #include <memory>
@@ -41,7 +43,7 @@ class GroupCommit {
   Status sync_own_files(Notices& notices);
   /// Like sync_own_files(), for the given `scope`. The caller holds LocalReplica::files_mutex().
   Status sync_held(log::SyncScope scope, Notices& notices);
-  /// While this is set, records are synced in the partition's own files only.
+  /// While `bypass` is true, records are synced in the partition's own files, never through the journal.
   void bypass_journal(bool bypass);
 
   /// Whether a sync is scheduled or running, or a checkpoint is running.
@@ -49,8 +51,9 @@ class GroupCommit {
   bool checkpoint_running_locked() const { return checkpoint_running_; }
   /// Whether a sync was requested since the last one was planned.
   bool sync_wanted_locked() const { return sync_wanted_; }
-  /// Call these two before and after a sync that the caller runs itself; this class starts only checkpoints
-  /// meanwhile. The second returns true if another sync was requested, which the caller has to run, too.
+  /// Call these two before and after a sync that the caller runs itself. In between, this class starts no
+  /// syncs except checkpoints. end_external_sync_locked() returns true if another sync was requested
+  /// meanwhile; the caller must then run that sync, too.
   void begin_external_sync_locked();
   bool end_external_sync_locked();
 

@@ -81,7 +81,7 @@ class LocalReplica {
   ErrorCode hosting_locked() const { return follower_ ? ErrorCode::none : stopped_; }
   /// ErrorCode::none if a read with this leader epoch may be served; otherwise the error for its response.
   ErrorCode serving_locked(EpochCheck check) const;
-  /// See Partition::in_doubt().
+  /// Whether another broker may have replaced this one as leader; see Partition::in_doubt().
   bool in_doubt_locked(int64_t now_mono_ms) const;
   /// The leader epoch in which this broker leads or follows; kNoLeaderEpoch without a role.
   LeaderEpoch epoch_locked() const;

@@ -22,7 +22,7 @@ struct SyncMetrics {
 struct LogHome {
   std::string path;
   std::shared_ptr<DirectoryState> state;     // null: never full, never failed
-  std::shared_ptr<CommitRecorder> recorder;  // null: durable ends are not recorded
+  std::shared_ptr<CommitRecorder> recorder;  // records how far each log is synced; may be null
   std::shared_ptr<SharedSync> shared_sync;   // null: each partition syncs its own files
   SyncMetrics sync;
 };

@@ -1,6 +1,6 @@
-// Opens a partition's log that is at rest, and closes it again when it is idle. A log at rest has no open
-// file; only its offsets and sizes are in memory (partition_log.h). Thread-safe; local_replica.h describes
-// the locks.
+// Opens a partition's log on demand, and closes the log again when it is idle. A closed log is "at rest": it
+// has no open file; only its offsets and sizes are in memory (partition_log.h). Thread-safe; local_replica.h
+// describes the locks.
 #pragma once
 
 #include <memory>

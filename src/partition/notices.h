@@ -14,7 +14,7 @@ struct Notices {
   std::vector<CommitWaits::Fired> commits;
   std::vector<DataWatches::Watch> data;
   std::optional<Error> storage_failure;
-  std::shared_ptr<DataWaiter> fetcher;  // has a new durable end to report to the leader
+  std::shared_ptr<DataWaiter> fetcher;  // must report newly synced records to the leader
   uint64_t fetcher_tag = 0;
 };
 

@@ -2,10 +2,10 @@
 // It must be owned by a shared_ptr.
 //
 // It consists of parts with one subject each, all guarded by one lock that is held only briefly. PartitionLog
-// holds the log; partition_log.h explains which values of the log start offset and the durable end are
-// authoritative. LocalReplica holds the locks, the role and the waiting requests; its header has the rules
-// for locking. The other parts build on these two. A part uses only the parts that its constructor takes, and
-// never calls Partition.
+// holds the log; partition_log.h explains which values of the log start offset and the durable end (the end
+// of the synced records) are authoritative. LocalReplica holds the locks, the role and the waiting requests;
+// its header has the rules for locking. The other parts build on these two. A part uses only the parts that
+// its constructor takes, and never calls Partition.
 //
 // The log may be at rest, that is, not open. A call that needs the log opens it first: gate().wake() from a
 // loop, open() where blocking is allowed.
@@ -43,8 +43,8 @@ struct Appended {
   bool committed = false;
   /// flush.messages was reached: the reply waits until the records are synced (Awaited::flushed).
   bool flush = false;
-  /// For Awaited::leadership_id. The number changes when this broker stops leading; the records may be
-  /// truncated after that.
+  /// Pass this number to await_commit() as Awaited::leadership_id. The number changes when this broker stops
+  /// leading; the records may be truncated after that.
   uint64_t leadership_id = 0;
 };
 
@@ -57,7 +57,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   Partition(Environment environment, PartitionName name, Uuid topic_id, std::string directory,
             std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
             Offset high_watermark = Offset(0));
-  /// With its log at rest. If the log has files, they were closed cleanly.
+  /// Creates a partition whose log is at rest (not open). Any files of the log must have been closed cleanly.
   Partition(Environment environment, PartitionName name, Uuid topic_id, std::string directory,
             std::shared_ptr<const PartitionConfig> config, const log::RestingLog& rest,
             Offset high_watermark = Offset(0));
@@ -99,11 +99,11 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// True if the log is at rest and could not be opened for the assigned role because the disk was full. The
   /// caller has to assign the role again.
   bool waits_for_room() const;
-  /// True if this broker leads, but another one may have been elected: its lease has expired (no answer from
-  /// the controller for a session timeout) and at least one other member of the ISR does not fetch from it,
-  /// so that nothing could be committed. append() and consumers' reads then fail with not_leader_or_follower,
-  /// and LeaderRole::tick() completes waiting produce requests with request_timed_out. The state ends by
-  /// itself when the controller answers or the ISR fetches again.
+  /// True if this broker leads, but another one may have been elected. That is the case if the controller has
+  /// not answered for a session timeout, and at least one other ISR member has stopped fetching from this
+  /// broker. Nothing can be committed in this state. append() and consumers' reads then fail with
+  /// not_leader_or_follower, and LeaderRole::tick() completes waiting produce requests with
+  /// request_timed_out. The state ends by itself when the controller answers or the ISR fetches again.
   bool in_doubt(Now now) const;
 
   // --- produce ---

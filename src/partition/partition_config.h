@@ -1,5 +1,5 @@
-// A topic's configuration in the form that its partitions use. Computed once when it changes, shared by all
-// of them.
+// A topic's configuration in the form that its partitions use. It is computed once per configuration change,
+// and the topic's partitions share it.
 #pragma once
 
 #include <algorithm>

@@ -92,7 +92,7 @@ class PartitionLog {
   uint64_t cuts() const { return cuts_; }
   /// Swaps the open log with `other`, which is in the data directory `to`.
   void exchange(std::unique_ptr<log::Log>& other, const LogHome& to);
-  /// While this is set, the log is being replaced by a copy, and nothing may be appended or deleted.
+  /// While `exchanging` is true, the log is being replaced by a copy, and nothing may be appended or deleted.
   void set_exchanging(bool exchanging) { exchanging_ = exchanging; }
   void mark_removed() { removed_ = true; }
 

@@ -1,6 +1,6 @@
 // Advances the log start offset of one partition: by retention.ms and retention.bytes, or for DeleteRecords.
-// The new offset is in the commit file before any segment is removed. Thread-safe; local_replica.h describes
-// the locks. It has no state; Partition::retention() creates it.
+// The new offset is recorded on disk (commit_recorder.h) before any segment is removed. Thread-safe;
+// local_replica.h describes the locks. It has no state; Partition::retention() creates it.
 #pragma once
 
 #include "base/ids.h"

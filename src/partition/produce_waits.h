@@ -45,8 +45,8 @@ class ProduceWaits {
  private:
   CommitWaits commit_waits_;        // until the records are committed
   CommitWaits flush_waits_;         // until the records are synced
-  CommitWaits flush_commit_waits_;  // until they are synced, then in commit_waits_
-  CommitWaits late_waits_;          // timed out: until they are synced, then completed in any case
+  CommitWaits flush_commit_waits_;  // until the records are synced; then moved to commit_waits_
+  CommitWaits late_waits_;          // timed-out waits; completed as soon as the records are synced
 };
 
 }  // namespace millrace::partition

@@ -7,8 +7,8 @@
 // That offset is sent at once, in a private tagged field of a separate fetch, which is outside the session
 // and asks for no bytes. If the offset advances the high watermark, the leader completes the parked fetch.
 //
-// A partition whose answer was an error leaves the session until its back-off is over. Otherwise it would
-// complete every parked fetch at once.
+// A partition whose answer was an error leaves the session until its back-off is over. Otherwise the leader
+// would answer every fetch at once with the same error.
 #pragma once
 
 #include <cstdint>
@@ -57,7 +57,7 @@ class ReplicaFetcher final : public DataWaiter, public std::enable_shared_from_t
   BrokerId leader() const { return leader_; }
   const io::Endpoint& at() const { return at_; }
 
-  // The next four may be called from any loop; they take effect on loop().
+  // The next four functions may be called from any loop; they take effect on loop().
   /// Starts to fetch the partition, or starts again because its leader epoch changed.
   void follow(std::shared_ptr<Partition> partition);
   void forget(const std::shared_ptr<Partition>& partition);

@@ -1,6 +1,6 @@
-// The rate limit of throttled replication (KIP-73): one for each direction of a broker, shared by its loops.
-// A transfer may exceed the rate; the next one then waits until the average is back at the rate, so a large
-// batch causes a long pause.
+// The rate limit of throttled replication (KIP-73): a broker has one limit as leader and one as follower,
+// each shared by all its loops. A transfer may exceed the rate; the next one then waits until the average is
+// back at the rate, so a large batch causes a long pause.
 #pragma once
 
 #include <algorithm>

@@ -110,7 +110,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   // Held during writes, so taken only where blocking is allowed. Taken before mutex_.
   std::mutex file_mutex_;
   size_t current_ = 0;      // guarded by file_mutex_, like the next three
-  uint64_t last_life_ = 0;  // the greatest life number of a journal file so far
+  uint64_t last_life_ = 0;  // the greatest log::JournalFile::life() so far
   bool failed_ = false;
   bool emptying_ = false;  // the other file is full, and not all of its records are synced in their own files
 

@@ -22,7 +22,8 @@ class CommitWaiter {
   virtual void on_commit(uint64_t tag, ErrorCode outcome) = 0;
 };
 
-/// A fetch request that waits for data. After a notice it must be re-armed to get the next one.
+/// A fetch request that waits for data. After each on_data(), its watch must be re-armed (DataWatches::rearm)
+/// to get another call.
 class DataWaiter {
  public:
   virtual ~DataWaiter() = default;

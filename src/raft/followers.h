@@ -14,7 +14,7 @@
 
 namespace millrace::raft {
 
-/// For status displays (DescribeQuorum).
+/// The replication progress of one follower, for DescribeQuorum.
 struct PeerStatus {
   NodeId node = kNobody;
   LogIndex match;
@@ -30,7 +30,8 @@ struct LeaderState {
 
 class Followers {
  public:
-  /// All arguments must outlive this object. `snapshot` is the node's newest; messages are added to `outbox`.
+  /// All arguments must outlive this object. `snapshot` is this node's newest snapshot; messages are added to
+  /// `outbox`.
   Followers(const Options& options, const EntryLog& log, const std::shared_ptr<const Snapshot>& snapshot,
             std::vector<Message>& outbox)
       : options_(options), log_(log), snapshot_(snapshot), outbox_(outbox) {}
@@ -38,7 +39,8 @@ class Followers {
   /// Adds and removes followers, so that they are the other nodes of the log's membership.
   void refresh(int64_t now_ms);
   void clear() { progress_.clear(); }
-  /// Forgets which entries `node` has, and probes it again. Does nothing if it is no follower.
+  /// Forgets which entries `node` has, and searches again for the last entry that matches the leader's log.
+  /// Does nothing if `node` is not a follower.
   void restart(NodeId node, const LeaderState& leader);
 
   /// Sends new entries and the commit index, as far as flow control allows.
@@ -52,7 +54,7 @@ class Followers {
   bool on_append_reply(const Message& m, const AppendReply& reply, const LeaderState& leader);
   void on_snapshot_reply(const Message& m, const SnapshotReply& reply, const LeaderState& leader);
 
-  /// The last entry that `node` is known to hold durably; nullopt if it is no follower.
+  /// The last entry that `node` is known to hold durably; nullopt if `node` is not a follower.
   std::optional<LogIndex> match_of(NodeId node) const;
   /// The last entry that a majority of the voters holds durably. `own`: the leader's last durable entry.
   LogIndex majority_match(LogIndex own) const;

@@ -87,8 +87,8 @@ class Raft {
   /// Reports that everything up to `ticket` is durable.
   void persisted(uint64_t ticket, Now now);
   /// The metadata for a snapshot of the state after entry `index`, which take_output() must have returned as
-  /// committed. Returns nullopt if a newer snapshot has been installed or taken meanwhile: then this one is
-  /// not needed.
+  /// committed. Returns nullopt if a newer snapshot has been installed or taken meanwhile: a snapshot at
+  /// `index` is then not needed.
   std::optional<SnapshotMeta> snapshot_meta(LogIndex index) const;
   /// Reports that `snapshot` is durable: entries that it covers may be dropped, and it may be sent to
   /// followers.

@@ -20,7 +20,7 @@ class WriteTracker {
   /// `durable`: the last index of the stored log.
   explicit WriteTracker(LogIndex durable) : durable_(durable) {}
 
-  // Changes. Report each one after it was made in memory.
+  // Call the matching function after each change to the hard state or the log in memory.
   void hard_state_changed();
   void appended(LogIndex index);
   void truncated(LogIndex from);

@@ -61,7 +61,7 @@ class BatchView {
   int32_t last_sequence() const;
   int32_t record_count() const { return at<int32_t>(57); }
 
-  /// The codec bits as they are. Kafka has no codec 5 to 7.
+  /// The three codec bits of the attributes, not validated: the values 5 to 7 name no codec.
   uint8_t codec_bits() const { return static_cast<uint8_t>(attributes() & 7); }
   Codec codec() const { return static_cast<Codec>(codec_bits()); }
   TimestampType timestamp_type() const { return static_cast<TimestampType>((attributes() >> 3) & 1); }

@@ -12,7 +12,7 @@ class BatchIterator {
  public:
   explicit BatchIterator(ByteView range) : range_(range) {}
 
-  /// The next whole batch; nullopt at the end of the range or before a torn tail. Errors: as
+  /// The next whole batch; nullopt at the end of the range or before an incomplete last batch. Errors: as
   /// BatchView::parse(); the iterator then stays at the refused batch. The CRC is not checked.
   Result<std::optional<BatchView>> next();
 

@@ -35,7 +35,8 @@ struct BatchHeader {
 /// Writes the header with length and CRC into the first 61 bytes of `batch`. The records must be in place.
 void seal_batch(MutableByteView batch, const BatchHeader& header);
 
-/// One sealed batch from `header` and `records`, which must be compressed as header.codec says.
+/// Builds a complete batch, with length and CRC, from `header` and `records`, which must be compressed as
+/// header.codec says.
 Bytes assemble_batch(const BatchHeader& header, ByteView records);
 
 struct BatchOptions {
@@ -49,13 +50,14 @@ struct BatchOptions {
   bool transactional = false;
   bool control = false;
   TimestampType timestamp_type = TimestampType::create_time;
-  /// Base timestamp; the first record's if absent.
+  /// If absent, the base timestamp is the timestamp of the first record.
   std::optional<int64_t> base_timestamp = std::nullopt;
   /// Sets the delete horizon, which takes the place of the base timestamp.
   std::optional<int64_t> delete_horizon_ms = std::nullopt;
-  /// Max timestamp; the largest of the records if absent.
+  /// If absent, the max timestamp is the greatest timestamp of the records.
   std::optional<int64_t> max_timestamp = std::nullopt;
-  /// Last offset delta; the last record's if absent. Compaction keeps it even if that record is gone.
+  /// If absent, the offset delta of the last record is used. Compaction passes the original batch's value,
+  /// even if the last record was removed.
   std::optional<int32_t> last_offset_delta = std::nullopt;
 };
 
@@ -77,8 +79,9 @@ class BatchBuilder {
   static size_t record_size_max(const OptionalBytes& key, const OptionalBytes& value,
                                 std::span<const Header> headers = {});
 
-  /// Returns the sealed batch. The builder is then empty and can be used again. The codec in the options must
-  /// be none (asserted). A batch without records needs last_offset_delta in the options (asserted).
+  /// Returns the complete batch, with length and CRC. The builder is then empty and can be used again. The
+  /// codec in the options must be none (asserted). A batch without records needs last_offset_delta in the
+  /// options (asserted).
   Bytes build();
   /// Like build(), but compresses as the options say. Errors: those of Codecs::compress().
   Result<Bytes> build(Codecs& codecs);

@@ -58,9 +58,9 @@ struct FetchAnswer {
 struct Step {
   /// Call Log::truncate_to. The removed records were never committed, unless lost_committed is set.
   std::optional<Offset> truncate_to;
-  /// Call Log::truncate_fully_and_start_at. Before that, the caller records log start, recovery point and
-  /// durable end as this offset. Otherwise, after a crash in between, the recorded offsets would claim
-  /// records that the log no longer has.
+  /// Call Log::truncate_fully_and_start_at. Before that, the caller stores this offset on disk as the log
+  /// start, the recovery point and the durable end (the end of the synced records). Otherwise, after a crash
+  /// in between, the recorded offsets would claim records that the log no longer has.
   std::optional<Offset> reset_to;
   /// Append the answer's records, after reset_to if that is set.
   bool append = false;

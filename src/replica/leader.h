@@ -8,10 +8,10 @@
 // until the controller has answered. While the confirmed ISR has fewer members than the effective
 // min.insync.replicas, the high watermark does not advance (KIP-966).
 //
-// A proposal (an ISR change sent to the controller) may have been applied although no answer arrived. So it
-// is dropped only after an answer that means "not applied". An answer, or metadata with a later partition
-// epoch, can confirm it. Otherwise it is sent again. The caller must send the proposals of one leader epoch
-// in order.
+// A proposal (an ISR change sent to the controller) may have been applied although no answer arrived. So the
+// leader keeps the proposal until an answer rejects it, or until an answer or metadata with a later partition
+// epoch confirms it. Until then the proposal is sent again. The caller must send the proposals of one leader
+// epoch in order.
 #pragma once
 
 #include <cstdint>
@@ -63,7 +63,7 @@ struct FollowerFetch {
   Offset fetch_offset{0};                     // the follower's log end offset
   Offset durable_end{0};
   LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;  // of its last record; none: an empty log
-  Offset log_start{0};                              // DeleteRecords waits until it has advanced
+  Offset log_start{0};                              // the follower's log start; DeleteRecords waits for it
 };
 
 struct FetchOutcome {

@@ -21,9 +21,10 @@ struct ReadCandidate {
   int64_t behind_ms = 0;  // time since it was last caught up
 };
 
-/// A follower in the consumer's rack whose log contains `fetch_offset`. Of several, the one with the greatest
-/// log end offset, then the one that was caught up last, then the one with the smallest id. nullopt means
-/// that the consumer reads from the leader (no rack given, the leader is in that rack, or no follower fits).
+/// A follower in the consumer's rack whose log contains `fetch_offset`. If several followers fit, the
+/// greatest log end offset wins; ties go to the most recently caught-up follower, then to the smallest id.
+/// nullopt means that the consumer reads from the leader (no rack given, the leader is in that rack, or no
+/// follower fits).
 std::optional<BrokerId> preferred_read_replica(std::string_view client_rack, BrokerId leader,
                                                Offset fetch_offset,
                                                const std::vector<ReadCandidate>& replicas);

@@ -1,6 +1,6 @@
 // The configuration of one node: defaults < properties file < environment < command line, checked against the
-// option table of meta. Works on text alone; only the two functions at the end read the file system or the
-// environment.
+// option table of meta. The configuration is built from strings passed in; only the two functions at the end
+// read the file system or the environment.
 //
 // Environment: KAFKA_LOG_DIRS sets log.dirs; MILLRACE_LOG_DIRS sets it too and overrides KAFKA_LOG_DIRS. One
 // underscore stands for a dot, two for an underscore, three for a dash, as in Kafka's own container image.
@@ -23,7 +23,7 @@
 
 namespace millrace::server {
 
-/// In ascending priority.
+/// Where a value comes from. A later source overrides an earlier one.
 enum class ConfigSource : uint8_t { default_value, file, environment, command_line };
 /// "default", "file", "environment", "command line".
 std::string_view config_source_name(ConfigSource source);
@@ -88,9 +88,9 @@ class ServerConfig {
 
   /// The key's own value, ignoring its synonyms. `key` must be in meta::broker_options().
   const ConfigValue& value(std::string_view key) const;
-  /// The key's value if it was set, else the value of its first synonym that was set, else a default: the
-  /// key's own, or that of its first synonym that has one. A synonym's value is not converted to the key's
-  /// unit.
+  /// Returns the first of these that exists: the value set for the key, a value set for a synonym, the key's
+  /// default, a synonym's default. Synonyms are tried in order. A synonym's value is not converted to the
+  /// key's unit.
   const ConfigValue& effective(std::string_view key) const;
   /// The effective value, converted. The key must have a value. Conversion cannot fail: load_config() has
   /// checked it.

@@ -64,8 +64,8 @@ class EmbeddedCluster {
   EmbeddedCluster(const EmbeddedCluster&) = delete;
   EmbeddedCluster& operator=(const EmbeddedCluster&) = delete;
 
-  /// Checks the options, creates the directory and chooses the ports. Call it at most once, before open();
-  /// open() calls it otherwise.
+  /// Checks the options, creates the directory and chooses the ports. Optional: open() does this if prepare()
+  /// was not called. Call it at most once, before open().
   Status prepare();
   /// Starts every broker; call it once. Blocks until all of them serve, one fails, or `give_up` (called
   /// often) returns true. Errors: those of Node::start, invalid_argument, timed_out, cancelled. After an
@@ -90,8 +90,9 @@ class EmbeddedCluster {
   Status isolate(int broker, bool clients);
   Status heal(int broker);
 
-  /// Waits until every broker that runs and is not isolated sees all the others as live, every partition has
-  /// one of them as its leader, and all their replicas are in sync. Error: timed_out, saying what is missing.
+  /// Waits until the cluster is ready. Only running brokers that are not isolated count. Ready means that
+  /// these brokers see each other as live, lead all partitions, and have all their replicas in sync. Error:
+  /// timed_out, saying what is missing.
   Status wait_until_ready(std::chrono::milliseconds timeout);
 
   int brokers() const { return static_cast<int>(slots_.size()); }

@@ -1,6 +1,6 @@
-// One running node: creates the objects from the configuration, starts and stops them. The only place where
-// `broker` and `net` meet. One process may hold several nodes. What it has in common with a simulated node is
-// in broker/broker_server.h.
+// One running node: creates the objects from the configuration, starts and stops them. This is the only class
+// that connects the modules `broker` and `net`. One process may hold several nodes. The code that real and
+// simulated nodes share is in broker/broker_server.h.
 #pragma once
 
 #include <atomic>

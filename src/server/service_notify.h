@@ -6,7 +6,7 @@
 
 namespace millrace::server {
 
-/// E.g. "READY=1", "STOPPING=1"; lines separated by newlines.
+/// Sends `state`: one or more lines such as "READY=1" or "STOPPING=1".
 void notify_service(std::string_view state);
 
 }  // namespace millrace::server

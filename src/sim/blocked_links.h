@@ -1,4 +1,5 @@
-// The network links that faults have blocked. If several faults block a link, it opens when the last ends.
+// The network links that faults have blocked. If several faults block a link, the link opens when the last
+// fault ends.
 #pragma once
 
 #include <cstddef>

@@ -44,7 +44,7 @@ class Connection final : public std::enable_shared_from_this<Connection> {
     bool paused = false;
     bool closing = false;      // the owner called close(); the end closes when everything is sent
     bool fin_arrived = false;  // the other end sends nothing more
-    bool peer_closed = false;  // ... and all bytes before that were read
+    bool peer_closed = false;  // the FIN has arrived and all bytes before it were read
     bool offer_posted = false;
     bool again = false;  // also show the unconsumed bytes to the handler again
     bool flush_posted = false;

@@ -42,7 +42,7 @@ namespace millrace::sim {
 struct DiskBugs {
   bool skip_directory_sync = false;   // sync_directory does nothing
   bool skip_file_sync = false;        // fdatasync does nothing
-  bool skip_small_file_sync = false;  // ... for files that are replaced as a whole (*.tmp)
+  bool skip_small_file_sync = false;  // fdatasync does nothing for *.tmp files
   bool sync_before_write = false;     // the completion runs before the work
   bool swallow_sync_error = false;    // a failed fdatasync reports success
   bool skip_truncate = false;         // truncating a .log file does nothing: a failed write stays
@@ -54,7 +54,7 @@ struct DiskBugs {
   bool flip_on_write = false;         // one write in two hundred stores a wrong bit
   bool cold_unverified = false;       // every page counts as being in the page cache
   bool forget_caps = false;           // the commit file does not record truncations (frames of kind 2)
-  bool forget_starts = false;         // ... nor log starts (frames of kind 3)
+  bool forget_starts = false;         // the commit file does not record log starts (frames of kind 3)
   bool keep_old_epochs = false;       // leader-epoch-checkpoint is never replaced
   bool keep_old_checkpoints = false;  // the checkpoints of log starts and ends are never replaced
 };

@@ -1,5 +1,5 @@
 // The bytes of one file on a simulated disk: in the page cache, on the medium, and the changes that are not
-// synced yet. disk.h describes what a power cut leaves of them. Positions and sizes are in bytes.
+// synced yet. disk.h describes which unsynced changes survive a power cut. Positions and sizes are in bytes.
 #pragma once
 
 #include <cstdint>

@@ -76,7 +76,7 @@ class SimNetwork {
  private:
   friend class SimHost;
   friend class Connection;
-  /// The ends of a connection are 0, which connected, and 1, which accepted.
+  /// End 0 of a connection is the side that connected; end 1 is the side that accepted.
   struct Packet {
     std::shared_ptr<Connection> connection;
     size_t to = 0;

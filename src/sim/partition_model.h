@@ -20,7 +20,7 @@ struct ModelRecord {
   int64_t timestamp = 0;
   int32_t key = -1;  // -1: none (markers)
   bool tombstone = false;
-  bool gone = false;      // removed by compaction, according to the last survey ...
+  bool gone = false;      // removed by compaction, according to the last survey
   bool was_gone = false;  // as `gone`, according to the survey before the last
 };
 
@@ -73,8 +73,8 @@ class PartitionModel {
   void promise(int64_t end) { promised = std::max(promised, end); }
   /// Everything is synced: batches that were cut cannot come back.
   void settled() { maybe_.clear(); }
-  /// Recovery found the log to be [start, end). Until that is synced, a power cut may bring missing batches
-  /// back.
+  /// Recovery found the log to be [start, end). Until the recovered log is synced, a power cut may bring
+  /// missing batches back.
   void recovered(int64_t start, int64_t end);
   /// A follower truncated its log to `end`, as its leader's answer required. The removed records were never
   /// promised by the leader.
@@ -111,8 +111,8 @@ class PartitionModel {
   /// The expected result of appending this batch of an idempotent producer. `original`: the batch that it
   /// repeats, or nullptr.
   Expect expect(const ModelBatch& batch, const ModelBatch** original) const;
-  /// If the marker of the producer's open transaction was written and then lost: whether it was a commit.
-  /// Otherwise nullopt.
+  /// Looks for a marker of the producer's open transaction that was written and then lost. Returns true for a
+  /// commit marker, false for an abort marker, and nullopt if there is none.
   std::optional<bool> decided_before(int64_t producer) const;
   /// The last stable offset. A result below the log start means that a transaction's beginning was deleted;
   /// the partition may have forgotten that transaction. With `decided`, a transaction counts as ended once

@@ -25,8 +25,8 @@ std::string forgotten_entry(const std::vector<QuorumVoter>& nodes);
 /// string.
 std::string incomplete_candidate(const std::vector<QuorumVoter>& nodes, LogIndex newest, Term term);
 
-/// Remembers the leader of each term and which voters cannot have voted for it. A voter remembers its vote
-/// for as long as it is in that term.
+/// Checks that a majority can have voted for the leader of each term. A voter is ruled out if it is still in
+/// an earlier term, or is in the same term without a vote for that leader.
 class VoteMemory {
  public:
   /// Returns what is wrong so far; empty: nothing.

@@ -1,8 +1,8 @@
 // Rare states of a cluster, in which bugs tend to show, and how often a run reached each. A run of many
 // minutes fails if it never reaches one of them, because that state was then not tested.
 //
-// They are detected in the log lines of the nodes (node_lines.h), in the state of the nodes (state_watch.h),
-// by the clients, and by the fault injector (nemesis.h).
+// The states are detected in the log lines of the nodes (node_lines.h), in the state of the nodes
+// (state_watch.h), by the clients, and by the fault injector (nemesis.h).
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,6 @@
-// The simulated administrator: creates the topics that are checked, then does what administrators do: creates
-// and deletes other topics, adds partitions, changes settings, moves replicas, elects leaders.
+// The simulated administrator: creates the topics whose records the simulation checks, then does what
+// administrators do: creates and deletes other topics, adds partitions, changes settings, moves replicas,
+// elects leaders.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,6 @@
 // The simulated operator of the cluster. It removes voters from the metadata quorum and adds them again,
-// replaces the vote of a node whose disk was lost (as `millrace cluster replace` does: first removes the lost
-// directory, then adds the new one), and drains brokers (as `millrace cluster drain` does).
+// replaces a voter whose disk was lost (as `millrace cluster replace` does: first removes the lost directory,
+// then adds the new one), and drains brokers (as `millrace cluster drain` does).
 #pragma once
 
 #include "sim/client_process.h"

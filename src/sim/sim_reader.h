@@ -1,5 +1,5 @@
-// A simulated consumer without a group: reads every checked partition from its beginning, one fetch at a
-// time, with or without fetch sessions (KIP-227), and records what it receives.
+// A simulated consumer without a group: reads every partition that the simulation checks, from its beginning,
+// one fetch at a time, with or without fetch sessions (KIP-227), and records what it receives.
 #pragma once
 
 #include <optional>

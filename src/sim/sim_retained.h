@@ -1,5 +1,5 @@
-// A simulated client of a topic with a retention, which only this client uses. It writes records of different
-// ages, looks records up by time, and compares the results with the records that were acknowledged.
+// A simulated client that tests retention on a topic of its own. The client writes records of different ages,
+// looks records up by time, and compares the results with the records that were acknowledged.
 //
 // A record may be deleted only if it is older than retention.ms, or if at least retention.bytes remain after
 // it. A look-up by time must not skip a record that exists.

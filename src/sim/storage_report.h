@@ -43,7 +43,7 @@ class StorageReport {
   void count_operation() { ++out_.operations; }
   void count_crash() { ++out_.crashes; }
   uint64_t operations() const { return out_.operations; }
-  /// Lines written to it become part of the narration.
+  /// Lines written to this Trace become part of the narration.
   const Trace& trace() const { return trace_; }
   /// Called once, at the end of the run.
   StorageSimOutcome finish() {

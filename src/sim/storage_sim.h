@@ -1,6 +1,6 @@
 // The storage simulation: real partitions, opened by the broker's own PartitionHost, on a simulated disk,
-// under a random workload with crashes and faults. A model checks them after every step. One seed gives one
-// run in one thread; the same seed gives the same run.
+// under a random workload with crashes and faults. The partitions are compared with a model after every step.
+// One seed gives one run in one thread; the same seed gives the same run.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,7 @@ struct StorageBugs {
   bool forget_tombstones = false;        // compaction uses 0 for delete.retention.ms
   bool count_from_writing = false;       // delete.retention.ms counts from the tombstone's write
   bool halve_retention_ms = false;       // records are deleted at half of retention.ms
-  bool halve_retention_bytes = false;    // ... at half of retention.bytes
+  bool halve_retention_bytes = false;    // records are deleted at half of retention.bytes
 };
 /// Turns on the bug with this name; false: no such name.
 bool plant(StorageBugs& bugs, std::string_view name);

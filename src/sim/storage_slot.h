@@ -48,7 +48,8 @@ struct Slot {
   std::vector<Producer> producers;
   bool failed = false;      // its data directory has failed
   bool cut_unseen = false;  // power was cut, and the partition has not been opened since
-  // The log was recovered on a full disk, so torn index files may remain. It rebuilds them when needed.
+  // The log was recovered on a full disk, so half-written index files may remain. The log rebuilds them when
+  // needed.
   bool torn_indexes = false;
   int64_t high_watermark = 0;
   bool follows = false;

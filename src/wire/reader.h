@@ -50,9 +50,9 @@ class Reader {
   /// The next `n` bytes, not copied; empty if there are fewer.
   ByteView read_view(size_t n);
 
-  // These values begin with a length: i16 for strings, i32 for bytes, records and arrays; -1 means null. If
-  // `flexible`, it is an unsigned varint of length + 1, and 0 means null. Null in a non-nullable field is an
-  // error.
+  // Strings, bytes, records and arrays begin with a length: i16 for strings, i32 for bytes, records and
+  // arrays; -1 means null. If `flexible`, the length is an unsigned varint of length + 1, and 0 means null.
+  // Null in a non-nullable field is an error.
   std::string read_string(bool flexible);
   std::optional<std::string> read_nullable_string(bool flexible);
   Bytes read_bytes(bool flexible);

@@ -1,6 +1,6 @@
 // A field of type `records`. When decoded, it is a view into the received frame, writable because the broker
-// sets the base offset and leader epoch in place. To be encoded, it is a payload of slices and file ranges,
-// which are not copied.
+// sets the base offset and leader epoch in place. For encoding, the field holds a payload of slices and file
+// ranges, which are not copied.
 #pragma once
 
 #include <utility>

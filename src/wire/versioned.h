@@ -1,5 +1,5 @@
-// Stored records begin with an i16. In a value it is the version of the layout. In a coordinator's key it is
-// the record type (kRecordType); keys always use layout version 0.
+// Stored records begin with an i16. In a record's value, that number is the version of the layout. In a
+// coordinator's key it is the record type (kRecordType); keys always use layout version 0.
 #pragma once
 
 #include <algorithm>

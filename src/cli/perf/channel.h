@@ -1,5 +1,5 @@
-// One connection of a load: a non-blocking socket that the run's epoll serves. Base class of both kinds of
-// connections (repeated calls, fetches).
+// One connection of the load generator: a non-blocking socket, watched with epoll. Base class of both kinds
+// of connections (repeated calls, fetches).
 #pragma once
 
 #include <cstdint>
@@ -14,7 +14,7 @@
 
 namespace millrace::cli::perf {
 
-/// The results of either the calls or the fetches of a load, since the measurement began.
+/// The totals of all connections of one kind (calls or fetches) since the measurement began.
 struct Tally {
   uint64_t requests = 0;  // requests that were answered
   uint64_t records = 0;

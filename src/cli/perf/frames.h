@@ -1,6 +1,6 @@
-// Request frames of a load: encoded once, then patched before every send. They are encoded by hand, not by
-// the generated codec, because the positions of the fields that change (correlation id, partition, batch)
-// must be known.
+// The request frames that the load generator sends: encoded once, then patched before every send. They are
+// encoded by hand, not by the generated codec, because the positions of the fields that change (correlation
+// id, partition, batch) must be known.
 //
 // Frame: size i32 | api key i16 | version i16 | correlation id i32 | client id string | tags | body.
 #pragma once

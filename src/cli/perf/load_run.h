@@ -1,5 +1,5 @@
-// One measurement: channels served by one epoll on the caller's thread, with a warm-up, a measured window and
-// an orderly end.
+// One run of the load generator: connections ("channels") served by one epoll on the caller's thread, with a
+// warm-up, a measured window and an orderly end.
 //
 // Open loop: request i is due at start + i / rate, whatever the broker does. Requests go to the channels in
 // turn. Latency counts from the due time, so a stall of the broker adds to the latency of every request that
@@ -22,7 +22,7 @@ struct LoadOptions {
   /// If not 0, the run has no warm-up and ends after this many answered calls (or fetches, if the load only
   /// fetches). If 0, the run ends after `seconds`.
   uint64_t requests_max = 0;
-  /// Ends when the fetches have read everything.
+  /// If true, the run ends when the fetches have read everything.
   bool until_ends = false;
   double rate = 0;    // requests per second; 0: closed loop
   bool spin = false;  // never sleep, so that latencies exclude the generator's wake-up time

@@ -1,4 +1,5 @@
-// Prepares a run from the user's options: the topic, its leaders, protocol versions and connections.
+// Prepares a run of the load generator from the user's options: the topic, its leaders, protocol versions and
+// connections.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// The result of a load, as a table in text or as JSON.
+// The result of a load test, as a table in text or as JSON.
 #pragma once
 
 #include <string>
