@@ -397,7 +397,7 @@ def rows():
         for size in (1, 50):
             add(f"C1/{fetchers}x{size}M", f"cached log from the beginning, {fetchers} connections, fetches of {size} MiB", [MB, CPU_GB], catch_up,
                 ["--fetchers", fetchers, "--max-bytes", size << 20, "--partition-max-bytes", size << 20], "CPU <= 1/2, rate >= 1.3x")
-    add("C2", "a log out of the cache read from the beginning beside a producer and a consumer at the end",
+    add("C2", "an uncached log is read from the beginning while a producer and a tailing consumer run",
         [MB, CPU_GB, ("tail_p99_us", "the other consumer's p99 us", False)], cold_catch_up, rate=2000)
     for members, partitions in ((10, 100), (50, 900)):
         add(f"G1/{members}", f"a group of {members} forms over {partitions} partitions; one more joins",
@@ -412,7 +412,7 @@ def rows():
         add(f"M2/{n}", f"{n:,} idle connections", [("bytes_per_connection", "bytes each", False), ("open_per_s", "opened/s", True)], connections, [],
             "", "own", connections=n)
     for n in (1, 1000):
-        add(f"S1/{n}", f"start with {n} partitions: exec to the first record taken", [("clean_start_s", "start s", False),
+        add(f"S1/{n}", f"start with {n} partitions: time to first accepted record", [("clean_start_s", "start s", False),
             ("killed_start_s", "start after kill s", False), ("idle_rss_mb", "idle MB", False), ("idle_cores", "idle cores", False)], starts, [],
             "<= 1/20", "own", partitions=n)
     add("F1", "three brokers, 3 replicas: kill -9 of a leader under an idempotent producer", [("p50_s", "gap p50 s", False),
