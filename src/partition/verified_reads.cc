@@ -20,6 +20,14 @@ Offset visible_end(Isolation isolation, const Offsets& offsets) {
   return offsets.last_stable;
 }
 
+// A replica also needs the batches without records: they carry the last sequence numbers of producers.
+Result<log::ReadResult> read_for(Isolation isolation, log::Log& log, Offset from, size_t bytes_max,
+                                 Offset bound, bool at_least_one, log::ReadMode mode) {
+  return isolation == Isolation::replica
+             ? log.reader().read(from, bytes_max, bound, at_least_one, mode)
+             : log.reader().read_records(from, bytes_max, bound, at_least_one, mode);
+}
+
 }  // namespace
 
 // Reads records below the visible end. The result is empty if there are none.
@@ -48,7 +56,7 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
     return at_rest;
   }
   log_.mark_used();
-  Result<log::ReadResult> read = log_->reader().read_records(from, bytes_max, bound, at_least_one, mode);
+  Result<log::ReadResult> read = read_for(isolation, *log_, from, bytes_max, bound, at_least_one, mode);
   if (!read.ok() && read.code() == ErrorCode::corrupt) return damaged_locked(read.error().message);
   return read;
 }
@@ -125,7 +133,8 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
   }
   if (copy) {
     Status found = [&]() -> Status {
-      TRY_ASSIGN(read, copy->reader().read_records(from, bytes_max, bound, at_least_one));
+      TRY_ASSIGN(read,
+                 read_for(isolation, *copy, from, bytes_max, bound, at_least_one, log::ReadMode::may_block));
       if (!committed || read.empty()) return {};
       TRY_ASSIGN(aborted, copy->reader().aborted_transactions(read.base_offset, read.next_offset));
       return {};

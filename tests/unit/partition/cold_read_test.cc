@@ -39,6 +39,26 @@ struct ColdRig : Rig {
   std::string log_file() const { return kLogDirectory + "/00000000000000000000.log"; }
 };
 
+TEST_CASE("a replica gets the batches that compaction has emptied, a consumer does not") {
+  Rig r;
+  r.open();
+  record::BatchOptions options;
+  options.leader_epoch = LeaderEpoch(1);
+  options.last_offset_delta = 0;
+  const Bytes emptied = record::BatchBuilder(options).build();
+  ReplicaAnswer answer;
+  answer.records = emptied;
+  r.follow_with(answer);
+  r.run_all();
+  REQUIRE(r.partition->lead({LeaderEpoch(7), {BrokerId(1)}, 1}).ok());
+  REQUIRE(r.append().base_offset == Offset(1));
+  r.run_all();
+  CHECK(r.fetch(Offset(0)) == std::vector<int64_t>{1});
+  const Result<Fetched> copied = r.partition->fetch(Offset(0), 1 << 20, true, Isolation::replica, {}, r.seen);
+  REQUIRE(copied.ok());
+  CHECK(copied->bytes == emptied.size() + batch().size());
+}
+
 TEST_CASE("cold data is not read by fetch, and is by fetch_cold", "[cold]") {
   ColdRig r;
   r.lead();
