@@ -99,7 +99,8 @@ Step Follower::on_diverging(const FetchAnswer& answer, const log::EpochCache& ep
   if (target >= end) return back_off({}, ErrorCode::corrupt_message, now);
   Step step;
   step.lost_committed = target < high_watermark_;
-  if (target <= local_.log_start) {
+  // The leader cannot tell whether the logs also differ below its log start, so none of those records is kept.
+  if (target <= std::max(local_.log_start, answer.log_start)) {
     step.reset_to = target;
   } else {
     step.truncate_to = target;
@@ -133,11 +134,10 @@ Step Follower::on_records(const FetchAnswer& answer, Now now) {
   Offset end = local_.ends.log_end;
   if (answer.records) {
     const FetchedRange& r = *answer.records;
-    // This log is empty and its start lies within a batch, because it was taken over from the leader's log
-    // start. The leader sends whole batches, so the log restarts at the batch's base offset, and the log
-    // start advances to the leader's again. The records are appended at once: a later fetch from the base
-    // offset, which is below the leader's log start, would be refused.
-    if (local_.log_start == end && r.base_offset < end && r.next_offset > end) {
+    // This log ends at the leader's log start, which lies within a batch. The leader sends whole batches, so
+    // the log restarts at the batch's base offset, and the log start advances to the leader's again. The
+    // records are appended at once: a later fetch from the base offset would be refused.
+    if ((local_.log_start == end || answer.log_start == end) && r.base_offset < end && r.next_offset > end) {
       if (r.last_epoch < r.first_epoch || r.last_epoch > epoch_)
         return back_off(step, ErrorCode::corrupt_message, now);
       step.reset_to = r.base_offset;

@@ -273,7 +273,8 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
   const int64_t shared = !given.empty()     ? given.front().base  // an empty log that begins inside a batch
                          : answer.diverging ? std::min(slot.leader.parts_at, before)
                                             : answer.log_start.v;
-  const bool restarts = shared <= model.log_start || shared > before || !given.empty();
+  const bool restarts =
+      shared <= std::max(model.log_start, answer.log_start.v) || shared > before || !given.empty();
   model.promised = std::min(model.promised, shared);
   slot.cutting_to = restarts ? 0 : shared;
   slot.committed = std::min(slot.committed, shared);

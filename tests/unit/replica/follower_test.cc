@@ -59,6 +59,21 @@ TEST_CASE("records are appended and the high watermark is the smaller of the lea
   CHECK_FALSE(f.owes_durable_end());
 }
 
+TEST_CASE("records that may differ from those below the leader's log start are not kept") {
+  const bool longer = GENERATE(true, false);
+  Follower f = following(log_of(longer ? 78 : 70, 0), 8);
+  FetchAnswer a = answer_to(*f.next_fetch(kFollowerStart));
+  a.log_start = Offset(70);
+  if (longer) {
+    a.diverging = log::EpochEnd{LeaderEpoch(0), Offset(70)};
+  } else {
+    a.records = FetchedRange{Offset(67), Offset(75), LeaderEpoch(1), LeaderEpoch(1)};
+  }
+  const Step s = f.on_answer(a, epochs_of({{0, 0}}), kFollowerStart);
+  CHECK(s.problem == ErrorCode::none);
+  CHECK(s.reset_to == Offset(longer ? 70 : 67));
+}
+
 TEST_CASE("a repeated or late answer does nothing") {
   Follower f = following(log_of(10, 2), 3);
   FetchAnswer a = answer_to(*f.next_fetch(kFollowerStart));
