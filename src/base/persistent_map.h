@@ -27,7 +27,7 @@ class PersistentMap {
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
 
-  /// The value of `key`, or nullptr. Valid as long as this map or any copy with the entry exists.
+  /// The value of `key`, or nullptr. The pointer is valid until this map is changed or destroyed.
   template <class Q>
   const V* find(const Q& key) const {
     const Node* n = root_.get();

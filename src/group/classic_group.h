@@ -97,7 +97,7 @@ class ClassicGroup {
   std::optional<Parked> take_join(Member& member);
   size_t joins_parked() const { return joins_parked_; }
 
-  // Member ids that were assigned, but with which no client has joined yet (v4+).
+  // Member ids returned with MEMBER_ID_REQUIRED (JoinGroup v4+) that no client has used to join yet.
   std::map<std::string, int64_t>& pending() { return pending_; }
   const std::map<std::string, int64_t>& pending() const { return pending_; }
 

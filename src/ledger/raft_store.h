@@ -10,8 +10,8 @@
 //
 //   quorum-state                              term and vote, as text: "version: 1", "term: N", "vote: N"
 //                                             (-1: none) and "crc32c: N" of these lines; replaced atomically
-//   <index, 20 digits>-<term, 10>.checkpoint  a snapshot of the state: CRC-32C of what follows u32 | bytes of
-//                                             the label u32 | label (RaftSnapshotMeta) | state
+//   <index, 20 digits>-<term, 10>.checkpoint  a snapshot of the state: CRC-32C of the rest (u32) | length of
+//                                             the label (u32) | label (RaftSnapshotMeta) | state
 //   commit-file                               the durable end of the log, at most a second old: damage below
 //                                             it is an error, damage above it is a torn tail
 //

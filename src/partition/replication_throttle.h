@@ -45,7 +45,7 @@ class ReplicationThrottle {
 
  private:
   static constexpr int64_t kClosedMs = 1'000;
-  // The longest pause, however large the transfer was: a higher rate takes effect within this time.
+  // The longest pause after a transfer of any size. So a raised rate limit takes effect within this time.
   static constexpr int64_t kDebtMaxMs = 10'000;
 
   std::atomic<int64_t> rate_{kNoLimit};

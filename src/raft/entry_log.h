@@ -26,7 +26,7 @@ class EntryLog {
   /// Appends the next entry. Asserts that a membership entry can be decoded, so the caller must check first.
   void append(Entry entry);
   void truncate_from(LogIndex index);
-  /// Drops the entries up to `index`.
+  /// Drops the entries up to and including `index`.
   void compact_to(LogIndex index);
 
   /// The entries starting at `from` that fit in `bytes_max`. The first is returned even if it is larger.
