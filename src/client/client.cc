@@ -8,7 +8,9 @@ namespace millrace::client {
 namespace {
 
 constexpr int32_t kFirstBootstrapId = -2;
-constexpr int8_t kGroupKey = 0;  // FindCoordinator's key type
+// FindCoordinator's key types.
+constexpr int8_t kGroupKey = 0;
+constexpr int8_t kTransactionKey = 1;
 
 bool lost_connection(ErrorCode code) {
   return code == ErrorCode::closed || code == ErrorCode::timed_out || code == ErrorCode::io_error;
@@ -76,9 +78,10 @@ void Client::distrust(const Target& target, ErrorCode code) {
       if (is_retriable(code) || lost_connection(code)) view_.forget_topic(target.name);
       break;
     case Target::Kind::group_coordinator:
+    case Target::Kind::transaction_coordinator:
       if (code == ErrorCode::not_coordinator || code == ErrorCode::coordinator_not_available ||
           lost_connection(code)) {
-        coordinators_.erase(target.name);
+        coordinators_.erase({target.kind, target.name});
       }
       break;
     case Target::Kind::controller:
@@ -101,6 +104,7 @@ void Client::reach(const Target& target, int64_t deadline_ms, LinkDone done) {
     case Target::Kind::leader:
       return reach_leader(target, deadline_ms, std::move(done));
     case Target::Kind::group_coordinator:
+    case Target::Kind::transaction_coordinator:
       return reach_coordinator(target, deadline_ms, std::move(done));
     case Target::Kind::controller: {
       const auto go = [this, deadline_ms](LinkDone then) {
@@ -211,13 +215,13 @@ void Client::reach_leader(const Target& target, int64_t deadline_ms, LinkDone do
 }
 
 void Client::reach_coordinator(const Target& target, int64_t deadline_ms, LinkDone done) {
-  if (const auto known = coordinators_.find(target.name);
+  if (const auto known = coordinators_.find({target.kind, target.name});
       known != coordinators_.end() && view_.broker(known->second) != nullptr) {
     return reach_broker(known->second, target.purpose, deadline_ms, std::move(done));
   }
   wire::FindCoordinatorRequest request;
   request.key = target.name;
-  request.key_type = kGroupKey;
+  request.key_type = target.kind == Target::Kind::group_coordinator ? kGroupKey : kTransactionKey;
   request.coordinator_keys = {target.name};
   CallOptions options;
   options.timeout_ms = std::max<int64_t>(1, deadline_ms - now_ms());
@@ -233,8 +237,10 @@ void Client::reach_coordinator(const Target& target, int64_t deadline_ms, LinkDo
         if (!response.ok()) return done(std::move(response).error());
         const ErrorCode code = error_of(*response);
         if (code != ErrorCode::none) {
+          const std::string what =
+              target.kind == Target::Kind::group_coordinator ? "group " : "transactional id ";
           return done(
-              Error(code, "no coordinator for group " + target.name + ": " + std::string(error_name(code))));
+              Error(code, "no coordinator for " + what + target.name + ": " + std::string(error_name(code))));
         }
         BrokerInfo broker;
         int32_t port = 0;
@@ -251,7 +257,7 @@ void Client::reach_coordinator(const Target& target, int64_t deadline_ms, LinkDo
           return done(Error(ErrorCode::corrupt, "the broker names a coordinator without an address"));
         }
         broker.endpoint.port = static_cast<uint16_t>(port);
-        coordinators_[target.name] = broker.id;
+        coordinators_[{target.kind, target.name}] = broker.id;
         const int32_t id = broker.id;
         if (view_.broker(id) == nullptr) view_.add_broker(std::move(broker));
         reach_broker(id, target.purpose, deadline_ms, done);

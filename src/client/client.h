@@ -48,11 +48,11 @@ enum class Purpose : uint8_t { general, fetch, group };
 
 /// Where a request goes.
 struct Target {
-  enum class Kind : uint8_t { any, controller, broker, leader, group_coordinator };
+  enum class Kind : uint8_t { any, controller, broker, leader, group_coordinator, transaction_coordinator };
   Kind kind = Kind::any;
   Purpose purpose = Purpose::general;
   int32_t number = -1;  // broker id, or partition
-  std::string name;     // topic, or group
+  std::string name;     // topic, group, or transactional id
 
   static Target any() { return {}; }
   static Target controller() { return {Kind::controller, Purpose::general, -1, {}}; }
@@ -64,6 +64,9 @@ struct Target {
   }
   static Target coordinator(std::string group, Purpose purpose = Purpose::general) {
     return {Kind::group_coordinator, purpose, -1, std::move(group)};
+  }
+  static Target transaction_coordinator(std::string transactional_id) {
+    return {Kind::transaction_coordinator, Purpose::general, -1, std::move(transactional_id)};
   }
 };
 
@@ -235,7 +238,7 @@ class Client {
   const ClientOptions options_;
   ClusterView view_;
   std::map<LinkKey, std::shared_ptr<link::BrokerLink>> links_;  // bootstrap addresses have ids -2, -3, ...
-  std::map<std::string, int32_t> coordinators_;                 // by group
+  std::map<std::pair<Target::Kind, std::string>, int32_t> coordinators_;  // by group or transactional id
   bool ever_reached_ = false;
   std::shared_ptr<void> life_ = std::make_shared<char>();
 };
