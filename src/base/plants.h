@@ -82,6 +82,18 @@ enum class Plant : uint8_t {
   expire_offsets_early,      // offsets expire before the time that their commit specifies
   keep_deleted_offsets,      // OffsetDelete reports success but deletes nothing
   keep_offsets_of_group,     // DeleteGroups does not delete the group's offsets
+  // transactions
+  commit_after_abort,     // the commit of a transaction that was aborted is answered with success
+  forget_markers,         // a new coordinator completes prepared transactions without writing their markers
+  skip_verification,      // a transactional batch is appended although the coordinator has refused it
+  apply_aborted_offsets,  // the offsets of an aborted transaction are committed
+  // consumer groups (KIP-848)
+  assign_before_revoked,  // a member gets a partition that another member has not given up yet
+  commit_of_old_epoch,    // offset commits with any member epoch are accepted
+  // share groups
+  acknowledge_before_write,  // an acknowledgement is answered before the share coordinator has stored it
+  acquire_locked,            // a record is delivered while another member has its lock
+  archive_released,          // a released record is never delivered again
 };
 
 #ifdef MILLRACE_PLANTS
