@@ -18,6 +18,7 @@ namespace {
 
 constexpr size_t kReadWindow = 8192;
 constexpr size_t kInflatedMax = 128u << 20;
+constexpr size_t kComparedBatchesMax = 100'000;  // in a search for the greatest timestamp
 
 }  // namespace
 
@@ -217,6 +218,7 @@ Result<std::optional<TimestampOffset>> LogReader::find_record(Segment& segment, 
     const BatchHeader header = scanner.header();
     // Compaction leaves batches without records.
     if (header.record_count == 0 || header.max_timestamp < timestamp || header.last_offset() < from) continue;
+    if (exactly && header.is_control()) continue;
     TRY_ASSIGN(const ByteView bytes, scanner.bytes());
     TRY_ASSIGN(const record::BatchView view, record::BatchView::parse(bytes));
     TRY_ASSIGN(const record::OpenedBatch opened, record::OpenedBatch::open(view, codecs, kInflatedMax));
@@ -289,24 +291,53 @@ Result<std::optional<TimestampOffset>> LogReader::offset_of_max_timestamp(Offset
   }
   if (greatest < 0) return Found();
   TRY_ASSIGN(const Found found, find_record(segments_[where], greatest, true, segments_.log_start_offset()));
-  if (found) return found;
-  // The greatest timestamp belongs to a batch whose records compaction has removed. Search again among
-  // batches with records.
-  greatest = -1;
-  for (size_t i = first; i < segments_.size(); ++i) {
-    BatchScanner scanner(*segments_[i].file(), 0, segments_[i].size_bytes(), segments_.scratch(), 64 * 1024);
-    while (true) {
-      TRY_ASSIGN(const bool more, scanner.next());
-      if (!more || scanner.header().last_offset() >= upper_bound) break;
-      const BatchHeader& h = scanner.header();
-      if (h.record_count == 0 || h.base_offset < segments_.log_start_offset() || h.max_timestamp <= greatest)
-        continue;
-      greatest = h.max_timestamp;
-      where = i;
+  if (found && found->offset < upper_bound) return found;
+  // The greatest timestamp belongs to a marker, or to a batch whose records compaction has removed.
+  return scan_for_max_timestamp(upper_bound);
+}
+
+// Reads batch headers backwards, in ranges of growing length, until the time index shows that all earlier
+// batches are older than the best one. Usually that is the case after the last transaction.
+Result<std::optional<TimestampOffset>> LogReader::scan_for_max_timestamp(Offset upper_bound) {
+  TimestampOffset best;
+  TimestampOffset cut;
+  size_t compared = 0;
+  for (size_t i = segments_.size(); i-- > 0;) {
+    Segment& segment = segments_[i];
+    const Offset start = std::max(segment.base_offset(), segments_.log_start_offset());
+    Offset end = std::min(upper_bound, segment.next_offset());
+    for (int64_t length = 16; end > start && compared < kComparedBatchesMax; length *= 2) {
+      TRY_ASSIGN(const int64_t possible,
+                 segment.max_timestamp_below(end, segments_.scratch(), config_.index_interval_bytes));
+      if (possible < best.timestamp) break;
+      const Offset from = std::max(start, end - length);
+      bool would_block = false;
+      TRY_ASSIGN(const std::optional<Place> place,
+                 segments_.locate(i, from, ReadMode::may_block, would_block));
+      BatchScanner scanner(*segment.file(), place ? place->position : segment.size_bytes(),
+                           segment.size_bytes(), segments_.scratch(), kReadWindow);
+      for (;; ++compared) {
+        TRY_ASSIGN(const bool more, scanner.next());
+        if (!more || scanner.header().last_offset() >= end) break;
+        const BatchHeader& h = scanner.header();
+        if (h.is_control() || h.indexed_timestamp() < best.timestamp) continue;
+        // The timestamp of a partly deleted batch may be that of a deleted record.
+        if (h.base_offset < start) {
+          cut = {start, h.indexed_timestamp(), h.leader_epoch};
+        } else if (h.indexed_timestamp() > best.timestamp || h.base_offset < best.offset) {
+          best = {h.base_offset, h.max_timestamp, h.leader_epoch};
+        }
+      }
+      end = from;
     }
   }
-  if (greatest < 0) return Found();
-  return find_record(segments_[where], greatest, true, segments_.log_start_offset());
+  for (const TimestampOffset& batch : {cut, best}) {
+    if (batch.timestamp < std::max<int64_t>(best.timestamp, 0)) continue;
+    TRY_ASSIGN(const std::optional<TimestampOffset> found,
+               find_record(segments_[segments_.index_of(batch.offset)], batch.timestamp, true, batch.offset));
+    if (found && found->offset < upper_bound) return found;
+  }
+  return std::optional<TimestampOffset>();
 }
 
 }  // namespace millrace::log

@@ -67,7 +67,8 @@ class LogReader {
   /// if there is none.
   Result<std::optional<TimestampOffset>> offset_for_timestamp(int64_t timestamp, Offset upper_bound);
   /// The first record with the greatest timestamp below `upper_bound`; nullopt if there is no record, or none
-  /// with a timestamp.
+  /// with a timestamp. Transaction markers do not count. If markers hide the records' timestamps in the time
+  /// index, only about the last 100,000 batches are compared.
   Result<std::optional<TimestampOffset>> offset_of_max_timestamp(Offset upper_bound = Offset(INT64_MAX));
 
  private:
@@ -75,6 +76,7 @@ class LogReader {
                             bool at_least_one, ReadMode mode, bool& would_block);
   Result<std::optional<TimestampOffset>> find_record(Segment& segment, int64_t timestamp, bool exactly,
                                                      Offset from);
+  Result<std::optional<TimestampOffset>> scan_for_max_timestamp(Offset upper_bound);
 
   const LogDirectory& files_;
   const LogConfig& config_;

@@ -1,5 +1,6 @@
 // Reading: whole batches from the one that holds the offset, bounds, and lookups by time.
 #include "log_fixture.h"
+#include "record/control_batch.h"
 
 namespace millrace::log {
 namespace {
@@ -310,6 +311,36 @@ TEST_CASE("offset of the greatest timestamp") {
   CHECK((*f.log->reader().offset_of_max_timestamp())->offset == Offset(59));
   REQUIRE(f.log->retention().advance_log_start(Offset(60)).ok());
   CHECK_FALSE(f.log->reader().offset_of_max_timestamp()->has_value());
+}
+
+TEST_CASE("the greatest timestamp is that of a record, not of a marker") {
+  for (const int64_t commit_delay_ms : {1, 5, 100'000}) {
+    Fixture f;
+    f.config.segment_bytes = 3000;
+    f.config.index_interval_bytes = 200;
+    f.open();
+    const auto commit = [&](int64_t at) {
+      f.append(record::build_marker({ProducerId(7), ProducerEpoch(0), true, 1}, at + commit_delay_ms));
+    };
+    commit(kT0);
+    CHECK_FALSE(f.log->reader().offset_of_max_timestamp()->has_value());
+    TimestampOffset expected;
+    for (int b = 0; b < 60; ++b) {
+      BatchSpec spec;
+      spec.count = 2;
+      spec.timestamp = kT0 + b % 25 * 10;
+      if (spec.timestamp + 1 > expected.timestamp) expected = {Offset(3 * b + 2), spec.timestamp + 1};
+      f.append(spec);
+      commit(spec.timestamp);
+      const auto found = f.log->reader().offset_of_max_timestamp();
+      REQUIRE((found.ok() && found->has_value()));
+      CHECK((*found)->offset == expected.offset);
+      CHECK((*found)->timestamp == expected.timestamp);
+    }
+    CHECK((*f.log->reader().offset_of_max_timestamp(Offset(7)))->offset == Offset(5));
+    REQUIRE(f.log->retention().advance_log_start(expected.offset).ok());  // inside its batch
+    CHECK((*f.log->reader().offset_of_max_timestamp())->offset == expected.offset);
+  }
 }
 
 TEST_CASE("closed segments keep few indexes in memory") {
