@@ -13,15 +13,12 @@
 #include "wire/messages/delete_share_group_offsets.h"
 #include "wire/messages/describe_client_quotas.h"
 #include "wire/messages/describe_delegation_token.h"
-#include "wire/messages/describe_log_dirs.h"
 #include "wire/messages/describe_user_scram_credentials.h"
 #include "wire/messages/end_txn.h"
 #include "wire/messages/expire_delegation_token.h"
-#include "wire/messages/fetch.h"
 #include "wire/messages/get_telemetry_subscriptions.h"
 #include "wire/messages/init_producer_id.h"
 #include "wire/messages/list_transactions.h"
-#include "wire/messages/metadata.h"
 #include "wire/messages/push_telemetry.h"
 #include "wire/messages/renew_delegation_token.h"
 #include "wire/messages/sasl_authenticate.h"
@@ -113,10 +110,7 @@ constexpr auto kAnswers = std::to_array<Answer>({
     whole<wire::StreamsGroupHeartbeatRequest>(),
     whole<wire::UpdateRaftVoterRequest>(),
     // Served, but not in their latest versions.
-    whole<wire::DescribeLogDirsRequest>(),
-    whole<wire::FetchRequest>(),
     whole<wire::InitProducerIdRequest>(),
-    whole<wire::MetadataRequest>(),
 });
 
 }  // namespace

@@ -1,7 +1,9 @@
-// Fetch (1), versions 4-17.
+// Fetch (1), versions 4-18.
 //   4 isolation level | 5 log start offset | 7 sessions (KIP-227) | 9 leader epoch | 10 zstd
 //   11 rack, preferred replica (KIP-392) | 12 flexible, diverging epoch | 13 topic ids | 15 replica state
 //   16 node endpoints | 17 directory id; only in Millrace: durable end
+//   18 the high watermark that a replica knows (KIP-1166). The field is not read: the replica's session has
+//   the same information.
 //
 // A fetch that finds too few bytes waits and watches its partitions. When an append or a commit notifies it,
 // only that partition is looked at again.

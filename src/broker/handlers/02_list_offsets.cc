@@ -1,9 +1,12 @@
-// ListOffsets (2), versions 1-8.
+// ListOffsets (2), versions 1-11.
 //   2 isolation level | 4 leader epoch | 6 flexible | 7 timestamp -3 | 8 timestamp -4
+//   9 timestamp -5 (KIP-1005) | 10 timeout (KIP-1075) | 11 timestamp -6 (KIP-1023)
 // An answer that depends on the high watermark waits a moment, until that has reached the log end at the time
 // of the request: clients expect the answer to include records that were acknowledged with acks=1.
 //
 // A search by time reads the disk, so a request with such a search runs where blocking is allowed.
+// A search that has not begun within the request's timeout is answered with REQUEST_TIMED_OUT.
+#include <algorithm>
 #include <set>
 
 #include "broker/end_wait.h"
@@ -22,15 +25,18 @@ constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
 constexpr int64_t kMaxTimestamp = -3;
 constexpr int64_t kEarliestLocal = -4;
+constexpr int64_t kLatestTiered = -5;
+constexpr int64_t kEarliestPendingUpload = -6;
 constexpr int32_t kDebuggingReplica = -2;  // may see beyond the high watermark
-// How long the answer waits for the high watermark. The versions served do not carry the client's timeout;
-// some clients wait only a second or two.
+// The longest wait for the high watermark. Some applications wait only a second or two, whatever timeout
+// their client library puts into the request.
 constexpr int64_t kEndWaitMs = 1'000;
 
 struct ListJob {
   SharedCall call;
   ListRequest request;
   ListResponse response;
+  int64_t deadline_ms = kNoDeadline;                  // monotonic
   std::vector<std::vector<PartitionRef>> partitions;  // as in the request; null where there is none
   std::vector<std::vector<ErrorCode>> absences;       // the errors for those
 };
@@ -41,6 +47,10 @@ int16_t version_of_special(int64_t timestamp) {
       return 7;
     case kEarliestLocal:
       return 8;
+    case kLatestTiered:
+      return 9;
+    case kEarliestPendingUpload:
+      return 11;
     default:
       return 1;
   }
@@ -55,7 +65,7 @@ ListAnswer list_refused(int32_t index, ErrorCode code) {
 
 ListAnswer answer_one(const ListRequest& request, int16_t version, Now now,
                       const ListRequest::ListOffsetsPartition& asked, const PartitionRef& partition) {
-  if (asked.timestamp < kEarliestLocal || version < version_of_special(asked.timestamp)) {
+  if (asked.timestamp < kEarliestPendingUpload || version < version_of_special(asked.timestamp)) {
     return list_refused(asked.partition_index, ErrorCode::unsupported_version);
   }
   const partition::EpochCheck check{LeaderEpoch(asked.current_leader_epoch)};
@@ -67,6 +77,8 @@ ListAnswer answer_one(const ListRequest& request, int16_t version, Now now,
 
   ListAnswer a;
   a.partition_index = asked.partition_index;
+  // Without tiered storage these offsets do not exist: the answer is -1.
+  if (asked.timestamp == kLatestTiered || asked.timestamp == kEarliestPendingUpload) return a;
   // Older clients do not know OFFSET_NOT_AVAILABLE.
   const ErrorCode end_unknown =
       version >= 5 ? ErrorCode::offset_not_available : ErrorCode::leader_not_available;
@@ -118,6 +130,8 @@ void run_list(ListJob& job) {
         out.partitions.push_back(list_refused(p.partition_index, ErrorCode::invalid_request));
       } else if (!job.partitions[t][i]) {
         out.partitions.push_back(list_refused(p.partition_index, job.absences[t][i]));
+      } else if (reads_disk(p.timestamp) && job.call->now().mono_ms > job.deadline_ms) {
+        out.partitions.push_back(list_refused(p.partition_index, ErrorCode::request_timed_out));
       } else {
         out.partitions.push_back(answer_one(job.request, version, job.call->now(), p, job.partitions[t][i]));
       }
@@ -157,10 +171,17 @@ void handle(Call call, ListRequest& request) {
       if (found != nullptr && from_mark) ends.push_back(*found);
     }
   }
+  const int64_t now_ms = call.now().mono_ms;
+  int64_t wait_ms = kEndWaitMs;
+  if (request.timeout_ms > 0) {
+    job->deadline_ms = now_ms + request.timeout_ms;
+    wait_ms = std::min<int64_t>(wait_ms, request.timeout_ms / 2);  // leaves time for the search and the reply
+  }
   job->request = std::move(request);
   job->call = share(std::move(call));
-  const int64_t deadline_ms = job->call->now().mono_ms + kEndWaitMs;
-  std::make_shared<EndWait>(job->call, deadline_ms, [job, disk] { answer_list(job, disk); })->start(ends);
+  std::make_shared<EndWait>(job->call, now_ms + wait_ms, [job, disk] {
+    answer_list(job, disk);
+  })->start(ends);
 }
 
 }  // namespace millrace::broker

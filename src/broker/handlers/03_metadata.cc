@@ -1,8 +1,8 @@
-// Metadata (3), versions 0-12.
+// Metadata (3), versions 0-13.
 //   0 an empty list means all topics | 1 null means all; rack, controller, internal flag | 2 cluster id
 //   4 allow_auto_topic_creation | 5 offline replicas | 7 leader epoch
 //   8 authorized operations of topics and (until 10) the cluster | 9 flexible | 10 topic ids in the response
-//   12 topics by id
+//   12 topics by id | 13 top-level error, with which a proxy can ask for a new bootstrap (KIP-1102)
 // Addresses are those of the listener on which the request arrived. A broker that is cut off from the others
 // does not include itself, so that clients go to brokers with newer metadata.
 //

@@ -1,11 +1,12 @@
-// ApiVersions (18), versions 0-4.
+// ApiVersions (18), versions 0-5.
 //   3 flexible, client software name and version (KIP-511), features (KIP-584)
-//   4 features whose lowest level is 0
+//   4 features whose lowest level is 0 | 5 the cluster and the node that the client expects (KIP-1242)
 // An unknown version does not close the connection: it is answered in the v0 layout with UNSUPPORTED_VERSION
 // and the range that is served (KIP-511). Clients take a closed connection for a broker older than 0.10.
 #include <algorithm>
 
 #include "broker/dispatcher.h"
+#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "control/features.h"
 #include "wire/messages/api_versions.h"
@@ -20,6 +21,17 @@ bool is_software_text(std::string_view text) {
   };
   if (text.empty() || !alnum(text.front()) || !alnum(text.back())) return false;
   return std::all_of(text.begin(), text.end(), [&](char c) { return alnum(c) || c == '-' || c == '.'; });
+}
+
+// A client names both the cluster and the node, or neither. If its connection has reached another node, for
+// example through an old DNS entry, the client must go back to its bootstrap servers.
+ErrorCode check_client(const wire::ApiVersionsRequest& request, const HandlerContext& broker) {
+  if (!is_software_text(request.client_software_name) || !is_software_text(request.client_software_version))
+    return ErrorCode::invalid_request;
+  if (request.cluster_id.has_value() != (request.node_id != kNoBroker.v)) return ErrorCode::invalid_request;
+  const bool misrouted = request.cluster_id && (*request.cluster_id != broker.cluster_id() ||
+                                                request.node_id != broker.config().node_id.v);
+  return misrouted ? ErrorCode::rebootstrap_required : ErrorCode::none;
 }
 
 // Clients that speak version 3 may refuse the whole response because of a feature range that begins at 0.
@@ -50,12 +62,8 @@ wire::ApiVersionsResponse unsupported_api_versions() {
 void handle(Call call, wire::ApiVersionsRequest& request) {
   wire::ApiVersionsResponse r;
   if (call.version() >= 3) {
-    if (!is_software_text(request.client_software_name) ||
-        !is_software_text(request.client_software_version)) {
-      r.error_code = static_cast<int16_t>(ErrorCode::invalid_request);
-      call.reply(r);
-      return;
-    }
+    r.error_code = static_cast<int16_t>(check_client(request, call.broker()));
+    if (r.error_code != 0) return call.reply(r);
     call.connection().software_name = request.client_software_name;
     call.connection().software_version = request.client_software_version;
     add_features(*call.view().image, call.version(), r);

@@ -1,8 +1,9 @@
-// DescribeLogDirs (35), versions 1-4: sizes per directory and partition. Replicas that are being moved to
+// DescribeLogDirs (35), versions 1-5: sizes per directory and partition. Replicas that are being moved to
 // another directory (AlterReplicaLogDirs) are listed there as future replicas, with the records that they
 // lack.
 //   2 also, only in Millrace: how long an fdatasync takes there, whether clients may not write
 //   3 top-level error | 4 total and usable bytes of the volume
+//   5 whether the directory is cordoned (KIP-1066): never, because cordoned.log.dirs has no effect here
 #include <algorithm>
 #include <map>
 #include <set>

@@ -7,7 +7,7 @@
 namespace millrace::broker {
 namespace {
 
-constexpr int16_t kListVersion = 8;
+constexpr int16_t kListVersion = 11;
 constexpr int16_t kDeleteVersion = 2;
 constexpr int64_t kLatest = -1;
 constexpr int64_t kEarliest = -2;
@@ -17,9 +17,13 @@ constexpr int64_t kFirstRecordMs = 1'700'000'000'000;  // of partition::rig::bat
 struct EndsRig : test_rig::LedPartitionsRig {
   using LedPartitionsRig::LedPartitionsRig;
 
+  int16_t list_version = kListVersion;
+  int32_t list_timeout_ms = 30'000;
+
   auto list(const std::vector<int64_t>& timestamps, int8_t isolation = 0) {
     wire::ListOffsetsRequest r;
     r.replica_id = -1;
+    r.timeout_ms = list_timeout_ms;
     r.isolation_level = isolation;
     auto& t = r.topics.emplace_back();
     t.name = "orders";
@@ -28,7 +32,7 @@ struct EndsRig : test_rig::LedPartitionsRig {
       p.partition_index = static_cast<int32_t>(i);
       p.timestamp = timestamps[i];
     }
-    return ask(std::move(r), kListVersion);
+    return ask(std::move(r), list_version);
   }
   auto delete_up_to(int64_t offset, int32_t timeout_ms = 10'000) {
     wire::DeleteRecordsRequest r;
@@ -100,6 +104,40 @@ TEST_CASE("a disk that stands still delays an answer for a moment, not for ever"
   r.loop.advance(1);
   CHECK(r.answer_of(end).offset == 0);  // readers see no more either
   CHECK(r.doors[0].partition->usage().data_watches == 0);
+}
+
+TEST_CASE("ListOffsets keeps to the timeout of its request", "[ends]") {
+  EndsRig r;
+  r.append();
+  r.list_timeout_ms = 200;
+  const auto end = r.list({kLatest});
+  r.loop.advance(99);
+  CHECK_FALSE(end->has_value());
+  r.loop.advance(1);
+  CHECK(r.answer_of(end).offset == 0);
+
+  const auto search = r.list({kFirstRecordMs});
+  r.clock.advance(201);  // the loop was busy
+  r.run_disks();
+  CHECK(r.answer_of(search).error_code == static_cast<int16_t>(ErrorCode::request_timed_out));
+}
+
+TEST_CASE("the timestamps of tiered storage need their version of ListOffsets", "[ends]") {
+  EndsRig r;
+  r.append();
+  r.run_disks();
+  const auto answer = [&](int16_t version, int64_t timestamp) {
+    r.list_version = version;
+    const auto found = r.answer_of(r.list({timestamp}));
+    return found.error_code == 0 ? std::to_string(found.offset)
+                                 : std::string(error_name(error_from_wire(found.error_code)));
+  };
+  CHECK(answer(8, -4) == "0");
+  CHECK(answer(9, -5) == "-1");
+  CHECK(answer(11, -6) == "-1");
+  CHECK(answer(8, -5) == "UNSUPPORTED_VERSION");
+  CHECK(answer(10, -6) == "UNSUPPORTED_VERSION");
+  CHECK(answer(11, -7) == "UNSUPPORTED_VERSION");
 }
 
 TEST_CASE("with other replicas the end is told when they have it", "[ends]") {
