@@ -7,26 +7,18 @@
 #include <set>
 
 #include "cli/arguments.h"
+#include "cli/group_description.h"
 #include "cli/json.h"
 #include "cli/table.h"
 #include "client/offsets.h"
-#include "client/range_assignor.h"
 #include "wire/messages/delete_groups.h"
-#include "wire/messages/describe_groups.h"
 #include "wire/messages/list_groups.h"
 
 namespace millrace::cli {
 namespace {
 
 using client::TopicPartition;
-using Committed = std::map<TopicPartition, client::CommittedOffset>;
 using Ends = std::map<TopicPartition, client::OffsetAt>;
-
-Result<Committed> committed_of(Session& session, const std::string& group) {
-  return session.wait<Committed>([&session, group](client::Done<Committed> done) {
-    client::fetch_committed(session.client(), group, std::nullopt, session.timeout_ms(), std::move(done));
-  });
-}
 
 Result<Ends> offsets_at(Session& session, const std::map<TopicPartition, int64_t>& timestamps) {
   return session.wait<Ends>([&session, timestamps](client::Done<Ends> done) {
@@ -46,23 +38,6 @@ Result<Ends> offsets_of_existing(Session& session, std::map<TopicPartition, int6
     return topic == nullptr || topic->partition(entry.first.partition) == nullptr;
   });
   return offsets_at(session, timestamps);
-}
-
-ErrorCode described_error(const wire::DescribeGroupsResponse& r) {
-  return r.groups.empty() ? ErrorCode::none : error_from_wire(r.groups[0].error_code);
-}
-
-Result<wire::DescribeGroupsResponse::DescribedGroup> describe(Session& session, const std::string& group) {
-  wire::DescribeGroupsRequest request;
-  request.groups = {group};
-  TRY_ASSIGN(auto response, session.call<wire::DescribeGroupsRequest>(client::Target::coordinator(group),
-                                                                      std::move(request), described_error));
-  if (response.groups.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
-  auto& described = response.groups[0];
-  if (described.error_code != 0) {
-    return Error(error_from_wire(described.error_code), described.error_message.value_or("group " + group));
-  }
-  return std::move(described);
 }
 
 }  // namespace
@@ -106,35 +81,23 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
   Json all = Json::array();
   std::string text;
   for (const std::string& name : options.groups) {
-    const auto described = describe(**session, name);
+    const auto described = describe_group(**session, name);
     if (!described.ok()) {
-      const ExitCode one = fail_about("group " + name, described.error());
+      const ExitCode one = fail(described.error());
       if (code == ExitCode::ok) code = one;
       continue;
     }
-    const auto committed = committed_of(**session, name);
-    if (!committed.ok()) {
-      const ExitCode one = fail(committed.error());
-      if (code == ExitCode::ok) code = one;
-      continue;
-    }
-    if (described->group_state == "Dead" && committed->empty()) {
-      const ExitCode one = fail(Error(ErrorCode::group_id_not_found, "there is no group " + name));
-      if (code == ExitCode::ok) code = one;
-      continue;
-    }
-    std::map<TopicPartition, const wire::DescribeGroupsResponse::DescribedGroupMember*> owners;
+    const GroupOffsets& committed = described->offsets;
+    // In a share group a partition can have several members.
+    std::map<TopicPartition, std::vector<const GroupDescription::Member*>> owners;
     std::map<TopicPartition, int64_t> wanted;
     for (const auto& m : described->members) {
-      if (described->protocol_type != client::kConsumerProtocolType) break;
-      const auto assigned = client::decode_assignment(m.member_assignment);
-      if (!assigned.ok()) continue;  // an assignment in another format
-      for (const TopicPartition& where : *assigned) {
-        owners[where] = &m;
+      for (const TopicPartition& where : m.partitions) {
+        owners[where].push_back(&m);
         wanted[where] = client::kLatest;
       }
     }
-    for (const auto& [where, offset] : *committed) wanted[where] = client::kLatest;
+    for (const auto& [where, offset] : committed) wanted[where] = client::kLatest;
     const auto ends = offsets_of_existing(**session, wanted);
     if (!ends.ok()) return fail(ends.error());
     Table table({{"topic", "TOPIC"},
@@ -151,34 +114,42 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
       Cell offset;
       Cell end;
       Cell lag;
-      const auto c = committed->find(where);
+      const auto c = committed.find(where);
       const auto e = ends->find(where);
-      if (c != committed->end() && c->second.offset >= 0) offset = c->second.offset;
+      if (c != committed.end() && c->second.offset >= 0) offset = c->second.offset;
       if (e != ends->end() && e->second.error == ErrorCode::none) end = e->second.offset;
       if (std::holds_alternative<int64_t>(offset) && std::holds_alternative<int64_t>(end)) {
-        const int64_t behind = std::max<int64_t>(0, std::get<int64_t>(end) - std::get<int64_t>(offset));
+        const int64_t behind = described->lags.contains(where)
+                                   ? described->lags.at(where)
+                                   : std::max<int64_t>(0, std::get<int64_t>(end) - std::get<int64_t>(offset));
         lag = behind;
         total_lag += behind;
       } else {
         whole = false;
       }
-      const auto owner = owners.find(where);
-      const auto* m = owner == owners.end() ? nullptr : owner->second;
-      table.add({where.topic, int64_t{where.partition}, offset, end, lag, m ? Cell(m->member_id) : Cell(),
-                 m ? Cell(m->client_id) : Cell(), m ? Cell(m->client_host) : Cell()});
+      const auto& readers = owners[where];
+      const auto listed = [&readers](std::string GroupDescription::Member::* field) {
+        std::string list;
+        for (const auto* m : readers) list += (list.empty() ? "" : ",") + m->*field;
+        return readers.empty() ? Cell() : Cell(list);
+      };
+      table.add({where.topic, int64_t{where.partition}, offset, end, lag,
+                 listed(&GroupDescription::Member::member_id), listed(&GroupDescription::Member::client_id),
+                 listed(&GroupDescription::Member::client_host)});
     }
     Json one = Json::object();
     one["group"] = name;
-    one["state"] = described->group_state;
+    one["type"] = described->type;
+    one["state"] = described->state;
     one["protocol_type"] = described->protocol_type;
-    one["assignor"] = described->protocol_data;
+    one["assignor"] = described->assignor;
     one["total_lag"] = whole ? Json(total_lag) : Json();
     Json members = Json::array();
     for (const auto& m : described->members) {
       Json member = Json::object();
       member["member_id"] = m.member_id;
-      if (m.group_instance_id) {
-        member["instance_id"] = *m.group_instance_id;
+      if (m.instance_id) {
+        member["instance_id"] = *m.instance_id;
       } else {
         member["instance_id"] = nullptr;
       }
@@ -190,10 +161,9 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
     one["partitions"] = json_of(table);
     all.push_back(std::move(one));
     if (!text.empty()) text += "\n";
-    text += fmt::format(
-        "{}  {}  {} members  lag {}{}{}\n", printable(name), printable(described->group_state),
-        described->members.size(), whole ? "" : "at least ", total_lag,
-        described->protocol_data.empty() ? "" : "  assignor " + printable(described->protocol_data));
+    text += fmt::format("{}  {}  {} members  lag {}{}{}\n", printable(name), printable(described->state),
+                        described->members.size(), whole ? "" : "at least ", total_lag,
+                        described->assignor.empty() ? "" : "  assignor " + printable(described->assignor));
     if (table.size() > 0) text += table.text();
   }
   if (all.empty()) return code;
@@ -239,7 +209,7 @@ namespace {
 
 /// The partitions whose offsets are reset.
 Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const GroupResetOffsets& options,
-                                                     const Committed& committed) {
+                                                     const GroupOffsets& committed) {
   std::set<TopicPartition> out;
   if (options.all_topics) {
     for (const auto& [where, offset] : committed) out.insert(where);
@@ -269,7 +239,7 @@ Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const Gro
 /// The new offset of every partition.
 Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const GroupResetOffsets& options,
                                                       const std::set<TopicPartition>& partitions,
-                                                      const Committed& committed) {
+                                                      const GroupOffsets& committed) {
   std::map<TopicPartition, int64_t> earliest;
   std::map<TopicPartition, int64_t> latest;
   std::map<TopicPartition, int64_t> asked;
