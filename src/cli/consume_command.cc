@@ -103,7 +103,9 @@ class Reading {
       consumer_->poll(kPollMs, records_max, std::move(done));
     });
   }
-  void printed(const client::ConsumedRecord& r) { printed_[{r.topic, r.partition}] = r.offset + 1; }
+  /// Reports that all polled records are printed. The offsets to commit also pass the transaction markers and
+  /// aborted records that follow; otherwise the group's lag would never reach 0.
+  void all_printed() { printed_ = positions().value_or(Offsets{}); }
 
   /// The next offset to read in each partition; nullopt while the group has assigned none.
   std::optional<Offsets> positions() {
@@ -192,9 +194,10 @@ Status read_all(const Consume& options, const RecordFormat& format, Output outpu
       }
     }
     TRY(print(out));
-    for (const client::ConsumedRecord& r : records) reading.printed(r);
+    reading.all_printed();
     if (left > 0) left -= static_cast<int64_t>(records.size());
   }
+  reading.all_printed();
   return {};
 }
 
