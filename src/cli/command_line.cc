@@ -18,6 +18,7 @@
 #include "cli/perf/perf_commands.h"
 #include "cli/produce_command.h"
 #include "cli/topic_commands.h"
+#include "cli/transaction_commands.h"
 #include "cli/verify_command.h"
 
 namespace millrace::cli {
@@ -304,7 +305,8 @@ void add_consume(CommandTable& table) {
       "-f,--format", o.format,
       "%t topic %p partition %o offset %k key %s value %h headers %T timestamp %K %S lengths; \\n \\t");
   format->type_name("FORMAT")->capture_default_str();
-  c->add_flag("--read-committed", o.read_committed, "Skip the records of aborted transactions");
+  c->add_flag("--read-committed", o.read_committed,
+              "Skip aborted transactions, and wait until open ones end");
 }
 
 void add_group(CommandTable& table) {
@@ -350,6 +352,34 @@ void add_group(CommandTable& table) {
   CLI::Option* execute = c->add_flag("--execute", o.execute, "Commit the new offsets");
   c->add_flag("--dry-run", table.make_options<bool>(), "Only show the new offsets (the default)")
       ->excludes(execute);
+  add_yes(c, o.yes);
+}
+
+void add_transaction(CommandTable& table) {
+  CLI::App* transaction = table.family("transaction", "Transactions and their producers");
+  auto& list = table.make_options<TransactionList>();
+  table.broker_command(*transaction, "list", "Show all transactional ids", list)
+      ->add_option("--state", list.states, "Only ids in these states (Ongoing, CompleteCommit, ...)")
+      ->type_name("STATE")
+      ->delimiter(',');
+  auto& described = table.make_options<TransactionDescribe>();
+  table.broker_command(*transaction, "describe", "Show the producer, state, age and partitions", described)
+      ->add_option("ids", described.ids, "Transactional ids")
+      ->required()
+      ->type_name("ID...");
+  auto& hanging = table.make_options<TransactionFindHanging>();
+  table
+      .broker_command(*transaction, "find-hanging", "Show open transactions that no coordinator will end",
+                      hanging)
+      ->add_option("topics", hanging.topics, "Topics (default: all)")
+      ->type_name("NAME...");
+  auto& o = table.make_options<TransactionAbort>();
+  CLI::App* c = table.broker_command(*transaction, "abort", "Abort an open or a hanging transaction", o);
+  c->add_option("id", o.id, "Transactional id; its producer is fenced")->type_name("ID");
+  CLI::Option* topic = c->add_option("--topic", o.topic, "Topic of a hanging transaction")->type_name("NAME");
+  topic->needs(c->add_option("--partition", o.partition, "Its partition")->type_name("N")->needs(topic));
+  topic->needs(
+      c->add_option("--start-offset", o.start_offset, "Its first offset")->type_name("OFFSET")->needs(topic));
   add_yes(c, o.yes);
 }
 
@@ -688,6 +718,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_produce(*table);
   add_consume(*table);
   add_group(*table);
+  add_transaction(*table);
   add_config(*table);
   add_cluster(*table);
   add_partition(*table);

@@ -15,6 +15,7 @@ ExitCode exit_code_of(const Error& error) {
     case ErrorCode::unknown_topic_or_partition:
     case ErrorCode::unknown_topic_id:
     case ErrorCode::group_id_not_found:
+    case ErrorCode::transactional_id_not_found:
     case ErrorCode::resource_not_found:
       return ExitCode::not_found;
     case ErrorCode::invalid_argument:

@@ -10,7 +10,7 @@ enum class ExitCode : int {
   failed = 1,         // an error that has no code of its own
   usage = 2,          // the command line is invalid
   unreachable = 3,    // no broker answered
-  not_found = 4,      // the topic, group, partition or file does not exist
+  not_found = 4,      // the topic, group, transaction, partition or file does not exist
   refused = 5,        // the broker refused the request
   damaged = 6,        // stored data are damaged
   unfinished = 7,     // the wait timed out; the operation continues in the cluster

@@ -36,6 +36,9 @@ std::string advice(const Error& error) {
       return "\"millrace topic list\" shows the topics, \"millrace topic create\" creates one";
     case ErrorCode::group_id_not_found:
       return "\"millrace group list\" shows the groups";
+    case ErrorCode::transactional_id_not_found:
+    case ErrorCode::invalid_txn_state:
+      return "\"millrace transaction list\" shows the transactional ids and their states";
     case ErrorCode::topic_already_exists:
       return "choose another name, or use --if-not-exists";
     case ErrorCode::non_empty_group:

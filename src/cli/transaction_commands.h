@@ -1,0 +1,35 @@
+// `millrace transaction`: shows and aborts transactions with the requests of KIP-664.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "cli/context.h"
+
+namespace millrace::cli {
+
+struct TransactionList {
+  std::vector<std::string> states;  // only ids in one of these states; empty: all
+};
+struct TransactionDescribe {
+  std::vector<std::string> ids;
+};
+/// Names either a transactional id, or a hanging transaction by its partition and first offset.
+struct TransactionAbort {
+  std::string id;
+  std::string topic;
+  int32_t partition = -1;
+  int64_t start_offset = -1;
+  bool yes = false;
+};
+struct TransactionFindHanging {
+  std::vector<std::string> topics;  // empty: all topics, including the internal ones
+};
+
+ExitCode run(const TransactionList& options, const Context& context);
+ExitCode run(const TransactionDescribe& options, const Context& context);
+ExitCode run(const TransactionAbort& options, const Context& context);
+ExitCode run(const TransactionFindHanging& options, const Context& context);
+
+}  // namespace millrace::cli
