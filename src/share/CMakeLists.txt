@@ -1,0 +1,1 @@
+millrace_room(share DEPS base wire record meta)

@@ -1,0 +1,81 @@
+// The durable state of a share-partition (KIP-932): one share group's progress in one partition.
+#pragma once
+
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/uuid.h"
+
+namespace millrace::share {
+
+struct TopicPartition {
+  Uuid topic_id;
+  int32_t partition = 0;
+  auto operator<=>(const TopicPartition&) const = default;
+};
+
+/// The numbers are those of Kafka's records and requests.
+enum class RecordState : int8_t {
+  available = 0,
+  acquired = 1,  // never stored: locks end with the leadership
+  acknowledged = 2,
+  archiving = 3,  // archived as soon as it is in the dead letter topic (KIP-1191)
+  archived = 4,
+};
+
+constexpr bool is_complete(RecordState state) {
+  return state == RecordState::acknowledged || state == RecordState::archived;
+}
+
+/// Consecutive records with the same state; `last` is included.
+struct StateBatch {
+  Offset first;
+  Offset last;
+  RecordState state = RecordState::available;
+  int16_t deliveries = 0;
+  bool operator==(const StateBatch&) const = default;
+};
+
+/// Most batches in one State. A snapshot of this size fits into a record batch of 1 MiB.
+inline constexpr size_t kStateBatchesMax = 40'000;
+
+/// A whole state, or changes to one.
+struct State {
+  /// All records below this offset are complete. kNoOffset: not chosen yet, or unchanged.
+  Offset start = kNoOffset;
+  /// Ascending and disjoint. Records in no batch were never delivered, or are unchanged.
+  std::vector<StateBatch> batches{};
+  bool operator==(const State&) const = default;
+
+  /// Adds `changes`, whose batches must be valid, but may overlap. For each record the more advanced state
+  /// wins, so a write that is repeated or arrives late undoes nothing.
+  void merge(const State& changes);
+  /// Whether the offsets, states and counts are possible, and the batches are not too many.
+  bool valid() const;
+  /// The number of complete records from `start` on, at most INT32_MAX. They do not count as lag (KIP-1226).
+  int32_t complete_count() const;
+};
+
+/// Reads the fields StartOffset and StateBatches of a request, a response or a record.
+template <class Message>
+State state_of(const Message& message) {
+  State state{Offset(message.start_offset)};
+  for (const auto& b : message.state_batches) {
+    state.batches.push_back({Offset(b.first_offset), Offset(b.last_offset),
+                             static_cast<RecordState>(b.delivery_state), b.delivery_count});
+  }
+  return state;
+}
+
+/// Sets the fields that state_of() reads.
+template <class Message>
+void put_state(const State& state, Message& message) {
+  message.start_offset = state.start.v;
+  for (const StateBatch& b : state.batches)
+    message.state_batches.push_back({b.first.v, b.last.v, static_cast<int8_t>(b.state), b.deliveries});
+}
+
+}  // namespace millrace::share
