@@ -173,9 +173,15 @@ Result<Bytes> read_bytes(const ReadResult& result) {
   return out;
 }
 
-bool LogReader::knows_aborted_transactions(Offset from) const {
+bool LogReader::knows_aborted_transactions(Offset from, Offset upper_bound) const {
   const auto first = segments_.begin() + static_cast<std::ptrdiff_t>(segments_.index_of(from));
-  return std::all_of(first, segments_.end(), [](const auto& s) { return s->txn_index_loaded(); });
+  for (auto it = first; it != segments_.end(); ++it) {
+    if (!(*it)->txn_index_loaded()) return false;
+    const TxnIndex* const index = (*it)->txn_index().value();
+    // aborted_transactions() ends in this segment, and does not load the indexes of later ones.
+    if (!index->empty() && index->entries().back().last_stable_offset >= upper_bound) break;
+  }
+  return true;
 }
 
 Result<std::vector<AbortedTxn>> LogReader::aborted_transactions(Offset from, Offset upper_bound) {
@@ -183,8 +189,11 @@ Result<std::vector<AbortedTxn>> LogReader::aborted_transactions(Offset from, Off
   std::vector<AbortedTxn> out;
   for (size_t i = segments_.index_of(from); i < segments_.size(); ++i) {
     TRY_ASSIGN(const TxnIndex* const index, producers_.txn_index_of(i));
-    for (const AbortedTxn& txn : index->entries()) {
-      if (txn.last_offset >= from && txn.first_offset < upper_bound) out.push_back(txn);
+    const std::vector<AbortedTxn>& entries = index->entries();
+    const auto first = std::partition_point(entries.begin(), entries.end(),
+                                            [from](const AbortedTxn& t) { return t.last_offset < from; });
+    for (const AbortedTxn& txn : std::span(first, entries.end())) {
+      if (txn.first_offset < upper_bound) out.push_back(txn);
       // Everything below this last stable offset was decided when the entry was written, so later entries
       // belong to later transactions.
       if (txn.last_stable_offset >= upper_bound) return out;

@@ -60,8 +60,8 @@ class LogReader {
                                   ReadMode mode = ReadMode::may_block);
   /// Aborted transactions that overlap [from, upper_bound), in the order of their markers (FetchResponse).
   Result<std::vector<AbortedTxn>> aborted_transactions(Offset from, Offset upper_bound);
-  /// True if aborted_transactions(from, ...) needs no file read.
-  bool knows_aborted_transactions(Offset from) const;
+  /// True if aborted_transactions(from, upper_bound) needs no file read.
+  bool knows_aborted_transactions(Offset from, Offset upper_bound) const;
 
   /// The first record at or after the log start with a timestamp >= `timestamp`, below `upper_bound`; nullopt
   /// if there is none.

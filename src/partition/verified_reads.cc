@@ -85,7 +85,7 @@ Result<Fetched> VerifiedReads::fetch(Offset from, size_t bytes_max, bool at_leas
   out.offsets = offsets;
   if (read.would_block) log_.forget_verified();
   const bool lacks_aborted = isolation == Isolation::read_committed && !read.empty() &&
-                             !log_->reader().knows_aborted_transactions(read.base_offset);
+                             !log_->reader().knows_aborted_transactions(read.base_offset, read.next_offset);
   out.cold = read.would_block || lacks_aborted || (!read.empty() && !may_send_locked(read));
   if (out.cold) return out;
   out.bytes = read.bytes;
@@ -124,7 +124,8 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
       (void)log_.verified().check_cached(*log_, read);  // it is read in either case
     }
     if (read.would_block ||
-        (committed && !read.empty() && !log_->reader().knows_aborted_transactions(from))) {
+        (committed && !read.empty() &&
+         !log_->reader().knows_aborted_transactions(read.base_offset, read.next_offset))) {
       copy = log_->copy();
       bound = visible_end(isolation, offsets);
     } else if (committed && !read.empty()) {

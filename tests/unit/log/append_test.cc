@@ -337,6 +337,25 @@ TEST_CASE("transactions bound the last stable offset and leave an index of the a
   CHECK(f.log->last_stable_offset(Offset(6)) == Offset(6));
 }
 
+TEST_CASE("a lookup of aborted transactions needs only the indexes that it has loaded") {
+  Fixture f;
+  f.open();
+  for (int producer = 1; producer <= 3; ++producer) {
+    BatchSpec t = idempotent(0, 1, 0, producer);
+    t.transactional = true;
+    f.append(t);
+    f.append(marker(producer, 0, false));
+    REQUIRE(f.log->roll(at_ms(0)).ok());
+  }
+  f.reopen_clean();
+  CHECK_FALSE(f.log->reader().knows_aborted_transactions(Offset(0), Offset(2)));
+  CHECK(f.log->reader().aborted_transactions(Offset(0), Offset(2))->size() == 1);
+  CHECK(f.log->reader().knows_aborted_transactions(Offset(0), Offset(2)));
+  CHECK_FALSE(f.log->reader().knows_aborted_transactions(Offset(0), Offset(3)));
+  CHECK(f.log->reader().aborted_transactions(Offset(1), Offset(5))->size() == 3);
+  CHECK(f.log->reader().aborted_transactions(Offset(2), Offset(5))->size() == 2);
+}
+
 TEST_CASE("an open transaction survives a restart") {
   Fixture f;
   f.open();
