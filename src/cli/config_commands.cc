@@ -16,6 +16,7 @@ namespace {
 // Resource types and operations in the protocol.
 constexpr int8_t kTopicResource = 2;
 constexpr int8_t kBrokerResource = 4;
+constexpr int8_t kGroupResource = 32;
 constexpr int8_t kSetOperation = 0;
 constexpr int8_t kDeleteOperation = 1;
 constexpr int8_t kDefaultSource = 5;
@@ -50,11 +51,14 @@ struct WireResource {
 };
 
 Result<WireResource> wire_resource(const ConfigResource& r) {
-  const int named = (r.topic.empty() ? 0 : 1) + (r.broker >= 0 ? 1 : 0) + (r.broker_default ? 1 : 0);
+  const int named = (r.topic.empty() ? 0 : 1) + (r.group.empty() ? 0 : 1) + (r.broker >= 0 ? 1 : 0) +
+                    (r.broker_default ? 1 : 0);
   if (named != 1) {
-    return Error(ErrorCode::invalid_argument, "specify one of --topic NAME, --broker ID, --broker-default");
+    return Error(ErrorCode::invalid_argument,
+                 "specify one of --topic NAME, --group NAME, --broker ID, --broker-default");
   }
   if (!r.topic.empty()) return WireResource{kTopicResource, r.topic, client::Target::any()};
+  if (!r.group.empty()) return WireResource{kGroupResource, r.group, client::Target::any()};
   if (r.broker_default) return WireResource{kBrokerResource, "", client::Target::any()};
   // Only the broker itself can answer with its static configuration.
   return WireResource{kBrokerResource, std::to_string(r.broker), client::Target::broker(r.broker)};
@@ -149,7 +153,7 @@ ExitCode alter_and_tell(const ConfigResource& resource, const std::vector<std::s
 
 // Brokers also store unknown keys, so without this a misspelt key would not be noticed.
 void mention_unknown_keys(const ConfigSet& options) {
-  if (!options.resource.topic.empty()) return;
+  if (!options.resource.topic.empty() || !options.resource.group.empty()) return;
   for (const std::string& text : options.pairs) {
     const auto pair = parse_pair(text);
     if (pair.ok() && meta::find_broker_option(pair->first) == nullptr)

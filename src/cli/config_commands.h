@@ -1,4 +1,4 @@
-// `millrace config`: the configuration of a topic, of one broker, or of all brokers.
+// `millrace config`: the configuration of a topic, of a group, of one broker, or of all brokers.
 #pragma once
 
 #include <string>
@@ -12,6 +12,7 @@ struct ConfigResource {
   std::string topic;
   int32_t broker = -1;
   bool broker_default = false;
+  std::string group{};
 };
 struct ConfigGet {
   ConfigResource resource;

@@ -71,6 +71,41 @@ def loads(broker):
                      ["first member", "3 members", "one joins", "one leaves"])
 
 
+def transactions(broker):
+    def records(topic, *isolation):
+        code, r, err = perf(broker, "consume", "--topic", topic, "--from-beginning", "--until-end", "--verify", *isolation)
+        return err if code else r["fetch"]["records"]
+
+    with checks.group("transactions"):
+        code, r, err = perf(broker, "transactions", "--topic", "t", "--create-partitions", "3", "-k", "1", "--records", "5",
+                            "--partitions-per-transaction", "2", "--abort-every", "3", "--requests", "9")
+        checks.equal("transactions end well", (code, err), (0, ""))
+        checks.equal("six of nine are committed", (r["produce"]["requests"], r["produce"]["records"]), (9, 60))
+        # The tenth transaction had begun when the measurement ended, and was committed.
+        checks.equal("read_uncommitted counts all records, but no markers", records("t"), 100)
+        checks.equal("read_committed counts no aborted records", records("t", "--read-committed"), 70)
+        checks.equal("also if a fetch ends within a transaction", records("t", "--read-committed", "--partition-max-bytes", "1"), 70)
+        code, r, err = perf(broker, "transactions", "--topic", "u", "--create-partitions", "1", "-k", "4", "--abort-every", "2",
+                            "--compression", "lz4", "--requests", "80")
+        checks.equal("interleaved transactions end well", (code, err), (0, ""))
+        more = records("u", "--read-committed") - r["produce"]["records"]
+        checks.that("at most one more commit per producer is read", 0 <= more <= 4, more)
+        code, _, err = perf(broker, "transactions", "--topic", "t", "--partitions-per-transaction", "4")
+        checks.that("more partitions than the topic has", code == 2, (code, err))
+
+
+def share_groups(broker):
+    with checks.group("share"):
+        perf(broker, "produce", "--topic", "s", "--create-partitions", "2", "--records", "50", "--value-size", "10", "--requests", "200")
+        written = perf(broker, "consume", "--topic", "s", "--from-beginning", "--until-end")[1]["fetch"]["records"]
+        share = ["share", "--topic", "s", "--group", "queue", "--consumers", "3", "--max-wait-ms", "50"]
+        code, r, err = perf(broker, *share, "--from-beginning", "--until-end")
+        checks.equal("a share group ends well", (code, err), (0, ""))
+        checks.equal("it gets every record once", (r["fetch"]["records"], r["fetch"].get("redelivered")), (written, None))
+        code, r, err = perf(broker, *share, "--requests", "6")
+        checks.equal("and has accepted all of them", (code, err, r["fetch"]["bytes"]), (0, "", 0))
+
+
 def refusals(broker):
     with checks.group("refusals"):
         code, _, err = perf(broker, "produce", "--topic", "nowhere", "--timeout", "1")
@@ -92,6 +127,8 @@ def main():
     with tempfile.TemporaryDirectory(dir=os.environ.get("TMPDIR")) as folder, Broker(folder) as broker:
         broker.start()
         loads(broker)
+        transactions(broker)
+        share_groups(broker)
         refusals(broker)
         checks.equal("the broker stops cleanly", broker.stop(), 0)
     checks.finish()

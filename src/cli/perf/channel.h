@@ -1,5 +1,5 @@
-// One connection of the load generator: a non-blocking socket, watched with epoll. Base class of both kinds
-// of connections (repeated calls, fetches).
+// One connection of the load generator: a non-blocking socket, watched with epoll. Base class of all kinds
+// of connections.
 #pragma once
 
 #include <cstdint>
@@ -18,8 +18,10 @@ namespace millrace::cli::perf {
 struct Tally {
   uint64_t requests = 0;  // requests that were answered
   uint64_t records = 0;
-  uint64_t bytes = 0;  // of batches, as stored in the log
-  uint64_t empty = 0;  // fetches that returned no records
+  uint64_t bytes = 0;        // of batches, as stored in the log
+  uint64_t empty = 0;        // fetches that returned no records
+  uint64_t retries = 0;      // requests of transactions that were sent again after the back-off
+  uint64_t redelivered = 0;  // records that a share group got again
   std::map<ErrorCode, uint64_t> errors;
   Histogram latency;     // of a request, from the time it was due
   Histogram end_to_end;  // from the time a record was due until it was read

@@ -200,14 +200,18 @@ Result<bool> FetchChannel::read_partition() {
   const int16_t code = r.read_i16();
   (void)r.read_view(3 * sizeof(int64_t));  // high watermark, last stable offset, log start
   const uint32_t aborted = r.read_uvarint();
+  aborted_.ahead.clear();
+  aborted_.open.clear();
   for (uint32_t i = 1; i < aborted && r.ok(); ++i) {
-    (void)r.read_view(2 * sizeof(int64_t));
+    const int64_t producer = r.read_i64();
+    aborted_.ahead.emplace_back(r.read_i64(), producer);
     r.skip_tags();
   }
   (void)r.read_i32();  // preferred replica
   const uint32_t size = r.read_uvarint();
   if (!r.ok()) {
-    if (kept() >= std::min<uint64_t>(frame_left_, kBufferBytes)) return malformed("invalid partition header");
+    if (kept() >= std::min<uint64_t>(frame_left_, kBatchBytesMax))
+      return malformed("invalid partition header");
     return false;
   }
   const size_t place = number >= 0 && static_cast<size_t>(number) < place_.size()
@@ -217,6 +221,7 @@ Result<bool> FetchChannel::read_partition() {
   begin_ += r.position();
   frame_left_ -= r.position();
   if (code != 0) ++tally_.errors[error_from_wire(code)];
+  std::sort(aborted_.ahead.rbegin(), aborted_.ahead.rend());
   current_ = &positions_[place];
   records_left_ = size == 0 ? 0 : size - 1;
   if (records_left_ > frame_left_) return malformed("the records are longer than the response");
@@ -273,12 +278,13 @@ Result<bool> FetchChannel::read_batch() {
                                            std::to_string(current_->offset) + " was expected");
     }
   }
+  const bool visible = is_visible(b, base + last_delta);
   if (base + last_delta >= current_->offset) {
     const bool was_reading = current_->end < 0 || current_->offset < current_->end;
     current_->offset = base + last_delta + 1;
     current_->moved = true;
     if (was_reading && current_->end >= 0 && current_->offset >= current_->end) --reading_;
-    tally_.records += static_cast<uint64_t>(count);
+    if (visible) tally_.records += static_cast<uint64_t>(count);
     tally_.bytes += whole;
     if (options_.stamped) {
       // A producer of this program writes its stamp at the beginning of the first value, a few varints after
@@ -296,6 +302,23 @@ Result<bool> FetchChannel::read_batch() {
   skip_left_ = whole;
   state_ = State::skip;
   return true;
+}
+
+bool FetchChannel::is_visible(const uint8_t* header, int64_t last_offset) {
+  constexpr int16_t kTransactionalBit = 0x10;
+  constexpr int16_t kControlBit = 0x20;
+  while (!aborted_.ahead.empty() && aborted_.ahead.back().first <= last_offset) {
+    aborted_.open.push_back(aborted_.ahead.back().second);
+    aborted_.ahead.pop_back();
+  }
+  const auto attributes = load_be<int16_t>(header + 21);
+  const auto producer = load_be<int64_t>(header + 43);
+  if ((attributes & kControlBit) != 0) {
+    std::erase(aborted_.open, producer);
+    return false;
+  }
+  return (attributes & kTransactionalBit) == 0 ||
+         std::find(aborted_.open.begin(), aborted_.open.end(), producer) == aborted_.open.end();
 }
 
 Status FetchChannel::finish() {

@@ -4,6 +4,7 @@
 // Answers are parsed as they arrive. Only the batch headers are read and, with `stamped`, the send time in
 // each batch's first record. All other bytes are discarded; the kernel discards long ranges without copying
 // them. With `verify` every batch is collected completely, and its CRC and the order of offsets are checked.
+// Transaction markers and, with `read_committed`, aborted records count as bytes but not as records.
 #pragma once
 
 #include <string>
@@ -48,6 +49,10 @@ class FetchChannel final : public Channel {
     int64_t end = -1;
     bool moved = false;  // the offset has changed since the last request
   };
+  struct Aborted {
+    std::vector<std::pair<int64_t, int64_t>> ahead;  // first offset and producer id, descending
+    std::vector<int64_t> open;  // producer ids of the transactions whose marker is still to come
+  };
   static constexpr size_t kBufferBytes = size_t{256} << 10;
   static constexpr size_t kDiscardBytes = size_t{1} << 20;
   static constexpr size_t kDiscardMin = size_t{16} << 10;
@@ -61,6 +66,8 @@ class FetchChannel final : public Channel {
   Result<bool> read_head();
   Result<bool> read_partition();
   Result<bool> read_batch();
+  /// Whether a consumer would pass the records of this batch on. Call it for every batch, in order.
+  bool is_visible(const uint8_t* header, int64_t last_offset);
   Status finish();
   size_t kept() const { return end_ - begin_; }
   void make_room(size_t wanted);
@@ -91,6 +98,7 @@ class FetchChannel final : public Channel {
   uint64_t records_left_ = 0;  // bytes of the partition's records from begin_ on
   uint64_t skip_left_ = 0;     // bytes of the batch from begin_ on
   Position* current_ = nullptr;
+  Aborted aborted_;  // transactions of the current partition
   bool fruitful_ = false;
 };
 

@@ -70,7 +70,8 @@ struct FetchLimits {
   int32_t max_wait_ms = 500;
   int32_t min_bytes = 1;
   int32_t max_bytes = 50 << 20;
-  int32_t partition_max_bytes = 1 << 20;
+  int32_t partition_max_bytes = 1 << 20;  // only Fetch
+  int32_t max_records = 500;              // only ShareFetch
 };
 struct FetchPosition {
   int32_t partition = 0;

@@ -10,6 +10,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "cli/perf/request_channel.h"
+
 namespace millrace::cli::perf {
 namespace {
 
@@ -25,6 +27,10 @@ LoadRun::~LoadRun() {
   calls_.clear();
   fetches_.clear();
   if (epoll_ >= 0) ::close(epoll_);
+}
+
+void LoadRun::add(std::unique_ptr<LoadClient> client) {
+  clients_.push_back(std::move(client));
 }
 
 Status LoadRun::watch(size_t index) {
@@ -45,6 +51,9 @@ Status LoadRun::watch(size_t index) {
 Status LoadRun::watch_all() {
   for (const auto& c : calls_) watched_.push_back({c.get(), 0});
   for (const auto& c : fetches_) watched_.push_back({c.get(), 0});
+  for (const auto& client : clients_) {
+    for (const auto& c : client->channels()) watched_.push_back({c.get(), 0});
+  }
   for (size_t i = 0; i < watched_.size(); ++i) {
     TRY(watched_[i].channel->flush());
     TRY(watch(i));
@@ -64,7 +73,22 @@ void LoadRun::offer_due(int64_t now) {
   }
 }
 
+Result<int64_t> LoadRun::flush_clients() {
+  int64_t next_due = INT64_MAX;
+  size_t index = calls_.size() + fetches_.size();
+  for (const auto& client : clients_) {
+    for (const auto& channel : client->channels()) {
+      TRY(channel->flush());
+      TRY(watch(index++));
+      next_due = std::min(next_due, channel->due_ns());
+    }
+  }
+  return next_due;
+}
+
 Status LoadRun::wait_and_serve(int64_t until_ns) {
+  TRY_ASSIGN(const int64_t next_due, flush_clients());
+  until_ns = std::min(until_ns, next_due);
   std::array<epoll_event, 256> events;
   int64_t wait = options_.spin ? 0 : std::clamp<int64_t>(until_ns - now_ns(), 0, kWaitMax);
   const timespec timeout{.tv_sec = 0, .tv_nsec = static_cast<long>(wait)};
@@ -84,10 +108,10 @@ Status LoadRun::wait_and_serve(int64_t until_ns) {
 
 bool LoadRun::over(int64_t now) const {
   if (options_.requests_max > 0) {
-    const Tally& counted = calls_.empty() ? fetches_tally_ : calls_tally_;
+    const Tally& counted = calls_.empty() && calls_tally_.requests == 0 ? fetches_tally_ : calls_tally_;
     return counted.requests >= options_.requests_max;
   }
-  if (options_.until_ends &&
+  if (options_.until_ends && fetches_tally_.records >= expected_records_ &&
       std::all_of(fetches_.begin(), fetches_.end(), [](const auto& f) { return f->at_ends(); })) {
     return true;
   }
@@ -130,6 +154,7 @@ Result<LoadOutcome> LoadRun::run(const std::function<bool(const LoadSample&)>& o
   int64_t next_sample = began_ns_ + kSecond;
   for (const auto& c : calls_) c->begin();
   for (const auto& c : fetches_) c->begin();
+  for (const auto& c : clients_) c->begin();
   TRY(watch_all());
   int64_t now = now_ns();
   while (!over(now)) {
@@ -176,6 +201,7 @@ Result<LoadOutcome> LoadRun::run(const std::function<bool(const LoadSample&)>& o
 
   // Waits for the answers to requests in flight before the connections close, so that no request is half
   // written.
+  for (const auto& c : clients_) c->stop();
   for (const Watched& w : watched_) w.channel->stop();
   const int64_t give_up = now + kDrainNs;
   const auto quiet = [this] {

@@ -16,6 +16,8 @@
 
 namespace millrace::cli::perf {
 
+class LoadClient;
+
 struct LoadOptions {
   double warmup_s = 3;
   double seconds = 10;
@@ -60,6 +62,9 @@ class LoadRun {
   Tally& fetches_tally() { return fetches_tally_; }
   void add(std::unique_ptr<CallChannel> channel) { calls_.push_back(std::move(channel)); }
   void add(std::unique_ptr<FetchChannel> channel) { fetches_.push_back(std::move(channel)); }
+  void add(std::unique_ptr<LoadClient> client);
+  /// For `until_ends`: the number of records that a share group has to read.
+  void expect_records(uint64_t records) { expected_records_ = records; }
 
   /// `on_second` gets every sample when it is taken, also during the warm-up (negative at_s). If it returns
   /// false, the run is cancelled. Errors: the error of a channel; cancelled; timed_out (requests were never
@@ -75,6 +80,8 @@ class LoadRun {
 
   Status watch_all();
   Status watch(size_t index);
+  /// Sends the clients' requests that are due. Returns when the next delayed one is due.
+  Result<int64_t> flush_clients();
   Status wait_and_serve(int64_t until_ns);
   void offer_due(int64_t now);
   bool over(int64_t now) const;
@@ -85,7 +92,9 @@ class LoadRun {
   int epoll_ = -1;
   std::vector<std::unique_ptr<CallChannel>> calls_;
   std::vector<std::unique_ptr<FetchChannel>> fetches_;
-  std::vector<Watched> watched_;
+  std::vector<std::unique_ptr<LoadClient>> clients_;
+  std::vector<Watched> watched_;  // calls_, fetches_, then the channels of clients_
+  uint64_t expected_records_ = 0;
   Tally calls_tally_;
   Tally fetches_tally_;
   LoadSample before_;  // totals at the last sample

@@ -4,14 +4,19 @@
 #include <map>
 
 #include "cli/arguments.h"
+#include "cli/config_commands.h"
 #include "cli/perf/call_kinds.h"
+#include "cli/perf/share_consumer.h"
+#include "cli/perf/transactional_producer.h"
 #include "client/offsets.h"
+#include "io/posix_random.h"
 #include "record/codec.h"
 #include "wire/messages/create_topics.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/init_producer_id.h"
 #include "wire/messages/offset_commit.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/share_group_heartbeat.h"
 
 namespace millrace::cli::perf {
 namespace {
@@ -95,6 +100,20 @@ Result<int16_t> version_at(Session& session, int32_t broker, int16_t min, int16_
   });
 }
 
+/// The address of `target`. Errors: unsupported_version if it does not serve this version of the API.
+Result<io::Endpoint> endpoint_of(Session& session, const client::Target& target, wire::ApiKey key,
+                                 int16_t version) {
+  return session.wait<io::Endpoint>([&](client::Done<io::Endpoint> done) {
+    const auto reached = [done, key, version](Result<std::shared_ptr<link::BrokerLink>> link) {
+      if (!link.ok()) return done(std::move(link).error());
+      const auto chosen = (*link)->ranges().choose(key, version, version, (*link)->name());
+      if (!chosen.ok()) return done(chosen.error());
+      done((*link)->endpoint());
+    };
+    session.client().reach(target, session.client().deadline_after(0), reached);
+  });
+}
+
 /// Leaders by broker id, with the protocol versions to use.
 Result<std::map<int32_t, Leader>> find_leaders(const PerfLoad& options, Session& session,
                                                const client::TopicInfo& topic) {
@@ -147,27 +166,35 @@ RecordShape shape_of(const ProduceLoad& options) {
   return shape;
 }
 
-Result<wire::InitProducerIdResponse> init_producer(Session& session) {
+/// The shape of the load's batches, which is also noted in `scene`.
+Result<RecordShape> choose_shape(const ProduceLoad& options, LoadScene& scene) {
+  RecordShape shape = shape_of(options);
+  TRY_ASSIGN(shape.codec, record::parse_codec(options.compression));
+  scene.records_per_batch = shape.records;
+  scene.payload_bytes = static_cast<size_t>(shape.records) * (shape.key_bytes + shape.value_bytes);
+  return shape;
+}
+
+/// `target`: the coordinator of a transactional id, or any broker for an idempotent producer.
+Result<wire::InitProducerIdResponse> init_producer(Session& session, const client::Target& target) {
+  constexpr int32_t kTransactionTimeoutMs = 60'000;
   wire::InitProducerIdRequest request;
   request.transactional_id.reset();
-  request.transaction_timeout_ms = INT32_MAX;
+  if (!target.name.empty()) request.transactional_id = target.name;
+  request.transaction_timeout_ms = kTransactionTimeoutMs;
   const auto error_of = [](const wire::InitProducerIdResponse& r) { return error_from_wire(r.error_code); };
-  TRY_ASSIGN(auto response,
-             session.call<wire::InitProducerIdRequest>(client::Target::any(), std::move(request), error_of));
+  TRY_ASSIGN(auto response, session.call<wire::InitProducerIdRequest>(target, std::move(request), error_of));
   if (response.error_code != 0) return Error(error_from_wire(response.error_code), "InitProducerId");
   return response;
 }
 
 Status add_producers(const PerfLoad& options, Session& session, const std::map<int32_t, Leader>& leaders,
                      LoadRun& run, LoadScene& scene) {
-  RecordShape shape = shape_of(options.produce);
-  TRY_ASSIGN(shape.codec, record::parse_codec(options.produce.compression));
+  TRY_ASSIGN(const RecordShape shape, choose_shape(options.produce, scene));
   TRY_ASSIGN(const int16_t acks, acks_of(options.produce.acks));
   if (options.produce.idempotent && acks != -1) {
     return Error(ErrorCode::invalid_argument, "--idempotent needs --acks all");
   }
-  scene.records_per_batch = shape.records;
-  scene.payload_bytes = static_cast<size_t>(shape.records) * (shape.key_bytes + shape.value_bytes);
   if (options.connections < leaders.size()) {
     return Error(ErrorCode::invalid_argument,
                  "--connections: at least one for each of " + std::to_string(leaders.size()) + " brokers");
@@ -191,13 +218,54 @@ Status add_producers(const PerfLoad& options, Session& session, const std::map<i
         make_produce_frame(leader.produce_version, options.topic, acks,
                            static_cast<int32_t>(session.timeout_ms()), batch, stamp_offset, at_once);
     if (options.produce.idempotent) {
-      TRY_ASSIGN(const auto producer, init_producer(session));
+      TRY_ASSIGN(const auto producer, init_producer(session, client::Target::any()));
       calls.producer_id = producer.producer_id;
       calls.producer_epoch = producer.producer_epoch;
     }
     TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
     run.add(std::make_unique<CallChannel>(socket, std::make_unique<ProduceCalls>(std::move(calls)),
                                           options.in_flight, options.run.rate <= 0, run.calls_tally()));
+  }
+  return {};
+}
+
+Status add_transactional_producers(const PerfLoad& options, Session& session,
+                                   const std::map<int32_t, Leader>& leaders, LoadRun& run, LoadScene& scene) {
+  if (options.transaction.partitions > scene.partitions) {
+    return Error(ErrorCode::invalid_argument,
+                 "--partitions-per-transaction: the topic has only " + std::to_string(scene.partitions));
+  }
+  TRY_ASSIGN(const RecordShape shape, choose_shape(options.produce, scene));
+  size_t unused = 0;
+  TRY_ASSIGN(const Bytes bytes, make_batch(shape, 1, unused));
+  TRY_ASSIGN(const record::BatchView batch, record::BatchView::parse(bytes));
+  scene.batch_bytes = batch.size();
+  TransactionalProducer::Options each;
+  each.topic = options.topic;
+  each.header = record::BatchHeader::of(batch);
+  // Markers have the current time. Much older records between them would make the broker roll segments.
+  each.header.base_timestamp = each.header.max_timestamp = session.wall_ms();
+  each.records = to_bytes(batch.records());
+  each.partitions_per_transaction = options.transaction.partitions;
+  each.abort_every = options.transaction.abort_every;
+  each.retry_backoff_ms = options.transaction.retry_backoff_ms;
+  each.timeout_ms = static_cast<int32_t>(session.timeout_ms());
+  for (size_t i = 0; i < options.connections; ++i) {
+    each.transactional_id = options.transaction.id + "-" + std::to_string(i);
+    each.first_partition = i * scene.partitions / options.connections;
+    const auto target = client::Target::transaction_coordinator(each.transactional_id);
+    TRY_ASSIGN(const auto identity, init_producer(session, target));
+    each.header.producer_id = ProducerId(identity.producer_id);
+    each.header.producer_epoch = ProducerEpoch(identity.producer_epoch);
+    TRY_ASSIGN(const io::Endpoint endpoint,
+               endpoint_of(session, target, wire::ApiKey::end_txn, TransactionalProducer::kEndTxnVersion));
+    TRY_ASSIGN(const int coordinator, connect_to(options, session, endpoint, scene));
+    auto producer = std::make_unique<TransactionalProducer>(coordinator, each, run.calls_tally());
+    for (const auto& [id, leader] : leaders) {
+      TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
+      producer->add_leader(socket, leader.partitions);
+    }
+    run.add(std::move(producer));
   }
   return {};
 }
@@ -234,6 +302,68 @@ Status add_consumers(const PerfLoad& options, Session& session, const client::To
   return {};
 }
 
+/// Sends heartbeats until all members have partitions in the same epoch. It does not wait for the heartbeat
+/// interval, because the time to join is not measured.
+Result<std::vector<ShareMembership>> form_share_group(const PerfLoad& options, Session& session) {
+  io::PosixRandom random;
+  std::vector<ShareMembership> members(options.fetch.consumers);
+  for (ShareMembership& member : members) {
+    member.group = options.group;
+    member.topic = options.topic;
+    member.member_id = random.uuid().to_string();
+  }
+  const auto error_of = [](const wire::ShareGroupHeartbeatResponse& r) {
+    return error_from_wire(r.error_code);
+  };
+  const int64_t deadline = session.mono_ms() + session.timeout_ms();
+  while (session.mono_ms() <= deadline) {
+    bool stable = true;
+    for (ShareMembership& member : members) {
+      TRY_ASSIGN(const auto response,
+                 session.call<wire::ShareGroupHeartbeatRequest>(client::Target::coordinator(options.group),
+                                                                member.heartbeat(), error_of));
+      TRY(member.update(response));
+      stable = stable && !member.partitions.empty() && member.epoch == members.front().epoch;
+    }
+    if (stable) return members;
+    TRY(session.pause(kLeaderPollMs));
+  }
+  return Error(ErrorCode::timed_out, "share group " + options.group + ": members without partitions");
+}
+
+Status add_share_consumers(const PerfLoad& options, Session& session, const client::TopicInfo& topic,
+                           const std::map<int32_t, Leader>& leaders, LoadRun& run, LoadScene& scene) {
+  if (options.fetch.from_beginning) {
+    ConfigResource resource;
+    resource.group = options.group;
+    TRY(alter_configs(session, resource, {"share.auto.offset.reset=earliest"}, {}, false));
+  }
+  if (options.fetch.until_end) {
+    TRY_ASSIGN(const Offsets begin, offsets_at(session, topic, client::kEarliest));
+    TRY_ASSIGN(const Offsets end, offsets_at(session, topic, client::kLatest));
+    uint64_t records = 0;
+    for (const auto& [tp, at] : end) records += static_cast<uint64_t>(at.offset - begin.at(tp).offset);
+    run.expect_records(records);
+  }
+  TRY_ASSIGN(const std::vector<ShareMembership> members, form_share_group(options, session));
+  TRY_ASSIGN(const io::Endpoint endpoint, endpoint_of(session, client::Target::coordinator(options.group),
+                                                      wire::ApiKey::share_fetch, ShareConsumer::kVersion));
+  for (const ShareMembership& member : members) {
+    TRY_ASSIGN(const int coordinator, connect_to(options, session, endpoint, scene));
+    auto consumer = std::make_unique<ShareConsumer>(coordinator, member, topic.id, options.fetch.limits,
+                                                    run.fetches_tally());
+    for (const auto& [id, leader] : leaders) {
+      std::vector<int32_t> assigned = leader.partitions;
+      std::erase_if(assigned, [&member](int32_t p) { return !member.partitions.contains(p); });
+      if (assigned.empty()) continue;
+      TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
+      consumer->add_leader(socket, assigned);
+    }
+    run.add(std::move(consumer));
+  }
+  return {};
+}
+
 /// Waits until the coordinator accepts commits: a new one may need a moment.
 Status await_coordinator(Session& session, const std::string& group, const std::string& topic) {
   using Codes = std::map<client::TopicPartition, ErrorCode>;
@@ -256,17 +386,8 @@ Status add_committers(const PerfLoad& options, Session& session, LoadRun& run, L
     // One group per connection: they spread over the coordinators, and none waits for another's lock.
     const std::string group = options.group + "-" + std::to_string(i);
     TRY(await_coordinator(session, group, options.topic));
-    TRY_ASSIGN(const io::Endpoint endpoint, session.wait<io::Endpoint>([&](client::Done<io::Endpoint> done) {
-      session.client().reach(client::Target::coordinator(group), session.client().deadline_after(0),
-                             [done](Result<std::shared_ptr<link::BrokerLink>> link) {
-                               if (!link.ok()) return done(std::move(link).error());
-                               const auto version =
-                                   (*link)->ranges().choose(wire::ApiKey::offset_commit, kCommitVersion,
-                                                            kCommitVersion, (*link)->name());
-                               if (!version.ok()) return done(version.error());
-                               done((*link)->endpoint());
-                             });
-    }));
+    TRY_ASSIGN(const io::Endpoint endpoint, endpoint_of(session, client::Target::coordinator(group),
+                                                        wire::ApiKey::offset_commit, kCommitVersion));
     TRY_ASSIGN(const int socket, connect_to(options, session, endpoint, scene));
     run.add(std::make_unique<CallChannel>(socket, std::make_unique<CommitCalls>(group, options.topic, 0),
                                           options.in_flight, options.run.rate <= 0, run.calls_tally()));
@@ -285,10 +406,14 @@ Result<LoadScene> set_up(const PerfLoad& options, Session& session, LoadRun& run
   scene.brokers = leaders.size();
   if (options.kind == LoadKind::commits) {
     TRY(add_committers(options, session, run, scene));
-    return scene;
+  } else if (options.kind == LoadKind::transactions) {
+    TRY(add_transactional_producers(options, session, leaders, run, scene));
+  } else if (options.kind == LoadKind::share) {
+    TRY(add_share_consumers(options, session, topic, leaders, run, scene));
+  } else {
+    if (options.produces()) TRY(add_producers(options, session, leaders, run, scene));
+    if (options.fetches()) TRY(add_consumers(options, session, topic, leaders, run, scene));
   }
-  if (options.kind != LoadKind::consume) TRY(add_producers(options, session, leaders, run, scene));
-  if (options.kind != LoadKind::produce) TRY(add_consumers(options, session, topic, leaders, run, scene));
   return scene;
 }
 

@@ -12,7 +12,7 @@
 namespace millrace::cli::perf {
 
 /// The kind of load; options of other kinds are ignored.
-enum class LoadKind : uint8_t { produce, consume, both, commits };
+enum class LoadKind : uint8_t { produce, consume, both, commits, transactions, share };
 
 /// What the produce requests contain.
 struct ProduceLoad {
@@ -24,9 +24,17 @@ struct ProduceLoad {
   bool idempotent = false;
 };
 
+/// What the transactions contain; ProduceLoad describes their batches.
+struct TransactionLoad {
+  std::string id = "perf";         // prefix of the transactional ids
+  size_t partitions = 1;           // per transaction, with one batch each
+  uint64_t abort_every = 0;        // 0: commit all transactions
+  int64_t retry_backoff_ms = 100;  // the Java client's retry.backoff.ms
+};
+
 /// How many consumers there are, and how they fetch.
 struct FetchLoad {
-  size_t consumers = 1;  // each reads everything
+  size_t consumers = 1;  // each reads everything, except in a share group
   size_t fetchers = 1;   // connections from each consumer to each broker
   FetchLimits limits;
   bool from_beginning = false;
@@ -39,17 +47,24 @@ struct FetchLoad {
 struct PerfLoad {
   explicit PerfLoad(LoadKind k) : kind(k) {}
 
+  bool produces() const {
+    return kind == LoadKind::produce || kind == LoadKind::both || kind == LoadKind::transactions;
+  }
+  bool fetches() const { return kind == LoadKind::both || only_fetches(); }
+  bool only_fetches() const { return kind == LoadKind::consume || kind == LoadKind::share; }
+
   LoadKind kind;
   std::string topic = "perf";
   int32_t create_partitions = 0;  // create the topic with this many partitions; 0: it already exists
   int16_t replication_factor = 1;
   std::vector<std::string> configs;
 
-  size_t connections = 8;  // connections that produce or commit
+  size_t connections = 8;  // connections that produce or commit, or transactional producers
   size_t in_flight = 5;    // requests in flight per connection
   ProduceLoad produce;
+  TransactionLoad transaction;
   FetchLoad fetch;
-  std::string group = "perf";  // prefix of the groups that commit
+  std::string group = "perf";  // prefix of the groups that commit, or the share group
 
   std::string congestion;
   bool buckets = false;   // put histograms into the JSON

@@ -43,6 +43,8 @@ Json direction(const Tally& t, double seconds, bool buckets) {
   j["records_per_s"] = rounded(static_cast<double>(t.records) / s);
   j["mb_per_s"] = rounded(static_cast<double>(t.bytes) / 1e6 / s);
   if (t.empty > 0) j["empty"] = t.empty;
+  if (t.retries > 0) j["retries"] = t.retries;
+  if (t.redelivered > 0) j["redelivered"] = t.redelivered;
   j["latency_us"] = quantiles(t.latency, buckets);
   if (t.end_to_end.count() > 0) j["end_to_end_us"] = quantiles(t.end_to_end, buckets);
   Json errors = Json::object();
@@ -79,6 +81,10 @@ std::string_view kind_name(LoadKind kind) {
       return "both";
     case LoadKind::commits:
       return "commits";
+    case LoadKind::transactions:
+      return "transactions";
+    case LoadKind::share:
+      return "share";
   }
   return "";
 }
@@ -86,37 +92,49 @@ std::string_view kind_name(LoadKind kind) {
 }  // namespace
 
 Json report_json(const PerfLoad& options, const LoadScene& scene, const LoadOutcome& outcome) {
-  const bool calls = options.kind != LoadKind::consume;
-  const bool fetches = options.kind == LoadKind::consume || options.kind == LoadKind::both;
+  const bool calls = !options.only_fetches();
+  const bool fetches = options.fetches();
   Json j = Json::object();
   j["load"] = kind_name(options.kind);
   Json s = Json::object();
   s["topic"] = options.topic;
   s["partitions"] = scene.partitions;
   s["brokers"] = scene.brokers;
-  if (calls) {
+  if (options.kind == LoadKind::transactions) {
+    s["producers"] = options.connections;
+    s["partitions_per_transaction"] = options.transaction.partitions;
+    s["abort_every"] = options.transaction.abort_every;
+    s["retry_backoff_ms"] = options.transaction.retry_backoff_ms;
+  } else if (calls) {
     s["connections"] = options.connections;
     s["in_flight"] = options.in_flight;
     s["rate"] = options.run.rate;
     if (options.kind != LoadKind::commits) {
       s["acks"] = options.produce.acks;
-      s["records_per_batch"] = scene.records_per_batch;
-      s["key_bytes"] = options.produce.shape.key_bytes;
-      s["value_bytes"] = options.produce.shape.value_bytes;
-      s["batch_bytes"] = scene.batch_bytes;
-      s["payload_bytes"] = scene.payload_bytes;
       s["partitions_per_request"] = options.produce.partitions_per_request;
-      s["compression"] = options.produce.compression;
       s["idempotent"] = options.produce.idempotent;
     }
   }
+  if (options.produces()) {
+    s["records_per_batch"] = scene.records_per_batch;
+    s["key_bytes"] = options.produce.shape.key_bytes;
+    s["value_bytes"] = options.produce.shape.value_bytes;
+    s["batch_bytes"] = scene.batch_bytes;
+    s["payload_bytes"] = scene.payload_bytes;
+    s["compression"] = options.produce.compression;
+  }
   if (fetches) {
     s["consumers"] = options.fetch.consumers;
-    s["fetchers"] = options.fetch.fetchers;
     s["fetch_max_bytes"] = options.fetch.limits.max_bytes;
-    s["partition_max_bytes"] = options.fetch.limits.partition_max_bytes;
     s["min_bytes"] = options.fetch.limits.min_bytes;
     s["max_wait_ms"] = options.fetch.limits.max_wait_ms;
+  }
+  if (options.kind == LoadKind::share) {
+    s["max_records"] = options.fetch.limits.max_records;
+  } else if (fetches) {
+    s["fetchers"] = options.fetch.fetchers;
+    s["partition_max_bytes"] = options.fetch.limits.partition_max_bytes;
+    s["read_committed"] = options.fetch.read_committed;
     s["verify"] = options.fetch.verify;
     s["sessions"] = !options.fetch.no_session;
   }
@@ -158,14 +176,18 @@ std::string report_text(const Json& j) {
                            number(l["p99_9"]) / 1e3, number(l["max"]) / 1e3));
   };
   line("window", fmt::format("{:.2f} s", number(j["seconds"])));
+  const char* unit = j["load"].get<std::string>() == "transactions" ? "transactions" : "requests";
   for (const char* which : {"produce", "fetch"}) {
     if (!j.contains(which)) continue;
     const Json& d = j[which];
-    line(which, fmt::format("{:.0f} requests/s  {:.0f} records/s  {:.1f} MB/s  ({} requests)",
-                            number(d["requests_per_s"]), number(d["records_per_s"]), number(d["mb_per_s"]),
-                            d["requests"].get<uint64_t>()));
+    line(which,
+         fmt::format("{:.0f} {}/s  {:.0f} records/s  {:.1f} MB/s  ({} {})", number(d["requests_per_s"]), unit,
+                     number(d["records_per_s"]), number(d["mb_per_s"]), d["requests"].get<uint64_t>(), unit));
     latency("  latency", d["latency_us"]);
     if (d.contains("end_to_end_us")) latency("  end to end", d["end_to_end_us"]);
+    for (const char* count : {"retries", "redelivered"}) {
+      if (d.contains(count)) line(fmt::format("  {}", count), d[count].dump());
+    }
     for (const auto& [name, n] : d["errors"].items())
       line("  errors", fmt::format("{} {}", n.get<uint64_t>(), name));
   }

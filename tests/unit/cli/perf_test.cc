@@ -8,9 +8,11 @@
 #include "cli/perf/call_kinds.h"
 #include "cli/perf/fetch_channel.h"
 #include "cli/perf/histogram.h"
+#include "cli/perf/transactional_producer.h"
 #include "record/batch.h"
 #include "support/catch.h"
 #include "wire/headers.h"
+#include "wire/messages/end_txn.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/offset_commit.h"
 #include "wire/messages/produce.h"
@@ -295,6 +297,68 @@ TEST_CASE("calls keep so many under way, in order, and notice an answer out of t
   CHECK(tally.requests == 3);
   CHECK(channel.quiet());
   CHECK(answer(3) == ErrorCode::corrupt);
+}
+
+TEST_CASE(
+    "a transaction sends only refused batches again, after the back-off, and the next has the new epoch") {
+  constexpr int16_t kProduce = TransactionalProducer::kProduceVersion;
+  constexpr int16_t kEndTxn = TransactionalProducer::kEndTxnVersion;
+  TransactionalProducer::Options options;
+  options.partitions_per_transaction = 2;
+  options.retry_backoff_ms = 3'600'000;
+  const Pair sockets[2];
+  constexpr size_t kCoordinator = 0;
+  constexpr size_t kLeader = 1;
+  Tally tally;
+  TransactionalProducer producer(sockets[kCoordinator].ours, options, tally);
+  producer.add_leader(sockets[kLeader].ours, {0, 1});
+  Bytes frame;
+  const auto sent_to = [&](size_t broker) -> Bytes& {
+    REQUIRE(producer.channels()[broker]->flush().ok());
+    frame.resize(4096);
+    const ssize_t n = ::read(sockets[broker].theirs, frame.data(), frame.size());
+    frame.resize(n < 0 ? 0 : static_cast<size_t>(n));
+    return frame;
+  };
+  const auto answer = [&](size_t broker, int16_t version, const auto& response) {
+    wire::Writer w;
+    w.write_i32(load_be<int32_t>(frame.data() + kCorrelationAt));
+    w.write_uvarint(0);
+    encode(w, version, response);
+    ErrorCode code = ErrorCode::none;
+    for (const uint8_t byte : w.take_framed().flatten()) {
+      REQUIRE(::write(sockets[broker].theirs, &byte, 1) == 1);
+      code = producer.channels()[broker]->on_ready(true, false).code();
+    }
+    return code;
+  };
+  const auto batches = [&] {
+    return decoded<wire::ProduceRequest>(sent_to(kLeader), kProduce).topic_data.at(0).partition_data;
+  };
+  const auto produced = [&](ErrorCode code) {
+    wire::ProduceResponse response;
+    auto& partition = response.responses.emplace_back().partition_responses.emplace_back();
+    partition.index = 1;
+    partition.error_code = static_cast<int16_t>(code);
+    return answer(kLeader, kProduce, response);
+  };
+
+  producer.begin();
+  CHECK(batches().size() == 2);
+  CHECK(produced(ErrorCode::concurrent_transactions) == ErrorCode::none);
+  CHECK(sent_to(kLeader).empty());
+  CHECK(sent_to(kCoordinator).empty());
+  producer.channels()[kLeader]->stop();  // ends the back-off
+  CHECK(batches().at(0).index == 1);
+  CHECK(produced(ErrorCode::none) == ErrorCode::none);
+  CHECK(decoded<wire::EndTxnRequest>(sent_to(kCoordinator), kEndTxn).committed);
+  wire::EndTxnResponse ended;
+  ended.producer_epoch = 8;
+  CHECK(answer(kCoordinator, kEndTxn, ended) == ErrorCode::none);
+  CHECK(tally.requests == 1);
+  CHECK(tally.retries == 1);
+  CHECK(record::BatchView::parse(batches().at(0).records.view)->producer_epoch() == ProducerEpoch(8));
+  CHECK(produced(ErrorCode::invalid_producer_epoch) == ErrorCode::invalid_producer_epoch);
 }
 
 }  // namespace
