@@ -250,7 +250,9 @@ class KafkaTuned(Kafka):
     """Tuned for two cores."""
     name = "kafka-tuned"
     heap = ["-Xms4g", "-Xmx4g", "-XX:+AlwaysPreTouch", "-XX:+UseParallelGC"]
-    tuning = {"num.network.threads": 2, "num.io.threads": 2, "background.threads": 2}
+    tuning = {"num.network.threads": 2, "num.io.threads": 2, "background.threads": 2,
+              # The default of 20 ms would limit a producer to 50 transactions per second.
+              "add.partitions.to.txn.retry.backoff.ms": 2}
 
 
 def kafka_version():

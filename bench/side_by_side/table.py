@@ -13,8 +13,10 @@ RATIOS = {"P1": SMALL, "P2": SMALL, "P3": LARGE | {"mb_per_s": 4}, "P4": LARGE, 
           "D1/1x1": {"requests_per_s": 1.4}, "D1/1x5": {"requests_per_s": 4},
           "D1/16x5": {"requests_per_s": 10}, "D2": {"requests_per_s": 10}, "C1": {"mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2},
           "T1": {"fetch_mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2}, "L1/1k": CALM, "L1/1k/durable": CALM, "L1/10k": CALM,
+          "X1": {"requests_per_s": 10}, "Q1": {"records_per_s": 3},
           "T2/max": {"mb_per_s": 3}, "S1": {"clean_start_s": 1 / 20, "idle_rss_mb": 1 / 20}}
-FIGURES = {"S1": {"idle_cores": 0.001}, "M1": {"create_per_s": 20_000}, "M1/100000": {}, "F1": {"p50_s": 0.7, "worst_s": 1}}
+FIGURES = {"S1": {"idle_cores": 0.001}, "M1": {"create_per_s": 20_000}, "M1/100000": {}, "F1": {"p50_s": 0.7, "worst_s": 1},
+           "X2": {"time_ratio": 1.05}}
 SLOWER = 0.03  # than an earlier revision: more than that is marked
 # Why a row misses: {"P5 mb_per_s": "..."}, written by whoever looked into it.
 REASONS = pathlib.Path(__file__).resolve().parent / "reasons.json"

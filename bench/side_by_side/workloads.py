@@ -3,10 +3,12 @@
 A row gives, for one system, one sample: a dict with at least `rate` (larger is better) or `cost` or `ms` (smaller is better).
 `metrics` of a row name what is compared: (key of the sample, title, larger is better).
 """
+import contextlib
 import dataclasses
 import json
 import os
 import pathlib
+import statistics
 import struct
 import subprocess
 import sys
@@ -180,6 +182,80 @@ def commits(bench, system, row):
         finally:
             bench.delete_topic(system, topic)
     return sample
+
+
+# --- transactions and share groups ---
+
+@contextlib.contextmanager
+def state_topic(system, row, name):
+    """In a durable row, the coordinators' topic `name` is durable, too. The topic must exist."""
+    def config(verb, arguments):
+        if row.options.get("durable"):
+            subprocess.run([systems.MILLRACE, "config", verb, "--topic", name, *arguments, "-b", system.bootstrap], check=True,
+                           stdout=subprocess.DEVNULL, timeout=60, env=systems.CLEAN_ENVIRONMENT)
+    config("set", system.durable_topic())
+    try:
+        yield
+    finally:
+        config("unset", [pair.split("=")[0] for pair in system.durable_topic()])
+
+
+def written_once(bench, system, topic, partitions, *arguments):
+    """Runs the load `arguments` on `topic` when a row needs the topic on this system for the first time."""
+    if (system, topic) not in bench.filled:
+        perf(bench, system, *arguments, "--topic", topic, "--create-partitions", partitions, "--topic-config", "retention.ms=-1")
+        bench.filled.add((system, topic))
+    return topic
+
+
+def passes(bench, system, row, read):
+    """For a log that is read in less than a window: repeats read() and returns its results from the measured window."""
+    for window in bench.windows(system, row):
+        for option in ("--warmup", "--seconds"):
+            results, deadline = [], time.monotonic() + window[window.index(option) + 1]
+            while time.monotonic() < deadline:
+                results.append(read())
+    return results
+
+
+def median_sample(samples, key):
+    return sorted(samples, key=lambda s: s[key])[len(samples) // 2]
+
+
+def transactions(bench, system, row):
+    written_once(bench, system, "first-transaction", 1, "transactions", "-k", 1, "--requests", 1)  # creates the state topic
+    with state_topic(system, row, "__transaction_state"):
+        return load(bench, system, row)
+
+
+def read_committed(bench, system, row):
+    """Reads the same log with both isolation levels, in the order A B B A."""
+    topic = written_once(bench, system, "transactional", 10, "transactions", "-k", 16, "--partitions-per-transaction", 10,
+                         "--batch-bytes", 16384, "--abort-every", 10, "--requests", 200 if bench.quick else 2000)
+
+    def read(*isolation):
+        return flat(perf(bench, system, "consume", "--topic", topic, "--from-beginning", "--until-end", *isolation,
+                         *bench.congestion_arguments(), "--broker-pid", system.pids[0]))
+
+    def both_levels():
+        before, first, second, after = read(), read("--read-committed"), read("--read-committed"), read()
+        return first | {"time_ratio": (before["mb_per_s"] + after["mb_per_s"]) / (first["mb_per_s"] + second["mb_per_s"])}
+    samples = passes(bench, system, row, both_levels)
+    return median_sample(samples, "mb_per_s") | {"time_ratio": statistics.median(s["time_ratio"] for s in samples)}
+
+
+def share_group(bench, system, row):
+    """In each pass a new share group reads and accepts all records of the same log."""
+    topic = written_once(bench, system, "queue", 8, "produce", "--value-size", 100, "--records", 100, "--requests",
+                         2000 if bench.quick else 30_000)
+    written_once(bench, system, "first-share", 1, "share", "--max-wait-ms", 10, "--requests", 1)  # creates the state topic
+
+    def read():
+        sample = flat(perf(bench, system, "share", "--topic", topic, "--group", bench.new_topic(row), "--from-beginning", "--until-end",
+                           *row.arguments, "--seconds", bench.seconds(row), *bench.congestion_arguments(), "--broker-pid", system.pids[0]))
+        return sample | {"cpu_us_per_record": sample["broker_cores"] * 1e6 / max(sample["records_per_s"], 1)}
+    with state_topic(system, row, "__share_group_state"):
+        return median_sample(passes(bench, system, row, read), "records_per_s")
 
 
 # --- many of something, and starts: brokers of their own ---
@@ -404,6 +480,17 @@ def rows():
             [("form_ms", "formed ms", False), ("join_ms", "agreed again ms", False), ("pause_ms", "pause p50 ms", False)], group,
             members=members, partitions=partitions)
     add("G2", "100 groups commit offsets, one connection each", [RATE, ("p99_us", "p99 us", False), CPU_REQUEST], commits, ["-k", 100, "-d", 1])
+    for records, partitions, what in ((1, 1, "one record, 10 partitions in turn"), (100, 10, "100 records over 10 partitions")):
+        add(f"X1/{records}", f"durable: 16 producers, 100 B, transactions of {what}",
+            [("requests_per_s", "commits/s", True), P50, ("cpu_us_per_request", "broker us/commit", False)], transactions,
+            ["transactions", "-k", 16, "--value-size", 100, "--records", records // partitions, "--partitions-per-transaction", partitions],
+            "rate >= 10x", partitions=10, durable=True)
+    add("X2", "read_committed: cached log, 10 partitions, a marker for each 16 KiB batch, every tenth transaction aborted",
+        [MB, ("time_ratio", "time / read_uncommitted", False)], read_committed, [], "time <= 1.05 of read_uncommitted", jvm_warmup_s=5)
+    for name, durable in (("plain", False), ("durable", True)):
+        add(f"Q1/{name}", f"{'durable: ' if durable else ''}share group of 16, cached log, 8 partitions, 100 B, 500 records a fetch",
+            [("records_per_s", "records/s", True), ("cpu_us_per_record", "broker us/record", False)], share_group, ["--consumers", 16],
+            "rate >= 3x", durable=durable)
     for n in (1000, 10_000, 100_000):
         add(f"M1/{n}", f"{n:,} partitions on one broker", [("create_per_s", "created/s", True), ("bytes_per_partition", "bytes each", False),
             ("idle_cores", "idle cores", False), ("start_s", "start s", False)], many_partitions, [],
