@@ -36,9 +36,9 @@ Outcome check_group_key(std::string_view name) {
 Outcome check_group_bounds(const meta::ConfigView& view, const meta::OptionDef& option,
                            std::string_view value) {
   ASSERT(option.scope == meta::OptionScope::group);
-  if (option.min_key.empty()) return {};
+  if (option.max_key.empty()) return {};
   const int64_t number = meta::parse_config_int(value).value();
-  if (number < bound(view, option.min_key)) {
+  if (!option.min_key.empty() && number < bound(view, option.min_key)) {
     return {ErrorCode::invalid_config,
             fmt::format("{} must be greater than or equal to {}", option.name, option.min_key)};
   }

@@ -1,47 +1,193 @@
-// Group keys, sorted by name, with Kafka's names and defaults. Kafka's other group keys are for share and
-// Streams groups. A classic group uses none of these keys: its members send their own session timeouts.
+// Group keys, sorted by name, with Kafka's names and defaults. A classic group uses none of these keys: its
+// members send their own session timeouts.
+#include "meta/group_config.h"
 #include "meta/options.h"
 
 namespace millrace::meta {
 namespace {
 
-constexpr OptionSynonym kAssignmentInterval[] = {{"group.consumer.assignment.interval.ms"}};
-constexpr OptionSynonym kHeartbeatInterval[] = {{"group.consumer.heartbeat.interval.ms"}};
-constexpr OptionSynonym kSessionTimeout[] = {{"group.consumer.session.timeout.ms"}};
+std::string check_offset_reset(std::string_view value) {
+  const Result<OffsetReset> reset = parse_offset_reset(value);
+  return reset.ok() ? "" : reset.error().message;
+}
+
+std::string check_dead_letter_topic(std::string_view value) {
+  return value.starts_with("__") ? "must not begin with two underscores" : "";
+}
+
+constexpr OptionSynonym kConsumerAssignmentInterval[] = {{"group.consumer.assignment.interval.ms"}};
+constexpr OptionSynonym kConsumerHeartbeatInterval[] = {{"group.consumer.heartbeat.interval.ms"}};
+constexpr OptionSynonym kConsumerSessionTimeout[] = {{"group.consumer.session.timeout.ms"}};
+constexpr OptionSynonym kShareAssignmentInterval[] = {{"group.share.assignment.interval.ms"}};
+constexpr OptionSynonym kShareDeliveryCountLimit[] = {{"group.share.delivery.count.limit"}};
+constexpr OptionSynonym kShareHeartbeatInterval[] = {{"group.share.heartbeat.interval.ms"}};
+constexpr OptionSynonym kSharePartitionMaxRecordLocks[] = {{"group.share.partition.max.record.locks"}};
+constexpr OptionSynonym kShareRecordLockDuration[] = {{"group.share.record.lock.duration.ms"}};
+constexpr OptionSynonym kShareSessionTimeout[] = {{"group.share.session.timeout.ms"}};
+constexpr OptionSynonym kStreamsAssignmentInterval[] = {{"group.streams.assignment.interval.ms"}};
+constexpr OptionSynonym kStreamsHeartbeatInterval[] = {{"group.streams.heartbeat.interval.ms"}};
+constexpr OptionSynonym kStreamsInitialRebalanceDelay[] = {{"group.streams.initial.rebalance.delay.ms"}};
+constexpr OptionSynonym kStreamsNumStandbyReplicas[] = {{"group.streams.num.standby.replicas"}};
+constexpr OptionSynonym kStreamsSessionTimeout[] = {{"group.streams.session.timeout.ms"}};
 
 constexpr OptionDef kGroupOptions[] = {
     {.name = "consumer.assignment.interval.ms",
      .type = ConfigType::int32,
      .default_value = "1000",
-     .doc =
-         "Minimum time between two assignments of partitions in a group of the consumer protocol (KIP-848).",
+     .doc = "Minimum time between two assignments in a consumer group (KIP-848).",
      .min = 0,
      .scope = OptionScope::group,
-     .synonyms = kAssignmentInterval,
+     .synonyms = kConsumerAssignmentInterval,
      .min_key = "group.consumer.min.assignment.interval.ms",
-     .max_key = "group.consumer.max.assignment.interval.ms",
-     .used = false},
+     .max_key = "group.consumer.max.assignment.interval.ms"},
     {.name = "consumer.heartbeat.interval.ms",
      .type = ConfigType::int32,
      .default_value = "5000",
-     .doc = "How often a member of a group of the consumer protocol (KIP-848) sends a heartbeat.",
+     .doc = "How often a member of a consumer group (KIP-848) sends a heartbeat. If the key is not set, the "
+            "interval depends on the size of the group.",
      .min = 1,
      .scope = OptionScope::group,
-     .synonyms = kHeartbeatInterval,
+     .synonyms = kConsumerHeartbeatInterval,
      .min_key = "group.consumer.min.heartbeat.interval.ms",
-     .max_key = "group.consumer.max.heartbeat.interval.ms",
-     .used = false},
+     .max_key = "group.consumer.max.heartbeat.interval.ms"},
     {.name = "consumer.session.timeout.ms",
      .type = ConfigType::int32,
      .default_value = "45000",
-     .doc = "A member of a group of the consumer protocol (KIP-848) is removed if it sends no heartbeat for "
-            "this long.",
+     .doc = "A member of a consumer group (KIP-848) is removed if it sends no heartbeat for this long.",
      .min = 1,
      .scope = OptionScope::group,
-     .synonyms = kSessionTimeout,
+     .synonyms = kConsumerSessionTimeout,
      .min_key = "group.consumer.min.session.timeout.ms",
-     .max_key = "group.consumer.max.session.timeout.ms",
-     .used = false},
+     .max_key = "group.consumer.max.session.timeout.ms"},
+    {.name = "errors.deadletterqueue.copy.record.enable",
+     .type = ConfigType::boolean,
+     .default_value = "false",
+     .doc = "Whether a record in the dead letter topic has the key and the value of the original record.",
+     .scope = OptionScope::group},
+    {.name = "errors.deadletterqueue.topic.name",
+     .type = ConfigType::string,
+     .default_value = "",
+     .doc = "Topic to which a share group reports rejected records and those that reach the delivery limit "
+            "(KIP-1191). Empty: none.",
+     .check = check_dead_letter_topic,
+     .scope = OptionScope::group},
+    {.name = "share.assignment.interval.ms",
+     .type = ConfigType::int32,
+     .default_value = "1000",
+     .doc = "Minimum time between two assignments in a share group (KIP-932).",
+     .min = 0,
+     .scope = OptionScope::group,
+     .synonyms = kShareAssignmentInterval,
+     .min_key = "group.share.min.assignment.interval.ms",
+     .max_key = "group.share.max.assignment.interval.ms"},
+    {.name = "share.auto.offset.reset",
+     .type = ConfigType::string,
+     .default_value = "latest",
+     .doc = "Where a share group starts to read a partition: latest, earliest, or by_duration: and an ISO "
+            "8601 duration such as PT1H.",
+     .check = check_offset_reset,
+     .scope = OptionScope::group},
+    {.name = "share.delivery.count.limit",
+     .type = ConfigType::int32,
+     .default_value = "5",
+     .doc = "How often a share group delivers a record at most.",
+     .min = 2,
+     .scope = OptionScope::group,
+     .synonyms = kShareDeliveryCountLimit,
+     .min_key = "group.share.min.delivery.count.limit",
+     .max_key = "group.share.max.delivery.count.limit"},
+    {.name = "share.heartbeat.interval.ms",
+     .type = ConfigType::int32,
+     .default_value = "5000",
+     .doc = "How often a member of a share group (KIP-932) sends a heartbeat. If the key is not set, the "
+            "interval depends on the size of the group.",
+     .min = 1,
+     .scope = OptionScope::group,
+     .synonyms = kShareHeartbeatInterval,
+     .min_key = "group.share.min.heartbeat.interval.ms",
+     .max_key = "group.share.max.heartbeat.interval.ms"},
+    {.name = "share.isolation.level",
+     .type = ConfigType::string,
+     .default_value = "read_uncommitted",
+     .doc = "With read_committed a share group delivers no records of open or aborted transactions.",
+     .allowed = "read_committed,read_uncommitted",
+     .scope = OptionScope::group},
+    {.name = "share.partition.max.record.locks",
+     .type = ConfigType::int32,
+     .default_value = "2000",
+     .doc = "Maximum number of records of one partition that a share group has in flight.",
+     .min = 100,
+     .scope = OptionScope::group,
+     .synonyms = kSharePartitionMaxRecordLocks,
+     .min_key = "group.share.min.partition.max.record.locks",
+     .max_key = "group.share.max.partition.max.record.locks"},
+    {.name = "share.record.lock.duration.ms",
+     .type = ConfigType::int32,
+     .default_value = "30000",
+     .doc =
+         "A record that a member of a share group does not acknowledge within this time is delivered again.",
+     .min = 1000,
+     .scope = OptionScope::group,
+     .synonyms = kShareRecordLockDuration,
+     .min_key = "group.share.min.record.lock.duration.ms",
+     .max_key = "group.share.max.record.lock.duration.ms"},
+    {.name = "share.renew.acknowledge.enable",
+     .type = ConfigType::boolean,
+     .default_value = "true",
+     .doc = "Whether members of a share group may renew the locks of their records.",
+     .scope = OptionScope::group},
+    {.name = "share.session.timeout.ms",
+     .type = ConfigType::int32,
+     .default_value = "45000",
+     .doc = "A member of a share group (KIP-932) is removed if it sends no heartbeat for this long.",
+     .min = 1,
+     .scope = OptionScope::group,
+     .synonyms = kShareSessionTimeout,
+     .min_key = "group.share.min.session.timeout.ms",
+     .max_key = "group.share.max.session.timeout.ms"},
+    {.name = "streams.assignment.interval.ms",
+     .type = ConfigType::int32,
+     .default_value = "1000",
+     .doc = "Minimum time between two assignments in a streams group (KIP-1071).",
+     .min = 0,
+     .scope = OptionScope::group,
+     .synonyms = kStreamsAssignmentInterval,
+     .min_key = "group.streams.min.assignment.interval.ms",
+     .max_key = "group.streams.max.assignment.interval.ms"},
+    {.name = "streams.heartbeat.interval.ms",
+     .type = ConfigType::int32,
+     .default_value = "5000",
+     .doc = "How often a member of a streams group (KIP-1071) sends a heartbeat. If the key is not set, the "
+            "interval depends on the size of the group.",
+     .min = 1,
+     .scope = OptionScope::group,
+     .synonyms = kStreamsHeartbeatInterval,
+     .min_key = "group.streams.min.heartbeat.interval.ms",
+     .max_key = "group.streams.max.heartbeat.interval.ms"},
+    {.name = "streams.initial.rebalance.delay.ms",
+     .type = ConfigType::int32,
+     .default_value = "3000",
+     .doc = "How long the first assignment of an empty streams group waits for more members.",
+     .min = 0,
+     .scope = OptionScope::group,
+     .synonyms = kStreamsInitialRebalanceDelay},
+    {.name = "streams.num.standby.replicas",
+     .type = ConfigType::int32,
+     .default_value = "0",
+     .doc = "Number of standby copies of each stateful task of a streams group.",
+     .min = 0,
+     .scope = OptionScope::group,
+     .synonyms = kStreamsNumStandbyReplicas,
+     .max_key = "group.streams.max.standby.replicas"},
+    {.name = "streams.session.timeout.ms",
+     .type = ConfigType::int32,
+     .default_value = "45000",
+     .doc = "A member of a streams group (KIP-1071) is removed if it sends no heartbeat for this long.",
+     .min = 1,
+     .scope = OptionScope::group,
+     .synonyms = kStreamsSessionTimeout,
+     .min_key = "group.streams.min.session.timeout.ms",
+     .max_key = "group.streams.max.session.timeout.ms"},
 };
 
 }  // namespace

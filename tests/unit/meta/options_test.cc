@@ -43,12 +43,13 @@ TEST_CASE("the bounds of group keys are broker keys that admit the default") {
   for (const OptionDef& o : group_options()) {
     INFO(o.name);
     CHECK(o.scope == OptionScope::group);
-    const OptionDef* least = find_broker_option(o.min_key);
-    const OptionDef* greatest = find_broker_option(o.max_key);
-    REQUIRE((least != nullptr && greatest != nullptr));
-    const int64_t value = parse_config_int(*o.default_value).value();
-    CHECK(parse_config_int(*least->default_value).value() <= value);
-    CHECK(parse_config_int(*greatest->default_value).value() >= value);
+    for (const std::string_view key : {o.min_key, o.max_key}) {
+      if (key.empty()) continue;
+      REQUIRE(find_broker_option(key) != nullptr);
+      const int64_t bound = parse_config_int(*find_broker_option(key)->default_value).value();
+      const int64_t value = parse_config_int(*o.default_value).value();
+      CHECK((key == o.min_key ? bound <= value : bound >= value));
+    }
   }
 }
 
