@@ -1,1 +1,1 @@
-millrace_room(group DEPS base wire)
+millrace_room(group DEPS base wire meta)

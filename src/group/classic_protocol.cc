@@ -11,58 +11,77 @@ namespace millrace::group {
 
 void ClassicProtocol::on_loaded(Now now) {
   ASSERT(groups_.empty());
-  for (const auto& [group_id, record] : store_.records()) {
-    if (record.members.empty()) continue;
-    if (!record.protocol || !record.leader || !record.members.contains(*record.leader)) {
-      // No coordinator writes such a record. Members that still exist will join again.
-      ++counters_.records_corrupt;
-      trace_.error("group {} was stored without a leader or protocol; its members are ignored", group_id);
-      continue;
-    }
-    ClassicGroup& group = groups_.emplace(group_id, ClassicGroup(group_id)).first->second;
-    group.generation = record.generation;
-    for (const auto& [member_id, stored] : record.members) {
-      Member member;
-      member.member_id = member_id;
-      member.group_instance_id = stored.group_instance_id;
-      if (member.group_instance_id && group.static_member(*member.group_instance_id) != nullptr) {
-        member.group_instance_id.reset();
-      }
-      member.client_id = stored.client_id;
-      member.client_host = stored.client_host;
-      member.rebalance_timeout_ms =
-          std::clamp(stored.rebalance_timeout_ms, 1, limits_.rebalance_timeout_ms_max);
-      member.session_timeout_ms = std::clamp(stored.session_timeout_ms, 1, limits_.session_timeout_ms_max);
-      member.protocols.push_back({*record.protocol, stored.subscription});
-      member.touch(now);
-      group.add(std::move(member), record.protocol_type);
-    }
-    group.protocol = record.protocol;
-    group.leader = record.leader;
-    group.state = GroupState::stable;
-    group.refresh_subscribed_topics();
-    set_timer(group, group.next_deadline_ms());
-    if (group.size() > static_cast<size_t>(limits_.group_size_max)) {
-      // group.max.size was reduced: the next generation keeps the members that join first.
-      Output none;
-      prepare_rebalance(group, now, none);
-      ASSERT(none.replies.empty() && none.records.empty());
-    }
-  }
+  Output none;
+  for (const auto& [group_id, record] : shard_.store.records()) reset(group_id, now, none);
 }
 
-void ClassicProtocol::on_deleted(const std::string& group_id) {
+void ClassicProtocol::reset(const std::string& group_id, Now now, Output& out) {
+  deactivate(group_id, ErrorCode::not_coordinator, out);
+  const GroupMetadata* record = shard_.store.record_of(group_id);
+  if (record == nullptr || record->members.empty() || shard_.owner(group_id) != this) return;
+  if (!record->protocol || !record->leader || !record->members.contains(*record->leader)) {
+    // No coordinator writes such a record. Members that still exist will join again.
+    ++shard_.counters.records_corrupt;
+    shard_.trace.error("group {} was stored without a leader or protocol; its members are ignored", group_id);
+    return;
+  }
+  // If group.max.size was reduced, the next generation keeps the members that join first.
+  activate(group_id, *record, record->members.size() > static_cast<size_t>(shard_.limits.group_size_max),
+           now);
+}
+
+void ClassicProtocol::activate(const std::string& group_id, const GroupMetadata& record, bool rebalance,
+                               Now now) {
+  ASSERT(!groups_.contains(group_id) && record.protocol && record.leader);
+  ClassicGroup& group = groups_.emplace(group_id, ClassicGroup(group_id)).first->second;
+  group.generation = record.generation;
+  for (const auto& [member_id, stored] : record.members) {
+    Member member;
+    member.member_id = member_id;
+    member.group_instance_id = stored.group_instance_id;
+    if (member.group_instance_id && group.static_member(*member.group_instance_id) != nullptr) {
+      member.group_instance_id.reset();
+    }
+    member.client_id = stored.client_id;
+    member.client_host = stored.client_host;
+    member.rebalance_timeout_ms =
+        std::clamp(stored.rebalance_timeout_ms, 1, shard_.limits.rebalance_timeout_ms_max);
+    member.session_timeout_ms =
+        std::clamp(stored.session_timeout_ms, 1, shard_.limits.session_timeout_ms_max);
+    member.protocols.push_back({*record.protocol, stored.subscription});
+    member.touch(now);
+    group.add(std::move(member), record.protocol_type);
+  }
+  group.protocol = record.protocol;
+  group.leader = record.leader;
+  group.state = GroupState::stable;
+  group.refresh_subscribed_topics();
+  set_timer(group, group.next_deadline_ms());
+  if (!rebalance) return;
+  Output none;
+  prepare_rebalance(group, now, none);
+  ASSERT(none.replies.empty() && none.records.empty());
+}
+
+void ClassicProtocol::remove(const std::string& group_id, Output& out) {
+  if (shard_.store.record_of(group_id) != nullptr)
+    out.records.push_back({encode_key(GroupKey{group_id}), std::nullopt});
+  deactivate(group_id, ErrorCode::rebalance_in_progress, out);
+}
+
+void ClassicProtocol::deactivate(const std::string& group_id, ErrorCode code, Output& out) {
   const auto it = groups_.find(group_id);
   if (it == groups_.end()) return;
-  // Drops unused member ids: their clients will get UNKNOWN_MEMBER_ID (25) and join again.
-  it->second.pending().clear();
-  settle(group_id);
+  if (!it->second.members().empty()) out.only_records = false;
+  for (const auto& [member_id, member] : it->second.members())
+    answer(member.join, member.sync, code, member_id, out);
+  // Clients with unused member ids will get UNKNOWN_MEMBER_ID (25) and join again.
+  set_timer(it->second, kNoDeadline);
+  groups_.erase(it);
 }
 
-ErrorCode ClassicProtocol::check_commit(const std::string& group_id, int32_t generation,
-                                        const std::string& member_id,
-                                        const std::optional<std::string>& group_instance_id,
-                                        bool transactional, Now now) {
+ErrorCode ClassicProtocol::check_commit(const Committer& committer, Now now) {
+  const auto& [group_id, member_id, group_instance_id, generation, transactional, api_version] = committer;
   const auto it = groups_.find(group_id);
   if (generation < 0 && (it == groups_.end() || it->second.state == GroupState::empty))
     return ErrorCode::none;
@@ -92,9 +111,8 @@ const ClassicGroup* ClassicProtocol::live(const std::string& group_id) const {
   return it == groups_.end() ? nullptr : &it->second;
 }
 
-GroupState ClassicProtocol::state_of(const std::string& group_id) const {
-  const ClassicGroup* group = live(group_id);
-  return group == nullptr ? GroupState::empty : group->state;
+bool ClassicProtocol::contains(const std::string& group_id) const {
+  return groups_.contains(group_id) || shard_.store.contains(group_id);
 }
 
 const std::string* ClassicProtocol::next_group(const std::optional<std::string>& group_id) const {
@@ -102,11 +120,21 @@ const std::string* ClassicProtocol::next_group(const std::optional<std::string>&
   return it == groups_.end() ? nullptr : &it->first;
 }
 
-std::string ClassicProtocol::protocol_type_of(const std::string& group_id) const {
+GroupSummary ClassicProtocol::summary(const std::string& group_id) const {
   const ClassicGroup* group = live(group_id);
-  if (group != nullptr && group->protocol_type) return *group->protocol_type;
-  const GroupMetadata* record = store_.record_of(group_id);
-  return record == nullptr ? std::string() : record->protocol_type;
+  const GroupMetadata* record = shard_.store.record_of(group_id);
+  const GroupState state = group == nullptr ? GroupState::empty : group->state;
+  GroupSummary result;
+  result.state = state_name(state);
+  if (record != nullptr) result.protocol_type = record->protocol_type;
+  if (group != nullptr && group->protocol_type) result.protocol_type = *group->protocol_type;
+  result.empty = state == GroupState::empty;
+  if (result.empty && record != nullptr && !result.protocol_type.empty())
+    result.empty_since_ms = record->current_state_timestamp_ms;
+  result.topics_known = result.empty || group->is_consumer_group();
+  result.offsets_expire = result.empty || (state == GroupState::stable && result.topics_known);
+  result.expires = group == nullptr && record != nullptr;
+  return result;
 }
 
 bool ClassicProtocol::is_subscribed(const std::string& group_id, const std::string& topic) const {
@@ -116,9 +144,10 @@ bool ClassicProtocol::is_subscribed(const std::string& group_id, const std::stri
 
 void ClassicProtocol::describe(const std::string& group_id, DescribedGroup& described) const {
   const ClassicGroup* group = live(group_id);
-  const GroupMetadata* record = store_.record_of(group_id);
-  described.group_state = std::string(state_name(state_of(group_id)));
-  described.protocol_type = protocol_type_of(group_id);
+  const GroupMetadata* record = shard_.store.record_of(group_id);
+  const GroupSummary about = summary(group_id);
+  described.group_state = std::string(about.state);
+  described.protocol_type = about.protocol_type;
   if (group == nullptr) return;
   const bool stable = group->state == GroupState::stable;
   if (stable) described.protocol_data = *group->protocol;
@@ -139,14 +168,14 @@ void ClassicProtocol::describe(const std::string& group_id, DescribedGroup& desc
 ClassicGroup* ClassicProtocol::find_group(const std::string& group_id) {
   const auto it = groups_.find(group_id);
   if (it != groups_.end()) return &it->second;
-  return store_.contains(group_id) ? &make_group(group_id) : nullptr;
+  return shard_.store.contains(group_id) ? &make_group(group_id) : nullptr;
 }
 
 ClassicGroup& ClassicProtocol::make_group(const std::string& group_id) {
   const auto [it, added] = groups_.emplace(group_id, ClassicGroup(group_id));
   ASSERT(added);
   ClassicGroup& group = it->second;
-  if (const GroupMetadata* record = store_.record_of(group_id)) {
+  if (const GroupMetadata* record = shard_.store.record_of(group_id)) {
     group.generation = record->generation;
     if (!record->protocol_type.empty()) group.protocol_type = record->protocol_type;
   }
@@ -228,13 +257,14 @@ void ClassicProtocol::arm(ClassicGroup& group, int64_t mono_ms) {
 }
 
 void ClassicProtocol::set_timer(ClassicGroup& group, int64_t mono_ms) {
-  timers_.move(group.group_id(), group.timer_ms, mono_ms);
+  shard_.timers.move(kType, group.group_id(), group.timer_ms, mono_ms);
   group.timer_ms = mono_ms;
 }
 
 void ClassicProtocol::on_deadline(const std::string& group_id, Now now, Output& out) {
   const auto it = groups_.find(group_id);
   ASSERT(it != groups_.end());
+  out.only_records = false;
   expire_group(it->second, now, out);
   set_timer(it->second, it->second.next_deadline_ms());
   settle(group_id);
@@ -255,8 +285,8 @@ void ClassicProtocol::expire_group(ClassicGroup& group, Now now, Output& out) {
     if (member.deadline_ms() <= now.mono_ms) silent.push_back(id);
   }
   for (const std::string& id : silent) {
-    ++counters_.members_expired;
-    trace_.info("group {}: member {} is silent and out", group.group_id(), id);
+    ++shard_.counters.members_expired;
+    shard_.trace.info("group {}: member {} is silent and out", group.group_id(), id);
     expel(group, id, ErrorCode::unknown_member_id, out);
     changed = true;
   }
@@ -276,16 +306,17 @@ void ClassicProtocol::check() const {
     group.check();
     if (group.timer_ms != kNoDeadline) {
       ++timers;
-      ASSERT(timers_.contains(group_id, group.timer_ms));
+      ASSERT(shard_.timers.all().contains({group.timer_ms, group_id, kType}));
     }
     if (group.state != GroupState::stable) continue;
     // A stable group matches its record.
-    const GroupMetadata* record = store_.record_of(group_id);
+    const GroupMetadata* record = shard_.store.record_of(group_id);
     ASSERT(record != nullptr && record->generation == group.generation && record->protocol == group.protocol);
     ASSERT(record->members.size() == group.size());
     for (const auto& [member_id, member] : group.members()) ASSERT(record->members.contains(member_id));
   }
-  ASSERT(timers == timers_.size());
+  for (const GroupTimers::Timer& timer : shard_.timers.all()) timers -= timer.type == kType ? 1u : 0u;
+  ASSERT(timers == 0);
 }
 
 }  // namespace millrace::group

@@ -4,33 +4,22 @@
 // for tokens, replies and records.
 #pragma once
 
-#include <concepts>
 #include <map>
 #include <optional>
 #include <string>
 
-#include "base/trace.h"
 #include "group/classic_group.h"
-#include "group/counters.h"
-#include "group/limits.h"
 #include "group/output.h"
-#include "group/store.h"
-#include "group/timers.h"
+#include "group/shard_context.h"
 
 namespace millrace::group {
 
-template <class Request>
-concept ClassicRequest = std::same_as<Request, JoinGroupRequest> || std::same_as<Request, SyncGroupRequest> ||
-                         std::same_as<Request, HeartbeatRequest> || std::same_as<Request, LeaveGroupRequest>;
-
-class ClassicProtocol {
+class ClassicProtocol final : public GroupProtocol {
  public:
+  static constexpr GroupType kType = GroupType::classic;
   using DescribedGroup = decltype(DescribeGroupsResponse::groups)::value_type;
 
-  /// All arguments belong to the shard and must outlive this object.
-  ClassicProtocol(const GroupLimits& limits, const Trace& trace, GroupCounters& counters,
-                  const GroupStore& store, GroupTimers& timers)
-      : limits_(limits), trace_(trace), counters_(counters), store_(store), timers_(timers) {}
+  explicit ClassicProtocol(ShardContext& shard) : shard_(shard) {}
 
   void handle(Token token, const JoinGroupRequest& request, const ClientContext& client, Now now,
               Output& out);
@@ -41,27 +30,34 @@ class ClassicProtocol {
   void handle(Token token, const LeaveGroupRequest& request, const ClientContext& client, Now now,
               Output& out);
 
-  /// Activates the stored groups that have members. Each member gets a full session timeout from now.
-  void on_loaded(Now now);
-  /// The group's timer is due: removes expired members and member ids, and ends overdue rebalance phases.
-  void on_deadline(const std::string& group_id, Now now, Output& out);
-  /// Drops the in-memory state of an empty group that is being deleted.
-  void on_deleted(const std::string& group_id);
-  /// Whether this client may commit offsets for an existing group. A member's commit renews its session.
-  /// Errors: unknown_member_id, fenced_instance_id, illegal_generation, rebalance_in_progress.
-  ErrorCode check_commit(const std::string& group_id, int32_t generation, const std::string& member_id,
-                         const std::optional<std::string>& group_instance_id, bool transactional, Now now);
+  GroupType type() const override { return kType; }
+  /// Activates the stored groups that have members.
+  void on_loaded(Now now) override;
+  /// Removes expired members and member ids, and ends overdue rebalance phases.
+  void on_deadline(const std::string& group_id, Now now, Output& out) override;
+  /// Also true for a group of another type that has offsets.
+  bool contains(const std::string& group_id) const override;
+  size_t size() const override { return groups_.size(); }
+  const std::string* next_group(const std::optional<std::string>& group_id) const override;
+  GroupSummary summary(const std::string& group_id) const override;
+  bool is_subscribed(const std::string& group_id, const std::string& topic) const override;
+  /// The group may have members if it becomes a consumer group. Their parked requests get
+  /// REBALANCE_IN_PROGRESS.
+  void remove(const std::string& group_id, Output& out) override;
+  /// A member's commit renews its session. Errors: unknown_member_id, fenced_instance_id, illegal_generation,
+  /// rebalance_in_progress.
+  ErrorCode check_commit(const Committer& committer, Now now) override;
 
+  /// Creates the in-memory state for a record with members, a leader and a protocol. Each member gets a full
+  /// session timeout from now. With `rebalance` all of them must join again.
+  void activate(const std::string& group_id, const GroupMetadata& record, bool rebalance, Now now);
+  /// Replaces the group's in-memory state by what its record says. Parked requests get NOT_COORDINATOR.
+  void reset(const std::string& group_id, Now now, Output& out);
+  /// Checks the request against the limits. Errors: invalid_group_id, invalid_session_timeout, invalid_request.
+  ErrorCode check_join(const JoinGroupRequest& request, const ClientContext& client) const;
   /// The group's in-memory state; nullptr if the group has neither members nor pending member ids (assigned
   /// to clients that have not joined yet).
   const ClassicGroup* live(const std::string& group_id) const;
-  size_t live_count() const { return groups_.size(); }
-  /// The next group with in-memory state after this one (nullopt: the first); nullptr if there is none.
-  const std::string* next_group(const std::optional<std::string>& group_id) const;
-  GroupState state_of(const std::string& group_id) const;
-  /// Empty for a group that never had members.
-  std::string protocol_type_of(const std::string& group_id) const;
-  bool is_subscribed(const std::string& group_id, const std::string& topic) const;
   /// Fills in the state, the protocol and the members of an existing group.
   void describe(const std::string& group_id, DescribedGroup& described) const;
   /// Asserts that groups, timers and replicated state agree. Call it when all records are applied.
@@ -74,6 +70,8 @@ class ClassicProtocol {
   ClassicGroup& make_group(const std::string& group_id);
   /// Call after each change to a group. Drops the group's in-memory state if ClassicGroup::idle() is true.
   void settle(const std::string& group_id);
+  /// Drops the group's in-memory state, and answers its parked requests with `code`.
+  void deactivate(const std::string& group_id, ErrorCode code, Output& out);
   /// Makes on_deadline() process the group at `mono_ms` at the latest.
   void arm(ClassicGroup& group, int64_t mono_ms);
   void set_timer(ClassicGroup& group, int64_t mono_ms);
@@ -87,7 +85,6 @@ class ClassicProtocol {
   void expire_group(ClassicGroup& group, Now now, Output& out);
 
   // join.cc
-  ErrorCode check_join(const JoinGroupRequest& request, const ClientContext& client) const;
   ErrorCode admit(const ClassicGroup* group, const JoinGroupRequest& request) const;
   void join_unknown(Token token, const JoinGroupRequest& request, const ClientContext& client,
                     ClassicGroup& group, Now now, Output& out);
@@ -113,11 +110,7 @@ class ClassicProtocol {
   void expel(ClassicGroup& group, const std::string& member_id, ErrorCode code, Output& out);
   void after_removal(ClassicGroup& group, Now now, Output& out);
 
-  const GroupLimits& limits_;
-  const Trace& trace_;
-  GroupCounters& counters_;
-  const GroupStore& store_;
-  GroupTimers& timers_;
+  ShardContext& shard_;
   std::map<std::string, ClassicGroup> groups_;
 };
 

@@ -14,13 +14,13 @@ void GroupShard::sweep_offsets(Now now, Output& out) {
   constexpr int64_t kAgainMs = 1'000;
   if (!sweep_.under_way) sweep_ = {.under_way = true, .expires = now.mono_ms >= next_expiry_ms_};
   size_t visited = 0;
-  for (auto id = next_group(sweep_.after); id; id = next_group(sweep_.after)) {
-    if (out.records.size() >= limits_.records_per_tick_max || ++visited > kGroupsPerStep) return;
+  for (auto id = context_.next_group(sweep_.after); id; id = context_.next_group(sweep_.after)) {
+    if (out.records.size() >= context_.limits.records_per_tick_max || ++visited > kGroupsPerStep) return;
     if (!sweep_offsets_of(*id, now, out)) return;  // the next step starts with this group again
     sweep_.after = std::move(id);
   }
   if (sweep_.expires)
-    next_expiry_ms_ = saturating_add(now.mono_ms, limits_.offsets_retention_check_interval_ms);
+    next_expiry_ms_ = saturating_add(now.mono_ms, context_.limits.offsets_retention_check_interval_ms);
   // Another sweep checks the result, since the partition may have refused the tombstones.
   next_sweep_ms_ = sweep_.again ? std::min(now.mono_ms + kAgainMs, next_expiry_ms_) : next_expiry_ms_;
   if (!sweep_.again) removed_topics_.clear();
@@ -28,50 +28,44 @@ void GroupShard::sweep_offsets(Now now, Output& out) {
 }
 
 bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& out) {
-  const ClassicGroup* group = classic_.live(group_id);
-  const GroupMetadata* record = store_.record_of(group_id);
-  const GroupState state = classic_.state_of(group_id);
-  const bool simple =
-      (group == nullptr || !group->protocol_type) && (record == nullptr || record->protocol_type.empty());
-  // In a group with members, an offset is in use unless it is known that no member reads its topic.
-  const bool expires = sweep_.expires && (simple || state == GroupState::empty ||
-                                          (state == GroupState::stable && group->is_consumer_group()));
+  GroupProtocol& owner = *context_.owner(group_id);
+  const GroupSummary summary = owner.summary(group_id);
+  const bool expires = sweep_.expires && summary.offsets_expire;
   const auto expired = [&](const CommittedOffset& o) {
     if (o.expire_timestamp_ms >= 0)
       return now.wall_ms >= o.expire_timestamp_ms || planted(Plant::expire_offsets_early);
-    int64_t since = o.commit_timestamp_ms;
-    if (!simple && state == GroupState::empty && record != nullptr &&
-        record->current_state_timestamp_ms >= 0) {
-      since = record->current_state_timestamp_ms;
-    }
-    return now.wall_ms - since >= limits_.offsets_retention_ms;
+    // As in Kafka, a commit does not extend the retention in an empty classic group.
+    const int64_t since = owner.type() == GroupType::classic && summary.empty_since_ms >= 0
+                              ? summary.empty_since_ms
+                              : std::max(o.commit_timestamp_ms, summary.empty_since_ms);
+    return now.wall_ms - since >= context_.limits.offsets_retention_ms;
   };
-  bool all_gone = !store_.offsets().has_pending(group_id);
-  if (const OffsetStore::Topics* topics = store_.offsets().topics_of(group_id)) {
+  bool all_gone = !context_.store.offsets().has_pending(group_id);
+  if (const OffsetStore::Topics* topics = context_.store.offsets().topics_of(group_id)) {
     for (const auto& [topic, partitions] : *topics) {
-      const bool may_expire = expires && !classic_.is_subscribed(group_id, topic);
+      const bool may_expire = expires && !owner.is_subscribed(group_id, topic);
       const Uuid* id = nullptr;  // of the previous offset; the next one nearly always has the same
       bool gone = false;
       for (const auto& [partition, offset] : partitions) {
         if (id == nullptr || *id != offset.topic_id) gone = is_gone(topic, offset.topic_id);
         id = &offset.topic_id;
         if (!(gone || (may_expire && expired(offset))) ||
-            store_.offsets().has_pending(group_id, topic, partition)) {
+            context_.store.offsets().has_pending(group_id, topic, partition)) {
           all_gone = false;
           continue;
         }
-        if (out.records.size() >= limits_.records_per_tick_max) return false;
+        if (out.records.size() >= context_.limits.records_per_tick_max) return false;
         out.records.push_back({encode_key(OffsetKey{group_id, topic, partition}), std::nullopt});
-        ++(gone ? counters_.offsets_of_gone_topics : counters_.offsets_expired);
+        ++(gone ? context_.counters.offsets_of_gone_topics : context_.counters.offsets_expired);
         sweep_.again = sweep_.again || gone;
       }
     }
   }
-  if (!expires || !all_gone || group != nullptr || record == nullptr) return true;
-  if (out.records.size() >= limits_.records_per_tick_max) return false;
-  out.records.push_back({encode_key(GroupKey{group_id}), std::nullopt});
-  ++counters_.groups_expired;
-  trace_.info("group {} was empty and unused, and is forgotten", group_id);
+  if (!expires || !all_gone || !summary.expires) return true;
+  if (out.records.size() >= context_.limits.records_per_tick_max) return false;
+  owner.remove(group_id, out);
+  ++context_.counters.groups_expired;
+  context_.trace.info("group {} was empty and unused, and is forgotten", group_id);
   return true;
 }
 

@@ -59,22 +59,28 @@ bool same_interest(const ClassicGroup& group, const Bytes& before, const Bytes& 
 void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const ClientContext& client,
                              Now now, Output& out) {
   if (const ErrorCode code = check_join(request, client); code != ErrorCode::none) {
-    if (code == ErrorCode::invalid_request) ++counters_.limit_refusals;
+    if (code == ErrorCode::invalid_request) ++shard_.counters.limit_refusals;
     return out.reply(token, join_error(code, request.member_id));
   }
   const bool unknown = request.member_id.empty();
+  if (const GroupProtocol* owner = shard_.owner(request.group_id); owner != nullptr && owner != this) {
+    if (!unknown) return out.reply(token, join_error(ErrorCode::unknown_member_id, request.member_id));
+    if (!shard_.claim(request.group_id, kType, out).ok())
+      return out.reply(token, join_error(ErrorCode::inconsistent_group_protocol, ""));
+  }
   ClassicGroup* group = find_group(request.group_id);
   if (group == nullptr) {
     if (!unknown) return out.reply(token, join_error(ErrorCode::unknown_member_id, request.member_id));
-    if (std::max(store_.group_count_min(), groups_.size()) >= limits_.groups_max) {
-      ++counters_.limit_refusals;
-      trace_.warn("group {} refused: the shard has {} groups", request.group_id, limits_.groups_max);
+    if (shard_.is_full()) {
+      ++shard_.counters.limit_refusals;
+      shard_.trace.warn("group {} refused: the shard has {} groups", request.group_id,
+                        shard_.limits.groups_max);
       return out.reply(token, join_error(ErrorCode::policy_violation, ""));
     }
     group = &make_group(request.group_id);
   }
   if (const ErrorCode code = admit(group, request); code != ErrorCode::none) {
-    ++counters_.limit_refusals;
+    ++shard_.counters.limit_refusals;
     if (group->find(request.member_id) != nullptr) {
       // group.max.size was reduced: there is no place for this member in the next generation.
       expel(*group, request.member_id, code, out);
@@ -91,14 +97,14 @@ void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const
 
 ErrorCode ClassicProtocol::check_join(const JoinGroupRequest& request, const ClientContext& client) const {
   if (request.group_id.empty() || request.group_id.size() > kIdBytesMax) return ErrorCode::invalid_group_id;
-  if (request.session_timeout_ms < limits_.session_timeout_ms_min ||
-      request.session_timeout_ms > limits_.session_timeout_ms_max) {
+  if (request.session_timeout_ms < shard_.limits.session_timeout_ms_min ||
+      request.session_timeout_ms > shard_.limits.session_timeout_ms_max) {
     return ErrorCode::invalid_session_timeout;
   }
   if (client.client_id.size() > kIdBytesMax || request.member_id.size() > kIdBytesMax + 64 ||
       request.group_instance_id.value_or("").size() > kIdBytesMax ||
       request.protocol_type.size() > kIdBytesMax ||
-      request.protocols.size() > limits_.protocols_per_member_max) {
+      request.protocols.size() > shard_.limits.protocols_per_member_max) {
     return ErrorCode::invalid_request;
   }
   size_t bytes = 0;
@@ -106,11 +112,11 @@ ErrorCode ClassicProtocol::check_join(const JoinGroupRequest& request, const Cli
     if (p.name.size() > kIdBytesMax) return ErrorCode::invalid_request;
     bytes += p.name.size() + p.metadata.size();
   }
-  return bytes > limits_.member_metadata_bytes_max ? ErrorCode::invalid_request : ErrorCode::none;
+  return bytes > shard_.limits.member_metadata_bytes_max ? ErrorCode::invalid_request : ErrorCode::none;
 }
 
 ErrorCode ClassicProtocol::admit(const ClassicGroup* group, const JoinGroupRequest& request) const {
-  const auto size_max = static_cast<size_t>(limits_.group_size_max);
+  const auto size_max = static_cast<size_t>(shard_.limits.group_size_max);
   const Member* member = group->find(request.member_id);
   if (member == nullptr && request.member_id.empty() && request.group_instance_id) {
     const std::string* holder = group->static_member(*request.group_instance_id);
@@ -151,8 +157,8 @@ void ClassicProtocol::join_unknown(Token token, const JoinGroupRequest& request,
   if (client.api_version < kMemberIdRequiredFrom) {
     return add_and_rebalance(token, request, client, group, member_id, now, out);
   }
-  if (group.pending().size() >= static_cast<size_t>(limits_.pending_members_max)) {
-    ++counters_.limit_refusals;
+  if (group.pending().size() >= static_cast<size_t>(shard_.limits.pending_members_max)) {
+    ++shard_.counters.limit_refusals;
     return out.reply(token, join_error(ErrorCode::group_max_size_reached, ""));
   }
   const int64_t deadline = now.mono_ms + request.session_timeout_ms;
@@ -211,10 +217,10 @@ void ClassicProtocol::add_and_rebalance(Token token, const JoinGroupRequest& req
   fresh.session_timeout_ms = request.session_timeout_ms;
   fresh.rebalance_timeout_ms =
       std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
-                 1, limits_.rebalance_timeout_ms_max);
+                 1, shard_.limits.rebalance_timeout_ms_max);
   fresh.protocols = protocols_of(request);
   fresh.is_new = true;
-  fresh.join_deadline_ms = now.mono_ms + limits_.new_member_join_timeout_ms;
+  fresh.join_deadline_ms = now.mono_ms + shard_.limits.new_member_join_timeout_ms;
   fresh.touch(now);
   Member& member = group.add(std::move(fresh), request.protocol_type);
   group.park_join(member, {token, client.api_version});
@@ -236,7 +242,7 @@ void ClassicProtocol::update_and_rebalance(Token token, const JoinGroupRequest& 
   member.session_timeout_ms = request.session_timeout_ms;
   member.rebalance_timeout_ms =
       std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
-                 1, limits_.rebalance_timeout_ms_max);
+                 1, shard_.limits.rebalance_timeout_ms_max);
   member.touch(now);
   answer(std::nullopt, std::exchange(member.sync, std::nullopt), ErrorCode::rebalance_in_progress,
          member.member_id, out);
@@ -275,12 +281,12 @@ void ClassicProtocol::replace_static_member(Token token, const JoinGroupRequest&
   member.session_timeout_ms = request.session_timeout_ms;
   member.rebalance_timeout_ms =
       std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
-                 1, limits_.rebalance_timeout_ms_max);
+                 1, shard_.limits.rebalance_timeout_ms_max);
   member.must_sync = false;
   member.touch(now);
   arm(group, member.session_deadline_ms);
   GroupMetadata metadata = metadata_of(group, now);
-  const GroupMetadata* record = store_.record_of(group.group_id());
+  const GroupMetadata* record = shard_.store.record_of(group.group_id());
   ASSERT(record != nullptr);
   for (auto& [id, m] : metadata.members) {
     const auto stored = record->members.find(id == member_id ? old_member_id : id);
@@ -288,7 +294,7 @@ void ClassicProtocol::replace_static_member(Token token, const JoinGroupRequest&
   }
   Bytes value = encode_value(metadata);
   // SyncGroup then refuses the record and answers all members that wait for it.
-  if (value.size() > limits_.group_record_bytes_max)
+  if (value.size() > shard_.limits.group_record_bytes_max)
     return update_and_rebalance(token, request, client, group, member, now, out);
   out.records.push_back({encode_key(GroupKey{group.group_id()}), std::move(value)});
 

@@ -7,6 +7,7 @@
 // ClientContext::api_version.
 #pragma once
 
+#include <concepts>
 #include <cstdint>
 #include <string>
 
@@ -45,6 +46,10 @@ using wire::SyncGroupRequest;
 using wire::SyncGroupResponse;
 using wire::TxnOffsetCommitRequest;
 using wire::TxnOffsetCommitResponse;
+
+template <class Request>
+concept ClassicRequest = std::same_as<Request, JoinGroupRequest> || std::same_as<Request, SyncGroupRequest> ||
+                         std::same_as<Request, HeartbeatRequest> || std::same_as<Request, LeaveGroupRequest>;
 
 /// One group of an OffsetFetch. Versions below 8 have no list of groups: the handler converts the request's
 /// top-level fields into one group, and converts the response back.

@@ -1,7 +1,7 @@
 // OffsetCommit (8), TxnOffsetCommit (28) and OffsetFetch (9).
 // OffsetCommit v2-4: retention time; v6: leader epoch; v7: instance id; v9: an unknown group gets
 // GROUP_ID_NOT_FOUND (69) instead of ILLEGAL_GENERATION (22); v10: topic ids. OffsetFetch v2: null means all
-// topics; v5: leader epoch; v7: require_stable; v8: several groups.
+// topics; v5: leader epoch; v7: require_stable; v8: several groups; v9: member id and epoch.
 #include <algorithm>
 #include <utility>
 
@@ -13,6 +13,7 @@ namespace millrace::group {
 namespace {
 
 constexpr int16_t kGroupIdNotFoundFrom = 9;
+constexpr int16_t kTxnStaleEpochFrom = 6;
 
 /// A response with the topics and partitions of the request, each partition with `code`.
 template <class Response, class Request>
@@ -50,37 +51,53 @@ size_t record_bytes(const Request& request) {
   return n;
 }
 
+template <class Request>
+bool owned_all_since(const GroupProtocol& owner, const Committer& committer, const Request& request) {
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (!owner.owned_since(committer, topic.topic_id, partition.partition_index)) return false;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
-ErrorCode GroupShard::check_commit(const std::string& group_id, int32_t generation,
-                                   const std::string& member_id,
-                                   const std::optional<std::string>& group_instance_id, bool transactional,
-                                   int16_t api_version, Now now) {
-  if (group_id.size() > kIdBytesMax) return ErrorCode::invalid_group_id;
-  if (!exists(group_id)) {
-    if (generation >= 0) {
-      return !transactional && api_version >= kGroupIdNotFoundFrom ? ErrorCode::group_id_not_found
-                                                                   : ErrorCode::illegal_generation;
+template <class Request>
+ErrorCode GroupShard::check_commit(const Request& request, int16_t api_version, Now now) {
+  constexpr bool kTransactional = std::is_same_v<Request, TxnOffsetCommitRequest>;
+  const Committer committer{
+      request.group_id, request.member_id, request.group_instance_id, request.generation_id_or_member_epoch,
+      kTransactional,   api_version};
+  // Older versions have ILLEGAL_GENERATION in place of the errors of KIP-848.
+  const bool old_errors = api_version < (kTransactional ? kTxnStaleEpochFrom : kGroupIdNotFoundFrom);
+  if (request.group_id.size() > kIdBytesMax) return ErrorCode::invalid_group_id;
+  if (GroupProtocol* owner = context_.owner(request.group_id)) {
+    const ErrorCode code = owner->check_commit(committer, now);
+    if (code == ErrorCode::stale_member_epoch) {
+      if (!owned_all_since(*owner, committer, request))
+        return old_errors ? ErrorCode::illegal_generation : code;
+    } else if (code != ErrorCode::none) {
+      return code;
     }
-    // A consumer without group management, or an admin: the commit creates a simple group.
-    if (std::max(store_.group_count_min(), classic_.live_count()) >= limits_.groups_max) {
-      ++counters_.limit_refusals;
-      return ErrorCode::policy_violation;
-    }
-    return ErrorCode::none;
+  } else if (committer.epoch >= 0) {
+    return old_errors ? ErrorCode::illegal_generation : ErrorCode::group_id_not_found;
+  } else if (context_.is_full()) {
+    // The commit of an admin, or of a consumer without group management, would create the group.
+    ++context_.counters.limit_refusals;
+    return ErrorCode::policy_violation;
   }
-  return classic_.check_commit(group_id, generation, member_id, group_instance_id, transactional, now);
+  if (partition_count(request) > context_.limits.offsets_per_commit_max ||
+      record_bytes(request) > context_.limits.commit_bytes_max) {
+    ++context_.counters.limit_refusals;
+    return ErrorCode::invalid_commit_offset_size;
+  }
+  return ErrorCode::none;
 }
 
 void GroupShard::handle(Token token, const OffsetCommitRequest& request, const ClientContext& client, Now now,
                         Output& out) {
-  ErrorCode code = check_commit(request.group_id, request.generation_id_or_member_epoch, request.member_id,
-                                request.group_instance_id, false, client.api_version, now);
-  if (code == ErrorCode::none && (partition_count(request) > limits_.offsets_per_commit_max ||
-                                  record_bytes(request) > limits_.commit_bytes_max)) {
-    ++counters_.limit_refusals;
-    code = ErrorCode::invalid_commit_offset_size;
-  }
+  const ErrorCode code = check_commit(request, client.api_version, now);
   auto response = commit_response<OffsetCommitResponse>(request, code);
   out.only_records = true;
   if (code == ErrorCode::none) {
@@ -93,14 +110,9 @@ void GroupShard::handle(Token token, const OffsetCommitRequest& request, const C
 
 void GroupShard::handle(Token token, const TxnOffsetCommitRequest& request, const ClientContext& client,
                         Now now, Output& out) {
-  ErrorCode code = check_commit(request.group_id, request.generation_id_or_member_epoch, request.member_id,
-                                request.group_instance_id, true, client.api_version, now);
-  if (code == ErrorCode::none && (partition_count(request) > limits_.offsets_per_commit_max ||
-                                  record_bytes(request) > limits_.commit_bytes_max)) {
-    ++counters_.limit_refusals;
-    code = ErrorCode::invalid_commit_offset_size;
-  }
+  const ErrorCode code = check_commit(request, client.api_version, now);
   auto response = commit_response<TxnOffsetCommitResponse>(request, code);
+  out.only_records = true;
   if (code == ErrorCode::none) {
     out.producer =
         TransactionalProducer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
@@ -112,8 +124,9 @@ void GroupShard::handle(Token token, const TxnOffsetCommitRequest& request, cons
 template <class Request, class Response>
 void GroupShard::append_offsets(const Request& request, Response& response, int64_t expires_ms, Now now,
                                 Output& out) {
-  size_t room = limits_.offsets_per_group_max -
-                std::min(limits_.offsets_per_group_max, store_.offsets().count(request.group_id));
+  size_t room =
+      context_.limits.offsets_per_group_max -
+      std::min(context_.limits.offsets_per_group_max, context_.store.offsets().count(request.group_id));
   for (size_t t = 0; t < request.topics.size(); ++t) {
     const auto& topic = request.topics[t];
     const bool gone = is_gone(topic.name, topic.topic_id);  // deleted since the request was checked
@@ -125,7 +138,7 @@ void GroupShard::append_offsets(const Request& request, Response& response, int6
         continue;
       }
       const auto refuse = [&](ErrorCode code) {
-        ++counters_.limit_refusals;
+        ++context_.counters.limit_refusals;
         error = wire_number(code);
       };
       const std::string& metadata =
@@ -134,11 +147,11 @@ void GroupShard::append_offsets(const Request& request, Response& response, int6
         refuse(ErrorCode::invalid_topic_exception);
         continue;
       }
-      if (metadata.size() > limits_.offset_metadata_bytes_max) {
+      if (metadata.size() > context_.limits.offset_metadata_bytes_max) {
         refuse(ErrorCode::offset_metadata_too_large);
         continue;
       }
-      if (store_.offsets().find(request.group_id, topic.name, partition.partition_index) == nullptr) {
+      if (context_.store.offsets().find(request.group_id, topic.name, partition.partition_index) == nullptr) {
         if (room == 0) {
           refuse(ErrorCode::invalid_commit_offset_size);
           continue;
@@ -154,7 +167,7 @@ void GroupShard::append_offsets(const Request& request, Response& response, int6
       value.topic_id = topic.topic_id;
       out.records.push_back({encode_key(OffsetKey{request.group_id, topic.name, partition.partition_index}),
                              encode_value(value)});
-      ++counters_.offsets_committed;
+      ++context_.counters.offsets_committed;
     }
   }
 }
@@ -166,13 +179,18 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
   const std::string& group_id = request.group.group_id;
   OffsetFetchResponse response;
   response.group_id = group_id;
+  if (const GroupProtocol* owner = context_.owner(group_id)) {
+    response.error_code = wire_number(
+        owner->check_fetch(group_id, request.group.member_id.value_or(""), request.group.member_epoch));
+    if (response.error_code != 0) return out.reply(token, std::move(response));
+  }
   const auto add = [&](auto& topic, int32_t partition, const CommittedOffset* committed) {
     auto& p = topic.partitions.emplace_back();
     p.partition_index = partition;
     p.committed_offset = -1;
     p.committed_leader_epoch = -1;
     p.metadata = "";  // clients treat null as an error
-    if (request.require_stable && store_.offsets().has_pending(group_id, topic.name, partition)) {
+    if (request.require_stable && context_.store.offsets().has_pending(group_id, topic.name, partition)) {
       p.error_code = wire_number(ErrorCode::unstable_offset_commit);
     } else if (committed != nullptr && !is_gone(topic.name, committed->topic_id)) {
       p.committed_offset = committed->offset;
@@ -189,10 +207,10 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
       t.topic_id = topic.topic_id;
       for (const int32_t partition : topic.partition_indexes) {
         if (!seen.emplace(topic.name, partition).second) continue;
-        add(t, partition, store_.offsets().find(group_id, topic.name, partition));
+        add(t, partition, context_.store.offsets().find(group_id, topic.name, partition));
       }
     }
-  } else if (const OffsetStore::Topics* topics = store_.offsets().topics_of(group_id)) {
+  } else if (const OffsetStore::Topics* topics = context_.store.offsets().topics_of(group_id)) {
     for (const auto& [name, partitions] : *topics) {
       auto& t = response.topics.emplace_back();
       t.name = name;

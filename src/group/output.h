@@ -3,6 +3,7 @@
 // when the last record is committed.
 #pragma once
 
+#include <any>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/assert.h"
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "base/uuid.h"
@@ -30,10 +32,27 @@ struct ClientContext {
   Uuid fresh_uuid;  // for the id of a new member
 };
 
+/// A response of the consumer, share or streams protocol, whose messages this header does not include.
+struct BoxedResponse {
+  std::any message;
+};
+
 using Response =
     std::variant<JoinGroupResponse, SyncGroupResponse, HeartbeatResponse, LeaveGroupResponse,
                  OffsetCommitResponse, TxnOffsetCommitResponse, OffsetFetchResponse, DescribeGroupsResponse,
-                 ListGroupsResponse, DeleteGroupsResponse, OffsetDeleteResponse>;
+                 ListGroupsResponse, DeleteGroupsResponse, OffsetDeleteResponse, BoxedResponse>;
+
+/// The message in `response`, which must have this type.
+template <class Message>
+Message& response_as(Response& response) {
+  if constexpr (std::is_constructible_v<Response, std::in_place_type_t<Message>>) {
+    return std::get<Message>(response);
+  } else {
+    Message* message = std::any_cast<Message>(&std::get<BoxedResponse>(response).message);
+    ASSERT(message != nullptr);
+    return *message;
+  }
+}
 
 struct Reply {
   Token token;
@@ -55,11 +74,18 @@ struct Output {
   std::vector<Reply> replies;
   std::vector<RecordOut> records;
   std::optional<TransactionalProducer> producer;
-  /// True if the request changed no in-memory state. If the append of its records is refused, only this
-  /// request fails, and the shard is kept.
+  /// True if the in-memory state is also right without the records. Otherwise a refused append needs
+  /// GroupShard::on_refused().
   bool only_records = false;
 
-  void reply(Token token, Response response) { replies.push_back({token, std::move(response)}); }
+  template <class Message>
+  void reply(Token token, Message message) {
+    if constexpr (std::is_constructible_v<Response, std::in_place_type_t<Message>>) {
+      replies.push_back({token, std::move(message)});
+    } else {
+      replies.push_back({token, BoxedResponse{std::move(message)}});
+    }
+  }
 };
 
 }  // namespace millrace::group

@@ -26,17 +26,17 @@ void ClassicProtocol::prepare_rebalance(ClassicGroup& group, Now now, Output& ou
       arm(group, member.deadline_ms());
     }
   }
-  ++counters_.rebalances_started;
+  ++shard_.counters.rebalances_started;
   group.sync_phase_deadline_ms = kNoDeadline;
   group.initial_rebalance = group.state == GroupState::empty;
   group.new_member_added = false;
   group.state = GroupState::preparing_rebalance;
-  trace_.debug("group {} prepares generation {} with {} members", group.group_id(), group.generation + 1,
-               group.size());
+  shard_.trace.debug("group {} prepares generation {} with {} members", group.group_id(),
+                     group.generation + 1, group.size());
 
   const int32_t timeout_ms = group.rebalance_timeout_ms();
   if (group.initial_rebalance) {
-    const int32_t delay_ms = std::min(limits_.initial_rebalance_delay_ms, timeout_ms);
+    const int32_t delay_ms = std::min(shard_.limits.initial_rebalance_delay_ms, timeout_ms);
     group.initial_delay_left_ms = timeout_ms - delay_ms;
     group.join_phase_deadline_ms = now.mono_ms + delay_ms;
     if (delay_ms == 0 && group.all_joined()) return complete_join(group, now, out);
@@ -62,7 +62,7 @@ void ClassicProtocol::complete_join_if_all_joined(ClassicGroup& group, Now now, 
 void ClassicProtocol::on_join_phase_deadline(ClassicGroup& group, Now now, Output& out) {
   ASSERT(group.state == GroupState::preparing_rebalance);
   if (group.initial_rebalance && group.new_member_added && group.initial_delay_left_ms > 0) {
-    const int32_t delay_ms = std::min(limits_.initial_rebalance_delay_ms, group.initial_delay_left_ms);
+    const int32_t delay_ms = std::min(shard_.limits.initial_rebalance_delay_ms, group.initial_delay_left_ms);
     group.new_member_added = false;
     group.initial_delay_left_ms -= delay_ms;
     group.join_phase_deadline_ms = now.mono_ms + delay_ms;
@@ -78,8 +78,8 @@ void ClassicProtocol::complete_join(ClassicGroup& group, Now now, Output& out) {
     if (!member.join && !member.group_instance_id) absent.push_back(id);
   }
   for (const std::string& id : absent) {
-    ++counters_.members_expired;
-    trace_.info("group {}: member {} did not rejoin in time and is out", group.group_id(), id);
+    ++shard_.counters.members_expired;
+    shard_.trace.info("group {}: member {} did not rejoin in time and is out", group.group_id(), id);
     expel(group, id, ErrorCode::unknown_member_id, out);
   }
   group.initial_rebalance = false;
@@ -89,7 +89,7 @@ void ClassicProtocol::complete_join(ClassicGroup& group, Now now, Output& out) {
     return arm(group, group.join_phase_deadline_ms);
   }
 
-  ++counters_.rebalances_completed;
+  ++shard_.counters.rebalances_completed;
   group.join_phase_deadline_ms = kNoDeadline;
   group.generation = group.generation == INT32_MAX ? 1 : group.generation + 1;
   if (group.members().empty()) {
@@ -131,8 +131,8 @@ void ClassicProtocol::on_sync_phase_deadline(ClassicGroup& group, Now now, Outpu
   ASSERT(!silent.empty() || group.state == GroupState::stable);
   if (silent.empty()) return;
   for (const std::string& id : silent) {
-    ++counters_.members_expired;
-    trace_.info("group {}: member {} sent no SyncGroup in time and is out", group.group_id(), id);
+    ++shard_.counters.members_expired;
+    shard_.trace.info("group {}: member {} sent no SyncGroup in time and is out", group.group_id(), id);
     expel(group, id, ErrorCode::unknown_member_id, out);
   }
   prepare_rebalance(group, now, out);

@@ -6,24 +6,31 @@
 
 #include "base/assert.h"
 #include "base/saturating.h"
+#include "wire/versioned.h"
 
 namespace millrace::group {
 
-GroupShard::GroupShard(GroupLimits limits, Trace trace)
-    : trace_(std::move(trace)), classic_(limits_, trace_, counters_, store_, timers_) {
+GroupShard::GroupShard(GroupLimits limits, Trace trace) {
+  context_.trace = std::move(trace);
+  context_.protocol(GroupType::classic);  // always needed: it has the groups that only store offsets
   set_limits(limits);
 }
 
 void GroupShard::set_limits(const GroupLimits& limits) {
-  limits_ = limits;
-  ASSERT(limits_.session_timeout_ms_min > 0 &&
-         limits_.session_timeout_ms_min <= limits_.session_timeout_ms_max);
-  ASSERT(limits_.group_size_max > 0 && limits_.rebalance_timeout_ms_max > 0);
-  ASSERT(limits_.records_per_tick_max > 0 && limits_.offsets_retention_check_interval_ms > 0);
+  context_.limits = limits;
+  ASSERT(context_.limits.session_timeout_ms_min > 0 &&
+         context_.limits.session_timeout_ms_min <= context_.limits.session_timeout_ms_max);
+  ASSERT(context_.limits.group_size_max > 0 && context_.limits.rebalance_timeout_ms_max > 0);
+  ASSERT(context_.limits.records_per_tick_max > 0 && context_.limits.offsets_retention_check_interval_ms > 0);
 }
 
-void GroupShard::set_topics(TopicExists exists, const std::vector<std::string>& removed, Now now) {
-  topic_exists_ = std::move(exists);
+void GroupShard::set_cluster(Cluster cluster, const std::vector<std::string>& removed, Now now) {
+  ASSERT(cluster.image && cluster.settings);
+  const meta::Image* old = context_.cluster.image.get();
+  if (old == nullptr || !removed.empty() || old->topics().size() != cluster.image->topics().size())
+    ++context_.topic_names_version;
+  ++context_.cluster_version;
+  context_.cluster = std::move(cluster);
   if (removed.empty()) return;
   removed_topics_.insert(removed.begin(), removed.end());
   sweep_.again = true;
@@ -31,60 +38,59 @@ void GroupShard::set_topics(TopicExists exists, const std::vector<std::string>& 
 }
 
 bool GroupShard::is_gone(const std::string& topic, const Uuid& id) const {
-  if (!topic_exists_) return false;
+  if (!context_.cluster.image) return false;
   // An offset without an id was committed by a version without topic ids, so for the deleted topic and not
   // for a newer one with the same name.
-  return (id.is_zero() && removed_topics_.contains(topic)) || !topic_exists_(topic, id);
+  if (id.is_zero() && removed_topics_.contains(topic)) return true;
+  const meta::Topic* known = context_.cluster.image->topic(topic);
+  return known == nullptr || (id != known->id && !id.is_zero());
 }
 
 // ---- replicated state
 
 void GroupShard::apply(ByteView key, std::optional<ByteView> value, Now now, ProducerId producer) {
-  (void)now;  // every state machine gets it; the result here does not depend on it
-  const Result<bool> known = store_.apply(key, value, producer);
+  Result<bool> known = context_.store.apply(key, value, producer);
+  if (known.ok() && !known.value()) known = apply_to_protocol(key, value, now);
   if (!known.ok()) {
-    ++counters_.records_corrupt;
-    trace_.error("skipped a damaged record: {}", known.error().message);
+    ++context_.counters.records_corrupt;
+    context_.trace.error("skipped a damaged record: {}", known.error().message);
   } else if (!known.value()) {
-    ++counters_.records_unknown;
+    ++context_.counters.records_unknown;
   }
 }
 
+Result<bool> GroupShard::apply_to_protocol(ByteView key, std::optional<ByteView> value, Now now) {
+  TRY_ASSIGN(const int16_t record_type, wire::key_type(key));
+  const std::optional<GroupType> type = protocol_of_record(record_type);
+  if (type) TRY(context_.protocol(*type).apply(record_type, key, value, now));
+  return type.has_value();
+}
+
 void GroupShard::apply_marker(ProducerId producer, bool committed) {
-  store_.apply_marker(producer, committed);
+  context_.store.apply_marker(producer, committed);
 }
 
 void GroupShard::on_loaded(Now now) {
-  classic_.on_loaded(now);
+  for (const auto& each : context_.protocols()) {
+    if (each) each->on_loaded(now);
+  }
   // Topics may have been deleted while these groups had no coordinator.
-  next_expiry_ms_ = saturating_add(now.mono_ms, limits_.offsets_retention_check_interval_ms);
-  next_sweep_ms_ = topic_exists_ ? now.mono_ms : next_expiry_ms_;
-}
-
-// ---- lookup
-
-bool GroupShard::exists(const std::string& group_id) const {
-  return classic_.live(group_id) != nullptr || store_.contains(group_id);
-}
-
-std::optional<std::string> GroupShard::next_group(const std::optional<std::string>& group_id) const {
-  std::optional<std::string> next = store_.next_group(group_id);
-  const std::string* active = classic_.next_group(group_id);
-  if (active != nullptr && (!next || *active < *next)) next = *active;
-  return next;
+  next_expiry_ms_ = saturating_add(now.mono_ms, context_.limits.offsets_retention_check_interval_ms);
+  next_sweep_ms_ = context_.cluster.image ? now.mono_ms : next_expiry_ms_;
 }
 
 // ---- timers
 
 int64_t GroupShard::next_deadline_mono_ms() const {
-  return std::min(next_sweep_ms_, timers_.next_ms());
+  return std::min(next_sweep_ms_, context_.timers.next_ms());
 }
 
 void GroupShard::tick(Now now, Output& out) {
-  while (timers_.next_ms() <= now.mono_ms) {
-    if (out.records.size() >= limits_.records_per_tick_max) return;
-    const std::string group_id = timers_.next_group();
-    classic_.on_deadline(group_id, now, out);
+  out.only_records = true;
+  while (context_.timers.next_ms() <= now.mono_ms) {
+    if (out.records.size() >= context_.limits.records_per_tick_max) return;
+    const GroupTimers::Timer due = *context_.timers.all().begin();
+    context_.protocol(due.type).on_deadline(due.group_id, now, out);
   }
   // A change of a group counts from when its record is applied, so the sweep waits for a tick without
   // records.

@@ -6,15 +6,14 @@
 // apply() changes replicated state (group metadata, offsets), both after an append and while loading. A reply
 // identifies its request by a token. Some replies are delayed: a JoinGroup waits for the other members to
 // join, and a SyncGroup waits for the group leader's SyncGroup. The runner sends a reply only when all
-// records so far are committed, and discards the shard if an append fails.
+// records so far are committed.
 //
 // The shard has the parts that all group protocols share: replicated state (store.h), timers (timers.h),
 // offsets (offset_requests.cc, expiry.cc) and the admin requests (admin.cc). Members and rebalances belong to
-// the protocol (classic_protocol.h).
+// the protocols (protocol.h).
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -23,37 +22,37 @@
 #include "base/error.h"
 #include "base/time.h"
 #include "base/trace.h"
-#include "group/classic_protocol.h"
-#include "group/counters.h"
-#include "group/limits.h"
 #include "group/messages.h"
 #include "group/output.h"
-#include "group/store.h"
-#include "group/timers.h"
+#include "group/shard_context.h"
 
 namespace millrace::group {
 
+class ClassicProtocol;
+
 class GroupShard {
  public:
-  /// Whether a topic with this name and id exists (zero: with any id).
-  using TopicExists = std::function<bool(const std::string& topic, const Uuid& id)>;
-
   explicit GroupShard(GroupLimits limits, Trace trace = {});
   GroupShard(const GroupShard&) = delete;
   GroupShard& operator=(const GroupShard&) = delete;
 
   /// Changes the limits from now on.
   void set_limits(const GroupLimits& limits);
-  /// Sets the function that tells which topics exist; until the first call, every topic counts as existing.
-  /// If `exists` returns false for a topic, the topic's offsets count as deleted. So the metadata behind
-  /// `exists` must not be older than the metadata against which commits were checked. `removed` names the
-  /// topics deleted since the last call; later tick() calls write tombstones for their offsets.
-  void set_topics(TopicExists exists, const std::vector<std::string>& removed, Now now);
+  /// Passes new metadata. Call it before loading, and whenever topics, replicas, racks or configurations change.
+  /// (Classic groups also work without it; every topic then counts as existing.) Offsets of topics that are not
+  /// in the image count as deleted, so the image must not be older than the one against which commits were
+  /// checked. `removed` names the topics deleted since the last call; later tick() calls write tombstones for
+  /// their offsets.
+  void set_cluster(Cluster cluster, const std::vector<std::string>& removed, Now now);
 
   // Requests. Each token is answered exactly once, in this Output or a later one.
-  template <ClassicRequest Request>
+  template <class Request>
   void handle(Token token, const Request& request, const ClientContext& client, Now now, Output& out) {
-    classic_.handle(token, request, client, now, out);
+    if constexpr (ClassicRequest<Request>) {
+      handle_classic(token, request, client, now, out);
+    } else {
+      protocol<typename ServedBy<Request>::type>().handle(token, request, client, now, out);
+    }
   }
   void handle(Token token, const OffsetCommitRequest& request, const ClientContext& client, Now now,
               Output& out);
@@ -80,29 +79,38 @@ class GroupShard {
   /// from now.
   void on_loaded(Now now);
 
+  /// The records of `refused`, an Output without `only_records`, were not appended. Resets their classic groups
+  /// to the stored state. `out` gets NOT_COORDINATOR for the parked requests of these groups, and no records.
+  void on_refused(const Output& refused, Now now, Output& out);
+
   /// Handles expired timers and deletes old offsets. If work remains, the next call is due at once.
   void tick(Now now, Output& out);
   /// When tick() must be called next. It may have nothing to do then.
   int64_t next_deadline_mono_ms() const;
 
   // For inspection.
-  const GroupCounters& counters() const { return counters_; }
-  const GroupStore& store() const { return store_; }
-  const ClassicProtocol& classic() const { return classic_; }
+  const GroupCounters& counters() const { return context_.counters; }
+  const GroupStore& store() const { return context_.store; }
+  const ClassicProtocol& classic() const;
+  template <class P>
+  P& protocol() {
+    return context_.protocol<P>();
+  }
 
  private:
+  // classic_requests.cc
+  template <ClassicRequest Request>
+  void handle_classic(Token token, const Request& request, const ClientContext& client, Now now, Output& out);
+
   // shard.cc
-  bool exists(const std::string& group_id) const;
-  /// The next group after this one (nullopt: the first), in order of ids. Includes groups without in-memory
-  /// state.
-  std::optional<std::string> next_group(const std::optional<std::string>& group_id) const;
+  /// Returns false if the type of the record is unknown.
+  Result<bool> apply_to_protocol(ByteView key, std::optional<ByteView> value, Now now);
   /// Whether the topic for which an offset was committed has been deleted.
   bool is_gone(const std::string& topic, const Uuid& id) const;
 
   // offset_requests.cc
-  ErrorCode check_commit(const std::string& group_id, int32_t generation, const std::string& member_id,
-                         const std::optional<std::string>& group_instance_id, bool transactional,
-                         int16_t api_version, Now now);
+  template <class Request>
+  ErrorCode check_commit(const Request& request, int16_t api_version, Now now);
   /// Adds one record for each partition of `request`. Partitions that may not be written get their error in
   /// `response`.
   template <class Request, class Response>
@@ -116,16 +124,7 @@ class GroupShard {
   /// Returns false if records_per_tick_max was reached before all offsets of the group were checked.
   bool sweep_offsets_of(const std::string& group_id, Now now, Output& out);
 
-  GroupLimits limits_;
-  Trace trace_;
-  GroupCounters counters_;
-
-  GroupStore store_;
-
-  // In memory only.
-  GroupTimers timers_;
-  ClassicProtocol classic_;
-  TopicExists topic_exists_;
+  ShardContext context_;
   std::set<std::string> removed_topics_;  // deleted topics that may still have offsets
   /// Goes through all offsets, some groups per tick, and deletes those that are no longer needed.
   struct Sweep {

@@ -43,7 +43,7 @@ void ClassicProtocol::handle(Token token, const SyncGroupRequest& request, const
     case GroupState::preparing_rebalance:
       return refuse(ErrorCode::rebalance_in_progress);
     case GroupState::stable: {
-      const GroupMetadata* record = store_.record_of(request.group_id);
+      const GroupMetadata* record = shard_.store.record_of(request.group_id);
       ASSERT(record != nullptr && record->members.contains(request.member_id));
       member.must_sync = false;
       member.touch(now);
@@ -67,10 +67,10 @@ void ClassicProtocol::handle(Token token, const SyncGroupRequest& request, const
     if (m != metadata.members.end()) m->second.assignment = a.assignment;
   }
   Bytes value = encode_value(metadata);
-  if (value.size() > limits_.group_record_bytes_max) {
-    ++counters_.limit_refusals;
-    trace_.error("group {}: its record of {} bytes is larger than {}", request.group_id, value.size(),
-                 limits_.group_record_bytes_max);
+  if (value.size() > shard_.limits.group_record_bytes_max) {
+    ++shard_.counters.limit_refusals;
+    shard_.trace.error("group {}: its record of {} bytes is larger than {}", request.group_id, value.size(),
+                       shard_.limits.group_record_bytes_max);
     refuse(ErrorCode::unknown_server_error);
     for (const auto& [id, m] : metadata.members) {
       Member& waiting = *group.find(id);

@@ -6,6 +6,7 @@ namespace {
 
 const Uuid kFirst = test_uuid(1);
 const Uuid kSecond = test_uuid(2);
+const Uuid kOtherId = test_uuid(3);
 
 ClientContext version(int16_t version) {
   ClientContext c;
@@ -56,14 +57,14 @@ size_t tombstones(const ShardHost& host) {
 TEST_CASE("the offsets of a deleted topic get tombstones, whoever committed them", "[group]") {
   const int64_t retention_ms = GENERATE(-1, 0, 3'600'000, INT64_MAX);
   ShardHost host({});
-  host.set_topics({{"t", kFirst}, {"other", kFirst}}, {});
+  host.set_topics({{"t", kFirst}, {"other", kOtherId}}, {});
   for (const char* group : {"", "g", "h"}) {
     CHECK(commit(host, group, "t", kFirst, retention_ms, 3) == 0);
-    CHECK(commit(host, group, "other", kFirst) == 0);
+    CHECK(commit(host, group, "other", kOtherId) == 0);
   }
   host.settle();
   CHECK(tombstones(host) == 0);
-  host.set_topics({{"other", kFirst}}, {"t"});
+  host.set_topics({{"other", kOtherId}}, {"t"});
   CHECK(committed(host, "g", "t") == -2);  // before any tombstone
   host.settle();
   CHECK(tombstones(host) == 9);
@@ -148,10 +149,10 @@ TEST_CASE("many offsets go in steps, and what was refused is tried again", "[gro
   GroupLimits limits;
   limits.records_per_tick_max = 10;
   ShardHost host(limits);
-  host.set_topics({{"t", kFirst}, {"other", kFirst}}, {});
+  host.set_topics({{"t", kFirst}, {"other", kOtherId}}, {});
   for (int i = 0; i < 7; ++i) CHECK(commit(host, "g" + std::to_string(i), "t", kFirst, -1, 5) == 0);
   host.settle();
-  host.set_topics({{"other", kFirst}}, {"t"});
+  host.set_topics({{"other", kOtherId}}, {"t"});
   // The partition takes nothing: the runner applies nothing.
   while (host.shard().next_deadline_mono_ms() <= host.now.mono_ms) {
     Output refused;

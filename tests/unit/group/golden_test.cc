@@ -145,6 +145,7 @@ class Story {
     if (r.error_code == 0)
       line_ += fmt::format(" {} {}", r.protocol_name.value_or("null"), shown(r.assignment));
   }
+  void show(const BoxedResponse&) { line_ += "not a classic response"; }
   void show(const HeartbeatResponse& r) { line_ += fmt::format("heartbeat {}", error(r.error_code)); }
   void show(const LeaveGroupResponse& r) {
     line_ += fmt::format("leave {}", error(r.error_code));

@@ -193,7 +193,7 @@ TEST_CASE("damaged records are skipped and counted", "[group]") {
   shard.apply(hex("00"), std::nullopt, {});
   shard.apply(encode_key(OffsetKey{"g", "t", 0}), ByteView(offset_value).first(3), {});
   CHECK(shard.counters().records_corrupt == 3);
-  shard.apply(hex("0003000167"), group_value, {});
+  shard.apply(hex("0063000167"), group_value, {});
   shard.apply(hex("7fff"), std::nullopt, {});
   CHECK(shard.counters().records_unknown == 2);
   CHECK(replicated_text(shard).empty());

@@ -79,22 +79,48 @@ class ShardHost {
   Response only_reply() {
     REQUIRE(replies_.size() == 1);
     auto replies = take_replies();
-    REQUIRE(std::holds_alternative<Response>(replies[0].response));
-    return std::get<Response>(std::move(replies[0].response));
+    return std::move(response_as<Response>(replies[0].response));
   }
 
   /// The topics that there are, by name; `removed`: those that were there before.
   void set_topics(const std::map<std::string, Uuid>& topics, const std::vector<std::string>& removed) {
-    topic_exists_ = [topics](const std::string& topic, const Uuid& id) {
-      const auto at = topics.find(topic);
-      return at != topics.end() && (id.is_zero() || id == at->second);
-    };
-    shard_->set_topics(topic_exists_, removed, now);
+    image = {};
+    for (const auto& [name, id] : topics) REQUIRE(image.apply(meta::TopicRecord{name, id}).ok());
+    publish(removed);
+  }
+  /// Creates the topic, or adds partitions until it has so many. Partition p is on broker p % `brokers`.
+  Uuid add_topic(const std::string& name, int32_t partitions, int32_t brokers = 1) {
+    if (image.topic(name) == nullptr)
+      REQUIRE(image.apply(meta::TopicRecord{name, test_uuid(++last_uuid_)}).ok());
+    const Uuid id = image.topic(name)->id;
+    for (auto p = static_cast<int32_t>(image.topic(name)->partitions.size()); p < partitions; ++p) {
+      meta::Partition state;
+      state.leader = BrokerId(p % brokers);
+      state.replicas = state.isr = {state.leader};
+      REQUIRE(image.apply(meta::PartitionRecord{id, PartitionId(p), state}).ok());
+    }
+    publish();
+    return id;
+  }
+  void remove_topic(const std::string& name) {
+    REQUIRE(image.apply(meta::RemoveTopicRecord{image.topic(name)->id}).ok());
+    publish({name});
+  }
+  void set_group_config(const std::string& group_id, const std::string& key, const std::string& value) {
+    REQUIRE(image.apply(meta::ConfigRecord{{meta::ResourceType::group, group_id}, key, value}).ok());
+    publish();
+  }
+  /// Passes `image` and `settings` to the shard.
+  void publish(const std::vector<std::string>& removed = {}) {
+    cluster_ = {std::make_shared<meta::Image>(image), BrokerId(0),
+                std::make_shared<meta::ConfigValues>(settings)};
+    shard_->set_cluster(cluster_, removed, now);
   }
 
   /// A fresh machine that has read the log; with `compacted` only the newest record of each key.
   std::unique_ptr<GroupShard> replay(bool compacted) const {
     auto fresh = std::make_unique<GroupShard>(limits_);
+    if (cluster_.image) fresh->set_cluster(cluster_, {}, now);
     std::map<Bytes, size_t> newest;
     for (size_t i = 0; i < log.size(); ++i) newest[log[i].key] = i;
     for (size_t i = 0; i < log.size(); ++i) {
@@ -107,7 +133,6 @@ class ShardHost {
   /// The coordinator moves: outstanding requests are never answered by this machine.
   void reload() {
     shard_ = replay(true);
-    if (topic_exists_) shard_->set_topics(topic_exists_, {}, now);
     shard_->on_loaded(now);
   }
 
@@ -120,6 +145,9 @@ class ShardHost {
 
   Now now{1'000'000, 1'700'000'000'000};
   std::vector<RecordOut> log;
+  meta::Image image;
+  meta::ConfigValues settings;
+  bool refuse_appends = false;  // drops each Output that has records
 
  private:
   void pass(int64_t ms) {
@@ -132,6 +160,10 @@ class ShardHost {
     shard.apply(r.key, value, now);
   }
   void take(Output out) {
+    if (refuse_appends && !out.records.empty()) {
+      const Output refused = std::exchange(out, {});
+      if (!refused.only_records) shard_->on_refused(refused, now, out);
+    }
     for (RecordOut& r : out.records) {
       apply(*shard_, r);
       log.push_back(std::move(r));
@@ -141,7 +173,7 @@ class ShardHost {
   }
 
   GroupLimits limits_;
-  GroupShard::TopicExists topic_exists_;
+  Cluster cluster_;
   std::unique_ptr<GroupShard> shard_;
   std::vector<Reply> replies_;
   uint64_t last_token_ = 0;

@@ -1,0 +1,49 @@
+// The handler of DescribeGroups, ConsumerGroupDescribe, ShareGroupDescribe and StreamsGroupDescribe.
+#pragma once
+
+#include <set>
+
+#include "broker/authorized_operations.h"
+#include "broker/gather.h"
+#include "broker/group_shards.h"
+
+namespace millrace::broker {
+
+/// Sends each group's coordinator a copy of the request that names only this group, and joins the responses.
+/// `ids`: the request's field with the group ids.
+template <class Request>
+void describe_each_group(Call call, Request& request, std::vector<std::string> Request::* ids) {
+  using Response = typename Request::Response;
+  // A group that is named twice is described once, so that the answer is never larger than one for all
+  // groups.
+  std::vector<std::string> groups = std::move(request.*ids);
+  std::set<std::string> seen;
+  std::erase_if(groups, [&seen](const std::string& id) { return !seen.insert(id).second; });
+  auto gather = std::make_shared<Gather<Response>>(share(std::move(call)), groups.size());
+  gather->response.groups.resize(groups.size());
+  if (groups.empty()) gather->finish();
+  const bool operations = request.include_authorized_operations;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    gather->response.groups[i].group_id = groups[i];
+    const auto done = [gather, i, operations](Result<group::Response> answer) {
+      auto& described = gather->response.groups[i];
+      if (answer.ok()) {
+        described = std::move(group::response_as<Response>(*answer).groups.at(0));
+      } else {
+        described.error_code = group::wire_number(answer.code());
+      }
+      described.authorized_operations =
+          operations_if(operations && described.error_code == 0, kGroupOperations);
+      gather->part_done();
+    };
+    const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*gather->call(), groups[i]);
+    if (!runner.ok()) {
+      done(runner.error());
+      continue;
+    }
+    request.*ids = {groups[i]};
+    ask_runner(gather->call(), *runner, request, done);
+  }
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,59 @@
+#include "group/shard_context.h"
+
+#include <fmt/format.h>
+
+namespace millrace::group {
+
+GroupProtocol& ShardContext::protocol(GroupType type) {
+  std::unique_ptr<GroupProtocol>& slot = protocols_[static_cast<size_t>(type)];
+  if (!slot) slot = make_protocol(type, *this);
+  return *slot;
+}
+
+GroupProtocol* ShardContext::owner(const std::string& group_id) const {
+  // The classic protocol is asked last, because it contains every group that has offsets.
+  for (auto it = protocols_.rbegin(); it != protocols_.rend(); ++it) {
+    if (*it && (*it)->contains(group_id)) return it->get();
+  }
+  return nullptr;
+}
+
+std::optional<std::string> ShardContext::next_group(const std::optional<std::string>& group_id) const {
+  std::optional<std::string> next = store.next_group(group_id);
+  for (const auto& each : protocols_) {
+    const std::string* id = each ? each->next_group(group_id) : nullptr;
+    if (id != nullptr && (!next || *id < *next)) next = *id;
+  }
+  return next;
+}
+
+bool ShardContext::is_full() const {
+  size_t groups = 0;
+  for (const auto& each : protocols_) groups += each ? each->size() : 0;
+  return std::max(groups, store.group_count_min()) >= limits.groups_max;
+}
+
+Status ShardContext::claim(const std::string& group_id, GroupType type, Output& out) {
+  GroupProtocol* old = owner(group_id);
+  if (old == nullptr) {
+    if (!is_full()) return {};
+    ++counters.limit_refusals;
+    return Error(ErrorCode::policy_violation, "The coordinator has too many groups.");
+  }
+  if (old->type() == type) return {};
+  const auto either_is = [&](GroupType one) { return type == one || old->type() == one; };
+  if (either_is(GroupType::share) || !either_is(GroupType::classic) || !old->summary(group_id).empty)
+    return not_found(group_id, type);
+  old->remove(group_id, out);
+  return {};
+}
+
+Error ShardContext::not_found(const std::string& group_id, GroupType type) const {
+  // The id is cut, because a message has a maximum length.
+  const std::string_view id = std::string_view(group_id).substr(0, kIdBytesMax);
+  return Error(ErrorCode::group_id_not_found,
+               owner(group_id) == nullptr ? fmt::format("Group {} not found.", id)
+                                          : fmt::format("Group {} is not a {} group.", id, type_name(type)));
+}
+
+}  // namespace millrace::group
