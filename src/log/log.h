@@ -132,6 +132,7 @@ class Log {
   const EpochCache& epochs() const { return epochs_.cache(); }
 
   // --- producers ---
+  TxnGuard& txn_guard() { return appender_.txn_guard(); }
   const ProducerState& producers() const { return producers_.state(); }
   /// The last stable offset for this high watermark: read_committed consumers read up to it.
   Offset last_stable_offset(Offset high_watermark) const {

@@ -137,6 +137,7 @@ Status LogAppender::check_producers(std::optional<ProducerBatch>& duplicate) con
       duplicate = verdict.duplicate_of;
       return {};
     }
+    if (h.is_transactional() && config_.verify_transactions) TRY(txn_guard_.check_batch(h, known));
     if (parsed_.size() == 1) continue;
     if (seen == ahead.end()) {
       ahead.push_back(known != nullptr ? *known : ProducerEntry{});

@@ -12,6 +12,7 @@
 #include "log/batch_header.h"
 #include "log/log_config.h"
 #include "log/producer_state.h"
+#include "log/txn_guard.h"
 
 namespace millrace::log {
 
@@ -51,6 +52,8 @@ class LogAppender {
   /// failure before the next sync can bring its bytes back.
   bool append_in_doubt() const { return append_in_doubt_; }
 
+  TxnGuard& txn_guard() { return txn_guard_; }
+
   /// Frees the blocks that were reserved beyond the end of the active segment.
   Status trim_reserved();
   /// Call it after a truncation, which frees the reserved blocks.
@@ -81,6 +84,7 @@ class LogAppender {
   uint64_t reserved_until_ = 0;      // blocks of the active segment are reserved up to here
   std::vector<ParsedBatch> parsed_;  // scratch of one append
   std::vector<ByteView> pieces_;     // scratch of one append
+  TxnGuard txn_guard_;
   bool append_in_doubt_ = false;
 };
 

@@ -121,4 +121,23 @@ void AppendGate::release_appends() {
   woken({});
 }
 
+bool AppendGate::refusal_likely() const {
+  const std::lock_guard lock(local_.mutex());
+  if (log_.home().state && !log_.home().state->serving()) return true;
+  return !local_.leader() || !local_.leader()->enough_in_sync() || log_.exchanging();
+}
+
+std::optional<log::Verification> AppendGate::begin_verification(ProducerId producer, ProducerEpoch epoch) {
+  const std::lock_guard lock(local_.mutex());
+  if (!local_.leader() || !log_) return std::nullopt;
+  log_.mark_used();
+  return log_->txn_guard().begin({producer, epoch, local_.leader()->epoch(), log_->log_end_offset()},
+                                 log_->producers().find(producer));
+}
+
+void AppendGate::confirm_verification(const log::Verification& verification, bool added) {
+  const std::lock_guard lock(local_.mutex());
+  if (log_) log_->txn_guard().confirm(verification, added);
+}
+
 }  // namespace millrace::partition

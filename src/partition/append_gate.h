@@ -1,5 +1,5 @@
 // Makes appends to one partition wait: while its closed log is being opened, and while its leadership or its
-// log is being moved. Thread-safe; never blocks.
+// log is being moved. It also admits transactions to the partition. Thread-safe; never blocks.
 #pragma once
 
 #include <atomic>
@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "io/loop.h"
+#include "log/txn_guard.h"
 
 namespace millrace::partition {
 
@@ -35,6 +36,14 @@ class AppendGate {
   void release_appends();
   /// Whether this follower must not fetch now. The caller holds the partition's lock.
   bool fetch_held_locked() const { return fetch_held_; }
+  /// Whether an append with acks=all is likely to be refused: there are too few replicas in sync, the disk is
+  /// nearly full, or this broker does not lead.
+  bool refusal_likely() const;
+
+  /// The two steps of verifying a transactional producer; see log::TxnGuard. Nullopt: the batch can go to
+  /// Partition::append() without a verification. That includes the cases in which the append will fail.
+  std::optional<log::Verification> begin_verification(ProducerId producer, ProducerEpoch epoch);
+  void confirm_verification(const log::Verification& verification, bool added);
 
  private:
   struct Waking;  // callers that wait for the log to be opened, or for release_appends()

@@ -108,9 +108,16 @@ bool Partition::in_doubt(Now now) const {
 
 // --- produce ---
 
+Result<Appended> Partition::append_marker(const log::TxnMarker& marker, io::Loop& loop, Now now) {
+  Bytes bytes = record::build_marker(marker.content, now.wall_ms);
+  const MutableByteView batch(bytes);
+  return append_checked({&batch, 1}, &marker, true, loop, now, Origin::broker);
+}
+
 // The lock is held from the duplicate check through the write.
-Result<Appended> Partition::append(std::span<const MutableByteView> batches, bool acks_all, io::Loop& loop,
-                                   Now now, Origin origin) {
+Result<Appended> Partition::append_checked(std::span<const MutableByteView> batches,
+                                           const log::TxnMarker* marker, bool acks_all, io::Loop& loop,
+                                           Now now, Origin origin) {
   ASSERT(!batches.empty());
   Status room;
   if (log_.home().state) room = log_.home().state->may_append(origin);
@@ -139,8 +146,13 @@ Result<Appended> Partition::append(std::span<const MutableByteView> batches, boo
     if (acks_all && !local_.leader()->enough_in_sync()) {
       return Error(ErrorCode::not_enough_replicas, "fewer replicas in sync than min.insync.replicas");
     }
+    if (marker != nullptr) {
+      const log::ProducerEntry* known = log_->producers().find(marker->content.producer_id);
+      TRY(log_->txn_guard().check_marker(*marker, local_.leader()->epoch(), known));
+    }
     Result<log::AppendResult> appended = log_->append_as_leader(batches, local_.leader()->epoch(), now);
     if (appended.ok()) {
+      if (marker != nullptr) log_->txn_guard().on_marker(*marker);
       result = Appended{appended->base_offset,
                         appended->last_offset,
                         appended->timestamp,

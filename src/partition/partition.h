@@ -119,7 +119,12 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// Like the overload above, for several consecutive batches in one write: all of them are appended, or
   /// none. After an error the caller may append them one by one, to find out which one is wrong.
   Result<Appended> append(std::span<const MutableByteView> batches, bool acks_all, io::Loop& loop, Now now,
-                          Origin origin = Origin::client);
+                          Origin origin = Origin::client) {
+    return append_checked(batches, nullptr, acks_all, loop, now, origin);
+  }
+  /// Appends the marker that ends a transaction, with acks=all. Errors: those of append() and of
+  /// log::TxnGuard::check_marker().
+  Result<Appended> append_marker(const log::TxnMarker& marker, io::Loop& loop, Now now);
   /// Waits until everything below `committed_at` is committed (or until the conditions in `what` hold). Never
   /// blocks. Returns true, without a callback, if there is nothing to wait for. Otherwise `waiter` is called
   /// later on its loop.
@@ -199,6 +204,9 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   Partition(Environment&& environment, PartitionName name, Uuid topic_id, std::string directory,
             std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
             const log::RestingLog& rest, Offset high_watermark);
+  /// `marker`: not null if the only batch is this marker.
+  Result<Appended> append_checked(std::span<const MutableByteView> batches, const log::TxnMarker* marker,
+                                  bool acks_all, io::Loop& loop, Now now, Origin origin);
 
   PartitionLog log_;
   LocalReplica local_;
