@@ -2,6 +2,7 @@
 
 #include "record/batch_iterator.h"
 #include "record/codec.h"
+#include "record/control_batch.h"
 #include "record/record.h"
 
 namespace millrace::ledger {
@@ -20,6 +21,8 @@ struct PartitionReader::Step {
     int64_t base_timestamp = 0;
     int32_t count = 0;
     Bytes records;
+    ProducerId producer = kNoProducerId;
+    std::optional<bool> commits{};  // set for a transaction marker, which has no records here
   };
   std::vector<Batch> batches;
   Offset next{-1};  // -1: there are no more records
@@ -39,9 +42,14 @@ Status PartitionReader::Step::read(partition::Partition& partition, Offset from)
     TRY_ASSIGN(const std::optional<record::BatchView> batch, batches_of.next());
     if (!batch) return {};
     next = batch->next_offset();
-    if (batch->is_control()) continue;
+    if (batch->record_count() == 0) continue;  // emptied by compaction
+    if (batch->is_control() && !batch->is_transactional()) continue;
     Batch b{batch->base_offset(), batch->base_timestamp(), batch->record_count(), {}};
-    if (batch->codec() == record::Codec::none) {
+    if (batch->is_transactional()) b.producer = batch->producer_id();
+    if (batch->is_control()) {
+      TRY_ASSIGN(const record::EndTransactionMarker marker, record::read_marker(*batch));
+      b.commits = marker.commit;
+    } else if (batch->codec() == record::Codec::none) {
       b.records = to_bytes(batch->records());
     } else {
       TRY_ASSIGN(b.records, codecs.decompress(batch->codec(), batch->records(), kInflatedMax));
@@ -50,7 +58,8 @@ Status PartitionReader::Step::read(partition::Partition& partition, Offset from)
   }
 }
 
-void PartitionReader::run(OnRecord on_record, OnEnd on_end) {
+void PartitionReader::run(OnRecord on_record, OnEnd on_end, OnMarker on_marker) {
+  on_marker_ = std::move(on_marker);
   on_record_ = std::move(on_record);
   on_end_ = std::move(on_end);
   const Result<partition::Offsets> offsets = partition_->offsets();
@@ -85,6 +94,10 @@ void PartitionReader::deliver(Step& step) {
     return;
   }
   for (const Step::Batch& b : step.batches) {
+    if (b.commits) {
+      if (on_marker_) on_marker_(b.producer, *b.commits);
+      continue;
+    }
     record::RecordReader reader(b.records, b.count);
     record::Record r;
     while (true) {
@@ -96,7 +109,7 @@ void PartitionReader::deliver(Step& step) {
       if (!*more) break;
       const Offset offset = b.base + r.offset_delta;
       if (offset < at_ || !r.key) continue;
-      on_record_({offset, b.base_timestamp + r.timestamp_delta, *r.key, r.value});
+      on_record_({offset, b.base_timestamp + r.timestamp_delta, *r.key, r.value, b.producer});
       ++records_;
     }
   }

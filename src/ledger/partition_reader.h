@@ -17,20 +17,21 @@ struct StoredRecord {
   Offset offset;
   int64_t timestamp_ms = 0;
   ByteView key;
-  std::optional<ByteView> value;  // nullopt: tombstone
+  std::optional<ByteView> value;        // nullopt: tombstone
+  ProducerId producer = kNoProducerId;  // set if the record is part of a transaction
 };
 
 class PartitionReader final : public std::enable_shared_from_this<PartitionReader> {
  public:
   using OnRecord = std::function<void(const StoredRecord&)>;
+  using OnMarker = std::function<void(ProducerId producer, bool committed)>;
   using OnEnd = std::function<void(Status, uint64_t records)>;
 
   PartitionReader(io::Disk& disk, io::Loop& loop, std::shared_ptr<partition::Partition> partition)
       : disk_(disk), loop_(loop), partition_(std::move(partition)) {}
 
-  /// Reads from the log start offset to the high watermark, without control batches. Callbacks run on the
-  /// loop.
-  void run(OnRecord on_record, OnEnd on_end);
+  /// Reads from the log start offset to the high watermark. Callbacks run on the loop.
+  void run(OnRecord on_record, OnEnd on_end, OnMarker on_marker = nullptr);
 
  private:
   struct Step;
@@ -42,6 +43,7 @@ class PartitionReader final : public std::enable_shared_from_this<PartitionReade
   const std::shared_ptr<partition::Partition> partition_;
   OnRecord on_record_;
   OnEnd on_end_;
+  OnMarker on_marker_;
   Offset at_{-1};
   uint64_t records_ = 0;
 };

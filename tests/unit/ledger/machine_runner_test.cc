@@ -4,6 +4,7 @@
 #include <map>
 
 #include "base/endian.h"
+#include "ledger/partition_reader.h"
 #include "record/batch_iterator.h"
 #include "support/partition_rig.h"
 
