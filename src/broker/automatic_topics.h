@@ -1,4 +1,4 @@
-// Creates a missing topic when a client first uses it: always __consumer_offsets, and other topics if
+// Creates a missing topic when a client first uses it: always the internal topics, and other topics if
 // auto.create.topics.enable is set. Runs on the control loop.
 #pragma once
 

@@ -7,9 +7,10 @@
 #include "base/plants.h"
 #include "broker/automatic_topics.h"
 #include "broker/broker_metrics.h"
+#include "broker/broker_requests.h"
 #include "broker/controller_channel.h"
+#include "broker/coordinators.h"
 #include "broker/forwarding.h"
-#include "broker/group_shards.h"
 #include "broker/handler_context.h"
 #include "broker/housekeeping.h"
 #include "broker/image_applier.h"
@@ -290,12 +291,7 @@ void Broker::take_offline(const std::string& directory) {
   for (const PartitionRef& p : views_->newest().hosted_partitions()) {
     if (p->directory() == directory) p->stop(ErrorCode::kafka_storage_error);
   }
-  if (views_->newest().groups) {
-    for (const auto& runner : views_->newest().groups->by_partition) {
-      if (runner && runner->partition().directory() == directory)
-        runner->loop().post([runner] { runner->stop(ErrorCode::not_coordinator); });
-    }
-  }
+  stop_coordinators(views_->newest(), directory);
   const auto& states = host_->data_directories().states();
   if (states.front()->failed()) ledger_->abandon(states.front()->usable().error());
   const bool all = std::all_of(states.begin(), states.end(), [](const auto& s) { return s->failed(); });
@@ -361,11 +357,9 @@ void Broker::stop_all(std::function<void(Status)> done) {
   ledger_->stop();
   replication_->close();
   peers_->close();
-  if (views_->newest().groups) {
-    for (const auto& runner : views_->newest().groups->by_partition) {
-      if (runner) runner->loop().post([runner] { runner->stop(ErrorCode::not_coordinator); });
-    }
-  }
+  stop_coordinators(views_->newest());
+  for (size_t i = 0; i < env_.loops.size(); ++i)
+    env_.loops[i]->post([state = &loop_state(i)] { requests_of(*state).close(); });
   for (const PartitionRef& p : views_->newest().hosted_partitions())
     p->stop(ErrorCode::not_leader_or_follower);
   housekeeping_->stop([this, done = std::move(done)]() mutable {

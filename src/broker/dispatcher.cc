@@ -252,21 +252,24 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
 }
 
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink) {
-  const wire::ApiInfo* api = wire::find_api(request.api_key);
-  const Invoke handler = find_handler(request.api_key);
-  if (api == nullptr || handler == nullptr || !api->serves(request.api_version) ||
-      !kIsForController[static_cast<size_t>(request.api_key)]) {
-    return;
-  }
-  auto context = std::make_shared<link::ConnectionContext>();
-  context->loop = state.loop;
-  context->loop_index = state.index;
-  context->listener = request.listener;
+  if (!is_handled(request.api_key) || !kIsForController[static_cast<size_t>(request.api_key)]) return;
   wire::RequestHeader header;
   header.request_api_key = request.api_key;
   header.request_api_version = request.api_version;
   header.client_id = request.client_id;
   Bytes body(request.body.view().begin(), request.body.view().end());
+  run_locally(state, std::move(header), request.listener, body, std::move(sink));
+}
+
+void run_locally(LoopState& state, wire::RequestHeader header, std::string_view listener,
+                 MutableByteView body, ForwardSink sink) {
+  const wire::ApiInfo* api = wire::find_api(header.request_api_key);
+  const Invoke handler = find_handler(header.request_api_key);
+  if (api == nullptr || handler == nullptr || !api->serves(header.request_api_version)) return;
+  auto context = std::make_shared<link::ConnectionContext>();
+  context->loop = state.loop;
+  context->loop_index = state.index;
+  context->listener = listener;
   const int64_t start_ns = state.broker.environment().clock->mono_ns();
   (void)handler(Call(state, std::move(context), *api, std::move(header), std::move(sink), start_ns),
                 body);  // an error drops the sink, which reports it

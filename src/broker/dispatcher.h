@@ -34,6 +34,11 @@ inline constexpr size_t kForwardBytesMax = size_t{8} << 20;
 /// decoded or has a version that is not served.
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink);
 
+/// Runs a request that has no connection, as if it had arrived on `listener`. `sink` is used as in
+/// run_forwarded().
+void run_locally(LoopState& state, wire::RequestHeader header, std::string_view listener,
+                 MutableByteView body, ForwardSink sink);
+
 /// Whether the API has a handler; ApiVersions advertises only those.
 bool is_handled(int16_t api_key);
 

@@ -6,7 +6,7 @@
 
 #include "base/contains.h"
 #include "base/plants.h"
-#include "broker/group_shards.h"
+#include "broker/coordinators.h"
 #include "broker/membership.h"
 #include "broker/partition_host.h"
 #include "broker/peers.h"
@@ -406,7 +406,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   note_addresses(*change);
   partitions_gone_ = partitions_gone_ || !change->gone.empty();
   // Before the view is published: coordinators must know every topic in a commit.
-  update_groups(env_, config_, change->delta, views_.image(), membership_.is_registered(*next->image), *next);
+  update_coordinators(env_, config_, views_, change->delta, membership_.is_registered(*next->image), *next);
   views_.publish(std::move(next));
   std::vector<Uuid> changed = change->gone;
   for (const auto& [id, row] : change->topics) changed.push_back(id);

@@ -1,15 +1,39 @@
-// The topics that brokers write themselves.
+// The topics that brokers write themselves. Each stores the state of one type of coordinator.
 #pragma once
 
+#include <array>
+#include <cstdint>
 #include <string_view>
 
 namespace millrace::broker {
 
+/// The values are the key types of FindCoordinator.
+enum class CoordinatorType : uint8_t { group = 0, transaction = 1, share = 2 };
+
 inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
+inline constexpr std::string_view kTransactionsTopic = "__transaction_state";
+inline constexpr std::string_view kShareStateTopic = "__share_group_state";
+
+struct InternalTopic {
+  std::string_view name;
+  std::string_view key_prefix;  // of the broker keys with its settings, such as <prefix>num.partitions
+  std::string_view compression;
+};
+
+/// By CoordinatorType.
+inline constexpr std::array<InternalTopic, 3> kInternalTopics{{
+    {kOffsetsTopic, "offsets.topic.", "producer"},
+    {kTransactionsTopic, "transaction.state.log.", "uncompressed"},
+    {kShareStateTopic, "share.coordinator.state.topic.", "producer"},
+}};
+
+inline const InternalTopic& internal_topic(CoordinatorType type) {
+  return kInternalTopics[static_cast<size_t>(type)];
+}
 
 /// Ordinary producers must not write to an internal topic.
 inline bool is_internal_topic(std::string_view name) {
-  return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state";
+  return name == kOffsetsTopic || name == kTransactionsTopic || name == kShareStateTopic;
 }
 
 }  // namespace millrace::broker

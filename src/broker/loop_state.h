@@ -20,7 +20,9 @@
 namespace millrace::broker {
 
 class AppendQueue;
+class BrokerRequests;
 class HandlerContext;
+class MarkerSender;
 
 inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
 
@@ -87,6 +89,8 @@ struct LoopState {
   ViewWaits view_waits{};
   std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};
+  std::shared_ptr<BrokerRequests> requests{};  // null until requests_of() is called
+  std::shared_ptr<MarkerSender> markers{};     // null until the first marker is sent
 };
 
 }  // namespace millrace::broker

@@ -63,6 +63,7 @@ partition::PartitionConfig partition_config_of(const meta::TopicConfig& c, Broke
   out.log.min_cleanable_dirty_ratio = c.compaction.min_dirty_ratio;
   out.log.file_delete_delay_ms = c.log.file_delete_delay_ms;
   out.log.producer_id_expiration_ms = c.log.producer_id_expiration_ms;
+  out.log.verify_transactions = true;
   out.log.preallocate = c.log.preallocate;
   out.validation.max_message_bytes = static_cast<size_t>(c.validation.max_message_bytes);
   out.validation.timestamp_type =
@@ -100,15 +101,22 @@ control::NewTopic automatic_topic(const BrokerConfig& broker, const meta::Image&
                                   const std::string& name) {
   control::NewTopic t;
   t.name = name;
-  if (name == kOffsetsTopic) {
-    t.partitions = static_cast<int32_t>(broker.setting_int(image, "offsets.topic.num.partitions"));
+  for (const InternalTopic& internal : kInternalTopics) {
+    if (name != internal.name) continue;
+    const std::string prefix(internal.key_prefix);
+    t.partitions = static_cast<int32_t>(broker.setting_int(image, prefix + "num.partitions"));
     // As many replicas as configured; one is enough only while the cluster has one broker.
-    t.replication_factor =
-        static_cast<int16_t>(broker.setting_int(image, "offsets.topic.replication.factor"));
+    std::string factor_key = prefix + "replication.factor";
+    if (!broker.setting(image, factor_key)) factor_key = "offsets.topic.replication.factor";
+    t.replication_factor = static_cast<int16_t>(broker.setting_int(image, factor_key));
     t.fit_single_broker = true;
     t.configs.push_back({"cleanup.policy", "compact"});
-    t.configs.push_back({"compression.type", "producer"});
-    t.configs.push_back({"segment.bytes", broker.setting(image, "offsets.topic.segment.bytes")});
+    t.configs.push_back({"compression.type", std::string(internal.compression)});
+    t.configs.push_back({"segment.bytes", broker.setting(image, prefix + "segment.bytes")});
+    if (name == kOffsetsTopic) continue;  // it has no such key
+    if (const auto min_isr = broker.setting(image, prefix + "min.isr"))
+      t.configs.push_back({"min.insync.replicas", min_isr});
+    t.configs.push_back({"unclean.leader.election.enable", "false"});
   }
   return t;
 }

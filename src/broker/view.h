@@ -26,12 +26,12 @@ struct HostedTopic {
   std::vector<PartitionRef> partitions;  // by partition number
 };
 
-struct GroupShards;
+struct Coordinators;
 
 struct View {
   std::shared_ptr<const meta::Image> image;
-  std::shared_ptr<const GroupShards> groups;  // null until __consumer_offsets exists
-  BrokerId controller = kNoBroker;            // leader of the metadata log, as far as known here
+  std::shared_ptr<const Coordinators> coordinators;  // null until metadata is applied
+  BrokerId controller = kNoBroker;                   // leader of the metadata log, as far as known here
   struct Gone {
     BrokerId id = kNoBroker;
     BrokerEpoch epoch{-1};        // of its last registration

@@ -97,9 +97,8 @@ class MetadataRun {
     if (!control::topic_name_fault(*asked.name).empty()) return refuse(ErrorCode::invalid_topic_exception);
     const bool may_create = call_.version() < 4 || request_.allow_auto_topic_creation;
     if (may_create) {
-      if (is_internal_topic(*asked.name)) {
-        if (*asked.name == kOffsetsTopic) call_.broker().create_automatically(kOffsetsTopic);
-      } else if (call_.broker().config().setting_bool(image_, "auto.create.topics.enable")) {
+      if (is_internal_topic(*asked.name) ||
+          call_.broker().config().setting_bool(image_, "auto.create.topics.enable")) {
         call_.broker().create_automatically(*asked.name);  // the client asks again until it exists
       }
     }

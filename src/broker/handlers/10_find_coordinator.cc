@@ -1,12 +1,11 @@
-// FindCoordinator (10), versions 0-4.
-//   1 key type | 3 flexible | 4 a batch of keys in another shape
-// Only groups (type 0) have coordinators so far; transactions answer UNSUPPORTED_VERSION.
+// FindCoordinator (10), versions 0-6: the coordinator of a group (key type 0), a transactional id (1) or a
+// share partition (2).
+//   1 key type | 3 flexible | 4 a batch of keys in another shape | 5 TRANSACTION_ABORTABLE | 6 key type 2
+#include <algorithm>
 #include <set>
 
-#include "broker/handler_context.h"
+#include "broker/coordinators.h"
 #include "broker/handlers/handlers.h"
-#include "broker/internal_topics.h"
-#include "group/partition_for.h"
 #include "wire/messages/find_coordinator.h"
 
 namespace millrace::broker {
@@ -15,7 +14,7 @@ namespace {
 using CoordinatorAnswer = wire::FindCoordinatorResponse::Coordinator;
 
 constexpr int8_t kGroupKey = 0;
-constexpr int8_t kTransactionKey = 1;
+constexpr int8_t kShareKey = 2;
 
 CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_t type) {
   CoordinatorAnswer a;
@@ -27,28 +26,17 @@ CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_
     a.error_message = std::move(message);
     return a;
   };
-  if (type != kGroupKey && type != kTransactionKey)
+  if (type < kGroupKey || type > kShareKey || (type == kShareKey && call.version() < 6))
     return refuse(ErrorCode::invalid_request, "unknown key type");
-  if (type == kTransactionKey) {
-    return refuse(ErrorCode::unsupported_version, "transactions are not served yet");
-  }
-  const meta::Image& image = *call.view().image;
-  const meta::Topic* topic = image.topic(kOffsetsTopic);
-  if (topic == nullptr || topic->partitions.size() == 0) {
-    call.broker().create_automatically(kOffsetsTopic);
-    return refuse(ErrorCode::coordinator_not_available, "the offsets topic is being created");
-  }
-  const int32_t number = group::partition_for(key, static_cast<int32_t>(topic->partitions.size()));
-  const meta::Partition& p = topic->partitions[static_cast<size_t>(number)];
-  if (call.view().live_broker(p.leader) == nullptr)
-    return refuse(ErrorCode::coordinator_not_available, "the group's partition has no leader now");
-  const PartitionRef* here = call.view().partition(topic->id, number);
-  if (here != nullptr && (*here)->in_doubt(call.now()))
-    return refuse(ErrorCode::coordinator_not_available, "another may coordinate this group by now");
-  const meta::Endpoint* at = endpoint_of(image, p.leader, call.connection().listener);
+  if (type == kShareKey && std::count(key.begin(), key.end(), ':') < 2)
+    return refuse(ErrorCode::invalid_request, "the key of a share partition is GROUP:TOPIC_ID:PARTITION");
+  const Result<BrokerId> leader =
+      find_coordinator(call.loop_state(), static_cast<CoordinatorType>(type), key);
+  if (!leader.ok()) return refuse(leader.code(), leader.error().message);
+  const meta::Endpoint* at = endpoint_of(*call.view().image, *leader, call.connection().listener);
   if (at == nullptr)
     return refuse(ErrorCode::coordinator_not_available, "the coordinator has no such listener");
-  a.node_id = p.leader.v;
+  a.node_id = leader->v;
   a.host = at->host;
   a.port = at->port;
   a.error_message.reset();

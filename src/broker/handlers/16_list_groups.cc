@@ -25,12 +25,7 @@ void narrow(std::vector<std::string>& filter) {
 void handle(Call call, wire::ListGroupsRequest& request) {
   narrow(request.states_filter);
   narrow(request.types_filter);
-  std::vector<std::shared_ptr<GroupRunner>> runners;
-  if (call.view().groups) {
-    for (const auto& r : call.view().groups->by_partition) {
-      if (r) runners.push_back(r);
-    }
-  }
+  const auto runners = local_runners<GroupRunner>(call.view(), CoordinatorType::group);
   auto gather = std::make_shared<Gather<wire::ListGroupsResponse>>(share(std::move(call)), runners.size());
   gather->before_reply = [](wire::ListGroupsResponse& r) {
     std::sort(r.groups.begin(), r.groups.end(),

@@ -15,15 +15,12 @@ TEST_CASE("a coordinator goes on in its own epoch of its own partition", "[group
   const auto runner = std::make_shared<GroupRunner>(std::move(environment), one.partition, [] {
     return std::make_unique<group::GroupShard>(group::GroupLimits(), Trace());
   });
-  GroupShards shards;
-  shards.by_partition = {runner, nullptr};
-  shards.epochs = {LeaderEpoch(5), LeaderEpoch(5)};
-  CHECK(shards.kept(0, one.partition, LeaderEpoch(5)) == runner);
+  const Coordinators::Shard shard{runner, LeaderEpoch(5)};
+  CHECK(shard.continues(one.partition, LeaderEpoch(5)));
   // Another broker led in epoch 6, which no image showed: what it wrote is to be read.
-  CHECK(shards.kept(0, one.partition, LeaderEpoch(7)) == nullptr);
-  CHECK(shards.kept(0, other.partition, LeaderEpoch(5)) == nullptr);
-  CHECK(shards.kept(1, one.partition, LeaderEpoch(5)) == nullptr);
-  CHECK(shards.kept(2, one.partition, LeaderEpoch(5)) == nullptr);
+  CHECK_FALSE(shard.continues(one.partition, LeaderEpoch(7)));
+  CHECK_FALSE(shard.continues(other.partition, LeaderEpoch(5)));
+  CHECK_FALSE(Coordinators::Shard{nullptr, LeaderEpoch(5)}.continues(one.partition, LeaderEpoch(5)));
 }
 
 TEST_CASE("coordinators are told of topics that come and go, and of settings", "[groups]") {
@@ -35,16 +32,16 @@ TEST_CASE("coordinators are told of topics that come and go, and of settings", "
     meta::Delta delta;
     meta::Image after = before;
     REQUIRE(after.apply(records, &delta).ok());
-    return group_news(delta, before, std::make_shared<const meta::Image>(after));
+    return coordinator_news(delta, before, std::make_shared<const meta::Image>(after));
   };
-  CHECK_FALSE(change({meta::NoOpRecord{}})->any);
-  CHECK_FALSE(change({meta::PartitionRecord{first, PartitionId(0), {}}})->any);
-  CHECK(change({meta::TopicRecord{"u", second}})->any);
-  CHECK(change({meta::TopicRecord{"u", second}})->removed.empty());
+  CHECK_FALSE(change({meta::NoOpRecord{}}).any);
+  CHECK(change({meta::PartitionRecord{first, PartitionId(0), {}}}).any);
+  CHECK(change({meta::TopicRecord{"u", second}}).any);
+  CHECK(change({meta::TopicRecord{"u", second}}).removed.empty());
   const auto anew = change({meta::RemoveTopicRecord{first}, meta::TopicRecord{"t", second}});
-  CHECK(anew->any);
-  CHECK(anew->removed == std::vector<std::string>{"t"});
-  CHECK(change({meta::ConfigRecord{{meta::ResourceType::topic, "t"}, "max.message.bytes", "5"}})->any);
+  CHECK(anew.any);
+  CHECK(anew.removed == std::vector<std::string>{"t"});
+  CHECK(change({meta::ConfigRecord{{meta::ResourceType::topic, "t"}, "max.message.bytes", "5"}}).any);
 }
 
 }  // namespace millrace::broker
