@@ -331,13 +331,7 @@ void Consumer::take(const TopicPartition& where, Partition& p,
 
 Status Consumer::read_batches(const TopicPartition& where, Partition& p,
                               const wire::FetchResponse::PartitionData& data) {
-  // Aborted transactions (read_committed): records of a producer between the listed first offset and its
-  // abort marker are not returned.
-  std::multimap<int64_t, int64_t> aborted;  // first offset -> producer
-  std::set<int64_t> aborting;
-  if (options_.read_committed && data.aborted_transactions) {
-    for (const auto& a : *data.aborted_transactions) aborted.emplace(a.first_offset, a.producer_id);
-  }
+  AbortedFilter filter(data);
   record::BatchIterator batches(data.records.view);
   while (true) {
     TRY_ASSIGN(std::optional<record::BatchView> batch, batches.next());
@@ -346,18 +340,9 @@ Status Consumer::read_batches(const TopicPartition& where, Partition& p,
       return Error(ErrorCode::corrupt_message,
                    "the batch at offset " + std::to_string(batch->base_offset().v) + " has a wrong checksum");
     }
-    for (auto it = aborted.begin(); it != aborted.end() && it->first <= batch->last_offset().v;
-         it = aborted.erase(it)) {
-      aborting.insert(it->second);
-    }
+    const bool aborted = options_.read_committed && filter.is_aborted(*batch);
     if (batch->next_offset().v <= p.fetch_offset) continue;
-    const bool skipped = batch->is_transactional() && aborting.contains(batch->producer_id().v);
-    if (batch->is_control()) {
-      if (Result<record::ControlType> type = record::control_type(*batch);
-          type.ok() && *type == record::ControlType::abort) {
-        aborting.erase(batch->producer_id().v);
-      }
-    } else if (!skipped) {
+    if (!batch->is_control() && !aborted) {
       TRY_ASSIGN(record::OpenedBatch opened,
                  record::OpenedBatch::open(*batch, codecs_, options_.inflated_bytes_max));
       record::RecordReader reader = opened.reader();
