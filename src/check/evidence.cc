@@ -10,6 +10,7 @@ Evidence::Evidence(const History& history) : history_(history) {
   gather_values();
   gather_reads();
   gather_transactions();
+  gather_seen_commits();
   gather_partitions();
 }
 
@@ -51,14 +52,15 @@ void Evidence::gather_reads() {
   const auto& ops = history_.operations;
   for (uint32_t n = 0; n < ops.size(); ++n) {
     const Operation& o = ops[n];
-    if (o.kind != Kind::poll || o.outcome != Outcome::ok) continue;
+    const bool in_order = o.kind == Kind::poll;  // a member of a share group gets only some of the records
+    if ((!in_order && o.kind != Kind::acquire) || o.outcome != Outcome::ok) continue;
     const bool committed = o.isolation == Isolation::read_committed;
     for (const Item* i = history_.begin_of(o); i != history_.end_of(o); ++i) {
       if (i->offset < 0) continue;
       PartitionEvidence& p = partitions_[i->partition];
-      p.highest_read = std::max(p.highest_read, i->offset);
-      if (committed) p.highest_read_committed = std::max(p.highest_read_committed, i->offset);
-      sightings_.push_back({i->offset, i->value, i->partition, n, i->epoch});
+      if (in_order) p.highest_read = std::max(p.highest_read, i->offset);
+      if (in_order && committed) p.highest_read_committed = std::max(p.highest_read_committed, i->offset);
+      sightings_.push_back({i->offset, i->value, i->partition, n, in_order ? i->epoch : -1});
       auto* v = const_cast<ValueFacts*>(find(i->value));
       if (v == nullptr) continue;
       if (v->read_by == kNoOperation) v->read_by = n;
@@ -98,7 +100,8 @@ void Evidence::gather_transactions() {
         if (t.commit == Fate::certain) break;
         if (o.outcome == Outcome::ok) t.commit = Fate::certain;
         if (o.outcome == Outcome::info) t.commit = Fate::unknown;
-        if (o.outcome != Outcome::fail) t.end_operation = n;
+        if (o.outcome == Outcome::ok) t.committed_at = o.returned;
+        if (o.outcome != Outcome::fail) t.first_commit = std::min(t.first_commit, n);
         break;
       case Kind::txn_abort:
         // A successful abort after a commit of unknown outcome: the transaction did not commit.
@@ -108,11 +111,35 @@ void Evidence::gather_transactions() {
         break;
     }
   }
-  // If a read_committed reader has read a part of the transaction, all of it is committed.
+}
+
+// A transaction is committed as a whole if a read_committed reader has read one of its records, or if a group had
+// an offset that only this transaction has written.
+void Evidence::gather_seen_commits() {
+  if (txns_.empty()) return;
+  const auto seen = [this](int64_t txn, const Operation& by) {
+    if (txn == kUnknown || txns_[txn].commit == Fate::impossible) return;
+    TxnFacts& t = txns_[txn];
+    t.commit = Fate::certain;
+    t.committed_at = std::min(t.committed_at, by.returned);
+  };
   for (const ValueFacts& v : values_) {
-    if (v.txn == kUnknown || v.read_committed_by == kNoOperation) continue;
-    TxnFacts& t = txns_[v.txn];
-    if (t.commit == Fate::unknown) t.commit = Fate::certain;
+    if (v.read_committed_by != kNoOperation) seen(v.txn, operation(v.read_committed_by));
+  }
+  std::map<std::tuple<int32_t, uint32_t, int64_t>, int64_t> writers;  // by group, partition and offset
+  for (const Operation& o : history_.operations) {
+    if (o.kind != Kind::commit) continue;
+    for (const Item& i : history_.items_of(o)) {
+      int64_t& writer = writers.try_emplace({o.group, i.partition, i.offset}, o.txn).first->second;
+      if (writer != o.txn) writer = kUnknown;
+    }
+  }
+  for (const Operation& o : history_.operations) {
+    if (o.kind != Kind::fetch_commit || o.outcome != Outcome::ok) continue;
+    for (const Item& i : history_.items_of(o)) {
+      const auto writer = writers.find({o.group, i.partition, i.offset});
+      if (writer != writers.end() && i.offset != kUnknown) seen(writer->second, o);
+    }
   }
 }
 

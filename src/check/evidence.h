@@ -41,8 +41,9 @@ struct Sighting {
 };
 
 struct TxnFacts {
-  Fate commit = Fate::impossible;  // stays `impossible` until a commit is requested
-  uint32_t end_operation = kNoOperation;
+  Fate commit = Fate::impossible;        // stays `impossible` until a commit is requested
+  uint32_t first_commit = kNoOperation;  // the first request to commit that did not fail
+  int64_t committed_at = INT64_MAX;      // when a client first saw that the transaction had committed
   std::vector<uint32_t> sends;
   std::vector<uint32_t> polls;
 };
@@ -74,6 +75,7 @@ class Evidence {
   void gather_values();
   void gather_reads();
   void gather_transactions();
+  void gather_seen_commits();
   void gather_partitions();
 
   const History& history_;
@@ -117,5 +119,10 @@ void check_group_offsets(const Evidence& e, Findings& out);      // 9
 void check_ownership(const Evidence& e, Findings& out);          // 9
 void check_sums(const Evidence& e, Findings& out);               // 11
 void check_ends(const Evidence& e, Findings& out);               // 12
+// rules_fencing.cc
+void check_fenced_transactions(const Evidence& e, Findings& out);  // 13
+void check_member_epochs(const Evidence& e, Findings& out);        // 13
+// rules_share.cc
+void check_share_groups(const Evidence& e, Findings& out);  // 14
 
 }  // namespace millrace::check

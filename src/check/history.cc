@@ -67,6 +67,16 @@ std::string_view word(Kind kind) {
       return "revoke";
     case Kind::state:
       return "state";
+    case Kind::txn_init:
+      return "txn_init";
+    case Kind::acquire:
+      return "acquire";
+    case Kind::accept:
+      return "accept";
+    case Kind::release:
+      return "release";
+    case Kind::drained:
+      return "drained";
   }
   return "?";
 }

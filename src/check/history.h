@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -29,7 +30,13 @@ enum class Kind : uint8_t {
   list_end,      // ListOffsets latest / a fetch's high watermark
   assign,        // the partitions that a member owns from now on
   revoke,        // the partitions that a member no longer owns
-  state          // a sum that must never change, e.g. of all accounts in the bank test
+  state,         // a sum that must never change, e.g. of all accounts in the bank test
+  txn_init,      // InitProducerId; `group` is the transactional id
+  // Share groups. Item::epoch is the leader epoch of the broker that answered.
+  acquire,  // records delivered; without a response: the requested partitions, without offsets
+  accept,   // records accepted or rejected
+  release,  // records released for another delivery
+  drained   // the group, which began at the start of these partitions, gets no more records from them
 };
 
 enum class Outcome : uint8_t {
@@ -48,6 +55,7 @@ struct Item {
   int32_t epoch = -1;         // leader epoch of the batch; list_end: of the leader that answered
   int32_t key = -1;           // for compacted topics: see History::keys; -1: none
   bool tombstone = false;     // the value deletes its key
+  int16_t deliveries = 0;     // acquire, release: the delivery count; drained: its limit
 };
 
 struct Operation {
@@ -56,11 +64,14 @@ struct Operation {
   Isolation isolation = Isolation::read_uncommitted;
   bool idempotent = false;        // send: by an idempotent producer
   bool position_reset = false;    // poll: may jump, because it follows a seek, rebalance or (re)start
+  bool member_epoch = false;      // assign, commit: `generation` is a member epoch (KIP-848)
   uint32_t client = 0;            // see History::clients; one operation at a time
   int64_t txn = kUnknown;         // the number of the transaction in which the operation was made
   int64_t generation = kUnknown;  // assign, commit: the group's generation
   int32_t group = -1;             // see History::groups; -1: none
-  int64_t expires = INT64_MAX;    // commit: the broker may delete the offsets from this time on
+  /// commit: the broker may delete the offsets from this time on. txn_commit: the transaction's timeout has
+  /// passed at this time. acquire: the locks last at least until this time. INT64_MAX: there is no such time.
+  int64_t expires = INT64_MAX;
   int64_t invoked = 0;
   int64_t returned = INT64_MAX;  // INT64_MAX: never
   uint32_t first_item = 0;       // into History::items
@@ -100,6 +111,7 @@ struct History {
 
   const Item* begin_of(const Operation& o) const { return items.data() + o.first_item; }
   const Item* end_of(const Operation& o) const { return items.data() + o.first_item + o.items; }
+  std::span<const Item> items_of(const Operation& o) const { return {begin_of(o), o.items}; }
   /// Appends an operation with its items.
   void add(Operation o, const std::vector<Item>& its);
   bool compacted(uint32_t partition) const { return partition < facts.size() && facts[partition].compacted; }

@@ -12,7 +12,8 @@ using Json = nlohmann::json;
 constexpr int64_t kVersion = 1;
 constexpr Kind kKinds[] = {Kind::send,      Kind::poll,       Kind::commit,    Kind::fetch_commit,
                            Kind::txn_begin, Kind::txn_commit, Kind::txn_abort, Kind::list_end,
-                           Kind::assign,    Kind::revoke,     Kind::state};
+                           Kind::assign,    Kind::revoke,     Kind::state,     Kind::txn_init,
+                           Kind::acquire,   Kind::accept,     Kind::release,   Kind::drained};
 constexpr Outcome kOutcomes[] = {Outcome::ok, Outcome::fail, Outcome::info};
 
 template <class E, size_t N>
@@ -57,8 +58,8 @@ Result<bool> flag_of(const Json& object, const char* field) {
 }
 
 Result<Item> item_of(const Json& j, History& history) {
-  if (!j.is_array() || j.empty() || j.size() > 6 || !j[0].is_string()) {
-    return bad("an item is [partition, offset, value, epoch, key, tombstone]");
+  if (!j.is_array() || j.empty() || j.size() > 7 || !j[0].is_string()) {
+    return bad("an item is [partition, offset, value, epoch, key, tombstone, deliveries]");
   }
   Item item;
   item.partition = history.partitions.number(j[0].get_ref<const std::string&>());
@@ -82,6 +83,11 @@ Result<Item> item_of(const Json& j, History& history) {
   if (given(5)) {
     if (!j[5].is_boolean()) return bad("tombstone is neither true nor false");
     item.tombstone = j[5].get<bool>();
+  }
+  if (given(6)) {
+    TRY_ASSIGN(const int64_t deliveries, whole(j[6], "a delivery count"));
+    if (deliveries < 0 || deliveries > INT16_MAX) return bad("a delivery count out of range");
+    item.deliveries = static_cast<int16_t>(deliveries);
   }
   return item;
 }
@@ -110,6 +116,7 @@ Status operation_of(const Json& j, History& history) {
   TRY_ASSIGN(o.expires, number_of(j, "expires", INT64_MAX));
   TRY_ASSIGN(o.idempotent, flag_of(j, "idempotent"));
   TRY_ASSIGN(o.position_reset, flag_of(j, "reset"));
+  TRY_ASSIGN(o.member_epoch, flag_of(j, "member_epoch"));
   TRY_ASSIGN(const bool committed, flag_of(j, "committed"));
   o.isolation = committed ? Isolation::read_committed : Isolation::read_uncommitted;
   std::vector<Item> items;
@@ -224,6 +231,7 @@ std::string encode_operation(const History& history, const Operation& o) {
     out.append(",\"group\":").append(quoted(history.groups.name(static_cast<uint32_t>(o.group))));
   }
   if (o.idempotent) out.append(",\"idempotent\":true");
+  if (o.member_epoch) out.append(",\"member_epoch\":true");
   if (o.position_reset) out.append(",\"reset\":true");
   if (o.isolation == Isolation::read_committed) out.append(",\"committed\":true");
   if (o.items > 0) {
@@ -235,15 +243,17 @@ std::string encode_operation(const History& history, const Operation& o) {
       maybe(i->offset);
       out.push_back(',');
       maybe(i->value);
-      if (i->epoch != -1 || i->key >= 0 || i->tombstone) {
+      const bool beyond_key = i->tombstone || i->deliveries > 0;
+      if (i->epoch != -1 || i->key >= 0 || beyond_key) {
         out.push_back(',');
         maybe(i->epoch);
       }
-      if (i->key >= 0 || i->tombstone) {
+      if (i->key >= 0 || beyond_key) {
         out.push_back(',');
         out.append(i->key < 0 ? "null" : quoted(history.keys.name(static_cast<uint32_t>(i->key))));
       }
-      if (i->tombstone) out.append(",true");
+      if (beyond_key) out.append(i->tombstone ? ",true" : ",false");
+      if (i->deliveries > 0) out.append(",").append(std::to_string(i->deliveries));
       out.push_back(']');
     }
     out.push_back(']');

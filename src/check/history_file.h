@@ -8,17 +8,19 @@
 //    "items":[["topic-0",5,101],["topic-0",null,102]]}
 //
 //   op           send poll commit fetch_commit txn_begin txn_commit txn_abort list_end assign revoke state
+//                txn_init acquire accept release drained
 //   result       ok; fail: certainly not applied; info: unknown. With less than acks=all a send is info
 //   from, to     times of one clock; `to` absent: never returned
-//   items        [partition, offset, value, leader epoch, key, tombstone]; the last ones may be absent, null:
-//                unknown
-//   group        commit, fetch_commit, assign, revoke
+//   items        [partition, offset, value, leader epoch, key, tombstone, delivery count]; the last ones may
+//                be absent, null: unknown
+//   group        commit, fetch_commit, assign, revoke, operations of share groups; txn_init: transactional id
 //   generation   commit, fetch_commit, assign, revoke
+//   member_epoch commit, assign: the generation is a member epoch (KIP-848)
 //   txn          a number, unique in the history
 //   idempotent   send
-//   committed    poll, list_end: read_committed
+//   committed    poll, list_end, acquire: read_committed
 //   reset        poll: the position may have jumped
-//   expires      commit: the broker may delete the offsets from this time on
+//   expires      commit, txn_commit, acquire: see Operation::expires
 //
 // A commit item without an offset deletes the group's committed offset.
 //

@@ -25,6 +25,7 @@ bool says_nothing_stored(ErrorCode code) {
 bool says_nothing_committed(ErrorCode code) {
   switch (code) {
     case ErrorCode::illegal_generation:
+    case ErrorCode::stale_member_epoch:
     case ErrorCode::unknown_member_id:
     case ErrorCode::rebalance_in_progress:
     case ErrorCode::fenced_instance_id:
@@ -36,6 +37,20 @@ bool says_nothing_committed(ErrorCode code) {
       return true;
     default:
       return false;
+  }
+}
+
+bool says_transaction_unchanged(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::concurrent_transactions:
+    case ErrorCode::invalid_producer_epoch:
+    case ErrorCode::invalid_producer_id_mapping:
+    case ErrorCode::invalid_txn_state:
+    case ErrorCode::producer_fenced:
+    case ErrorCode::transaction_abortable:
+      return true;
+    default:
+      return says_nothing_stored(code) || says_nothing_committed(code);
   }
 }
 

@@ -10,5 +10,7 @@ namespace millrace::check {
 bool says_nothing_stored(ErrorCode code);
 /// Whether a commit or deletion of a group's offsets that got this error has certainly changed nothing.
 bool says_nothing_committed(ErrorCode code);
+/// Whether a request of a transaction that got this error has certainly stored no record or offset, and has not committed the transaction.
+bool says_transaction_unchanged(ErrorCode code);
 
 }  // namespace millrace::check

@@ -32,6 +32,10 @@ std::string_view rule_name(Rule rule) {
       return "sum-changed";
     case Rule::end_offset:
       return "end-offset";
+    case Rule::fencing:
+      return "fencing";
+    case Rule::share_delivery:
+      return "share-delivery";
   }
   return "?";
 }
@@ -57,6 +61,9 @@ Verdict check(const History& history) {
   check_compacted_reads(e, out);
   check_sums(e, out);
   check_ends(e, out);
+  check_fenced_transactions(e, out);
+  check_member_epochs(e, out);
+  check_share_groups(e, out);
   std::stable_sort(verdict.violations.begin(), verdict.violations.end(),
                    [](const Violation& a, const Violation& b) { return a.rule < b.rule; });
   return verdict;

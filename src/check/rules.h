@@ -1,4 +1,4 @@
-// The twelve rules that a history of a Kafka-like log must obey, based on the anomalies in Jepsen's Kafka
+// The rules that a history of a Kafka-like log must obey, based on the anomalies in Jepsen's Kafka
 // workload and on the log's own guarantees. Each rule depends only on the history, and takes linear time or
 // one sort. Anomalies that Kafka allows are not reported: interleaved sends of transactions (G0), cycles that
 // depend on the order of writes, duplicates of producers that are not idempotent, jumps of a reader's
@@ -31,8 +31,10 @@ enum class Rule : uint8_t {
   compacted_value,  // the last value of a key, or its tombstone, is gone, or a deleted value is back
   sum_changed,      // a sum that must stay constant (Kind::state) has changed
   end_offset,       // an end offset, or a leader epoch, goes back
+  fencing,  // a commit succeeded although its producer was fenced, or its member had lost the partition
+  share_delivery,  // a share group loses a record, or gets one that is locked or acknowledged
 };
-inline constexpr size_t kRuleCount = 12;
+inline constexpr size_t kRuleCount = 14;
 inline constexpr size_t kViolationsToldMax = 10;  // violations reported per rule; the rest are only counted
 
 struct Violation {

@@ -118,6 +118,8 @@ void check_torn_transactions(const Evidence& e, Findings& out) {
         if (v == nullptr || e.history().compacted(v->partition)) continue;
         if (v->read_committed_by != kNoOperation) {
           seen = v;
+        } else if (e.history().may_be_deleted(v->partition, v->offset, INT64_MAX)) {
+          continue;
         } else if (complete ||
                    (v->offset != kUnknown && v->offset <= e.partition(v->partition).highest_read_committed)) {
           missing = v;
@@ -174,12 +176,7 @@ void check_group_offsets(const Evidence& e, Findings& out) {
       const Fate commit = e.committed(o.txn);
       if (commit == Fate::impossible) continue;
       if (commit == Fate::unknown) fate = Fate::unknown;
-      const auto t = e.transactions().find(o.txn);
-      if (t != e.transactions().end() && t->second.end_operation != kNoOperation) {
-        const Operation& end = e.operation(t->second.end_operation);
-        returned = end.outcome == Outcome::ok ? end.returned : INT64_MAX;
-        if (end.outcome != Outcome::ok) fate = Fate::unknown;
-      }
+      returned = e.transactions().at(o.txn).committed_at;
     }
     for (const Item* i = e.history().begin_of(o); i != e.history().end_of(o); ++i) {
       Register& r = registers[{o.group, i->partition}];
@@ -286,13 +283,13 @@ void check_ownership(const Evidence& e, Findings& out) {
       });
     }
   }
-  // Commits in an older generation than one that had already begun.
+  // Commits in an older generation than one that had already begun. For member epochs see check_member_epochs().
   for (auto& [group, list] : assigned) {
     std::sort(list.begin(), list.end());
     std::vector<std::pair<int64_t, uint32_t>> commits;
     for (uint32_t n = 0; n < ops.size(); ++n) {
       const Operation& o = ops[n];
-      if (o.kind == Kind::commit && o.outcome == Outcome::ok && o.group == group &&
+      if (o.kind == Kind::commit && o.outcome == Outcome::ok && o.group == group && !o.member_epoch &&
           o.generation != kUnknown) {
         commits.emplace_back(o.invoked, n);
       }

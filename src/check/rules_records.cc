@@ -123,7 +123,7 @@ void check_aborted_reads(const Evidence& e, Findings& out) {
       tell(v.read_committed_by, "its transaction did not commit");
       continue;
     }
-    const uint32_t end = e.transactions().at(v.txn).end_operation;
+    const uint32_t end = e.transactions().at(v.txn).first_commit;
     if (end != kNoOperation && e.operation(v.read_committed_by).returned < e.operation(end).invoked) {
       tell(v.read_committed_by, "its transaction had not been committed yet");
     }
@@ -245,7 +245,9 @@ void check_compacted_values(const Evidence& e, Findings& out) {
   std::map<std::pair<uint32_t, int32_t>, Last> keys;
   for (const ValueFacts& v : e.values()) {
     if (v.key < 0 || !e.history().compacted(v.partition)) continue;
+    if (e.committed(v.txn) == Fate::impossible) continue;
     Last& last = keys[{v.partition, v.key}];
+    if (v.tombstone && e.committed(v.txn) == Fate::unknown) last.tombstone_until = INT64_MAX;
     if (v.offset == kUnknown) {
       const int64_t until = v.outcome == Outcome::ok ? e.operation(v.sent_by).returned : INT64_MAX;
       if (v.tombstone && v.outcome != Outcome::fail)
@@ -287,7 +289,8 @@ struct KeyedRecord {
 std::vector<std::vector<KeyedRecord>> keyed_records(const Evidence& e) {
   std::map<std::pair<uint32_t, int32_t>, std::vector<const ValueFacts*>> by_key;
   for (const ValueFacts& v : e.values()) {
-    if (v.key >= 0 && v.outcome != Outcome::fail && e.history().compacted(v.partition))
+    if (v.key >= 0 && v.outcome != Outcome::fail && e.committed(v.txn) != Fate::impossible &&
+        e.history().compacted(v.partition))
       by_key[{v.partition, v.key}].push_back(&v);
   }
   std::vector<std::vector<KeyedRecord>> records(e.history().partitions.size());

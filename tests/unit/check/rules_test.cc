@@ -1,6 +1,7 @@
 // Every rule: a history that breaks it and nothing else, and neighbours that do not.
 #include "check/rules.h"
 
+#include "check/history_file.h"
 #include "check/timeline.h"
 #include "support/catch.h"
 #include "unit/check/history_rig.h"
@@ -31,6 +32,21 @@ Operation& in_txn(Operation& o, int64_t txn) {
 void end_txn(HistoryRig& r, int64_t txn, HistoryRig::At at, Outcome outcome = Outcome::ok,
              Kind kind = Kind::txn_commit) {
   in_txn(r.add(kind, "p", at, {}, outcome), txn);
+}
+Operation& in_group(HistoryRig& r, Kind kind, std::string_view client, HistoryRig::At at,
+                    std::vector<Item> items = {}, Outcome outcome = Outcome::ok) {
+  Operation& o = r.add(kind, client, at, std::move(items), outcome);
+  o.group = static_cast<int32_t>(r.h.groups.number("g"));
+  return o;
+}
+/// As found(), and checks that the history gives the same result when it is read from a file.
+std::string found_in_file(const History& h) {
+  HistoryReader reader;
+  REQUIRE(reader.feed(encode_history(h)).ok());
+  const Result<History> back = reader.finish();
+  REQUIRE(back.ok());
+  CHECK(found(*back) == found(h));
+  return found(h);
 }
 
 }  // namespace
@@ -528,6 +544,136 @@ TEST_CASE("a timeline shows the evidence and its neighbours") {
   CHECK(t.find("p send ok 10..20 t-0@5=101") != std::string::npos);
   CHECK(t.find("c2 poll ok 50..60 t-0@5=103") != std::string::npos);
   CHECK(describe(r.h, r.h.operations[1]) == "p send info 15..never t-0@?=102");
+}
+
+TEST_CASE("a transaction does not commit after its producer was fenced, or after its timeout") {
+  const auto with = [](HistoryRig::At rival, int64_t expires, Outcome outcome) {
+    HistoryRig r;
+    in_group(r, Kind::txn_init, "p", {1, 3});
+    in_group(r, Kind::txn_init, "rival", rival);
+    in_txn(r.add(Kind::txn_commit, "p", {10, 12}, {}, outcome), 1).expires = expires;
+    return found_in_file(r.h);
+  };
+  CHECK(with({4, 5}, 20, Outcome::ok) == "fencing");
+  CHECK(with({4, 5}, 9, Outcome::info).empty());
+  CHECK(with({2, 5}, 20, Outcome::ok).empty());  // the rival may have been first
+  CHECK(with({4, 11}, 11, Outcome::ok).empty());
+  CHECK(with({4, 11}, 9, Outcome::ok) == "fencing");
+}
+
+TEST_CASE("records and offsets of a transaction with an unknown result take effect together") {
+  const auto with = [](bool record, bool offset) {
+    HistoryRig r;
+    in_txn(r.send({1, 2}, 0, 10), 1);
+    in_txn(in_group(r, Kind::commit, "p", {3, 4}, {r.item(7, kUnknown)}), 1);
+    end_txn(r, 1, {5, 6}, Outcome::info);
+    if (record) committed(r.poll({7, 8}, {r.item(0, 10)}));
+    in_group(r, Kind::fetch_commit, "c", {9, 10}, {r.item(offset ? 7 : kUnknown, kUnknown)});
+    r.h.final_reads_complete = true;
+    return found(r.h);
+  };
+  CHECK(with(true, true).empty());
+  CHECK(with(false, false).empty());
+  CHECK(with(true, false) == "group-offsets");
+  CHECK(with(false, true) == "lost-write");
+}
+
+TEST_CASE("DeleteRecords may remove a part of a transaction") {
+  HistoryRig r;
+  in_txn(r.send({1, 2}, 0, 10), 1);
+  in_txn(r.send({3, 4}, 1, 11), 1);
+  end_txn(r, 1, {5, 6});
+  r.poll({7, 8}, {r.item(0, 10)}, "other");
+  committed(r.poll({10, 11}, {r.item(1, 11)}));
+  CHECK(found(r.h) == "torn-transaction");
+  r.h.add_deletion(0, 9, 1);
+  CHECK(found(r.h).empty());
+}
+
+TEST_CASE("an aborted record does not replace the value of its key") {
+  HistoryRig r;
+  r.add(Kind::send, "p", {1, 2}, {r.keyed(0, 10, "k")});
+  in_txn(r.add(Kind::send, "p", {3, 4}, {r.keyed(1, 11, "k")}), 1);
+  r.poll({5, 6}, {r.item(1, 11)});
+  r.h.set_compacted(0);
+  r.h.final_reads_complete = true;
+  CHECK(found(r.h) == "compacted-value");
+  end_txn(r, 1, {7, 8});
+  CHECK(found(r.h).empty());
+}
+
+TEST_CASE("a commit with an old member epoch is refused if the partition has moved") {
+  // Member a owns t-0 in epoch 1, and commits it in that epoch after another assignment.
+  const auto after = [](std::string_view client, std::string_view partition, int64_t epoch) {
+    HistoryRig r;
+    in_group(r, Kind::assign, "a", {1, 2}, {r.item(kUnknown, kUnknown)}).generation = 1;
+    in_group(r, Kind::assign, client, {3, 4}, {r.item(kUnknown, kUnknown, partition)}).generation = epoch;
+    in_group(r, Kind::commit, "a", {5, 6}, {r.item(7, kUnknown)}).generation = 1;
+    for (Operation& o : r.h.operations) o.member_epoch = true;
+    return found_in_file(r.h);
+  };
+  CHECK(after("b", "t-0", 2) == "fencing");
+  CHECK(after("a", "t-1", 2) == "fencing");
+  CHECK(after("b", "t-0", 1) == "group-offsets");
+  CHECK(after("b", "t-1", 2).empty());
+  CHECK(after("a", "t-0", 2).empty());
+  CHECK(after("a", "t-1", 1).empty());
+}
+
+TEST_CASE("a share group gets every record until it is acknowledged, one member at a time") {
+  HistoryRig r;
+  const auto record = [&r](int16_t deliveries, int32_t epoch = 5) {
+    Item i = r.item(0, 10);
+    i.deliveries = deliveries;
+    i.epoch = epoch;
+    return std::vector{i};
+  };
+  const auto then = [&r](Kind kind, HistoryRig::At at, std::vector<Item> items) {
+    HistoryRig longer = r;
+    in_group(longer, kind, "b", at, std::move(items));
+    return found_in_file(longer.h);
+  };
+  const auto drained = [&](int16_t limit) {
+    return then(Kind::drained, {50, 51}, {Item{.deliveries = limit}});
+  };
+  r.send({1, 2}, 0, 10);
+  CHECK(drained(2) == "share-delivery");
+  in_group(r, Kind::acquire, "a", {3, 4}, record(1)).expires = 10;
+  SECTION("locked") {
+    CHECK(then(Kind::acquire, {5, 6}, record(2)) == "share-delivery");
+    CHECK(then(Kind::acquire, {5, 11}, record(2)).empty());
+    CHECK(then(Kind::acquire, {5, 6}, record(1, 6)).empty());
+  }
+  SECTION("accepted") {
+    in_group(r, Kind::accept, "a", {10, 12}, record(1));
+    CHECK(then(Kind::acquire, {13, 14}, record(1, 6)) == "share-delivery");
+    CHECK(then(Kind::acquire, {13, 14}, record(1, 4)).empty());  // from a replaced leader
+    CHECK(drained(2).empty());
+  }
+  SECTION("accepted with an unknown result") {
+    in_group(r, Kind::accept, "a", {10, 12}, record(1), Outcome::info);
+    CHECK(then(Kind::acquire, {13, 14}, record(1)).empty());
+    CHECK(drained(2).empty());
+  }
+  SECTION("released") {
+    in_group(r, Kind::release, "a", {10, 12}, record(1));
+    CHECK(then(Kind::acquire, {13, 14}, record(1, 6)) == "share-delivery");
+    CHECK(then(Kind::acquire, {13, 14}, record(2, 6)).empty());
+    CHECK(drained(2) == "share-delivery");
+    in_group(r, Kind::acquire, "a", {13, 14}, {Item()}, Outcome::info);
+    CHECK(drained(2).empty());
+    CHECK(drained(3) == "share-delivery");
+  }
+  SECTION("deleted") {
+    r.h.add_deletion(0, 20, 1);
+    CHECK(drained(2).empty());
+  }
+  SECTION("aborted") {
+    in_txn(r.h.operations[0], 1);
+    CHECK(drained(2).empty());
+    committed(r.h.operations[1]);
+    CHECK(found(r.h) == "aborted-read");
+  }
 }
 
 }  // namespace millrace::check
