@@ -38,6 +38,11 @@ void ClientProcess::kill() {
   loop_.kill();
 }
 
+void ClientProcess::note_answer(const client::Target& target, wire::ApiKey api, ErrorCode code) {
+  world_.count(std::string(wire::api_name(api)).append(": ").append(error_name(code)));
+  if (code != ErrorCode::none) client().distrust(target, code);
+}
+
 bool pick_partition(World& world, Dice& dice, std::string& topic, int32_t& partition) {
   if (world.topics.empty()) return false;
   const auto at =

@@ -56,6 +56,7 @@ struct World {
   std::map<std::string, int32_t> topics;  // partition count, as far as the administrator knows
   std::set<std::string> doomed;           // topics whose deletion was requested
   std::set<std::string> compacted;        // those of `topics` that are compacted
+  std::map<std::string, Uuid> topic_ids;  // of `topics`
   RareCounts met{};
   // -- the run's own record of the cluster; no node has this information
   KnownOffsets offsets;
@@ -74,7 +75,8 @@ struct World {
   int32_t draining = -1;                // the node that is being drained
   size_t blocked_links = 0;             // number of blocked links between nodes
   bool look_now = false;                // the nodes are checked right after the current event
-  bool group_expired = false;           // the members' group was removed: its generations start at 1 again
+  bool group_expired = false;           // a group of members was removed: its generations start at 1 again
+  bool healed = false;                  // the faults have ended
   bool producing = false;
   bool consuming = false;
   /// Whether the partition's leader was started after `since_us`, and `offset` is not in its newest segment.
@@ -132,6 +134,12 @@ class ClientProcess {
   virtual client::ClientOptions options() const;
   void later(int64_t ms, std::function<void()> f) { loop_.call_after(ms, std::move(f)); }
   client::Client& client() { return *client_; }
+  /// Options for a request of this version that the client does not repeat once it was sent.
+  static client::CallOptions one_attempt(int64_t version) {
+    return {.timeout_ms = 3'000, .version_max = static_cast<int16_t>(version), .repeat_after_loss = false};
+  }
+  /// Counts the result of a request, and drops the metadata that an error shows to be outdated.
+  void note_answer(const client::Target& target, wire::ApiKey api, ErrorCode code);
 
   World& world_;
   const std::string name_;

@@ -11,6 +11,7 @@
 #include "client/offsets.h"
 #include "ledger/raft_store.h"
 #include "sim/committed_ends.h"
+#include "sim/coordinated_clients.h"
 #include "sim/invariants.h"
 #include "sim/log_files.h"
 #include "sim/nemesis.h"
@@ -44,7 +45,7 @@ constexpr uint64_t kWritesWithoutOne = 10;
 class ClusterRun {
  public:
   explicit ClusterRun(const ClusterSimOptions& options)
-      : options_(options), world_(options.seed, draw_knobs(options.seed)) {
+      : options_(options), world_(options.seed % kRandomSeeds, draw_knobs(options.seed)) {
     if (options.narrate) {
       world_.narrate = [this](const std::string& line) {
         const int64_t us = world_.scheduler.now_us();
@@ -53,7 +54,7 @@ class ClusterRun {
     }
   }
   ~ClusterRun() {
-    for (ClientProcess* c : all_clients_) c->kill();
+    for (const auto& c : owned_) c->kill();
     for (const auto& node : nodes_) node->kill();
     // Timers of dead processes hold streams, which must not outlive the network.
     world_.scheduler.clear();
@@ -112,10 +113,13 @@ class ClusterRun {
   Client& add_client(bool killable, Arguments&&... arguments) {
     auto made = std::make_unique<Client>(world_, std::forward<Arguments>(arguments)...);
     Client& client = *made;
-    owned_.push_back(std::move(made));
-    all_clients_.push_back(&client);
-    if (killable) killable_.push_back(&client);
+    adopt(std::move(made), killable);
     return client;
+  }
+
+  void adopt(std::unique_ptr<ClientProcess> client, bool killable) {
+    if (killable) killable_.push_back(client.get());
+    owned_.push_back(std::move(client));
   }
 
   void make_clients() {
@@ -139,6 +143,7 @@ class ClusterRun {
     if (k.workload.retained) add_client<SimRetained>(true, "retained");
     for (size_t i = 0; k.workload.committers && i < 2; ++i)
       add_client<SimCommitter>(true, fmt::format("tool{}", i));
+    for (auto& client : coordinated_.make()) adopt(std::move(client), true);
   }
 
   // --- running ---
@@ -240,6 +245,14 @@ class ClusterRun {
     (void)run_until(world_.scheduler.now_us() + us, [] { return false; });
   }
 
+  /// Runs until `missing` returns an empty text. If that takes too long, the text is the violation.
+  bool await(const std::function<std::string()>& missing) {
+    if (failed() || missing().empty()) return !failed();
+    if (!run_until(world_.scheduler.now_us() + kLivenessUs, [&] { return missing().empty(); }) && !failed())
+      world_.fail("liveness: " + missing());
+    return !failed();
+  }
+
   // --- the phases ---
 
   bool found() {
@@ -253,6 +266,8 @@ class ClusterRun {
   }
 
   bool safety() {
+    for (const auto& [topic, partitions] : world_.topics)
+      world_.topic_ids[topic] = newest_image(nodes_)->topic(topic)->id;
     world_.say("faults begin");
     world_.producing = world_.consuming = true;
     for (ClientProcess* c : killable_) c->start();
@@ -404,6 +419,7 @@ class ClusterRun {
     admin_->rest();
     operator_->rest();
     nemesis_->heal();
+    world_.healed = true;
     int64_t until = world_.scheduler.now_us() + kLivenessUs;
     std::string ill;
     const bool whole = run_until(until, [&] {
@@ -428,14 +444,18 @@ class ClusterRun {
                    }) &&
         !failed())
       world_.fail("liveness: " + (ill.empty() ? std::string("the group does not settle") : ill));
-    if (failed()) return false;
+    if (!await([this] { return coordinated_.unsettled(); })) return false;
     pass(kCalmUs);
     world_.producing = false;
     if (!run_until(until, [this] { return clients_idle(); }) && !failed())
       world_.fail("liveness: a client's call does not end");
+    if (!await([this] { return coordinated_.open_transaction(); })) return false;
     if (!run_until(until, [this] { return is_quiet(); }) && !failed())
       world_.fail("liveness: the replicas do not come to the same end: " + unequal_);
-    return !failed();
+    if (!await([this, since_us = world_.scheduler.now_us()] { return coordinated_.undrained(since_us); }))
+      return false;
+    coordinated_.record_drained();
+    return true;
   }
 
   /// Whether all written records are committed on every replica. Also stores the end offsets of the
@@ -627,8 +647,8 @@ class ClusterRun {
   World world_;
   std::vector<std::unique_ptr<NodeLines>> lines_;
   std::vector<std::unique_ptr<SimNode>> nodes_;
+  CoordinatedClients coordinated_{world_, nodes_};
   std::vector<std::unique_ptr<ClientProcess>> owned_;
-  std::vector<ClientProcess*> all_clients_;
   std::vector<ClientProcess*> killable_;
   SimAdmin* admin_ = nullptr;
   SimOperator* operator_ = nullptr;

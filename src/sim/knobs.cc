@@ -108,9 +108,31 @@ void draw_guests(uint64_t seed, Knobs& k) {
     k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
 }
 
+// `chosen`: see kRandomSeeds. These clients take the place of others, too.
+void draw_coordinated(uint64_t seed, uint64_t chosen, Knobs& k) {
+  Dice dice(seed, "coordinated knobs");
+  CoordinatedKnobs& c = k.coordinated;
+  const auto draw = [&](uint64_t bit, uint64_t percent) {
+    return chosen == 0 ? dice.percent(percent) : (chosen & bit) != 0;
+  };
+  c.transactions = draw(1, 35);
+  c.consumer_group = draw(2, 25);
+  c.share_group = draw(4, 25);
+  c.share_read_committed = dice.percent(60);
+  c.share_lock_ms = dice.between(1'000, 3'000);
+  c.share_delivery_limit = dice.percent(20) ? int16_t{3} : int16_t{10};
+  if (c.transactions && k.workload.producers > 2) --k.workload.producers;
+  if (c.consumer_group || c.share_group) k.workload.group_members /= 2;
+  // A replica that is behind for longer than delete.retention.ms may miss a transaction marker or a tombstone of
+  // a coordinator. That is a known limit, and a jump of a clock has the same effect.
+  if (c.transactions) k.log.delete_retention_ms = LogKnobs().delete_retention_ms;
+  if (c.any() && k.faults.clock) k.log.cleaner = false;
+}
+
 }  // namespace
 
-Knobs draw_knobs(uint64_t seed) {
+Knobs draw_knobs(uint64_t full_seed) {
+  const uint64_t seed = full_seed % kRandomSeeds;
   Dice dice(seed, "knobs");
   Knobs k;
   k.nodes = one_of(dice, {1, 3, 3, 3, 3, 3, 3, 5});
@@ -166,6 +188,7 @@ Knobs draw_knobs(uint64_t seed) {
   draw_journal(seed, k);
   draw_upkeep(seed, k);
   draw_guests(seed, k);
+  draw_coordinated(seed, full_seed / kRandomSeeds, k);
   // The largest batch of a producer must fit.
   k.log.segment_bytes =
       std::max(k.log.segment_bytes, 4'096 + k.workload.records_max * k.workload.value_bytes_max);
@@ -207,6 +230,9 @@ std::string describe(const Knobs& k) {
     guests += fmt::format(" a compacted topic with tombstones for {} ms,", k.log.delete_retention_ms);
   if (k.workload.retained) guests += " a topic with a retention,";
   if (k.workload.committers) guests += " groups without members,";
+  if (k.coordinated.transactions) guests += " transactions,";
+  if (k.coordinated.consumer_group) guests += " a KIP-848 group,";
+  if (k.coordinated.share_group) guests += " a share group,";
   if (k.racks) guests += " two racks,";
   return fmt::format(
       "{} nodes ({} voters) of {} loops and {} directories; {} topics of {} partitions, {} replicas, "
@@ -243,13 +269,27 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   set("num.recovery.threads.per.data.dir", k.recovery_threads);
   set("offsets.topic.num.partitions", k.offsets_partitions);
   set("offsets.topic.replication.factor", k.replication_factor);
+  set("transaction.state.log.num.partitions", std::min(k.offsets_partitions, 2));
+  set("transaction.state.log.replication.factor", k.replication_factor);
+  set("transaction.state.log.min.isr", k.min_insync);
+  set("share.coordinator.state.topic.num.partitions", std::min(k.offsets_partitions, 2));
+  set("share.coordinator.state.topic.replication.factor", k.replication_factor);
+  set("share.coordinator.state.topic.min.isr", k.min_insync);
+  set("group.consumer.min.session.timeout.ms", k.workload.group_session_ms);
+  set("group.consumer.session.timeout.ms", k.workload.group_session_ms);
+  set("group.share.min.session.timeout.ms", k.workload.group_session_ms);
+  set("group.share.session.timeout.ms", k.workload.group_session_ms);
+  set("group.share.min.record.lock.duration.ms", k.coordinated.share_lock_ms);
+  set("group.share.record.lock.duration.ms", k.coordinated.share_lock_ms);
+  set("group.share.delivery.count.limit", k.coordinated.share_delivery_limit);
   set("group.initial.rebalance.delay.ms", 100);
   set("auto.create.topics.enable", "false");
   set("log.message.timestamp.after.max.ms", INT64_MAX);
   set("log.message.timestamp.before.max.ms", INT64_MAX);
   // Offsets of the members' group do not expire: that group is never without members for a minute.
-  set("offsets.retention.minutes", k.workload.committers && k.clocks_agree() ? 1 : INT32_MAX);
+  set("offsets.retention.minutes", k.offsets_retention_minutes());
   if (k.workload.committers) set("offsets.retention.check.interval.ms", 1'000);
+  if (!k.log.cleaner) set("log.cleaner.enable", false);
   set("log.cleaner.backoff.ms", k.log.cleaner_backoff_ms);
   if (k.racks) set("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector");
   set("max.incremental.fetch.session.cache.slots", k.fetch_session_slots);

@@ -29,6 +29,7 @@ struct LogKnobs {
   int64_t retention_check_ms = 300'000;
   int64_t free_bytes_min = 0;  // with less free space, writes of clients are refused
   int64_t delete_retention_ms = 86'400'000;
+  bool cleaner = true;
   int64_t cleaner_backoff_ms = 15'000;
 };
 
@@ -71,6 +72,18 @@ struct WorkloadKnobs {
   bool drains = false;         // brokers are drained
 };
 
+/// The clients of coordinated_clients.h.
+struct CoordinatedKnobs {
+  bool transactions = false;
+  bool consumer_group = false;  // KIP-848
+  bool share_group = false;
+  bool share_read_committed = false;
+  int64_t share_lock_ms = 2'000;
+  int16_t share_delivery_limit = 10;
+
+  bool any() const { return transactions || consumer_group || share_group; }
+};
+
 /// How often faults occur and how long they last.
 struct FaultPace {
   int64_t safety_ms = 50'000;
@@ -102,12 +115,14 @@ struct Knobs {
   MetadataKnobs metadata;
   ReplicaKnobs replica;
   WorkloadKnobs workload;
+  CoordinatedKnobs coordinated;
   FaultPace pace;
   FaultKinds faults;
 
   /// Whether no clock jumps or drifts. Only then can the clients' clocks tell whether brokers acted at the
   /// right time.
   bool clocks_agree() const { return !faults.clock && !faults.drift; }
+  int64_t offsets_retention_minutes() const { return workload.committers && clocks_agree() ? 1 : INT32_MAX; }
 };
 
 /// The name of a rack. A run with Knobs::racks has two racks.
@@ -115,7 +130,12 @@ inline std::string rack_name(size_t number) {
   return "rack" + std::to_string(number);
 }
 
-Knobs draw_knobs(uint64_t seed);
+/// The random numbers of a run come from the last ten digits of its seed. An eleventh digit chooses the clients
+/// of CoordinatedKnobs, which are drawn otherwise: the sum of 1 (transactions), 2 (consumer group) and 4 (share
+/// group), or 8 for none of them.
+inline constexpr uint64_t kRandomSeeds = 10'000'000'000;
+
+Knobs draw_knobs(uint64_t full_seed);
 std::string describe(const Knobs& knobs);
 /// The properties of every broker in the run.
 std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& knobs);

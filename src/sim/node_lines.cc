@@ -59,7 +59,9 @@ void NodeLines::write(TraceLevel, std::string_view component, std::string_view m
   if (told_) world_.say(fmt::format("  {} {}: {}", node_, component, message));
   for (const std::string_view part : kShortLived)
     if (message.find(part) != std::string_view::npos) world_.look_now = true;
-  if (message.starts_with("group group was empty and unused")) world_.group_expired = true;
+  if (message.starts_with("group group was empty and unused") ||
+      message.starts_with("group epochs was empty and unused"))
+    world_.group_expired = true;
   for (const Mark& mark : kMarks) {
     if (message.find(mark.part) == std::string_view::npos) continue;
     world_.meet(mark.state);

@@ -74,6 +74,15 @@ constexpr std::array kPlants{
     PlantName{Plant::expire_offsets_early, "expire-offsets-early", "group"},
     PlantName{Plant::keep_deleted_offsets, "keep-deleted-offsets", "group"},
     PlantName{Plant::keep_offsets_of_group, "keep-offsets-of-group", "group"},
+    PlantName{Plant::commit_after_abort, "commit-after-abort", "txn"},
+    PlantName{Plant::forget_markers, "forget-markers", "txn"},
+    PlantName{Plant::skip_verification, "skip-verification", "broker"},
+    PlantName{Plant::apply_aborted_offsets, "apply-aborted-offsets", "group"},
+    PlantName{Plant::assign_before_revoked, "assign-before-revoked", "group"},
+    PlantName{Plant::commit_of_old_epoch, "commit-of-old-epoch", "group"},
+    PlantName{Plant::acknowledge_before_write, "acknowledge-before-write", "broker"},
+    PlantName{Plant::acquire_locked, "acquire-locked", "share"},
+    PlantName{Plant::archive_released, "archive-released", "share"},
 };
 
 }  // namespace

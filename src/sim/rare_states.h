@@ -124,6 +124,19 @@ inline constexpr RareState kRareStates[] = {
     {"group-deleted", "a group was deleted with its offsets"},
     {"doubtful-commit-read", "an offset was read whose commit had not been answered"},
     {"rebalance-in-partition", "members were given partitions while nodes could not reach each other"},
+    // transactions
+    {"producer-fenced", "a transaction could not be ended because its producer was fenced"},
+    {"commit-after-timeout", "a producer tried to commit a transaction after its timeout"},
+    {"commit-repeated", "the commit of a transaction succeeded after an attempt with an unknown result"},
+    {"late-request-refused", "a request was refused that arrived after the end of its transaction"},
+    {"offset-unstable", "a committed offset could not be read because of an open transaction"},
+    {"aborted-skipped", "a read_committed reader skipped a batch of an aborted transaction"},
+    // consumer groups (KIP-848) and share groups
+    {"partitions-revoked", "a member gave up partitions at the coordinator's request"},
+    {"owner-fenced", "a member that owned partitions had been removed from its group"},
+    {"commit-of-old-epoch", "a commit with an old member epoch was refused"},
+    {"share-redelivered", "a share group got a record again"},
+    {"share-lock-lost", "an acknowledgement was refused because the member no longer had the lock"},
 };
 inline constexpr size_t kRareStateCount = std::size(kRareStates);
 

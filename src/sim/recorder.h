@@ -16,6 +16,10 @@ class Recorder {
   using Id = size_t;
   explicit Recorder(const Scheduler& scheduler) : scheduler_(scheduler) {}
 
+  /// An operation of a client in a group, for invoke().
+  check::Operation make(check::Kind kind, const std::string& by, const std::string& in_group) {
+    return {.kind = kind, .client = client(by), .group = group(in_group)};
+  }
   /// Records a call that is made now. `o` has its kind and what is known so far.
   Id invoke(check::Operation o, std::vector<check::Item> items = {});
   /// Records that the call returned now. A call that never returns keeps Outcome::info (result unknown).

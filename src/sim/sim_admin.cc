@@ -8,6 +8,7 @@
 #include "base/contains.h"
 #include "record/builder.h"
 #include "sim/sent_batch.h"
+#include "sim/sim_share_consumer.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/create_partitions.h"
 #include "wire/messages/create_topics.h"
@@ -22,6 +23,7 @@ namespace millrace::sim {
 namespace {
 
 constexpr int8_t kTopicResource = 2;
+constexpr int8_t kGroupResource = 32;
 constexpr int8_t kSet = 0;
 constexpr int32_t kPartitionsMax = 8;
 constexpr int32_t kTimeoutMs = 5'000;
@@ -74,6 +76,7 @@ void SimAdmin::create(const std::string& topic, int32_t partitions, const meta::
 
 void SimAdmin::create_next() {
   if (created_ == world_.knobs.topics) {
+    if (world_.knobs.coordinated.share_group) return configure_share_group();
     prepared_ = true;
     return next();
   }
@@ -93,6 +96,26 @@ void SimAdmin::create_next() {
     }
     later(code == ErrorCode::none ? 1 : 200, [this] { create_next(); });
   });
+}
+
+void SimAdmin::configure_share_group() {
+  wire::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = kGroupResource;
+  resource.resource_name = SimShareConsumer::kGroup;
+  const auto set = [&resource](const char* key, const char* value) {
+    auto& c = resource.configs.emplace_back();
+    c.config_operation = kSet;
+    c.name = key;
+    c.value = value;
+  };
+  set("share.auto.offset.reset", "earliest");
+  if (world_.knobs.coordinated.share_read_committed) set("share.isolation.level", "read_committed");
+  client().call<wire::IncrementalAlterConfigsRequest>(
+      client::Target::controller(), std::move(request), {}, nullptr, [this](const auto& r) {
+        prepared_ = r.ok() && r->responses.at(0).error_code == 0;
+        later(200, [this] { begin(); });
+      });
 }
 
 void SimAdmin::next() {

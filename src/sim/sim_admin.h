@@ -26,6 +26,7 @@ class SimAdmin final : public ClientProcess {
   void begin() override;
   void drop() override { busy_ = false; }
   void create_next();
+  void configure_share_group();
   void create(const std::string& topic, int32_t partitions, const meta::ConfigValues& settings,
               std::function<void(ErrorCode)> done);
   void next();

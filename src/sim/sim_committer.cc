@@ -4,6 +4,7 @@
 
 #include "check/refusal.h"
 #include "client/offsets.h"
+#include "sim/group_offsets.h"
 #include "wire/messages/delete_groups.h"
 #include "wire/messages/offset_commit.h"
 #include "wire/messages/offset_delete.h"
@@ -13,7 +14,6 @@ namespace millrace::sim {
 namespace {
 
 constexpr int16_t kToolCommitWithRetention = 4;
-constexpr int16_t kToolCommitByName = 9;
 constexpr int64_t kToolTimeoutMs = 4'000;
 constexpr int64_t kDefaultRetentionMs = 60'000;  // offsets.retention.minutes, see broker_settings()
 
@@ -117,7 +117,7 @@ void SimCommitter::commit(const std::string& group, bool expires) {
     in_doubt_[{group, places[i]}] = p.committed_offset;
   }
   call<wire::OffsetCommitRequest>(
-      group, std::move(request), named ? kToolCommitWithRetention : kToolCommitByName,
+      group, std::move(request), named ? kToolCommitWithRetention : kLastOffsetsByName,
       [this, group, operation, places, expires, expires_us](const auto& response) {
         std::vector<ErrorCode> codes;
         if (response.ok()) {

@@ -1,15 +1,10 @@
 #include "sim/sim_member.h"
 
 #include "check/refusal.h"
+#include "sim/group_offsets.h"
 #include "sim/sent_batch.h"
 
 namespace millrace::sim {
-
-namespace {
-
-constexpr int16_t kLastCommitByName = 9;
-
-}  // namespace
 
 void SimMember::begin() {
   client::ConsumerOptions options;
@@ -172,7 +167,7 @@ void SimMember::commit() {
   options.timeout_ms = 4'000;
   options.request_timeout_ms = 4'000;
   options.repeat_after_loss = false;
-  options.version_max = kLastCommitByName;
+  options.version_max = kLastOffsetsByName;
   client().call<wire::OffsetCommitRequest>(
       client::Target::coordinator(group_), std::move(request), options, nullptr,
       [this, operation](Result<wire::OffsetCommitResponse> response) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/aborted_filter.h"
 #include "record/batch_iterator.h"
 #include "record/record.h"
 #include "sim/sent_batch.h"
@@ -18,7 +19,7 @@ constexpr int64_t kPreferredForMs = 20'000;
 
 void SimReader::begin() {
   reset_ = true;
-  committed_only_ = dice_.percent(50);
+  committed_only_ = dice_.percent(50) || (ends_ && world_.knobs.coordinated.transactions);
   if (world_.knobs.racks && dice_.percent(80)) rack_ = rack_name(dice_.index(2));
   next();
 }
@@ -250,6 +251,7 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
   int64_t& position = positions_[place];
   int64_t next = position;
   const uint32_t number = world_.recorder.partition(place.first, place.second);
+  client::AbortedFilter filter(data);
   record::BatchIterator batches(data.records.view);
   while (true) {
     const Result<std::optional<record::BatchView>> batch = batches.next();
@@ -263,13 +265,15 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
       return world_.fail(fmt::format("{} was given a batch of {}-{} at {} with a wrong checksum", name_,
                                      place.first, place.second, b.base_offset().v));
     }
+    const bool aborted = committed_only_ && filter.is_aborted(b);
+    if (aborted) world_.meet(rare("aborted-skipped"));
     record::RecordReader reader(b.records(), b.record_count());
     record::Record r;
     while (true) {
       const Result<bool> more = reader.next(r);
       if (!more.ok() || !*more) break;
       const int64_t offset = b.base_offset().v + r.offset_delta;
-      if (offset < position || b.is_control()) continue;
+      if (offset < position || b.is_control() || aborted) continue;
       if (offset > next) note_gap(place, next, offset);
       next = offset + 1;
       check::Item item;
@@ -286,7 +290,8 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
 }
 
 void SimReader::note_gap(const Place& place, int64_t from, int64_t to) {
-  if (!world_.compacted.contains(place.first)) return;
+  // Transactions leave gaps, too.
+  if (!world_.compacted.contains(place.first) || world_.knobs.coordinated.transactions) return;
   world_.meet(rare("read-past-compacted"));
   for (const auto& [key, last] : world_.last_records[place]) {
     if (last.tombstone && last.offset >= from && last.offset < to) world_.meet(rare("tombstone-removed"));
