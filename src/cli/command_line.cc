@@ -490,7 +490,8 @@ void add_dump(CommandTable& table) {
                     [&table, &o] { return cli::run(o, table.context().output); });
   c->add_option("paths", o.paths, "Files, or a partition's directory")->required()->type_name("PATH...");
   c->add_flag("--records", o.records, "Also show the records");
-  c->add_option("--decode", o.decode, "How records are read: auto, none, offsets, transactions, metadata")
+  c->add_option("--decode", o.decode,
+                "How records are read: auto, none, offsets, transactions, shares, metadata")
       ->type_name("HOW")
       ->capture_default_str();
   table.add_output(c);

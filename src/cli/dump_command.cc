@@ -21,6 +21,7 @@
 #include "log/producer_state.h"
 #include "log/time_index.h"
 #include "log/txn_index.h"
+#include "record/control_batch.h"
 #include "record/opened_batch.h"
 
 namespace millrace::cli {
@@ -29,7 +30,7 @@ namespace {
 constexpr size_t kSmallFileMax = 256 << 20;  // all files but segments are read at once
 constexpr size_t kInflatedMax = 256 << 20;
 
-enum class Decode : uint8_t { none, offsets, transactions, metadata };
+enum class Decode : uint8_t { none, offsets, transactions, shares, metadata };
 
 struct DumpJob {
   io::Disk& disk;
@@ -97,10 +98,19 @@ std::string codec_of(const log::BatchHeader& h) {
 Json record_object(const DumpJob& job, const record::OpenedBatch& opened, const record::Record& r) {
   const bool decoded = job.decode != Decode::none && !opened.batch().is_control();
   Json j = Json::object();
+  j["offset"] = opened.offset_of(r).v;
+  j["timestamp_ms"] = opened.timestamp_of(r);
+  if (const auto marker = record::read_marker(opened.batch()); marker.ok()) {
+    j["kind"] = "transaction_marker";
+    j["marker"] = marker->commit ? "commit" : "abort";
+    j["producer_id"] = marker->producer_id.v;
+    j["producer_epoch"] = marker->producer_epoch.v;
+    j["coordinator_epoch"] = marker->coordinator_epoch;
+    return j;
+  }
   if (decoded) {
-    j["offset"] = opened.offset_of(r).v;
-    j["timestamp_ms"] = opened.timestamp_of(r);
     const Json what = job.decode == Decode::offsets    ? decode_offsets_record(r.key, r.value)
+                      : job.decode == Decode::shares   ? decode_share_record(r.key, r.value)
                       : job.decode == Decode::metadata ? decode_metadata_entry(r.key, r.value)
                                                        : decode_transaction_record(r.key, r.value);
     for (const auto& [field, value] : what.items()) j[field] = value;
@@ -314,14 +324,16 @@ Result<Decode> decode_of(const Dump& options, const std::string& path) {
   if (options.decode == "none") return Decode::none;
   if (options.decode == "offsets") return Decode::offsets;
   if (options.decode == "transactions") return Decode::transactions;
+  if (options.decode == "shares") return Decode::shares;
   if (options.decode == "metadata") return Decode::metadata;
   if (options.decode != "auto") {
     return Error(ErrorCode::invalid_argument,
-                 "--decode must be auto, none, offsets, transactions or metadata");
+                 "--decode must be auto, none, offsets, transactions, shares or metadata");
   }
   const std::string topic = partition_of(path).topic;
   if (topic == "__consumer_offsets") return Decode::offsets;
   if (topic == "__transaction_state") return Decode::transactions;
+  if (topic == "__share_group_state") return Decode::shares;
   if (topic == "__cluster_metadata") return Decode::metadata;
   return Decode::none;
 }

@@ -7,6 +7,7 @@
 #include "wire/records/consumer_group.h"
 #include "wire/records/group_metadata.h"
 #include "wire/records/offset_commit.h"
+#include "wire/records/share_state.h"
 #include "wire/records/transaction_log.h"
 
 namespace millrace::cli {
@@ -95,26 +96,81 @@ Json consumer_value(const record::OptionalBytes& bytes) {
   return j;
 }
 
-/// Record types of KIP-848 groups, by their number.
-const char* consumer_kind(int16_t type) {
-  switch (type) {
-    case 3:
-      return "consumer_group_metadata";
-    case 4:
-      return "consumer_group_partition_metadata";
-    case 5:
-      return "consumer_group_member_metadata";
-    case 6:
-      return "consumer_group_target_assignment_metadata";
-    case 7:
-      return "consumer_group_target_assignment_member";
-    case 8:
-      return "consumer_group_current_member_assignment";
-    case 16:
-      return "consumer_group_regular_expression";
-    default:
-      return "unknown";
+/// A record type of consumer groups (KIP-848), share groups (KIP-932) or streams groups (KIP-1071). Each key
+/// begins with the group's name.
+struct GroupRecordKind {
+  int16_t type = -1;
+  const char* name = "unknown";
+  const char* second_key_field = nullptr;
+};
+
+GroupRecordKind group_record_kind(int16_t type) {
+  static constexpr GroupRecordKind kKinds[] = {
+      {3, "consumer_group_metadata"},
+      {4, "consumer_group_partition_metadata"},
+      {5, "consumer_group_member_metadata", "member_id"},
+      {6, "consumer_group_target_assignment_metadata"},
+      {7, "consumer_group_target_assignment_member", "member_id"},
+      {8, "consumer_group_current_member_assignment", "member_id"},
+      {10, "share_group_member_metadata", "member_id"},
+      {11, "share_group_metadata"},
+      {12, "share_group_target_assignment_metadata"},
+      {13, "share_group_target_assignment_member", "member_id"},
+      {14, "share_group_current_member_assignment", "member_id"},
+      {15, "share_group_state_partition_metadata"},
+      {16, "consumer_group_regular_expression", "regular_expression"},
+      {17, "streams_group_metadata"},
+      {19, "streams_group_member_metadata", "member_id"},
+      {20, "streams_group_target_assignment_metadata"},
+      {21, "streams_group_target_assignment_member", "member_id"},
+      {22, "streams_group_current_member_assignment", "member_id"},
+      {23, "streams_group_topology"},
+  };
+  for (const GroupRecordKind& kind : kKinds) {
+    if (kind.type == type) return kind;
   }
+  return {};
+}
+
+std::string delivery_state_name(int8_t state) {
+  static constexpr const char* kNames[] = {"available", "acquired", "acknowledged", "archiving", "archived"};
+  return state >= 0 && static_cast<size_t>(state) < std::size(kNames) ? kNames[state] : std::to_string(state);
+}
+
+/// A snapshot or an update of a share-partition. The caller has already read the key's type.
+template <class Key, class Value>
+Json share_record(const char* kind, wire::Reader& key, const record::OptionalBytes& value) {
+  Key parsed;
+  if (!read_key(key, parsed)) return broken(kind, "the key does not parse");
+  Json j = Json::object();
+  j["kind"] = kind;
+  j["key"]["group"] = parsed.group_id;
+  j["key"]["topic_id"] = parsed.topic_id.to_string();
+  j["key"]["partition"] = parsed.partition;
+  Json& out = j["value"];  // null for a tombstone
+  if (!value) return j;
+  Value v;
+  int16_t version = 0;
+  if (!read_value(value, v, version)) return broken(kind, "the value does not parse");
+  out["version"] = version;
+  out["snapshot_epoch"] = v.snapshot_epoch;
+  if constexpr (std::is_same_v<Value, wire::ShareSnapshotValue>) {
+    out["state_epoch"] = v.state_epoch;
+    out["create_timestamp_ms"] = v.create_timestamp;
+    out["write_timestamp_ms"] = v.write_timestamp;
+  }
+  out["leader_epoch"] = v.leader_epoch;
+  out["start_offset"] = v.start_offset;
+  out["delivery_complete_count"] = v.delivery_complete_count;
+  out["batches"] = Json::array();
+  for (const auto& b : v.state_batches) {
+    Json& batch = out["batches"].emplace_back();
+    batch["first_offset"] = b.first_offset;
+    batch["last_offset"] = b.last_offset;
+    batch["state"] = delivery_state_name(b.delivery_state);
+    batch["delivery_count"] = b.delivery_count;
+  }
+  return j;
 }
 
 std::string transaction_state(int8_t status) {
@@ -152,10 +208,11 @@ Json decode_offsets_record(const record::OptionalBytes& key, const record::Optio
     j["key"] = std::move(k);
     j["value"] = value ? group_value(value) : Json(nullptr);
   } else {
-    // All of these keys begin with the group's name.
+    const GroupRecordKind kind = group_record_kind(type);
     k["group"] = reader.read_string(false);
-    if (!reader.ok()) return broken(consumer_kind(type), "the key does not parse");
-    j["kind"] = consumer_kind(type);
+    if (kind.second_key_field != nullptr) k[kind.second_key_field] = reader.read_string(false);
+    if (!reader.ok()) return broken(kind.name, "the key does not parse");
+    j["kind"] = kind.name;
     j["key"] = std::move(k);
     if (!value) {
       j["value"] = nullptr;
@@ -190,6 +247,9 @@ Json decode_transaction_record(const record::OptionalBytes& key, const record::O
   out["version"] = version;
   out["producer_id"] = v.producer_id;
   out["producer_epoch"] = v.producer_epoch;
+  if (v.previous_producer_id >= 0) out["previous_producer_id"] = v.previous_producer_id;
+  if (v.next_producer_id >= 0) out["next_producer_id"] = v.next_producer_id;
+  out["transaction_version"] = v.client_transaction_version;
   out["state"] = transaction_state(v.transaction_status);
   out["timeout_ms"] = v.transaction_timeout_ms;
   out["start_timestamp_ms"] = v.transaction_start_timestamp_ms;
@@ -203,6 +263,17 @@ Json decode_transaction_record(const record::OptionalBytes& key, const record::O
   out["partitions"] = std::move(partitions);
   j["value"] = std::move(out);
   return j;
+}
+
+Json decode_share_record(const record::OptionalBytes& key, const record::OptionalBytes& value) {
+  if (!key) return broken("unknown", "the record has no key");
+  wire::Reader reader(*key);
+  const int16_t type = reader.read_i16();
+  if (reader.ok() && type == wire::ShareSnapshotKey::kRecordType)
+    return share_record<wire::ShareSnapshotKey, wire::ShareSnapshotValue>("share_snapshot", reader, value);
+  if (reader.ok() && type == wire::ShareUpdateKey::kRecordType)
+    return share_record<wire::ShareUpdateKey, wire::ShareUpdateValue>("share_update", reader, value);
+  return broken("unknown", "the key does not parse");
 }
 
 }  // namespace millrace::cli

@@ -1,4 +1,4 @@
-// Decodes the records of `__consumer_offsets` and `__transaction_state` to JSON: keys begin with their type,
+// Decodes the records of `__consumer_offsets`, `__transaction_state` and `__share_group_state` to JSON: keys begin with their type,
 // values with their version (Kafka's own schemas).
 #pragma once
 
@@ -11,5 +11,6 @@ namespace millrace::cli {
 /// "unknown" or there is an "error" field, so that a dump continues.
 Json decode_offsets_record(const record::OptionalBytes& key, const record::OptionalBytes& value);
 Json decode_transaction_record(const record::OptionalBytes& key, const record::OptionalBytes& value);
+Json decode_share_record(const record::OptionalBytes& key, const record::OptionalBytes& value);
 
 }  // namespace millrace::cli

@@ -11,6 +11,7 @@
 #include "support/memory_disk.h"
 #include "wire/records/group_metadata.h"
 #include "wire/records/offset_commit.h"
+#include "wire/records/share_state.h"
 #include "wire/records/transaction_log.h"
 #include "wire/writer.h"
 
@@ -92,6 +93,26 @@ TEST_CASE("records of __transaction_state") {
   CHECK(j["value"]["state"] == "complete_commit");
   CHECK(j["value"]["partitions"][0] == "t-3");
   CHECK(decode_transaction_record(ByteView(value), std::nullopt).contains("error"));
+}
+
+TEST_CASE("the state of a share-partition is decoded") {
+  wire::ShareUpdateKey k;
+  k.group_id = "g";
+  k.partition = 2;
+  wire::ShareUpdateValue v;
+  v.start_offset = 7;
+  v.state_batches.push_back({8, 9, 2, 3});
+  const Bytes key = with_number(1, 0, k);
+  const Bytes value = with_number(0, 0, v);
+  const Json j = decode_share_record(ByteView(key), ByteView(value));
+  CHECK(j["kind"] == "share_update");
+  CHECK(j["key"]["partition"] == 2);
+  CHECK(j["value"]["start_offset"] == 7);
+  CHECK(j["value"]["batches"].dump() ==
+        R"([{"first_offset":8,"last_offset":9,"state":"acknowledged","delivery_count":3}])");
+  CHECK(decode_share_record(ByteView(key), std::nullopt)["value"].is_null());
+  CHECK(decode_share_record(ByteView(key), ByteView(value).first(5)).contains("error"));
+  CHECK(decode_share_record(ByteView(key).first(5), std::nullopt).contains("error"));
 }
 
 struct DumpRig {
