@@ -207,8 +207,9 @@ if [ -n "$release" ]; then
       suite kafka-exchange build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
       suite admin-client python3 tests/e2e/admin_client.py
       suite kafka-platform build/zoo/venv/bin/python tests/e2e/kafka_platform.py
+      suite kafka-streams build/zoo/venv/bin/python tests/e2e/kafka_streams.py
     else
-      skip kafka-jars "Apache Kafka's jars could not be installed (see install-clients.log): three suites"
+      skip kafka-jars "Apache Kafka's jars could not be installed (see install-clients.log): four suites"
     fi
   fi
 fi

@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
-"""What runs on Apache Kafka runs on Millrace: Connect with file connectors, MirrorMaker 2 to Kafka and back, a Streams application.
+"""What runs on Apache Kafka runs on Millrace: Connect with file connectors and an exactly-once source, MirrorMaker 2 to Kafka and back.
 
-usage: build/zoo/venv/bin/python tests/e2e/kafka_platform.py [connect] [mirror] [streams] [--keep]
+usage: build/zoo/venv/bin/python tests/e2e/kafka_platform.py [connect] [mirror] [--long] [--keep]
        (scripts/client_zoo --install-only --only confluent,java-tools installs what it needs; $ZOO_DIR names another place)
 
-All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals.
+All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals. With --long, the broker and the
+Connect worker are killed during transactions.
 """
 
+import contextlib
 import http.client
 import json
 import pathlib
@@ -16,7 +18,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import Broker, Checks, eventually, free_ports
+from harness import LIST_OFFSETS, Broker, Checks, array, eventually, free_ports, i8, i32, i64, text
 from kafka_exchange import ZOO, Kafka
 
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
@@ -67,7 +69,8 @@ class Program:
 # --- clients ---
 
 def servers(broker):
-    return f"127.0.0.1:{broker.port}"
+    """The bootstrap servers of a broker or of a cluster."""
+    return getattr(broker, "servers", None) or f"127.0.0.1:{broker.port}"
 
 
 def create(broker, name, partitions=1, **configs):
@@ -77,26 +80,31 @@ def create(broker, name, partitions=1, **configs):
 
 def send(broker, topic, records):
     # The partitions that Java's clients choose: Streams joins by them.
-    producer = Producer({"bootstrap.servers": servers(broker), "partitioner": "murmur2_random"})
+    producer = Producer({"bootstrap.servers": servers(broker), "partitioner": "murmur2_random", "enable.idempotence": True,
+                         "log_level": 0})
     for key, value in records:
         producer.produce(topic, value, key)
-    if producer.flush(20):
+    if producer.flush(60):
         raise RuntimeError(f"{topic}: records were not acknowledged")
 
 
 class Reader:
-    """All records of a topic so far, as (key, value)."""
+    """All committed records of a topic so far, as (key, value)."""
 
     def __init__(self, broker, topic):
         self.consumer = Consumer({"bootstrap.servers": servers(broker), "group.id": f"reader-{topic}", "auto.offset.reset": "earliest",
-                                  "enable.auto.commit": False, "allow.auto.create.topics": False, "topic.metadata.refresh.interval.ms": 500})
+                                  "enable.auto.commit": False, "allow.auto.create.topics": False, "topic.metadata.refresh.interval.ms": 500,
+                                  "log_level": 0})
         self.consumer.subscribe([topic])
-        self.records = []
+        self.records, self.last_offsets = [], {}
 
     def until(self, enough, seconds=40):
         def poll():
-            message = self.consumer.poll(0.2)
-            if message is not None and not message.error():
+            for message in self.consumer.consume(10_000, 0.1):
+                # After a rebalance the consumer begins again, because it commits no offsets.
+                if message.error() or message.offset() <= self.last_offsets.get(message.partition(), -1):
+                    continue
+                self.last_offsets[message.partition()] = message.offset()
                 self.records.append((message.key() and message.key().decode(), message.value() and message.value().decode()))
             return enough(self.records)
 
@@ -123,7 +131,8 @@ class Worker(Program):
                     "config.storage.topic": "connect-configs", "offset.storage.topic": "connect-offsets",
                     "status.storage.topic": "connect-status", "config.storage.replication.factor": -1,
                     "offset.storage.replication.factor": -1, "status.storage.replication.factor": -1,
-                    "offset.storage.partitions": 3, "status.storage.partitions": 2}
+                    "offset.storage.partitions": 3, "status.storage.partitions": 2, "exactly.once.source.support": "enabled",
+                    "consumer.isolation.level": "read_committed", "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0}
         properties = folder / "worker.properties"
         properties.write_text("".join(f"{k}={v}\n" for k, v in settings.items()))
         super().__init__(folder, "connect", "org.apache.kafka.connect.cli.ConnectDistributed", properties)
@@ -157,9 +166,10 @@ def connect(folder, broker):
         return eventually(lambda: sink.exists() and len(sink.read_text().splitlines()) >= count, 40, 0.1)
 
     with Worker(folder, broker) as worker:
-        if not checks.that("a Connect worker starts on the defaults", worker.ready(), worker.log()[-2000:]):
+        if not checks.that("a Connect worker starts with exactly-once sources", worker.ready(), worker.log()[-2000:]):
             return
-        for name, config in {"source": {"connector.class": "FileStreamSource", "file": str(source), "topic": "lines"},
+        for name, config in {"source": {"connector.class": "FileStreamSource", "file": str(source), "topic": "lines",
+                                        "exactly.once.support": "required"},
                              "sink": {"connector.class": "FileStreamSink", "file": str(sink), "topics": "lines"}}.items():
             status, body = worker.call("PUT", f"/connectors/{name}/config", {"tasks.max": "1", **config})
             checks.that(f"a connector: {name}", status == 201, body)
@@ -177,6 +187,35 @@ def connect(folder, broker):
         checks.that("the worker starts again", worker.ready(), worker.log()[-2000:])
         copied(500)
         checks.that("and goes on where both connectors were", sink.read_text().splitlines() == lines, len(sink.read_text().splitlines()))
+        if "--long" not in sys.argv:
+            return
+        # From now on a transaction stays open for up to 500 ms, so that the kills interrupt one.
+        config = worker.call("GET", "/connectors/source/config")[1]
+        worker.call("PUT", "/connectors/source/config", {**config, "transaction.boundary": "interval"})
+        with Reader(broker, "lines") as reader:
+            for victim in (None, broker, worker):
+                more = [f"line {len(lines) + i}" for i in range(30_000)]
+                with source.open("a") as f:
+                    f.write("".join(f"{line}\n" for line in more))
+                lines += more
+                if victim:
+                    checks.that("a transaction is open at the kill", eventually(lambda: has_open_transaction(broker, "lines"), 30, 0.01))
+                    victim.process.kill()
+                    victim.process.wait()
+                if victim is broker:
+                    broker.start()
+                with Worker(folder, broker) if victim is worker else contextlib.nullcontext():
+                    found = [value for _, value in reader.until(lambda r: len(r) >= len(lines), 120)]
+                checks.that(f"the topic has {len(lines)} lines exactly once", found == lines, f"{len(found)}\n{worker.log()[-1000:]}")
+
+
+def has_open_transaction(broker, topic):
+    def end(c, isolation):
+        r = c.request(LIST_OFFSETS, 2, i32(-1) + i8(isolation) + array([text(topic) + array([i32(0) + i64(-1)])]))
+        return r.take(r.rest())[-8:]
+
+    with broker.connect() as c:
+        return end(c, 0) > end(c, 1)
 
 
 # --- MirrorMaker 2 ---
@@ -240,41 +279,10 @@ def committed(broker, group, topic):
     return sum(max(p.offset, 0) for p in answer.topic_partitions if p.topic == topic)
 
 
-# --- Streams ---
-
-def streams(folder, broker):
-    classes, state = folder / "classes", folder / "state"
-    subprocess.run(["javac", "-cp", f"{JARS}/*", "-d", classes, HERE / "WordCount.java"], check=True)
-    for topic in ("sentences", "names", "counted"):
-        create(broker, topic, 2)
-    send(broker, "names", [("a", "first"), ("b", "second")])
-
-    def run(name):
-        return Program(folder, name, "WordCount", servers(broker), state, classes=classes)
-
-    def latest(records):
-        return dict(records)
-
-    send(broker, "sentences", [(None, "a b"), (None, "a c")] * 50)
-    wanted = {"a": "first:100", "b": "second:50", "c": ":50"}
-    with Reader(broker, "counted") as reader:
-        with run("streams-1") as application:
-            found = latest(reader.until(lambda r: latest(r) == wanted, 60))
-            checks.that("words are counted and joined", found == wanted, f"{found}\n{application.log()[-1500:]}")
-            application.process.stdin.close()
-            checks.that("the application ends cleanly", eventually(lambda: application.process.poll() == 0, 30), application.log()[-1000:])
-        shutil.rmtree(state)  # the changelog has it
-        send(broker, "sentences", [(None, "c a")] * 10)
-        wanted = {"a": "first:110", "b": "second:50", "c": ":60"}
-        with run("streams-2") as application:
-            found = latest(reader.until(lambda r: latest(r) == wanted, 60))
-            checks.that("on an empty disk it goes on from its changelog", found == wanted, f"{found}\n{application.log()[-1500:]}")
-
-
 def main():
     if not JARS.exists():
         sys.exit(f"kafka_platform: Kafka's jars are not in {JARS}; run scripts/client_zoo --install-only --only confluent,java-tools")
-    parts = {"connect": connect, "mirror": mirror, "streams": streams}
+    parts = {"connect": connect, "mirror": mirror}
     wanted = [a for a in sys.argv[1:] if a in parts] or list(parts)
     root = pathlib.Path(tempfile.mkdtemp(prefix="kafka-platform-"))
     for name in wanted:
