@@ -48,6 +48,8 @@
 #include "wire/messages/offset_for_leader_epoch.h"
 #include "wire/messages/produce.h"
 #include "wire/messages/remove_raft_voter.h"
+#include "wire/messages/streams_group_describe.h"
+#include "wire/messages/streams_group_heartbeat.h"
 #include "wire/messages/sync_group.h"
 #include "wire/messages/unregister_broker.h"
 #include "wire/messages/update_features.h"
@@ -114,6 +116,8 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::DescribeProducersRequest>(),
     route<wire::ListConfigResourcesRequest>(),
     route<wire::DescribeTopicPartitionsRequest>(),
+    route<wire::StreamsGroupHeartbeatRequest>(),
+    route<wire::StreamsGroupDescribeRequest>(),
     route<wire::ElectLeadersRequest>(),
     route<wire::AlterPartitionReassignmentsRequest>(),
     route<wire::ListPartitionReassignmentsRequest>(),

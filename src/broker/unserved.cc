@@ -26,7 +26,6 @@
 #include "wire/messages/share_acknowledge.h"
 #include "wire/messages/share_fetch.h"
 #include "wire/messages/share_group_heartbeat.h"
-#include "wire/messages/streams_group_heartbeat.h"
 #include "wire/messages/update_raft_voter.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -107,7 +106,6 @@ constexpr auto kAnswers = std::to_array<Answer>({
     whole<wire::ShareAcknowledgeRequest>(),
     whole<wire::ShareFetchRequest>(),
     whole<wire::ShareGroupHeartbeatRequest>(),
-    whole<wire::StreamsGroupHeartbeatRequest>(),
     whole<wire::UpdateRaftVoterRequest>(),
     // Served, but not in their latest versions.
     whole<wire::InitProducerIdRequest>(),

@@ -40,6 +40,7 @@ bool may_answer_much(wire::ApiKey api) {
     case wire::ApiKey::describe_producers:
     case wire::ApiKey::list_partition_reassignments:
     case wire::ApiKey::describe_topic_partitions:
+    case wire::ApiKey::streams_group_describe:
       return true;
     default:
       return false;

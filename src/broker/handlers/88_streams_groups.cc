@@ -1,0 +1,87 @@
+// StreamsGroupHeartbeat (88) and StreamsGroupDescribe (89), version 0 (KIP-1071).
+// If the coordinator finds that internal topics of the application are missing, the heartbeat's response waits until the controller has created them. If that fails, the response's status gives the reason.
+#include <fmt/format.h>
+
+#include "broker/controller_channel.h"
+#include "broker/describe_groups.h"
+#include "broker/handler_context.h"
+#include "broker/handlers/handlers.h"
+#include "broker/internal_topics.h"
+#include "control/topic_name.h"
+#include "group/streams_protocol.h"
+#include "wire/messages/streams_group_describe.h"
+
+namespace millrace::broker {
+namespace {
+
+Status check_names_to_create(const wire::StreamsGroupHeartbeatRequest& request) {
+  if (!request.topology) return {};
+  for (const auto& sub : request.topology->subtopologies) {
+    for (const auto* topics : {&sub.repartition_source_topics, &sub.state_changelog_topics}) {
+      for (const auto& t : *topics) {
+        if (is_internal_topic(t.name) || !control::topic_name_fault(t.name).empty())
+          return Error(ErrorCode::streams_invalid_topology,
+                       fmt::format("A topology cannot use the topic name '{}'.", t.name.substr(0, 255)));
+      }
+    }
+  }
+  return {};
+}
+
+// Empty if all topics exist now.
+std::string creation_failure(const Result<control::CreateTopicsReply>& created) {
+  if (!created.ok()) return " The controller does not answer.";
+  for (const control::CreatedTopic& t : created->topics) {
+    if (!t.outcome.ok() && t.outcome.error != ErrorCode::topic_already_exists)
+      return fmt::format(" {} could not be created: {}", t.name, t.outcome.message.substr(0, 1'000));
+  }
+  return {};
+}
+
+void create_topics_and_reply(const SharedCall& call, group::StreamsHeartbeatReply& reply) {
+  control::CreateTopics request;
+  for (const auto& t : reply.topics_to_create) {
+    control::NewTopic& topic = request.topics.emplace_back();
+    topic.name = t.name;
+    topic.partitions = t.partitions;
+    if (t.replication_factor != 0) topic.replication_factor = t.replication_factor;
+    for (const auto& c : t.topic_configs) topic.configs.push_back({c.key, c.value});
+  }
+  auto response = std::make_shared<wire::StreamsGroupHeartbeatResponse>(std::move(reply.response));
+  call->broker().controller().ask_from(
+      call->loop(), std::move(request), [call, response](Result<control::CreateTopicsReply> created) {
+        for (auto& status : *response->status) {
+          if (status.status_code == static_cast<int8_t>(group::StreamsStatus::missing_internal_topics))
+            status.status_detail += creation_failure(created);
+        }
+        call->reply(*response);
+      });
+}
+
+void refuse_streams_heartbeat(Call& call, const Error& error) {
+  wire::StreamsGroupHeartbeatResponse response;
+  group::set_error(response, error);
+  call.reply(response);
+}
+
+}  // namespace
+
+void handle(Call call, wire::StreamsGroupHeartbeatRequest& request) {
+  if (const Status names = check_names_to_create(request); !names.ok())
+    return refuse_streams_heartbeat(call, names.error());
+  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, request.group_id);
+  if (!runner.ok()) return refuse_streams_heartbeat(call, runner.error());
+  const SharedCall shared = share(std::move(call));
+  ask_runner(shared, *runner, std::move(request), [shared](Result<group::Response> answer) {
+    if (!answer.ok()) return refuse_streams_heartbeat(*shared, answer.error());
+    auto& reply = group::response_as<group::StreamsHeartbeatReply>(*answer);
+    if (reply.topics_to_create.empty()) return shared->reply(reply.response);
+    create_topics_and_reply(shared, reply);
+  });
+}
+
+void handle(Call call, wire::StreamsGroupDescribeRequest& request) {
+  describe_each_group(std::move(call), request, &wire::StreamsGroupDescribeRequest::group_ids);
+}
+
+}  // namespace millrace::broker
