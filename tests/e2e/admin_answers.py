@@ -6,12 +6,16 @@ usage: admin_answers.py [--keep]
 The program under test is build/release/millrace, or $MILLRACE_BIN.
 """
 
+import json
+import os
 import pathlib
+import re
 import shutil
 import struct
 import sys
 import tempfile
 import time
+import zipfile
 
 from cluster import Node
 from harness import (API_VERSIONS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS, Broker, Checks, Connection, Reader, array, batch,
@@ -21,6 +25,12 @@ DELETE_RECORDS, UPDATE_FEATURES, LIST_CONFIG_RESOURCES = 21, 57, 74
 TOPIC, BROKER, LOGGER = 2, 4, 8
 SET, DELETE, APPEND = range(3)
 INVALID_REQUEST, INVALID_CONFIG, UNSUPPORTED_VERSION = 42, 40, 35
+REBOOTSTRAP_REQUIRED = 129
+ZOO = pathlib.Path(os.environ.get("ZOO_DIR", pathlib.Path(__file__).resolve().parents[2] / "build/zoo"))
+# What a Kafka broker serves and Millrace does not: security, quotas and client metrics.
+UNSERVED = {"SaslHandshake", "SaslAuthenticate", "CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken",
+            "DescribeDelegationToken", "DescribeUserScramCredentials", "AlterUserScramCredentials", "DescribeClientQuotas",
+            "AlterClientQuotas", "GetTelemetrySubscriptions", "PushTelemetry"}
 
 
 # --- flexible versions, which the harness does without ---
@@ -129,6 +139,41 @@ def delete_records(c, topic, offset):
 
 # --- what is checked ---
 
+def check_versions(checks, c):
+    """Compares ApiVersions with the message definitions in Kafka's jar."""
+    jar = ZOO / "java/tools/kafka-clients-4.3.1.jar"
+    if not jar.parent.exists():
+        print("# versions are not compared: run scripts/client_zoo --install-only --only java-tools")
+        return
+    r = c.request(API_VERSIONS, 0)
+    r.i16()
+    served = dict(r.array(lambda: (r.i16(), (r.i16(), r.i16()))))
+    with zipfile.ZipFile(jar) as archive:
+        requests = [json.loads(re.sub(r"(?m)^\s*//.*", "", archive.read(n).decode())) for n in archive.namelist() if n.endswith("Request.json")]
+    missing, behind = set(), {}
+    for request in requests:
+        if "broker" not in request.get("listeners", []) or request["validVersions"] == "none":
+            continue
+        name, ours = request["name"].removesuffix("Request"), served.get(request["apiKey"])
+        versions = [int(v) for v in request["validVersions"].split("-")]
+        if ours is None:
+            missing.add(name)
+        elif ours[0] > versions[0] or ours[1] < versions[-1] - request.get("latestVersionUnstable", False):
+            behind[name] = ours
+    checks.equal("the requests of Kafka 4.3.1 that are not served", missing, UNSERVED)
+    checks.equal("all others are served in all their stable versions", behind, {})
+
+
+def check_misrouted(checks, c):
+    def error(cluster, node):
+        named = bytes([len(cluster) + 1]) + cluster.encode() if cluster else b"\0"
+        return flexible_request(c, API_VERSIONS, 5, b"\x04e2e\x02\x31" + named + i32(node) + b"\0", answer_header=False).i16()
+    ours = value(c, BROKER, "1", "cluster.id")
+    checks.equal("ApiVersions 5 for this node, or for any", [error(ours, 1), error(None, -1)], [0, 0])
+    checks.equal("for another node or cluster", [error(ours, 2), error("other", 1)], [REBOOTSTRAP_REQUIRED] * 2)
+    checks.equal("with only one of the two", [error(ours, -1), error(None, 1)], [INVALID_REQUEST] * 2)
+
+
 def check_features(checks, c):
     seven = {"eligible.leader.replicas.version", "group.version", "kraft.version", "metadata.version", "share.version",
              "streams.version", "transaction.version"}
@@ -136,12 +181,12 @@ def check_features(checks, c):
     checks.that("seven features are known", set(supported) == seven, supported)
     checks.that("they have an epoch", epoch > 0, epoch)
     checks.equal("in force is what is served", finalized,
-                 {"eligible.leader.replicas.version": 1, "kraft.version": 1, "metadata.version": 30})
-    checks.that("and no client is invited to transactions that there are not", supported.get("transaction.version") == (0, 0), supported)
+                 {"eligible.leader.replicas.version": 1, "kraft.version": 1, "metadata.version": 30, "group.version": 1,
+                  "share.version": 1, "streams.version": 1, "transaction.version": 2})
     older = features(c, 3)[0]
     checks.that("version 3 has no range that begins at 0", older and all(least > 0 for least, _ in older.values()), older)
     checks.equal("a level that is in force may be set", update_feature(c, "metadata.version", 30), 0)
-    checks.equal("one that is not served may not", update_feature(c, "transaction.version", 2), 95)
+    checks.equal("one that is not served may not", update_feature(c, "transaction.version", 3), 95)
     checks.equal("nor may what is always on be switched off", update_feature(c, "eligible.leader.replicas.version", 0, 2), 95)
 
 
@@ -272,8 +317,6 @@ def check_unserved(checks, c, broker):
         lambda: (r.text(), r.text()))))), (0, [(UNSUPPORTED_VERSION, None, [("user", "u")])]))
     r = ask(17, 1, text("PLAIN"))
     checks.equal("SaslHandshake hears that there is no SASL", r and r.i16(), 34)
-    r = ask(25, 0, text("x") + i64(1) + i16(0) + text("g"))
-    checks.equal("AddOffsetsToTxn gets an answer", r and (r.i32(), r.i16()), (0, UNSUPPORTED_VERSION))
     for _ in range(20):  # which must not keep others out of the log
         ask(0, 2)
     for api, version, words in ((999, 0, "api key 999"), (3, 99, "Metadata v99"), (1, 3, "Fetch v3")):  # a flexible header ends with tags
@@ -300,6 +343,7 @@ def run_one(checks, folder):
         with broker.connect(20) as c:
             c.create_topic("t")
             for what, check in (("features", check_features), ("compaction", check_compaction), ("lists", check_lists),
+                                ("versions", check_versions), ("misrouted connections", check_misrouted),
                                 ("delete records", check_delete_records), ("broker settings", check_broker_settings)):
                 with checks.group(what):
                     check(checks, c)
