@@ -11,6 +11,7 @@
 // Output has `replies` {token, response}, `records` {key, optional value} and the flag `only_records`, which
 // says that the call changed nothing except through its records. It may also have:
 //   `messages`   a vector of requests to other brokers; see set_send()
+//   `replaces_log`  set by tick(): the records hold the whole state. Earlier ones are deleted after the commit.
 //   `producer`   optional {id, epoch}: the records belong to this producer's transaction. apply() then takes
 //                the producer id as a fourth argument, and apply_marker(ProducerId, bool committed) follows.
 //
@@ -101,6 +102,7 @@ class MachineRunner final : public RunnerBase {
 
  private:
   static constexpr bool kTransactional = requires(Output out) { out.producer; };
+  static constexpr bool kPrunes = requires(Output out) { out.replaces_log; };
 
   struct Held {
     Offset committed_at;
@@ -141,6 +143,7 @@ class MachineRunner final : public RunnerBase {
     if (!settle()) return;
     Step step{env_.clock->now(), true};
     machine_->tick(step.now, step.out);
+    if constexpr (kPrunes) end_before_tick_ = partition().usage().offsets.log_end;
     absorb(std::move(step));
   }
 
@@ -294,6 +297,9 @@ class MachineRunner final : public RunnerBase {
       }
     }
     if (post_messages_) post_messages_(out);
+    if constexpr (kPrunes) {
+      if (out.replaces_log) prune_after_commit(end_before_tick_);
+    }
   }
 
   void release() override {
@@ -324,6 +330,7 @@ class MachineRunner final : public RunnerBase {
   typename Waiting::node_type spare_;  // reused, which saves an allocation for each request
   std::deque<Held> held_;
   uint64_t last_token_ = 0;
+  Offset end_before_tick_{0};  // the records of the last tick() are at or after this offset
 };
 
 }  // namespace millrace::ledger

@@ -210,6 +210,14 @@ void RunnerBase::after_commit(std::function<void()> then) {
   deferred_.push_back({seen_, std::move(then)});
 }
 
+void RunnerBase::prune_after_commit(Offset end) {
+  after_commit([this, end] {
+    // After a failure the records stay until the next pruning.
+    env_.disk->run(
+        *env_.loop, [pruned = partition_, end] { (void)pruned->retention().delete_records(end); }, [] {});
+  });
+}
+
 void RunnerBase::advance() {
   release();
   while (!deferred_.empty() && is_committed(deferred_.front().committed_at)) {

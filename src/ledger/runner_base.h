@@ -81,6 +81,8 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   bool is_committed(Offset at);
   /// Calls `then` when all records so far are committed; never if the machine is discarded before.
   void after_commit(std::function<void()> then);
+  /// Deletes the records below `end` when all records so far are committed.
+  void prune_after_commit(Offset end);
   /// Releases whatever is committed, and sets the timer.
   void advance();
   /// Delays the next tick by kRestartMs.
