@@ -70,7 +70,9 @@ void GroupShard::handle(Token token, const ListGroupsRequest& request, const Cli
 ErrorCode GroupShard::delete_group(const std::string& group_id, Output& out) {
   GroupProtocol* owner = context_.owner(group_id);
   if (owner == nullptr) return ErrorCode::group_id_not_found;
-  if (!owner->summary(group_id).empty) return ErrorCode::non_empty_group;
+  const GroupSummary summary = owner->summary(group_id);
+  if (!summary.empty) return ErrorCode::non_empty_group;
+  if (summary.has_share_state) return kShareStateRemains;
   const OffsetStore::Topics* topics = context_.store.offsets().topics_of(group_id);
   if (topics != nullptr && !planted(Plant::keep_offsets_of_group)) {
     for (const auto& [topic, partitions] : *topics) {

@@ -23,12 +23,16 @@ class ShardContext;
 struct GroupSummary {
   std::string_view state;
   std::string protocol_type;
-  bool empty = true;            // the group has no members
-  int64_t empty_since_ms = -1;  // wall clock; -1: unknown, or not empty
-  bool topics_known = true;     // false if is_subscribed() cannot tell which topics the members read
-  bool offsets_expire = true;   // offsets of topics without a subscriber may expire now
-  bool expires = false;         // the group is deleted if it has no offsets
+  bool empty = true;             // the group has no members
+  int64_t empty_since_ms = -1;   // wall clock; -1: unknown, or not empty
+  bool topics_known = true;      // false if is_subscribed() cannot tell which topics the members read
+  bool offsets_expire = true;    // offsets of topics without a subscriber may expire now
+  bool expires = false;          // the group is deleted if it has no offsets
+  bool has_share_state = false;  // share coordinators hold state of the group
 };
+
+/// The shard's answer to DeleteGroups while GroupSummary::has_share_state is set.
+inline constexpr ErrorCode kShareStateRemains = ErrorCode::coordinator_load_in_progress;
 
 /// The sender of an OffsetCommit or a TxnOffsetCommit. Refers to the request.
 struct Committer {
