@@ -15,11 +15,13 @@ AutomaticTopics::AutomaticTopics(const BrokerEnvironment& env, const BrokerConfi
                                  const ViewPublisher& views, ControllerChannel& controller)
     : env_(env), config_(config), views_(views), controller_(controller) {}
 
-void AutomaticTopics::create(const std::string& topic) {
+void AutomaticTopics::create(const std::string& topic, const meta::ConfigValues& configs) {
   if (stopping_ || views_.image().topic(topic) != nullptr || being_created_.contains(topic)) return;
   if (being_created_.size() >= kBeingCreatedMax) return;  // clients will ask again
   being_created_.insert(topic);
-  controller_.ask(control::CreateTopics{{automatic_topic(config_, views_.image(), topic)}, false},
+  control::NewTopic wanted = automatic_topic(config_, views_.image(), topic);
+  for (const auto& [key, value] : configs) wanted.configs.push_back({key, value});
+  controller_.ask(control::CreateTopics{{std::move(wanted)}, false},
                   [this, topic](Result<control::CreateTopicsReply> r) {
                     being_created_.erase(topic);
                     if (r.ok() && r->topics.size() == 1 && r->topics.front().outcome.ok()) return;

@@ -18,7 +18,7 @@ class AutomaticTopics {
                   ControllerChannel& controller);
 
   /// Asks the controller to create `topic`, unless it exists or is being created. A failure is only logged.
-  void create(const std::string& topic);
+  void create(const std::string& topic, const meta::ConfigValues& configs);
   /// create() does nothing from now on.
   void begin_stop() { stopping_ = true; }
 

@@ -8,11 +8,13 @@
 #include "broker/forwarding.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/share_sessions.h"
 #include "broker/unserved.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/alter_replica_log_dirs.h"
+#include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/create_acls.h"
 #include "wire/messages/create_partitions.h"
@@ -20,6 +22,8 @@
 #include "wire/messages/delete_acls.h"
 #include "wire/messages/delete_groups.h"
 #include "wire/messages/delete_records.h"
+#include "wire/messages/delete_share_group_offsets.h"
+#include "wire/messages/delete_share_group_state.h"
 #include "wire/messages/delete_topics.h"
 #include "wire/messages/describe_acls.h"
 #include "wire/messages/describe_cluster.h"
@@ -28,6 +32,7 @@
 #include "wire/messages/describe_log_dirs.h"
 #include "wire/messages/describe_producers.h"
 #include "wire/messages/describe_quorum.h"
+#include "wire/messages/describe_share_group_offsets.h"
 #include "wire/messages/describe_topic_partitions.h"
 #include "wire/messages/elect_leaders.h"
 #include "wire/messages/fetch.h"
@@ -35,6 +40,7 @@
 #include "wire/messages/heartbeat.h"
 #include "wire/messages/incremental_alter_configs.h"
 #include "wire/messages/init_producer_id.h"
+#include "wire/messages/initialize_share_group_state.h"
 #include "wire/messages/join_group.h"
 #include "wire/messages/leave_group.h"
 #include "wire/messages/list_config_resources.h"
@@ -47,12 +53,19 @@
 #include "wire/messages/offset_fetch.h"
 #include "wire/messages/offset_for_leader_epoch.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/read_share_group_state.h"
+#include "wire/messages/read_share_group_state_summary.h"
 #include "wire/messages/remove_raft_voter.h"
+#include "wire/messages/share_acknowledge.h"
+#include "wire/messages/share_fetch.h"
+#include "wire/messages/share_group_describe.h"
+#include "wire/messages/share_group_heartbeat.h"
 #include "wire/messages/streams_group_describe.h"
 #include "wire/messages/streams_group_heartbeat.h"
 #include "wire/messages/sync_group.h"
 #include "wire/messages/unregister_broker.h"
 #include "wire/messages/update_features.h"
+#include "wire/messages/write_share_group_state.h"
 #include "wire/reader.h"
 
 namespace millrace::broker {
@@ -118,6 +131,18 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::DescribeTopicPartitionsRequest>(),
     route<wire::StreamsGroupHeartbeatRequest>(),
     route<wire::StreamsGroupDescribeRequest>(),
+    route<wire::ShareGroupHeartbeatRequest>(),
+    route<wire::ShareGroupDescribeRequest>(),
+    route<wire::ShareFetchRequest>(),
+    route<wire::ShareAcknowledgeRequest>(),
+    route<wire::InitializeShareGroupStateRequest>(),
+    route<wire::ReadShareGroupStateRequest>(),
+    route<wire::WriteShareGroupStateRequest>(),
+    route<wire::DeleteShareGroupStateRequest>(),
+    route<wire::ReadShareGroupStateSummaryRequest>(),
+    route<wire::DescribeShareGroupOffsetsRequest>(),
+    route<wire::AlterShareGroupOffsetsRequest>(),
+    route<wire::DeleteShareGroupOffsetsRequest>(),
     route<wire::ElectLeadersRequest>(),
     route<wire::AlterPartitionReassignmentsRequest>(),
     route<wire::ListPartitionReassignmentsRequest>(),
@@ -286,7 +311,9 @@ size_t Dispatcher::connections_wanted(size_t loop_index) const {
 }
 
 void Dispatcher::on_connection_closed(const link::ConnectionContext& context) {
-  broker_.loop_state(context.loop_index).refused_batches.forget(context.id);
+  LoopState& state = broker_.loop_state(context.loop_index);
+  state.refused_batches.forget(context.id);
+  if (state.share_sessions) state.share_sessions->on_connection_closed(context.id);
 }
 
 }  // namespace millrace::broker

@@ -51,8 +51,13 @@ void HandlerContext::on_isr_proposal(const PartitionRef& partition) {
   env_.control_loop->post([this, partition] { replication_.propose(partition); });
 }
 
-void HandlerContext::create_automatically(std::string_view topic) {
-  env_.control_loop->post([this, name = std::string(topic)] { automatic_topics_.create(name); });
+LoopState& HandlerContext::loop_state(size_t loop_index) const {
+  return views_.loop_state(loop_index);
+}
+
+void HandlerContext::create_automatically(std::string_view topic, meta::ConfigValues configs) {
+  env_.control_loop->post(
+      [this, name = std::string(topic), configs] { automatic_topics_.create(name, configs); });
 }
 
 void HandlerContext::next_producer_id(io::Loop& home, std::function<void(Result<ProducerId>)> done) {

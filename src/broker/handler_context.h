@@ -30,6 +30,7 @@ class Quorum;
 class ReplicaMoves;
 class Replication;
 class ViewPublisher;
+struct LoopState;
 struct QuorumDescription;
 
 class HandlerContext {
@@ -42,6 +43,8 @@ class HandlerContext {
   const BrokerEnvironment& environment() const { return env_; }
   const BrokerConfig& config() const { return config_; }
   const std::string& cluster_id() const;
+  /// The state of a data loop. Other loops may use only its member `loop`, to post work there.
+  LoopState& loop_state(size_t loop_index) const;
   /// This broker's session with the controller, and which replicas fetch from it.
   partition::Lease& lease() { return lease_; }
 
@@ -63,8 +66,8 @@ class HandlerContext {
   // The controller and the metadata quorum.
   /// Handlers use the channel's ask_from() and read_from(), which may be called from any loop.
   ControllerChannel& controller() { return controller_; }
-  /// Creates `topic` with the default settings if it does not exist. Returns at once.
-  void create_automatically(std::string_view topic);
+  /// Creates `topic` with `configs` and otherwise the default settings, if it does not exist. Returns at once.
+  void create_automatically(std::string_view topic, meta::ConfigValues configs = {});
   /// A producer id that was never used before. Error: coordinator_load_in_progress.
   void next_producer_id(io::Loop& home, std::function<void(Result<ProducerId>)> done);
   /// The metadata quorum as its leader sees it; not_controller on other nodes.

@@ -23,6 +23,8 @@ class AppendQueue;
 class BrokerRequests;
 class HandlerContext;
 class MarkerSender;
+class ShareSessions;
+class ShareStateChannel;
 
 inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
 
@@ -89,8 +91,10 @@ struct LoopState {
   ViewWaits view_waits{};
   std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};
-  std::shared_ptr<BrokerRequests> requests{};  // null until requests_of() is called
-  std::shared_ptr<MarkerSender> markers{};     // null until the first marker is sent
+  std::shared_ptr<BrokerRequests> requests{};         // null until requests_of() is called
+  std::shared_ptr<MarkerSender> markers{};            // null until the first marker is sent
+  std::shared_ptr<ShareStateChannel> share_states{};  // these two are null until a share group uses the loop
+  std::shared_ptr<ShareSessions> share_sessions{};
 };
 
 }  // namespace millrace::broker

@@ -6,11 +6,9 @@
 #include "base/error.h"
 #include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/alter_client_quotas.h"
-#include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/alter_user_scram_credentials.h"
 #include "wire/messages/consumer_group_heartbeat.h"
 #include "wire/messages/create_delegation_token.h"
-#include "wire/messages/delete_share_group_offsets.h"
 #include "wire/messages/describe_client_quotas.h"
 #include "wire/messages/describe_delegation_token.h"
 #include "wire/messages/describe_user_scram_credentials.h"
@@ -23,9 +21,6 @@
 #include "wire/messages/renew_delegation_token.h"
 #include "wire/messages/sasl_authenticate.h"
 #include "wire/messages/sasl_handshake.h"
-#include "wire/messages/share_acknowledge.h"
-#include "wire/messages/share_fetch.h"
-#include "wire/messages/share_group_heartbeat.h"
 #include "wire/messages/update_raft_voter.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -90,10 +85,8 @@ constexpr auto kAnswers = std::to_array<Answer>({
     {wire::ApiKey::alter_user_scram_credentials,
      &encode_answer<wire::AlterUserScramCredentialsRequest, &refuse_credentials>},
     whole<wire::AddOffsetsToTxnRequest>(),
-    whole<wire::AlterShareGroupOffsetsRequest>(),
     whole<wire::ConsumerGroupHeartbeatRequest>(),
     whole<wire::CreateDelegationTokenRequest>(),
-    whole<wire::DeleteShareGroupOffsetsRequest>(),
     whole<wire::DescribeClientQuotasRequest>(),
     whole<wire::DescribeDelegationTokenRequest>(),
     whole<wire::DescribeUserScramCredentialsRequest>(),
@@ -103,9 +96,6 @@ constexpr auto kAnswers = std::to_array<Answer>({
     whole<wire::ListTransactionsRequest>(),
     whole<wire::PushTelemetryRequest>(),
     whole<wire::RenewDelegationTokenRequest>(),
-    whole<wire::ShareAcknowledgeRequest>(),
-    whole<wire::ShareFetchRequest>(),
-    whole<wire::ShareGroupHeartbeatRequest>(),
     whole<wire::UpdateRaftVoterRequest>(),
     // Served, but not in their latest versions.
     whole<wire::InitProducerIdRequest>(),

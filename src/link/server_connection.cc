@@ -35,6 +35,8 @@ bool may_answer_much(wire::ApiKey api) {
     case wire::ApiKey::offset_fetch:
     case wire::ApiKey::describe_groups:
     case wire::ApiKey::list_groups:
+    case wire::ApiKey::share_group_describe:
+    case wire::ApiKey::describe_share_group_offsets:
     case wire::ApiKey::describe_configs:
     case wire::ApiKey::describe_log_dirs:
     case wire::ApiKey::describe_producers:

@@ -108,6 +108,7 @@ TopicConfig topic_config(const ConfigView& view, std::string_view topic) {
   c.flush_ms = read.number("flush.ms");
   c.log_append_time = read.is("message.timestamp.type", "LogAppendTime");
   c.min_insync_replicas = read.number32("min.insync.replicas");
+  c.takes_dead_letters = read.flag("errors.deadletterqueue.group.enable");
   c.unclean_leader_election = read.flag("unclean.leader.election.enable");
   c.leader_throttled_replicas = read.list("leader.replication.throttled.replicas");
   c.follower_throttled_replicas = read.list("follower.replication.throttled.replicas");

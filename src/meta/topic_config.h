@@ -59,6 +59,7 @@ struct TopicConfig {
   bool log_append_time = false;     // message.timestamp.type=LogAppendTime
   int32_t min_insync_replicas = 0;  // as configured; meta::min_insync_replicas() gives the effective value
   bool unclean_leader_election = false;
+  bool takes_dead_letters = false;                       // errors.deadletterqueue.group.enable
   std::vector<std::string> leader_throttled_replicas;    // "partition:broker", or "*" alone
   std::vector<std::string> follower_throttled_replicas;  // "partition:broker", or "*" alone
 

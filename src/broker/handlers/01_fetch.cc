@@ -28,6 +28,7 @@
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/leader_hints.h"
+#include "broker/region_payload.h"
 #include "partition/replication_throttle.h"
 #include "replica/read_replica.h"
 #include "wire/messages/fetch.h"
@@ -37,7 +38,6 @@ namespace {
 
 using FetchReply = wire::FetchResponse;
 
-constexpr size_t kCopyMax = 64 * 1024;  // smaller slices are copied, larger ones sent from the page cache
 constexpr int64_t kBudgetStepMs = 20;   // a cold read without budget is tried again after this time
 constexpr int64_t kWaitStepMs = 5'000;  // how often a waiting fetch checks that its client is connected
 // Most bytes of one answer that a consumer gets from the medium: they are in memory until the consumer has
@@ -652,18 +652,7 @@ class FetchRun final : public partition::DataWaiter,
   void attach(FetchEntry& e, FetchReply::PartitionData& p) {
     Payload out;
     out.append(std::move(e.verified));
-    for (std::shared_ptr<const io::FileRegion>& r : e.found.regions) {
-      if (r->length < kCopyMax) {
-        Bytes copy(r->length);
-        const auto got = r->file->read_at_cached(r->position, copy);
-        if (got.ok() && got->has_value() && **got == copy.size()) {
-          out.append(Slice(std::move(copy)));
-          continue;
-        }
-      }
-      // Large, or not in the page cache: the network layer reads it, where blocking is allowed if necessary.
-      out.append(std::shared_ptr<const ForeignBytes>(std::move(r)));
-    }
+    for (std::shared_ptr<const io::FileRegion>& r : e.found.regions) append_region(out, std::move(r));
     p.records.payload = std::move(out);
   }
 

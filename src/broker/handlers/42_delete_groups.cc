@@ -1,10 +1,34 @@
-// DeleteGroups (42), versions 0-2: each group is deleted by its own coordinator.
+// DeleteGroups (42), versions 0-2: each group is deleted by its own coordinator. The state of a share group is
+// removed from the share coordinators first.
 #include "broker/gather.h"
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "broker/share_work.h"
 #include "wire/messages/delete_groups.h"
 
 namespace millrace::broker {
+namespace {
+
+void delete_one_group(const SharedCall& call, const std::string& id, bool first_attempt,
+                      const std::function<void(ErrorCode)>& done) {
+  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*call, id);
+  if (!runner.ok()) return done(runner.code());
+  wire::DeleteGroupsRequest one;
+  one.groups_names.push_back(id);
+  ask_runner(call, *runner, std::move(one), [call, id, first_attempt, done](Result<group::Response> answer) {
+    if (!answer.ok()) return done(answer.code());
+    const auto& results = std::get<wire::DeleteGroupsResponse>(*answer).results;
+    ASSERT(results.size() == 1);
+    const auto code = static_cast<ErrorCode>(results.front().error_code);
+    if (code != group::kShareStateRemains || !first_attempt) return done(code);
+    ask_share_group(call, group::RemoveShareState{id}, [call, id, done](const group::ShareStateReply& reply) {
+      if (!reply.status) return done(reply.status.code());
+      delete_one_group(call, id, false, done);
+    });
+  });
+}
+
+}  // namespace
 
 void handle(Call call, wire::DeleteGroupsRequest& request) {
   const size_t count = request.groups_names.size();
@@ -12,25 +36,9 @@ void handle(Call call, wire::DeleteGroupsRequest& request) {
   gather->response.results.resize(count);
   if (count == 0) gather->finish();
   for (size_t i = 0; i < count; ++i) {
-    const std::string& id = request.groups_names[i];
-    const auto refuse = [gather, i, id](ErrorCode code) {
-      auto& result = gather->response.results[i];
-      result.group_id = id;
-      result.error_code = static_cast<int16_t>(wire_code(code));
-      gather->part_done();
-    };
-    const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*gather->call(), id);
-    if (!runner.ok()) {
-      refuse(runner.code());
-      continue;
-    }
-    wire::DeleteGroupsRequest one;
-    one.groups_names.push_back(id);
-    ask_runner(gather->call(), *runner, std::move(one), [gather, i, refuse](Result<group::Response> answer) {
-      if (!answer.ok()) return refuse(answer.code());
-      auto& results = std::get<wire::DeleteGroupsResponse>(*answer).results;
-      ASSERT(results.size() == 1);
-      gather->response.results[i] = std::move(results.front());
+    gather->response.results[i].group_id = request.groups_names[i];
+    delete_one_group(gather->call(), request.groups_names[i], true, [gather, i](ErrorCode code) {
+      gather->response.results[i].error_code = group::wire_number(code);
       gather->part_done();
     });
   }
