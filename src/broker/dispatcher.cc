@@ -16,6 +16,8 @@
 #include "wire/messages/alter_replica_log_dirs.h"
 #include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/api_versions.h"
+#include "wire/messages/consumer_group_describe.h"
+#include "wire/messages/consumer_group_heartbeat.h"
 #include "wire/messages/create_acls.h"
 #include "wire/messages/create_partitions.h"
 #include "wire/messages/create_topics.h"
@@ -106,6 +108,8 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::HeartbeatRequest>(),
     route<wire::LeaveGroupRequest>(),
     route<wire::SyncGroupRequest>(),
+    route<wire::ConsumerGroupDescribeRequest>(),
+    route<wire::ConsumerGroupHeartbeatRequest>(),
     route<wire::DescribeGroupsRequest>(),
     route<wire::ListGroupsRequest>(),
     route<wire::ApiVersionsRequest>(),

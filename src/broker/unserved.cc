@@ -7,7 +7,6 @@
 #include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/alter_client_quotas.h"
 #include "wire/messages/alter_user_scram_credentials.h"
-#include "wire/messages/consumer_group_heartbeat.h"
 #include "wire/messages/create_delegation_token.h"
 #include "wire/messages/describe_client_quotas.h"
 #include "wire/messages/describe_delegation_token.h"
@@ -85,7 +84,11 @@ constexpr auto kAnswers = std::to_array<Answer>({
     {wire::ApiKey::alter_user_scram_credentials,
      &encode_answer<wire::AlterUserScramCredentialsRequest, &refuse_credentials>},
     whole<wire::AddOffsetsToTxnRequest>(),
+<<<<<<< Updated upstream
     whole<wire::ConsumerGroupHeartbeatRequest>(),
+=======
+    whole<wire::AlterShareGroupOffsetsRequest>(),
+>>>>>>> Stashed changes
     whole<wire::CreateDelegationTokenRequest>(),
     whole<wire::DescribeClientQuotasRequest>(),
     whole<wire::DescribeDelegationTokenRequest>(),

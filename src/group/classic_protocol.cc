@@ -25,13 +25,10 @@ void ClassicProtocol::reset(const std::string& group_id, Now now, Output& out) {
     shard_.trace.error("group {} was stored without a leader or protocol; its members are ignored", group_id);
     return;
   }
-  // If group.max.size was reduced, the next generation keeps the members that join first.
-  activate(group_id, *record, record->members.size() > static_cast<size_t>(shard_.limits.group_size_max),
-           now);
+  activate(group_id, *record, now);
 }
 
-void ClassicProtocol::activate(const std::string& group_id, const GroupMetadata& record, bool rebalance,
-                               Now now) {
+void ClassicProtocol::activate(const std::string& group_id, const GroupMetadata& record, Now now) {
   ASSERT(!groups_.contains(group_id) && record.protocol && record.leader);
   ClassicGroup& group = groups_.emplace(group_id, ClassicGroup(group_id)).first->second;
   group.generation = record.generation;
@@ -57,7 +54,11 @@ void ClassicProtocol::activate(const std::string& group_id, const GroupMetadata&
   group.state = GroupState::stable;
   group.refresh_subscribed_topics();
   set_timer(group, group.next_deadline_ms());
-  if (!rebalance) return;
+  // If group.max.size was reduced, the next generation keeps the members that join first. A record without a
+  // timestamp was converted from a consumer group, and some partitions may have no owner.
+  if (group.size() <= static_cast<size_t>(shard_.limits.group_size_max) &&
+      record.current_state_timestamp_ms >= 0)
+    return;
   Output none;
   prepare_rebalance(group, now, none);
   ASSERT(none.replies.empty() && none.records.empty());

@@ -4,6 +4,7 @@
 // for tokens, replies and records.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,6 +14,19 @@
 #include "group/shard_context.h"
 
 namespace millrace::group {
+
+/// From this version of JoinGroup on, a new dynamic member first gets its id and then joins again.
+inline constexpr int16_t kMemberIdRequiredFrom = 4;
+
+/// The member that a JoinGroup describes, without its id.
+Member joining_member(const JoinGroupRequest& request, const ClientContext& client,
+                      const GroupLimits& limits);
+
+/// Calls `leave` for each member of a LeaveGroup of any version. The response has the results.
+LeaveGroupResponse leave_each(
+    const LeaveGroupRequest& request, int16_t api_version,
+    const std::function<ErrorCode(const std::string& member_id,
+                                  const std::optional<std::string>& instance_id)>& leave);
 
 class ClassicProtocol final : public GroupProtocol {
  public:
@@ -49,8 +63,8 @@ class ClassicProtocol final : public GroupProtocol {
   ErrorCode check_commit(const Committer& committer, Now now) override;
 
   /// Creates the in-memory state for a record with members, a leader and a protocol. Each member gets a full
-  /// session timeout from now. With `rebalance` all of them must join again.
-  void activate(const std::string& group_id, const GroupMetadata& record, bool rebalance, Now now);
+  /// session timeout from now.
+  void activate(const std::string& group_id, const GroupMetadata& record, Now now);
   /// Replaces the group's in-memory state by what its record says. Parked requests get NOT_COORDINATOR.
   void reset(const std::string& group_id, Now now, Output& out);
   /// Checks the request against the limits. Errors: invalid_group_id, invalid_session_timeout, invalid_request.

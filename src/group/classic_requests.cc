@@ -1,5 +1,6 @@
 // Passes JoinGroup, SyncGroup, Heartbeat and LeaveGroup to the protocol of their group.
 #include "group/classic_protocol.h"
+#include "group/consumer_protocol.h"
 #include "group/shard.h"
 
 namespace millrace::group {
@@ -7,6 +8,12 @@ namespace millrace::group {
 template <ClassicRequest Request>
 void GroupShard::handle_classic(Token token, const Request& request, const ClientContext& client, Now now,
                                 Output& out) {
+  if (context_.protocols()[static_cast<size_t>(GroupType::consumer)]) {
+    ConsumerProtocol& consumers = protocol<ConsumerProtocol>();
+    const ConsumerGroup* group = consumers.find(request.group_id);
+    if (group != nullptr && !group->members.empty())
+      return consumers.handle(token, request, client, now, out);
+  }
   protocol<ClassicProtocol>().handle(token, request, client, now, out);
 }
 

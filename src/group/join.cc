@@ -14,7 +14,6 @@
 namespace millrace::group {
 namespace {
 
-constexpr int16_t kMemberIdRequiredFrom = 4;
 constexpr int16_t kSkipAssignmentFrom = 9;
 
 JoinGroupResponse join_error(ErrorCode code, const std::string& member_id) {
@@ -56,6 +55,20 @@ bool same_interest(const ClassicGroup& group, const Bytes& before, const Bytes& 
 
 }  // namespace
 
+Member joining_member(const JoinGroupRequest& request, const ClientContext& client,
+                      const GroupLimits& limits) {
+  Member member;
+  member.group_instance_id = request.group_instance_id;
+  member.client_id = client.client_id;
+  member.client_host = client.client_host;
+  member.session_timeout_ms = request.session_timeout_ms;
+  member.rebalance_timeout_ms =
+      std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
+                 1, limits.rebalance_timeout_ms_max);
+  member.protocols = protocols_of(request);
+  return member;
+}
+
 void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const ClientContext& client,
                              Now now, Output& out) {
   if (const ErrorCode code = check_join(request, client); code != ErrorCode::none) {
@@ -67,6 +80,11 @@ void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const
     if (!unknown) return out.reply(token, join_error(ErrorCode::unknown_member_id, request.member_id));
     if (!shard_.claim(request.group_id, kType, out).ok())
       return out.reply(token, join_error(ErrorCode::inconsistent_group_protocol, ""));
+    // This record keeps the old group's offsets from expiring before the first generation is complete.
+    GroupMetadata empty;
+    empty.protocol_type = request.protocol_type;
+    empty.current_state_timestamp_ms = now.wall_ms;
+    out.records.push_back({encode_key(GroupKey{request.group_id}), encode_value(empty)});
   }
   ClassicGroup* group = find_group(request.group_id);
   if (group == nullptr) {
@@ -209,16 +227,8 @@ void ClassicProtocol::join_known(Token token, const JoinGroupRequest& request, c
 void ClassicProtocol::add_and_rebalance(Token token, const JoinGroupRequest& request,
                                         const ClientContext& client, ClassicGroup& group,
                                         const std::string& member_id, Now now, Output& out) {
-  Member fresh;
+  Member fresh = joining_member(request, client, shard_.limits);
   fresh.member_id = member_id;
-  fresh.group_instance_id = request.group_instance_id;
-  fresh.client_id = client.client_id;
-  fresh.client_host = client.client_host;
-  fresh.session_timeout_ms = request.session_timeout_ms;
-  fresh.rebalance_timeout_ms =
-      std::clamp(request.rebalance_timeout_ms < 0 ? request.session_timeout_ms : request.rebalance_timeout_ms,
-                 1, shard_.limits.rebalance_timeout_ms_max);
-  fresh.protocols = protocols_of(request);
   fresh.is_new = true;
   fresh.join_deadline_ms = now.mono_ms + shard_.limits.new_member_join_timeout_ms;
   fresh.touch(now);

@@ -8,9 +8,26 @@
 
 namespace millrace::group {
 
+LeaveGroupResponse leave_each(
+    const LeaveGroupRequest& request, int16_t api_version,
+    const std::function<ErrorCode(const std::string&, const std::optional<std::string>&)>& leave) {
+  constexpr int16_t kSeveralMembersFrom = 3;
+  LeaveGroupResponse response;
+  if (api_version < kSeveralMembersFrom) {
+    response.error_code = wire_number(leave(request.member_id, std::nullopt));
+  } else {
+    for (const auto& m : request.members) {
+      auto& result = response.members.emplace_back();
+      result.member_id = m.member_id;
+      result.group_instance_id = m.group_instance_id;
+      result.error_code = wire_number(leave(m.member_id, m.group_instance_id));
+    }
+  }
+  return response;
+}
+
 void ClassicProtocol::handle(Token token, const LeaveGroupRequest& request, const ClientContext& client,
                              Now now, Output& out) {
-  constexpr int16_t kSeveralMembersFrom = 3;
   LeaveGroupResponse response;
   const auto it = groups_.find(request.group_id);
   if (it == groups_.end()) {
@@ -37,16 +54,7 @@ void ClassicProtocol::handle(Token token, const LeaveGroupRequest& request, cons
     return ErrorCode::none;
   };
   const size_t size_before = group.size();
-  if (client.api_version < kSeveralMembersFrom) {
-    response.error_code = wire_number(leave(request.member_id, std::nullopt));
-  } else {
-    for (const auto& m : request.members) {
-      auto& result = response.members.emplace_back();
-      result.member_id = m.member_id;
-      result.group_instance_id = m.group_instance_id;
-      result.error_code = wire_number(leave(m.member_id, m.group_instance_id));
-    }
-  }
+  response = leave_each(request, client.api_version, leave);
   // One reaction for all of them. Dropping an unused member id matters only to a rebalance that waits for it.
   if (changed && (group.size() != size_before || group.state == GroupState::preparing_rebalance)) {
     after_removal(group, now, out);

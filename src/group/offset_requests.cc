@@ -14,6 +14,7 @@ namespace {
 
 constexpr int16_t kGroupIdNotFoundFrom = 9;
 constexpr int16_t kTxnStaleEpochFrom = 6;
+constexpr int16_t kFetchedTopicIdsFrom = 10;
 
 /// A response with the topics and partitions of the request, each partition with `code`.
 template <class Response, class Request>
@@ -174,8 +175,8 @@ void GroupShard::append_offsets(const Request& request, Response& response, int6
 
 void GroupShard::handle(Token token, const OffsetFetchRequest& request, const ClientContext& client, Now now,
                         Output& out) {
-  (void)client;
   (void)now;
+  const bool by_id = client.api_version >= kFetchedTopicIdsFrom;
   const std::string& group_id = request.group.group_id;
   OffsetFetchResponse response;
   response.group_id = group_id;
@@ -190,7 +191,10 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
     p.committed_offset = -1;
     p.committed_leader_epoch = -1;
     p.metadata = "";  // clients treat null as an error
-    if (request.require_stable && context_.store.offsets().has_pending(group_id, topic.name, partition)) {
+    if (by_id && is_gone(topic.name, topic.topic_id)) {
+      p.error_code = wire_number(ErrorCode::unknown_topic_id);
+    } else if (request.require_stable &&
+               context_.store.offsets().has_pending(group_id, topic.name, partition)) {
       p.error_code = wire_number(ErrorCode::unstable_offset_commit);
     } else if (committed != nullptr && !is_gone(topic.name, committed->topic_id)) {
       p.committed_offset = committed->offset;
@@ -206,7 +210,7 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
       t.name = topic.name;
       t.topic_id = topic.topic_id;
       for (const int32_t partition : topic.partition_indexes) {
-        if (!seen.emplace(topic.name, partition).second) continue;
+        if (!topic.name.empty() && !seen.emplace(topic.name, partition).second) continue;
         add(t, partition, context_.store.offsets().find(group_id, topic.name, partition));
       }
     }
@@ -216,7 +220,7 @@ void GroupShard::handle(Token token, const OffsetFetchRequest& request, const Cl
       t.name = name;
       for (const auto& [partition, committed] : partitions) {
         if (is_gone(name, committed.topic_id)) continue;
-        t.topic_id = committed.topic_id;
+        t.topic_id = context_.cluster.image ? context_.cluster.image->topic(name)->id : committed.topic_id;
         add(t, partition, &committed);
       }
       if (t.partitions.empty()) response.topics.pop_back();

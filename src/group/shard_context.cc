@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "group/heartbeat_group.h"
+
 namespace millrace::group {
 
 GroupProtocol& ShardContext::protocol(GroupType type) {
@@ -54,6 +56,15 @@ Error ShardContext::not_found(const std::string& group_id, GroupType type) const
   return Error(ErrorCode::group_id_not_found,
                owner(group_id) == nullptr ? fmt::format("Group {} not found.", id)
                                           : fmt::format("Group {} is not a {} group.", id, type_name(type)));
+}
+
+int64_t ShardContext::cached_topic_hash(std::string_view topic_name) {
+  if (std::exchange(topic_hashes_version_, cluster_version) != cluster_version) topic_hashes_.clear();
+  const meta::Topic* topic = cluster.image->topic(topic_name);
+  if (topic == nullptr) return 0;
+  const auto [it, added] = topic_hashes_.try_emplace(topic->id, 0);
+  if (added) it->second = topic_hash(*cluster.image, topic_name);
+  return it->second;
 }
 
 }  // namespace millrace::group

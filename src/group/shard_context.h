@@ -49,6 +49,8 @@ class ShardContext {
   Status claim(const std::string& group_id, GroupType type, Output& out);
   /// The error group_id_not_found for a request that expects a group of `type`, with the reason as message.
   Error not_found(const std::string& group_id, GroupType type) const;
+  /// topic_hash() for `cluster`, calculated once for all groups.
+  int64_t cached_topic_hash(std::string_view topic_name);
 
   GroupLimits limits;
   Trace trace;
@@ -62,6 +64,8 @@ class ShardContext {
 
  private:
   Protocols protocols_;
+  std::map<Uuid, int64_t> topic_hashes_;
+  uint64_t topic_hashes_version_ = 0;
 };
 
 }  // namespace millrace::group

@@ -18,7 +18,9 @@ struct TopicIdPartition {
 /// Sorted, without duplicates.
 using PartitionSet = std::vector<TopicIdPartition>;
 
-inline void normalize(PartitionSet& set) {
+/// Sorts, and removes duplicates.
+template <class T>
+void normalize(std::vector<T>& set) {
   std::sort(set.begin(), set.end());
   set.erase(std::unique(set.begin(), set.end()), set.end());
 }

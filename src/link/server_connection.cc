@@ -33,6 +33,7 @@ bool may_answer_much(wire::ApiKey api) {
   switch (api) {
     case wire::ApiKey::metadata:
     case wire::ApiKey::offset_fetch:
+    case wire::ApiKey::consumer_group_describe:
     case wire::ApiKey::describe_groups:
     case wire::ApiKey::list_groups:
     case wire::ApiKey::share_group_describe:

@@ -1,5 +1,6 @@
-// OffsetCommit (8), versions 2-8. Unknown topics are answered here; the rules of groups are in group/.
+// OffsetCommit (8), versions 2-10. Unknown topics are answered here; the rules of groups are in group/.
 //   2-4 retention time (ignored) | 6 leader epoch | 7 group instance id | 8 flexible
+//   9 member epoch (KIP-848) | 10 topic ids instead of names
 #include <map>
 #include <string>
 
@@ -17,6 +18,7 @@ wire::OffsetCommitResponse commit_refused(const CommitTopics& topics, ErrorCode 
   for (const auto& t : topics) {
     auto& out = r.topics.emplace_back();
     out.name = t.name;
+    out.topic_id = t.topic_id;
     for (const auto& p : t.partitions)
       out.partitions.push_back({p.partition_index, static_cast<int16_t>(code)});
   }
@@ -32,6 +34,7 @@ CommitTopics take_unknown(const meta::Image& image, CommitTopics& topics) {
     if (known != nullptr) t.topic_id = known->id;
     auto& bad = unknown.emplace_back();
     bad.name = t.name;
+    bad.topic_id = t.topic_id;
     std::erase_if(t.partitions, [&](const auto& p) {
       const bool exists = known != nullptr && p.partition_index >= 0 &&
                           static_cast<size_t>(p.partition_index) < known->partitions.size();
@@ -41,6 +44,20 @@ CommitTopics take_unknown(const meta::Image& image, CommitTopics& topics) {
     if (bad.partitions.empty()) unknown.pop_back();
   }
   std::erase_if(topics, [](const auto& t) { return t.partitions.empty(); });
+  return unknown;
+}
+
+// The coordinator stores offsets by topic name. Removes and returns the topics whose ids are unknown.
+CommitTopics name_committed_topics(const meta::Image& image, CommitTopics& topics) {
+  CommitTopics unknown;
+  for (auto& t : topics) {
+    if (const meta::Topic* known = image.topic(t.topic_id)) {
+      t.name = known->name;
+    } else {
+      unknown.push_back(t);
+    }
+  }
+  std::erase_if(topics, [](const auto& t) { return t.name.empty(); });
   return unknown;
 }
 
@@ -61,8 +78,13 @@ void merge_commit(wire::OffsetCommitResponse& into, wire::OffsetCommitResponse m
 }  // namespace
 
 void handle(Call call, wire::OffsetCommitRequest& request) {
+  constexpr int16_t kTopicIdsFrom = 10;
+  CommitTopics unknown_ids;
+  if (call.version() >= kTopicIdsFrom)
+    unknown_ids = name_committed_topics(*call.view().image, request.topics);
   const CommitTopics unknown = take_unknown(*call.view().image, request.topics);
   wire::OffsetCommitResponse refused = commit_refused(unknown, ErrorCode::unknown_topic_or_partition);
+  if (!unknown_ids.empty()) merge_commit(refused, commit_refused(unknown_ids, ErrorCode::unknown_topic_id));
   if (request.topics.empty()) {
     call.reply(refused);
     return;

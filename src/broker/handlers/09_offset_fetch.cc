@@ -1,5 +1,6 @@
-// OffsetFetch (9), versions 1-8: one group until v7, a batch of groups from v8 on.
+// OffsetFetch (9), versions 1-10: one group until v7, a batch of groups from v8 on.
 //   2 null topics: all; top-level error | 5 leader epoch | 6 flexible | 7 require_stable | 8 several groups
+//   9 member id and epoch (KIP-848) | 10 topic ids instead of names
 #include <set>
 
 #include "broker/gather.h"
@@ -46,6 +47,18 @@ void flatten_old(int16_t version, const WireRequest& asked, WireResponse& r) {
   }
 }
 
+constexpr int16_t kFetchByTopicIdFrom = 10;
+
+// The coordinator stores offsets by topic name. The name of an unknown id stays empty.
+void name_fetched_topics(const meta::Image& image, WireRequest& request) {
+  for (auto& g : request.groups) {
+    if (!g.topics) continue;
+    for (auto& t : *g.topics) {
+      if (const meta::Topic* known = image.topic(t.topic_id)) t.name = known->name;
+    }
+  }
+}
+
 }  // namespace
 
 void handle(Call call, WireRequest& request) {
@@ -58,6 +71,7 @@ void handle(Call call, WireRequest& request) {
       for (const auto& t : *request.topics) g.topics->push_back({t.name, {}, t.partition_indexes});
     }
   }
+  if (call.version() >= kFetchByTopicIdFrom) name_fetched_topics(*call.view().image, request);
   std::set<std::string> seen;
   std::erase_if(request.groups, [&seen](const auto& g) { return !seen.insert(g.group_id).second; });
   const int16_t version = call.version();

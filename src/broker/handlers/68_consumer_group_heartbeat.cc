@@ -1,0 +1,21 @@
+// ConsumerGroupHeartbeat (68), versions 0-1 (KIP-848). The rules are in group/.
+//   1 regular expressions; the client chooses its member id
+#include "broker/group_shards.h"
+#include "broker/handlers/handlers.h"
+#include "group/consumer_protocol.h"
+
+namespace millrace::broker {
+
+void handle(Call call, wire::ConsumerGroupHeartbeatRequest& request) {
+  const auto refuse = [](ErrorCode code) {
+    wire::ConsumerGroupHeartbeatResponse response;
+    response.error_code = static_cast<int16_t>(code);
+    return response;
+  };
+  if (call.view().image->feature_level("group.version") == 0)
+    return call.reply(refuse(ErrorCode::unsupported_version));
+  const std::string group = request.group_id;
+  forward_to_group(std::move(call), group, std::move(request), refuse);
+}
+
+}  // namespace millrace::broker

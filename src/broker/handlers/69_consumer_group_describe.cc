@@ -1,0 +1,13 @@
+// ConsumerGroupDescribe (69), versions 0-1 (KIP-848): each group is described by its own coordinator.
+//   1 whether a member is classic
+#include "broker/describe_groups.h"
+#include "broker/handlers/handlers.h"
+#include "group/consumer_protocol.h"
+
+namespace millrace::broker {
+
+void handle(Call call, wire::ConsumerGroupDescribeRequest& request) {
+  describe_each_group(std::move(call), request, &wire::ConsumerGroupDescribeRequest::group_ids);
+}
+
+}  // namespace millrace::broker
