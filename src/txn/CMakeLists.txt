@@ -1,0 +1,1 @@
+millrace_room(txn DEPS base wire)
