@@ -12,6 +12,13 @@ namespace {
 
 constexpr std::string_view kMetadataVersion = "metadata.version";
 
+// The level of a feature that no operator has set, in new clusters and in those of older versions. A later
+// level must not become a default if brokers of different versions can be in one cluster.
+int16_t default_level(std::string_view name) {
+  if (name == "transaction.version") return 2;
+  return name == "group.version" || name == "share.version" || name == "streams.version" ? 1 : 0;
+}
+
 bool within(const meta::FeatureRange& range, int16_t level) {
   return level >= range.min_level && level <= range.max_level;
 }
@@ -63,19 +70,20 @@ Outcome check_update(const meta::Image& image, const FeatureRanges& supported, c
 const FeatureRanges& supported_features() {
   static const FeatureRanges kSupported = {
       {"eligible.leader.replicas.version", {1, 1}},  // always on
-      {"group.version", {0, 0}},                     // the consumer protocol of KIP-848 is not supported yet
+      {"group.version", {0, 1}},                     // KIP-848
       {"kraft.version", {1, 1}},                     // voters can be added and removed
       {std::string(kMetadataVersion), {30, 30}},     // Kafka 4.3; tools derive the release from it
-      {"share.version", {0, 0}},
-      {"streams.version", {0, 0}},
-      {"transaction.version", {0, 0}},
+      {"share.version", {0, 1}},                     // KIP-932
+      {"streams.version", {0, 1}},                   // KIP-1071
+      {"transaction.version", {0, 2}},               // KIP-890
   };
   return kSupported;
 }
 
 // A recorded level that is no longer supported, written by an older version, is ignored.
 int16_t feature_level(const meta::Image& image, const FeatureRanges& supported, const std::string& name) {
-  const int16_t recorded = image.feature_level(name);
+  const int16_t* found = image.features().find(name);
+  const int16_t recorded = found != nullptr ? *found : default_level(name);
   const auto range = supported.find(name);
   if (range == supported.end()) return recorded;
   return within(range->second, recorded) ? recorded : range->second.min_level;

@@ -12,12 +12,11 @@ namespace millrace::control {
 
 using FeatureRanges = std::map<std::string, meta::FeatureRange>;
 
-/// The levels that a controller of this version supports, by feature name. A feature is at its lowest
-/// supported level until a higher level is recorded.
+/// The levels that a controller of this version supports, by feature name.
 const FeatureRanges& supported_features();
 
-/// The feature's level in `image`. If that level is outside the range in `supported`, returns the lowest
-/// level of the range. 0: the feature is off.
+/// The feature's level in `image`, or its default level if none is recorded. If that level is outside the
+/// range in `supported`, returns the lowest level of the range. 0: the feature is off.
 int16_t feature_level(const meta::Image& image, const FeatureRanges& supported, const std::string& name);
 
 /// Why a broker that supports `ranges` cannot be in the cluster; empty if it can. Features without a range

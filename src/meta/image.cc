@@ -60,11 +60,7 @@ struct Image::Applier {
 
   Status operator()(const FeatureLevelRecord& r) const {
     if (r.level < 0) return misfit("a negative feature level");
-    if (r.level == 0) {
-      image.features_.erase(r.name);
-    } else {
-      image.features_.insert_or_assign(r.name, r.level);
-    }
+    image.features_.insert_or_assign(r.name, r.level);  // also 0, which overrides a default level
     if (delta != nullptr) delta->features = true;
     return {};
   }

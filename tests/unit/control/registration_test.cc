@@ -257,7 +257,7 @@ TEST_CASE("a broker that cannot do what is in force stays out, and no level is r
   r = c.registration(2);
   r.features = {{"metadata.version", {1, 24}}};
   CHECK(c.run(r).outcome.error == ErrorCode::unsupported_version);
-  CHECK(c.run(UpdateFeatures{{{"transaction.version", 2}}, false}).outcome.error ==
+  CHECK(c.run(UpdateFeatures{{{"transaction.version", 3}}, false}).outcome.error ==
         ErrorCode::invalid_update_version);  // not served
   CHECK(c.run(UpdateFeatures{{{"eligible.leader.replicas.version", 1}, {"metadata.version", 30}}, false})
             .outcome.ok());
