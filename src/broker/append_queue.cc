@@ -16,14 +16,21 @@ void append_alone(Produce& produce, const AcceptedBatch& batch, Now now) {
 
 }  // namespace
 
-void AppendQueue::submit(Call call, wire::ProduceRequest& request) {
+void AppendQueue::submit(Call call, wire::ProduceRequest& request, const Status* verdicts) {
   Request& last = requests_.emplace_back(Request{Produce(std::move(call), request)});
   const Now now = last.produce.call().now();
   for (wire::ProduceRequest::TopicProduceData& topic : request.topic_data) {
-    const meta::Topic* known = last.produce.call().view().image->topic(topic.name);
-    last.produce.add_topic(std::move(topic.name), topic.partition_data.size());
-    for (const wire::ProduceRequest::PartitionProduceData& p : topic.partition_data)
-      add(known, p.index, p.records, now);
+    const meta::Topic* known = last.produce.add_topic(topic);
+    for (const wire::ProduceRequest::PartitionProduceData& p : topic.partition_data) {
+      const Status* verdict = verdicts == nullptr ? nullptr : verdicts++;
+      if (verdict == nullptr || verdict->ok()) {
+        add(known, p.index, p.records, now);
+      } else {
+        append_collected();  // the refusal must not apply to earlier batches
+        last.produce.refuse(last.produce.add_partition(p.index), p.records.view, verdict->code(),
+                            verdict->error().message);
+      }
+    }
   }
   // Held batches begin to wait now, so that later requests for their partitions queue behind them.
   if (!last.held.empty()) return append_now();
@@ -125,7 +132,7 @@ void AppendQueue::append_held(PendingProduce& pending, Held& held, const Status&
     // Earlier batches may have timed out: the producer sends all of them again.
   } else if (ready.ok()) {
     const Now now = produce.call().now();
-    const meta::Topic* known = produce.call().view().image->topic(produce.topic_of(held.tag));
+    const meta::Topic* known = produce.find_topic(held.tag);
     const wire::Records records{MutableByteView(held.records)};
     if (const auto batch = produce.accept(known, held.tag, records, now)) append_alone(produce, *batch, now);
   } else {

@@ -1,5 +1,5 @@
-// Decides when each produced batch of one loop is appended. This is the only place where a batch waits before
-// its append:
+// Decides when each produced batch of one loop is appended. Apart from the verification of transactions
+// (broker/txn_produces.h), this is the only place where a batch waits before its append:
 //
 //   held       The partition cannot append now: its log must be opened first, its leadership is moving to
 //              another broker, or its log is moving to another directory. The batch is copied, and is
@@ -25,7 +25,8 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   explicit AppendQueue(io::Loop& loop) : loop_(loop) {}
 
   /// Takes all batches of `request`, and answers `call` now or later. Nothing refers to `request` afterwards.
-  void submit(Call call, wire::ProduceRequest& request);
+  /// `verdicts`: null, or one for each partition of the request; a batch with an error is refused.
+  void submit(Call call, wire::ProduceRequest& request, const Status* verdicts = nullptr);
   /// Whether a request of this connection waits for the end of the tick.
   bool any_of(const link::ConnectionContext& connection) const;
   /// Appends the collected batches at once, without waiting for the end of the tick. Call it before an

@@ -3,6 +3,7 @@
 #include "broker/group_shards.h"
 #include "broker/handler_context.h"
 #include "broker/share_coordinators.h"
+#include "broker/txn_shards.h"
 #include "broker/view_publisher.h"
 #include "group/partition_for.h"
 
@@ -20,6 +21,7 @@ struct CoordinatorKind {
 constexpr auto kKinds = std::to_array<CoordinatorKind>({
     {CoordinatorType::group, "group", &make_group_runner, &inform_group_runner},
     {CoordinatorType::share, "share", &make_share_runner, &inform_share_runner},
+    {CoordinatorType::transaction, "transaction", &make_txn_runner, &inform_txn_runner},
 });
 
 const Coordinators::Shard* shard_of(const View& view, CoordinatorType type, size_t number) {

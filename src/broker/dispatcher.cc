@@ -10,6 +10,8 @@
 #include "broker/handlers/handlers.h"
 #include "broker/share_sessions.h"
 #include "broker/unserved.h"
+#include "wire/messages/add_offsets_to_txn.h"
+#include "wire/messages/add_partitions_to_txn.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/alter_partition_reassignments.h"
@@ -36,7 +38,9 @@
 #include "wire/messages/describe_quorum.h"
 #include "wire/messages/describe_share_group_offsets.h"
 #include "wire/messages/describe_topic_partitions.h"
+#include "wire/messages/describe_transactions.h"
 #include "wire/messages/elect_leaders.h"
+#include "wire/messages/end_txn.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/heartbeat.h"
@@ -49,6 +53,7 @@
 #include "wire/messages/list_groups.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/list_partition_reassignments.h"
+#include "wire/messages/list_transactions.h"
 #include "wire/messages/metadata.h"
 #include "wire/messages/offset_commit.h"
 #include "wire/messages/offset_delete.h"
@@ -65,9 +70,11 @@
 #include "wire/messages/streams_group_describe.h"
 #include "wire/messages/streams_group_heartbeat.h"
 #include "wire/messages/sync_group.h"
+#include "wire/messages/txn_offset_commit.h"
 #include "wire/messages/unregister_broker.h"
 #include "wire/messages/update_features.h"
 #include "wire/messages/write_share_group_state.h"
+#include "wire/messages/write_txn_markers.h"
 #include "wire/reader.h"
 
 namespace millrace::broker {
@@ -118,6 +125,13 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::DeleteRecordsRequest>(),
     route<wire::InitProducerIdRequest>(),
     route<wire::OffsetForLeaderEpochRequest>(),
+    route<wire::AddOffsetsToTxnRequest>(),
+    route<wire::AddPartitionsToTxnRequest>(),
+    route<wire::EndTxnRequest>(),
+    route<wire::TxnOffsetCommitRequest>(),
+    route<wire::WriteTxnMarkersRequest>(),
+    route<wire::DescribeTransactionsRequest>(),
+    route<wire::ListTransactionsRequest>(),
     route<wire::DescribeAclsRequest>(),
     route<wire::CreateAclsRequest>(),
     route<wire::DeleteAclsRequest>(),

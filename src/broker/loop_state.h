@@ -25,6 +25,7 @@ class HandlerContext;
 class MarkerSender;
 class ShareSessions;
 class ShareStateChannel;
+class TxnProduces;
 
 inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
 
@@ -95,6 +96,7 @@ struct LoopState {
   std::shared_ptr<MarkerSender> markers{};            // null until the first marker is sent
   std::shared_ptr<ShareStateChannel> share_states{};  // these two are null until a share group uses the loop
   std::shared_ptr<ShareSessions> share_sessions{};
+  std::shared_ptr<TxnProduces> txn_produces{};  // null until the first transactional produce request
 };
 
 }  // namespace millrace::broker

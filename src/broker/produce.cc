@@ -54,15 +54,21 @@ BatchNumber number_of(ByteView records) {
 Produce::Produce(Call call, const wire::ProduceRequest& request)
     : call_(std::move(call)),
       acks_(request.acks),
+      has_transactional_id_(request.transactional_id.has_value()),
       timeout_ms_(request.timeout_ms),
       inflation_left_(kInflatedRequestMax) {
   response_.responses.reserve(request.topic_data.size());
 }
 
-void Produce::add_topic(std::string name, size_t partitions) {
+const meta::Topic* Produce::add_topic(wire::ProduceRequest::TopicProduceData& topic) {
+  const meta::Topic* known = produced_topic(call_, topic.name, topic.topic_id);
   ProduceReply::TopicProduceResponse& t = response_.responses.emplace_back();
-  t.name = std::move(name);
-  t.partition_responses.reserve(partitions);
+  t.name = std::move(topic.name);
+  t.topic_id = topic.topic_id;
+  // With topic ids the name is not sent. Leader hints are looked up by it.
+  if (known != nullptr && t.name.empty()) t.name = known->name;
+  t.partition_responses.reserve(topic.partition_data.size());
+  return known;
 }
 
 uint64_t Produce::add_partition(int32_t index) {
@@ -76,7 +82,11 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   const int32_t index = partition_of(tag);
   if (acks_ < -1 || acks_ > 1) return refuse(tag, records.view, ErrorCode::invalid_required_acks);
   if (refuse_if_behind(tag, records.view)) return std::nullopt;
-  if (known == nullptr) return refuse(tag, records.view, ErrorCode::unknown_topic_or_partition);
+  if (known == nullptr) {
+    const bool by_id = call_.version() >= kProduceTopicIdsFrom;
+    return refuse(tag, records.view,
+                  by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition);
+  }
   if (is_internal_topic(known->name) && call_.client_id() != "__admin_client")
     return refuse(tag, records.view, ErrorCode::invalid_topic_exception,
                   "internal topics are not for producers");
@@ -106,9 +116,8 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   const MutableByteView batch = valid->bytes;
   const Result<record::BatchView> view = record::BatchView::parse(batch);
   ASSERT(view.ok());
-  // No client could end the transaction, and consumers with read_committed would wait for its end for ever.
-  if (view->is_transactional())
-    return refuse(tag, records.view, ErrorCode::invalid_txn_state, "transactions are not served");
+  if (view->is_transactional() && !has_transactional_id_)
+    return refuse(tag, records.view, ErrorCode::invalid_txn_state, "the request has no transactional id");
   if (batch.size() > static_cast<size_t>(config->log.segment_bytes)) {
     return refuse(tag, records.view, ErrorCode::record_list_too_large,
                   "the batch is larger than segment.bytes");
@@ -134,7 +143,7 @@ std::nullopt_t Produce::refuse(uint64_t tag, ByteView records, ErrorCode code, s
 ErrorCode Produce::error_behind_refused(uint64_t tag, const BatchNumber& number) {
   RefusedBatches& refused = call_.loop_state().refused_batches;
   if (refused.empty()) return ErrorCode::none;
-  return refused.refuse_behind(call_.connection().id, topic_of(tag), at(tag).index, number,
+  return refused.refuse_behind(call_.connection().id, refusal_key(tag), at(tag).index, number,
                                call_.now().mono_ms);
 }
 
@@ -162,8 +171,12 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
   const uint64_t tag = batch.tag;
   ProducePartition& r = at(tag);
   if (!appended.ok()) {
-    note_refused(tag, batch.number, appended.code());
-    fail(tag, produce_refused(r.index, appended.code(), appended.error().message));
+    // Older producers do not retry a batch after concurrent_transactions.
+    const ErrorCode why = appended.code() == ErrorCode::concurrent_transactions
+                              ? ErrorCode::not_enough_replicas
+                              : appended.code();
+    note_refused(tag, batch.number, why);
+    fail(tag, produce_refused(r.index, why, appended.error().message));
     return;
   }
   LoopMetrics& metrics = call_.loop_state().metrics;
@@ -217,6 +230,13 @@ void Produce::answer() {
   }
 }
 
+// What the request calls the topic. The name behind an id is unknown until the topic's metadata arrives.
+std::string_view Produce::refusal_key(uint64_t tag) const {
+  const ProduceReply::TopicProduceResponse& t = response_.responses[tag >> 32];
+  return call_.version() >= kProduceTopicIdsFrom ? as_text(ByteView(t.topic_id.bytes))
+                                                 : std::string_view(t.name);
+}
+
 void Produce::fail(uint64_t tag, PartitionResponse why) {
   at(tag) = std::move(why);
   failed_ = true;
@@ -225,14 +245,14 @@ void Produce::fail(uint64_t tag, PartitionResponse why) {
 
 void Produce::note_refused(uint64_t tag, const BatchNumber& number, ErrorCode why, bool appended) {
   if (!call_.connected()) return;
-  call_.loop_state().refused_batches.note(call_.connection().id, topic_of(tag), at(tag).index, number,
+  call_.loop_state().refused_batches.note(call_.connection().id, refusal_key(tag), at(tag).index, number,
                                           wire_code(why), appended, call_.now().mono_ms);
 }
 
 void Produce::note_acknowledged(uint64_t tag, const BatchNumber& number) {
   RefusedBatches& refused = call_.loop_state().refused_batches;
   if (!refused.empty())
-    refused.note_acknowledged(call_.connection().id, topic_of(tag), at(tag).index, number);
+    refused.note_acknowledged(call_.connection().id, refusal_key(tag), at(tag).index, number);
 }
 
 }  // namespace millrace::broker

@@ -19,6 +19,14 @@ namespace millrace::broker {
 /// cannot be parsed.
 BatchNumber number_of(ByteView records);
 
+inline constexpr int16_t kProduceTopicIdsFrom = 13;
+
+/// The topic that a produce request names, by name or by id as its version says. Null if it does not exist.
+inline const meta::Topic* produced_topic(const Call& call, const std::string& name, const Uuid& id) {
+  const meta::Image& image = *call.view().image;
+  return call.version() >= kProduceTopicIdsFrom ? image.topic(id) : image.topic(name);
+}
+
 /// What is remembered of a valid batch until its append has a result.
 struct ProducedBatch {
   uint64_t tag = 0;  // from Produce::add_partition()
@@ -54,8 +62,12 @@ class Produce {
   /// Whether the client waited for a reply, and has disconnected.
   bool abandoned() const { return acks_ != 0 && !call_.connected(); }
 
-  /// Adds a topic to the response, with room for this many partitions.
-  void add_topic(std::string name, size_t partitions);
+  /// Adds a topic to the response, and takes its name. Returns the topic; null if it does not exist.
+  const meta::Topic* add_topic(wire::ProduceRequest::TopicProduceData& topic);
+  /// The batch's topic in the loop's current view, or null.
+  const meta::Topic* find_topic(uint64_t tag) const {
+    return produced_topic(call_, topic_of(tag), response_.responses[tag >> 32].topic_id);
+  }
   /// Adds a partition to the last topic. Returns the tag that names its batch in all other functions.
   uint64_t add_partition(int32_t index);
   const std::string& topic_of(uint64_t tag) const { return response_.responses[tag >> 32].name; }
@@ -99,12 +111,14 @@ class Produce {
   PartitionResponse& at(uint64_t tag) {
     return response_.responses[tag >> 32].partition_responses[tag & 0xffffffff];
   }
+  std::string_view refusal_key(uint64_t tag) const;
   void fail(uint64_t tag, PartitionResponse why);
   void note_refused(uint64_t tag, const BatchNumber& number, ErrorCode why, bool appended = false);
   void note_acknowledged(uint64_t tag, const BatchNumber& number);
 
   Call call_;
   int16_t acks_;
+  bool has_transactional_id_;
   int32_t timeout_ms_;
   size_t inflation_left_;  // bytes that may still be decompressed
   wire::ProduceResponse response_;

@@ -4,18 +4,15 @@
 #include <array>
 
 #include "base/error.h"
-#include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/alter_client_quotas.h"
 #include "wire/messages/alter_user_scram_credentials.h"
 #include "wire/messages/create_delegation_token.h"
 #include "wire/messages/describe_client_quotas.h"
 #include "wire/messages/describe_delegation_token.h"
 #include "wire/messages/describe_user_scram_credentials.h"
-#include "wire/messages/end_txn.h"
 #include "wire/messages/expire_delegation_token.h"
 #include "wire/messages/get_telemetry_subscriptions.h"
 #include "wire/messages/init_producer_id.h"
-#include "wire/messages/list_transactions.h"
 #include "wire/messages/push_telemetry.h"
 #include "wire/messages/renew_delegation_token.h"
 #include "wire/messages/sasl_authenticate.h"
@@ -83,20 +80,12 @@ constexpr auto kAnswers = std::to_array<Answer>({
     {wire::ApiKey::alter_client_quotas, &encode_answer<wire::AlterClientQuotasRequest, &refuse_quotas>},
     {wire::ApiKey::alter_user_scram_credentials,
      &encode_answer<wire::AlterUserScramCredentialsRequest, &refuse_credentials>},
-    whole<wire::AddOffsetsToTxnRequest>(),
-<<<<<<< Updated upstream
-    whole<wire::ConsumerGroupHeartbeatRequest>(),
-=======
-    whole<wire::AlterShareGroupOffsetsRequest>(),
->>>>>>> Stashed changes
     whole<wire::CreateDelegationTokenRequest>(),
     whole<wire::DescribeClientQuotasRequest>(),
     whole<wire::DescribeDelegationTokenRequest>(),
     whole<wire::DescribeUserScramCredentialsRequest>(),
-    whole<wire::EndTxnRequest>(),
     whole<wire::ExpireDelegationTokenRequest>(),
     whole<wire::GetTelemetrySubscriptionsRequest>(),
-    whole<wire::ListTransactionsRequest>(),
     whole<wire::PushTelemetryRequest>(),
     whole<wire::RenewDelegationTokenRequest>(),
     whole<wire::UpdateRaftVoterRequest>(),

@@ -41,6 +41,8 @@ bool may_answer_much(wire::ApiKey api) {
     case wire::ApiKey::describe_configs:
     case wire::ApiKey::describe_log_dirs:
     case wire::ApiKey::describe_producers:
+    case wire::ApiKey::describe_transactions:
+    case wire::ApiKey::list_transactions:
     case wire::ApiKey::list_partition_reassignments:
     case wire::ApiKey::describe_topic_partitions:
     case wire::ApiKey::streams_group_describe:

@@ -43,7 +43,8 @@ Status TxnGuard::check_marker(const TxnMarker& marker, LeaderEpoch leader_epoch,
   if (marker.leader_epoch != kNoLeaderEpoch && marker.leader_epoch != leader_epoch)
     return ErrorCode::not_leader_or_follower;
   if (marker.first_offset != kNoOffset &&
-      (known == nullptr || known->txn_first_offset != marker.first_offset))
+      (known == nullptr || known->txn_first_offset != marker.first_offset ||
+       known->last_offset() != marker.last_offset))
     return ErrorCode::invalid_txn_state;
   if (known == nullptr) return {};
   if (content.coordinator_epoch < known->coordinator_epoch) return ErrorCode::transaction_coordinator_fenced;

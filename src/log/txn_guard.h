@@ -30,8 +30,9 @@ struct TxnMarker {
   /// and the partition's leader epoch at that time (kNoLeaderEpoch: not checked).
   int64_t sent_ms = -1;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
-  /// For an abort by an operator: the producer's open transaction must begin at this offset.
+  /// For an abort by an operator: the producer's open transaction must have this first and last record.
   Offset first_offset = kNoOffset;
+  Offset last_offset = kNoOffset;
 };
 
 /// A verification in progress. The leader epoch and the log end offset at its beginning identify it.
@@ -56,7 +57,7 @@ class TxnGuard {
   /// (not verified; it may be sent again), out_of_order_sequence_number.
   Status check_batch(const BatchHeader& batch, const ProducerEntry* known) const;
   /// Errors: transaction_coordinator_fenced, invalid_producer_epoch (the transaction has ended before),
-  /// not_leader_or_follower (another leader epoch), invalid_txn_state (`first_offset` does not match).
+  /// not_leader_or_follower (another leader epoch), invalid_txn_state (the offsets do not match).
   Status check_marker(const TxnMarker& marker, LeaderEpoch leader_epoch, const ProducerEntry* known) const;
   /// Call it when a marker was appended.
   void on_marker(const TxnMarker& marker);

@@ -207,12 +207,10 @@ constexpr std::string_view kKnownKeys[] = {
     "super.users",
     "telemetry.max.bytes",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
-    "transaction.max.timeout.ms",
     "transaction.partition.verification.enable",
     "transaction.remove.expired.transaction.cleanup.interval.ms",
     "transaction.state.log.load.buffer.size",
     "transaction.two.phase.commit.enable",
-    "transactional.id.expiration.ms",
     "unstable.api.versions.enable",
     "unstable.feature.versions.enable",
 };

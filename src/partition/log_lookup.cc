@@ -95,8 +95,8 @@ Result<std::vector<ActiveProducer>> LogLookup::producers() {
     if (!log_) return ErrorCode::not_leader_or_follower;
     found.reserve(log_->producers().size());
     log_->producers().for_each([&](const log::ProducerEntry& p) {
-      found.push_back(
-          {p.id, p.epoch, p.last_sequence(), p.last_timestamp, p.coordinator_epoch, p.txn_first_offset});
+      found.push_back({p.id, p.epoch, p.last_sequence(), p.last_timestamp, p.coordinator_epoch,
+                       p.txn_first_offset, p.last_offset()});
     });
   }
   std::sort(found.begin(), found.end(),

@@ -28,6 +28,7 @@ struct ActiveProducer {
   int64_t last_timestamp_ms = -1;
   int32_t coordinator_epoch = -1;
   Offset txn_first_offset = kNoOffset;  // of the open transaction
+  Offset last_offset = kNoOffset;
 };
 
 class LogLookup {

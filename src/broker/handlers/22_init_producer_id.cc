@@ -1,34 +1,33 @@
-// InitProducerId (22), versions 0-4: ids for idempotent producers. A transactional id is refused:
-// transactions are not served yet.
-//   2 flexible | 3 the producer's id and epoch (KIP-360): without a transactional id it gets a new id
-//   4 PRODUCER_FENCED
+// InitProducerId (22), versions 0-5. Any broker gives an idempotent producer a new id. With a transactional
+// id, the coordinator fences the earlier producers of that id.
+//   2 flexible | 3 the producer's id and epoch (KIP-360) | 4 PRODUCER_FENCED | 5 TRANSACTION_ABORTABLE
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/txn_shards.h"
 #include "wire/messages/init_producer_id.h"
 
 namespace millrace::broker {
 
 void handle(Call call, wire::InitProducerIdRequest& request) {
-  wire::InitProducerIdResponse refusal;
-  refusal.producer_epoch = -1;
-  if (request.transactional_id) {
-    refusal.error_code = static_cast<int16_t>(
-        request.transactional_id->empty() ? ErrorCode::invalid_request : ErrorCode::unsupported_version);
-    call.reply(refusal);
-    return;
-  }
   const SharedCall shared = share(std::move(call));
-  shared->broker().next_producer_id(shared->loop(), [shared, refusal](Result<ProducerId> id) mutable {
-    if (!id.ok()) {
-      refusal.error_code = static_cast<int16_t>(wire_code(id.code()));
-      shared->reply(refusal);
-      return;
-    }
+  const auto reply = [shared](const txn::Response& answer) {
     wire::InitProducerIdResponse r;
-    r.producer_id = id->v;
-    r.producer_epoch = 0;
+    r.error_code = txn_error(*shared, answer.error, 4);
+    r.producer_id = answer.producer.id.v;
+    r.producer_epoch = answer.producer.epoch.v;
     shared->reply(r);
-  });
+  };
+  if (!request.transactional_id) {
+    return shared->broker().next_producer_id(shared->loop(), [reply](Result<ProducerId> id) {
+      reply({id.code(), id.ok() ? txn::Producer{*id, ProducerEpoch(0)} : txn::Producer()});
+    });
+  }
+  const txn::Producer producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
+  if ((producer.id == kNoProducerId) != (producer.epoch == kNoProducerEpoch))
+    return reply({ErrorCode::invalid_request});
+  ask_txn_coordinator(
+      shared, {std::move(*request.transactional_id), txn::Init{request.transaction_timeout_ms, producer}},
+      reply);
 }
 
 }  // namespace millrace::broker

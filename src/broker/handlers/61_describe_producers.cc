@@ -1,5 +1,5 @@
 // DescribeProducers (61), version 0: the producers with an id that the leader of a partition remembers
-// (KIP-664). There are no transactions, so no producer has an open one.
+// (KIP-664).
 #include <set>
 
 #include "broker/handler_context.h"

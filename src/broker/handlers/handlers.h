@@ -6,6 +6,8 @@
 #include "broker/call.h"
 
 namespace millrace::wire {
+struct AddOffsetsToTxnRequest;
+struct AddPartitionsToTxnRequest;
 struct AddRaftVoterRequest;
 struct AlterConfigsRequest;
 struct AlterPartitionReassignmentsRequest;
@@ -33,7 +35,9 @@ struct DescribeProducersRequest;
 struct DescribeQuorumRequest;
 struct DescribeShareGroupOffsetsRequest;
 struct DescribeTopicPartitionsRequest;
+struct DescribeTransactionsRequest;
 struct ElectLeadersRequest;
+struct EndTxnRequest;
 struct FetchRequest;
 struct FindCoordinatorRequest;
 struct HeartbeatRequest;
@@ -46,6 +50,7 @@ struct ListConfigResourcesRequest;
 struct ListGroupsRequest;
 struct ListOffsetsRequest;
 struct ListPartitionReassignmentsRequest;
+struct ListTransactionsRequest;
 struct MetadataRequest;
 struct OffsetCommitRequest;
 struct OffsetDeleteRequest;
@@ -62,9 +67,11 @@ struct ShareGroupHeartbeatRequest;
 struct StreamsGroupDescribeRequest;
 struct StreamsGroupHeartbeatRequest;
 struct SyncGroupRequest;
+struct TxnOffsetCommitRequest;
 struct UnregisterBrokerRequest;
 struct UpdateFeaturesRequest;
 struct WriteShareGroupStateRequest;
+struct WriteTxnMarkersRequest;
 }  // namespace millrace::wire
 
 namespace millrace::broker {
@@ -92,6 +99,13 @@ void handle(Call call, wire::DeleteTopicsRequest& request);
 void handle(Call call, wire::DeleteRecordsRequest& request);
 void handle(Call call, wire::InitProducerIdRequest& request);
 void handle(Call call, wire::OffsetForLeaderEpochRequest& request);
+void handle(Call call, wire::AddOffsetsToTxnRequest& request);
+void handle(Call call, wire::AddPartitionsToTxnRequest& request);
+void handle(Call call, wire::EndTxnRequest& request);
+void handle(Call call, wire::TxnOffsetCommitRequest& request);
+void handle(Call call, wire::WriteTxnMarkersRequest& request);
+void handle(Call call, wire::DescribeTransactionsRequest& request);
+void handle(Call call, wire::ListTransactionsRequest& request);
 void handle(Call call, wire::DescribeAclsRequest& request);
 void handle(Call call, wire::CreateAclsRequest& request);
 void handle(Call call, wire::DeleteAclsRequest& request);

@@ -1,0 +1,83 @@
+// AddPartitionsToTxn (24), versions 0-5. Either all partitions of a transaction are added, or none.
+//   2 PRODUCER_FENCED | 3 flexible | 4 for brokers only: several transactions, verification (KIP-890)
+//   5 TRANSACTION_ABORTABLE
+#include "broker/broker_requests.h"
+#include "broker/gather.h"
+#include "broker/handlers/handlers.h"
+#include "broker/txn_shards.h"
+#include "wire/messages/add_partitions_to_txn.h"
+
+namespace millrace::broker {
+namespace {
+
+using AddGather = Gather<wire::AddPartitionsToTxnResponse>;
+
+constexpr int16_t kAddByBrokersFrom = 4;
+
+void add_to_transaction(const std::shared_ptr<AddGather>& gather, size_t position,
+                        wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& asked) {
+  const SharedCall& call = gather->call();
+  auto& result = gather->response.results_by_transaction[position];
+  result.transactional_id = asked.transactional_id;
+  txn::Partitions partitions;
+  bool all_exist = true;
+  for (const auto& topic : asked.topics) {
+    auto& out = result.topic_results.emplace_back();
+    out.name = topic.name;
+    txn::TopicPartition p{topic.name};
+    for (const int32_t index : topic.partitions) {
+      p.partition = index;
+      const bool exists = partition_exists(*call->view().image, p);
+      out.results_by_partition.push_back(
+          {index, txn_error(*call, exists ? ErrorCode::none : ErrorCode::unknown_topic_or_partition)});
+      if (exists) partitions.insert(p);
+      all_exist = all_exist && exists;
+    }
+  }
+  const auto done = [gather, &result](const txn::Response& answer) {
+    for (auto& topic : result.topic_results) {
+      for (auto& p : topic.results_by_partition) {
+        if (p.partition_error_code != 0) continue;
+        const bool missing =
+            answer.error == ErrorCode::none && answer.missing.contains({topic.name, p.partition_index});
+        p.partition_error_code =
+            txn_error(*gather->call(), missing ? ErrorCode::transaction_abortable : answer.error, 2);
+      }
+    }
+    gather->part_done();
+  };
+  if (!all_exist) return done({ErrorCode::operation_not_attempted});
+  const txn::Producer producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
+  std::string& id = asked.transactional_id;
+  if (asked.verify_only)
+    return ask_txn_coordinator(call, {std::move(id), txn::Verify{producer, std::move(partitions)}}, done);
+  const bool version2 = call->version() >= kAddByBrokersFrom;
+  ask_txn_coordinator(call, {std::move(id), txn::Add{producer, std::move(partitions), version2}}, done);
+}
+
+}  // namespace
+
+void handle(Call call, wire::AddPartitionsToTxnRequest& request) {
+  const bool single = call.version() < kAddByBrokersFrom;
+  if (single) {
+    request.transactions.push_back({std::move(request.v3_and_below_transactional_id),
+                                    request.v3_and_below_producer_id, request.v3_and_below_producer_epoch,
+                                    false, std::move(request.v3_and_below_topics)});
+  } else if (!from_broker(call)) {
+    wire::AddPartitionsToTxnResponse refusal;
+    refusal.error_code = txn_error(call, ErrorCode::cluster_authorization_failed);
+    return call.reply(refusal);
+  }
+  const size_t count = request.transactions.size();
+  const auto gather = std::make_shared<AddGather>(share(std::move(call)), count);
+  gather->response.results_by_transaction.resize(count);
+  if (single) {
+    gather->before_reply = [](wire::AddPartitionsToTxnResponse& r) {
+      r.results_by_topic_v3_and_below = std::move(r.results_by_transaction.front().topic_results);
+    };
+  }
+  if (count == 0) gather->finish();
+  for (size_t i = 0; i < count; ++i) add_to_transaction(gather, i, request.transactions[i]);
+}
+
+}  // namespace millrace::broker
