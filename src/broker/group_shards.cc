@@ -19,12 +19,7 @@ void inform_group_runner(ledger::RunnerBase& runner, const CoordinatorNews& news
       runner.partition().config()->validation.max_message_bytes;
   static_cast<GroupRunner&>(runner).inform([limits, news](group::GroupShard& shard, Now now) {
     shard.set_limits(limits);
-    shard.set_topics(
-        [image = news.image](const std::string& topic, const Uuid& id) {
-          const meta::Topic* known = image->topic(topic);
-          return known != nullptr && (id.is_zero() || id == known->id);
-        },
-        news.removed, now);
+    shard.set_cluster({news.image, news.config->node_id, news.config->settings}, news.removed, now);
   });
 }
 

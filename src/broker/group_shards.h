@@ -61,7 +61,7 @@ void forward_to_group(Call call, std::string_view group, Request request, Refuse
                  shared->reply(Response(refuse(wire_code(answer.code()))));
                  return;
                }
-               shared->reply(std::get<Response>(*answer));
+               shared->reply(group::response_as<Response>(*answer));
              });
 }
 
