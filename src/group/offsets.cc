@@ -1,5 +1,7 @@
 #include "group/offsets.h"
 
+#include <algorithm>
+
 #include <utility>
 
 namespace millrace::group {
@@ -28,7 +30,9 @@ void OffsetStore::erase(const OffsetKey& key) {
 }
 
 void OffsetStore::put_pending(ProducerId producer, const OffsetKey& key, CommittedOffset value) {
-  groups_[key.group].pending[key].insert_or_assign(producer, std::move(value));
+  auto& writes = groups_[key.group].pending[key];
+  std::erase_if(writes, [producer](const auto& w) { return w.first == producer; });
+  writes.emplace_back(producer, std::move(value));
   transactions_[producer].insert_or_assign(key, true);
 }
 
@@ -41,9 +45,13 @@ void OffsetStore::end_transaction(ProducerId producer, bool committed) {
     GroupOffsets& group = it->second;
     const auto pending = group.pending.find(key);
     if (pending != group.pending.end()) {
-      auto written = pending->second.extract(producer);
-      if (pending->second.empty()) group.pending.erase(pending);
-      if (!written.empty() && committed) put_visible(group, key, std::move(written.mapped()));
+      auto& writes = pending->second;
+      const auto own = std::find_if(writes.begin(), writes.end(),
+                                    [producer](const auto& w) { return w.first == producer; });
+      if (own == writes.end()) continue;
+      if (committed) put_visible(group, key, std::move(own->second));
+      writes.erase(committed ? writes.begin() : own, own + 1);
+      if (writes.empty()) group.pending.erase(pending);
     }
     forget_if_unused(key.group);
   }

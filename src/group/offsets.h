@@ -28,6 +28,7 @@ class OffsetStore {
   /// A commit in an open transaction: invisible until the transaction ends.
   void put_pending(ProducerId producer, const OffsetKey& key, CommittedOffset value);
   /// Ends the transaction: its offsets become visible if it was committed, otherwise they are dropped.
+  /// Of two committed offsets for a key, the later record wins, as in compaction; markers may come in any order.
   void end_transaction(ProducerId producer, bool committed);
 
   const CommittedOffset* find(std::string_view group, std::string_view topic, int32_t partition) const;
@@ -48,7 +49,7 @@ class OffsetStore {
   struct GroupOffsets {
     Topics topics;
     size_t count = 0;
-    std::map<OffsetKey, std::map<ProducerId, CommittedOffset>> pending;
+    std::map<OffsetKey, std::vector<std::pair<ProducerId, CommittedOffset>>> pending;  // in log order
   };
   void put_visible(GroupOffsets& group, const OffsetKey& key, CommittedOffset value);
   void forget_if_unused(const std::string& group);

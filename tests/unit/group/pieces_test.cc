@@ -235,6 +235,14 @@ TEST_CASE("offsets in a transaction wait for its end", "[group]") {
   CHECK_FALSE(store.has_pending("g", "t", 1));
   CHECK(store.find("g", "t", 0) == nullptr);
   CHECK(store.count("g") == 0);
+  SECTION("a late marker does not move the offset back") {
+    const bool second_commits = GENERATE(true, false);
+    store.put_pending(ProducerId(2), key, at(20));
+    store.end_transaction(ProducerId(2), second_commits);
+    store.end_transaction(ProducerId(1), true);
+    CHECK(store.find(key.group, key.topic, key.partition)->offset == (second_commits ? 20 : 10));
+    CHECK_FALSE(store.has_pending(key.group));
+  }
   SECTION("committed") {
     store.end_transaction(ProducerId(2), true);
     CHECK(store.find("g", "t", 0) == nullptr);
