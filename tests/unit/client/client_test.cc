@@ -168,6 +168,23 @@ TEST_CASE("a coordinator that moved is looked up anew") {
   CHECK(lookups == 2);
 }
 
+TEST_CASE("a group and a transactional id of the same name have their own coordinators") {
+  ClientRig rig(2);
+  rig.cluster.on<wire::FindCoordinatorRequest>([](int, const wire::FindCoordinatorRequest& q) {
+    wire::FindCoordinatorResponse r;
+    const int id = q.key_type + 1;
+    r.coordinators.push_back({"x", id, "broker-" + std::to_string(id), 9092, 0, std::nullopt});
+    return r;
+  });
+  std::vector<std::string> hosts;
+  for (const Target& target : {Target::coordinator("x"), Target::transaction_coordinator("x")}) {
+    rig.client.reach(target, rig.client.deadline_after(0),
+                     [&](auto link) { hosts.push_back((*link)->endpoint().host); });
+    rig.loop.run(1'000);
+  }
+  CHECK(hosts == std::vector<std::string>{"broker-1", "broker-2"});
+}
+
 TEST_CASE("a call ends at its deadline with the last answer") {
   ClientRig rig;
   rig.cluster.add_topic("t", {1});
