@@ -105,7 +105,7 @@ class HeartbeatProtocol : public GroupProtocol {
     // A transactional producer may name only the group.
     const bool anonymous = committer.transactional && committer.member_id.empty() && !committer.instance_id;
     if (committer.epoch < 0 && (group.members.empty() || anonymous)) return ErrorCode::none;
-    if (planted(Plant::commit_of_old_generation)) return ErrorCode::none;
+    if (planted(Plant::commit_of_old_epoch)) return ErrorCode::none;
     return check_member(group, committer.member_id, committer.epoch);
   }
 

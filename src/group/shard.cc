@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/plants.h"
 #include "base/saturating.h"
 #include "wire/versioned.h"
 
@@ -67,7 +68,7 @@ Result<bool> GroupShard::apply_to_protocol(ByteView key, std::optional<ByteView>
 }
 
 void GroupShard::apply_marker(ProducerId producer, bool committed) {
-  context_.store.apply_marker(producer, committed);
+  context_.store.apply_marker(producer, committed || planted(Plant::apply_aborted_offsets));
 }
 
 void GroupShard::on_loaded(Now now) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/plants.h"
 
 namespace millrace::share {
 namespace {
@@ -102,7 +103,8 @@ bool SharePartition::acquire_batch(Holder holder, Offset from, Offset to, Demand
       split(from + std::min(count, demand.exact ? room : room + kOvershootMax));
     }
     Range& r = split(from)->second;
-    if (r.state == RecordState::available) {
+    if (r.state == RecordState::available ||
+        (planted(Plant::acquire_locked) && r.state == RecordState::acquired)) {
       const bool alone = r.deliveries >= alone_from;
       if (alone && demand.any) {
         demand.records = 0;
@@ -183,7 +185,7 @@ void SharePartition::settle(Range& range, AcknowledgeType type) {
   if (type == AcknowledgeType::accept) {
     range.state = RecordState::acknowledged;
   } else if (type == AcknowledgeType::release && range.deliveries < limits_.deliveries_max) {
-    range.state = RecordState::available;
+    range.state = planted(Plant::archive_released) ? RecordState::archived : RecordState::available;
   } else if (type != AcknowledgeType::gap && limits_.dead_letters) {
     range.state = RecordState::archiving;
   } else {
