@@ -120,7 +120,7 @@ void draw_coordinated(uint64_t seed, uint64_t chosen, Knobs& k) {
   c.share_group = draw(4, 25);
   c.share_read_committed = dice.percent(60);
   c.share_lock_ms = dice.between(1'000, 3'000);
-  c.share_delivery_limit = dice.percent(20) ? int16_t{3} : int16_t{10};
+  c.share_delivery_limit = dice.percent(20) ? int16_t{3} : int16_t{25};
   if (c.transactions && k.workload.producers > 2) --k.workload.producers;
   if (c.consumer_group || c.share_group) k.workload.group_members /= 2;
   // A replica that is behind for longer than delete.retention.ms may miss a transaction marker or a tombstone of
@@ -281,7 +281,9 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   set("group.share.session.timeout.ms", k.workload.group_session_ms);
   set("group.share.min.record.lock.duration.ms", k.coordinated.share_lock_ms);
   set("group.share.record.lock.duration.ms", k.coordinated.share_lock_ms);
-  set("group.share.delivery.count.limit", k.coordinated.share_delivery_limit);
+  set("group.share.max.delivery.count.limit", 25);
+  set("share.coordinator.snapshot.update.records.per.snapshot", 20);
+  set("share.coordinator.state.topic.prune.interval.ms", 5'000);
   set("group.initial.rebalance.delay.ms", 100);
   set("auto.create.topics.enable", "false");
   set("log.message.timestamp.after.max.ms", INT64_MAX);

@@ -103,13 +103,14 @@ void SimAdmin::configure_share_group() {
   auto& resource = request.resources.emplace_back();
   resource.resource_type = kGroupResource;
   resource.resource_name = SimShareConsumer::kGroup;
-  const auto set = [&resource](const char* key, const char* value) {
+  const auto set = [&resource](const char* key, const std::string& value) {
     auto& c = resource.configs.emplace_back();
     c.config_operation = kSet;
     c.name = key;
     c.value = value;
   };
   set("share.auto.offset.reset", "earliest");
+  set("share.delivery.count.limit", std::to_string(world_.knobs.coordinated.share_delivery_limit));
   if (world_.knobs.coordinated.share_read_committed) set("share.isolation.level", "read_committed");
   client().call<wire::IncrementalAlterConfigsRequest>(
       client::Target::controller(), std::move(request), {}, nullptr, [this](const auto& r) {
