@@ -195,6 +195,7 @@ if [ -n "$release" ]; then
       suite compaction build/zoo/venv/bin/python tests/e2e/compaction.py
       suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py --rounds 20
       suite power-cut build/zoo/venv/bin/python tests/e2e/power_cut.py
+      suite share-groups build/zoo/venv/bin/python tests/e2e/share_groups.py
       suite dev build/zoo/venv/bin/python tests/e2e/dev.py
       suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5
     else
