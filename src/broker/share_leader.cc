@@ -191,7 +191,7 @@ Result<ShareDelivery> ShareLeader::acquire(share::Holder holder, share::Demand& 
     step_soon();
     return ShareDelivery();
   }
-  if (!fetched) return fetched.error();
+  if (!fetched) return check() ? fetched.code() : ErrorCode::not_leader_or_follower;
   const std::optional<ShareRead> read =
       fetched->cold ? std::nullopt : ShareRead::of_cached(from, *fetched, wanted);
   if (!read) return ShareDelivery{{}, {}, true};

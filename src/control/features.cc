@@ -73,7 +73,7 @@ const FeatureRanges& supported_features() {
       {"group.version", {0, 1}},                     // KIP-848
       {"kraft.version", {1, 1}},                     // voters can be added and removed
       {std::string(kMetadataVersion), {30, 30}},     // Kafka 4.3; tools derive the release from it
-      {"share.version", {0, 1}},                     // KIP-932
+      {"share.version", {0, 2}},                     // KIP-932; dead letter topics (2) also work at 1
       {"streams.version", {0, 1}},                   // KIP-1071
       {"transaction.version", {0, 2}},               // KIP-890
   };

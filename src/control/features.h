@@ -18,6 +18,10 @@ const FeatureRanges& supported_features();
 /// The feature's level in `image`, or its default level if none is recorded. If that level is outside the
 /// range in `supported`, returns the lowest level of the range. 0: the feature is off.
 int16_t feature_level(const meta::Image& image, const FeatureRanges& supported, const std::string& name);
+/// Whether the level of the feature is at least 1.
+inline bool is_enabled(const meta::Image& image, const std::string& name) {
+  return feature_level(image, supported_features(), name) > 0;
+}
 
 /// Why a broker that supports `ranges` cannot be in the cluster; empty if it can. Features without a range
 /// are not checked.

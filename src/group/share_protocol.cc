@@ -80,8 +80,7 @@ void ShareProtocol::update_member(ShareGroup& group, const wire::ShareGroupHeart
   ShareMember::Metadata m{request.rack_id ? request.rack_id : member.metadata.rack, client.client_id,
                           client.client_host,
                           request.subscribed_topic_names.value_or(member.metadata.topics)};
-  std::sort(m.topics.begin(), m.topics.end());
-  m.topics.erase(std::unique(m.topics.begin(), m.topics.end()), m.topics.end());
+  normalize(m.topics);
   if (m != member.metadata) {
     write_record(out, wire::ShareGroupMemberMetadataKey{group.id, request.member_id},
                  wire::ShareGroupMemberMetadataValue{m.rack, m.client_id, m.client_host, m.topics});
@@ -135,7 +134,7 @@ ShareProtocol::Target ShareProtocol::update_target(ShareGroup& group, const std:
   int64_t hash = 0;
   PartitionSet subscribed;
   for (const std::string_view name : names) {
-    hash ^= topic_hash(image(), name);
+    hash ^= shard_.cached_topic_hash(name);
     if (const meta::Topic* topic = image().topic(name)) add_all_partitions(*topic, subscribed);
   }
 
@@ -218,10 +217,9 @@ Status ShareProtocol::apply(int16_t record_type, ByteView key, std::optional<Byt
       return apply_record<wire::ShareGroupMemberMetadataKey, wire::ShareGroupMemberMetadataValue>(
           key, value, now, [&](ShareGroup& group, const auto& k, auto* v) {
             if (v == nullptr) return void(group.members.erase(k.member_id));
-            const std::set<std::string> topics(v->subscribed_topic_names.begin(),
-                                               v->subscribed_topic_names.end());
+            normalize(v->subscribed_topic_names);
             ShareMember& member = group.members[k.member_id];
-            member.metadata = {v->rack_id, v->client_id, v->client_host, {topics.begin(), topics.end()}};
+            member.metadata = {v->rack_id, v->client_id, v->client_host, v->subscribed_topic_names};
             touch(group, member, now);
           });
     case wire::ShareGroupMetadataKey::kRecordType:

@@ -2,6 +2,7 @@
 //   1 regular expressions; the client chooses its member id
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "control/features.h"
 #include "group/consumer_protocol.h"
 
 namespace millrace::broker {
@@ -12,7 +13,7 @@ void handle(Call call, wire::ConsumerGroupHeartbeatRequest& request) {
     response.error_code = static_cast<int16_t>(code);
     return response;
   };
-  if (call.view().image->feature_level("group.version") == 0)
+  if (!control::is_enabled(*call.view().image, "group.version"))
     return call.reply(refuse(ErrorCode::unsupported_version));
   const std::string group = request.group_id;
   forward_to_group(std::move(call), group, std::move(request), refuse);

@@ -2,6 +2,7 @@
 #include "broker/describe_groups.h"
 #include "broker/handlers/handlers.h"
 #include "broker/share_work.h"
+#include "control/features.h"
 
 namespace millrace::broker {
 
@@ -11,7 +12,7 @@ void handle(Call call, wire::ShareGroupHeartbeatRequest& request) {
     response.error_code = group::wire_number(code);
     return response;
   };
-  if (call.view().image->feature_level("share.version") < 1)
+  if (!control::is_enabled(*call.view().image, "share.version"))
     return call.reply(refusal(ErrorCode::unsupported_version));
   const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, request.group_id);
   if (!runner) return call.reply(refusal(runner.code()));

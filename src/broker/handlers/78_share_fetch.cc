@@ -9,6 +9,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/leader_hints.h"
 #include "broker/share_request.h"
+#include "control/features.h"
 #include "group/limits.h"
 #include "wire/messages/share_acknowledge.h"
 #include "wire/messages/share_fetch.h"
@@ -19,7 +20,7 @@ namespace {
 /// Fills in the members that both requests have. Returns the top-level error.
 template <class Message>
 ErrorCode read_share_request(const Call& call, Message& message, ShareRequest& request) {
-  if (call.view().image->feature_level("share.version") < 1) return ErrorCode::unsupported_version;
+  if (!control::is_enabled(*call.view().image, "share.version")) return ErrorCode::unsupported_version;
   request.group = std::move(message.group_id).value_or("");
   request.member = std::move(message.member_id).value_or("");
   request.epoch = message.share_session_epoch;

@@ -99,6 +99,7 @@ TEST_CASE("every override reaches the typed topic configuration") {
                              {"compression.zstd.level", "7"},
                              {"delete.retention.ms", "1"},
                              {"durability", "replicated"},
+                             {"errors.deadletterqueue.group.enable", "true"},
                              {"file.delete.delay.ms", "2"},
                              {"index.interval.bytes", "3"},
                              {"max.compaction.lag.ms", "4"},
@@ -125,6 +126,7 @@ TEST_CASE("every override reaches the typed topic configuration") {
   want.validation = {5, 7, 6, TopicCompression::zstd, 7, false};
   want.compaction = {1, 8, 4, 0.75};
   want.fsync = false;
+  want.takes_dead_letters = true;
   want.log_append_time = true;
   want.min_insync_replicas = 9;
   want.unclean_leader_election = true;
