@@ -182,6 +182,7 @@ if [ -n "$release" ]; then
   run listening tests/e2e/listening.py
   run cluster tests/e2e/cluster.py
   run groups tests/e2e/groups.py
+  run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py
   if [ -z "$quick" ]; then
     if [ -n "$zoo" ]; then

@@ -344,8 +344,6 @@ def other_requests(broker):
         r.i32()
         r.i32()
         checks.equal("DeleteAcls without an authorizer", r.i16(), 54)
-        error, producer, epoch = c.init_producer("transactional-one")
-        checks.that("InitProducerId for transactions is refused", error != 0 and producer == -1, (error, producer, epoch))
         checks.that("InitProducerId with an empty transactional id is refused", c.init_producer("")[0] == 42)
         error, producer, epoch = c.init_producer()
         checks.that("InitProducerId without one gives an id", error == 0 and producer >= 0 and epoch == 0)

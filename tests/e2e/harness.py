@@ -296,7 +296,7 @@ def batches_of(data):
             break
         attributes, delta, first, largest, pid, pepoch, sequence, count = struct.unpack_from(">hiqqqhii", data, at + 21)
         out.append({"base": base, "epoch": epoch, "magic": magic, "attributes": attributes, "last": base + delta,
-                    "first_timestamp": first, "max_timestamp": largest, "count": count, "producer": pid,
+                    "first_timestamp": first, "max_timestamp": largest, "count": count, "producer": pid, "producer_epoch": pepoch,
                     "records": data[at + 61:at + 12 + length],
                     "crc_ok": crc == crc32c(data[at + 21:at + 12 + length])})
         at += 12 + length

@@ -278,7 +278,7 @@ def kafka_file(folder):
         b.start(arguments=["--config", str(path), "--set", f"admin.listener=127.0.0.1:{b.admin_port}"])
         checks.that("a Kafka server.properties starts a broker", b.answers())
         said = b.log()
-        for key in ("num.network.threads", "num.io.threads", "zookeeper.connect", "transaction.state.log.min.isr"):
+        for key in ("num.network.threads", "num.io.threads", "zookeeper.connect"):
             checks.equal(f"{key}, which has no effect, is told once", said.count(key), 1)
         checks.that("keys with an effect are not warned of", "num.partitions" not in said, said)
         with Connection(b.port) as c:

@@ -248,6 +248,13 @@ TEST_CASE("without a record the lowest level that can be done is in force") {
   CHECK(feature_level(image, ranges, "b") == 3);
 }
 
+TEST_CASE("transactions are on unless an operator has turned them down") {
+  meta::Image image;  // older versions recorded no levels
+  CHECK(feature_level(image, supported_features(), "transaction.version") == 2);
+  REQUIRE(image.apply(meta::FeatureLevelRecord{"transaction.version", 0}).ok());
+  CHECK(feature_level(image, supported_features(), "transaction.version") == 0);
+}
+
 TEST_CASE("a broker that cannot do what is in force stays out, and no level is raised beyond a broker") {
   Cluster c(0);
   RegisterBroker r = c.registration(1);

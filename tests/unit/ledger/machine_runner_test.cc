@@ -25,6 +25,12 @@ struct SumOutput {
   };
   std::vector<Reply> replies;
   std::vector<Record> records;
+  struct Producer {
+    ProducerId id;
+    ProducerEpoch epoch;
+  };
+  std::optional<Producer> producer;
+  std::vector<std::string> messages;
   bool only_records = false;
 };
 
@@ -42,12 +48,18 @@ struct Forget {
 struct Spread {
   int count = 0;
 };
+/// Adds in a transaction.
+struct Promise {
+  Add add;
+  SumOutput::Producer producer;
+};
 struct Context {};
 
 class SumMachine {
  public:
   std::map<std::string, int64_t> sums;
   int64_t deadline_ms = kNoDeadline;
+  std::map<ProducerId, std::vector<Add>> promised;
   int ticks = 0;
   int loads = 0;
   int told = 0;
@@ -57,6 +69,18 @@ class SumMachine {
   void handle(SumToken token, const Add& request, const Context&, Now, SumOutput& out) {
     out.records.push_back({to_bytes(request.name), Bytes{request.amount}});
     out.replies.push_back({token, sums[request.name] + request.amount});
+    out.messages.push_back(request.name);
+  }
+  void handle(SumToken token, const Promise& request, const Context& context, Now now, SumOutput& out) {
+    handle(token, request.add, context, now, out);
+    out.producer = request.producer;
+    out.only_records = true;
+  }
+  void on_event(const Add& event, Now, SumOutput& out) {
+    out.records.push_back({to_bytes(event.name), Bytes{event.amount}});
+  }
+  void apply_marker(ProducerId producer, bool committed) {
+    for (const Add& add : std::exchange(promised[producer], {})) sums[add.name] += committed ? add.amount : 0;
   }
   void handle(SumToken token, const Look& request, const Context&, Now, SumOutput& out) {
     out.replies.push_back({token, sums.contains(request.name) ? sums.at(request.name) : -1});
@@ -71,9 +95,10 @@ class SumMachine {
       out.records.push_back({to_bytes("spread " + std::to_string(i)), Bytes(100)});
     out.replies.push_back({token, request.count});
   }
-  void apply(ByteView key, std::optional<ByteView> value, Now now) {
+  void apply(ByteView key, std::optional<ByteView> value, Now now, ProducerId producer) {
     stamps.push_back(now.wall_ms);
     const std::string name(as_text(key));
+    if (producer != kNoProducerId) return promised[producer].push_back({name, value->front()});
     if (modest) deadline_ms = kNoDeadline;
     if (!value) {
       sums.erase(name);
@@ -107,6 +132,7 @@ struct MachineRig : partition::rig::Rig {
   RunnerLines trace;
   std::shared_ptr<Runner> runner;
   int made = 0;
+  std::vector<std::string> messages;
   int64_t first_deadline_ms = kNoDeadline;
   std::vector<std::pair<std::string, int64_t>> answers;  // name of the request, sum
   std::vector<std::pair<std::string, ErrorCode>> errors;
@@ -123,6 +149,8 @@ struct MachineRig : partition::rig::Rig {
       machine->deadline_ms = first_deadline_ms;
       return machine;
     });
+    runner->set_send(
+        [this](std::string message, const Runner::Events&) { messages.push_back(std::move(message)); });
   }
   void start() {
     if (!partition) lead();
@@ -173,6 +201,104 @@ TEST_CASE("replies keep the order of their requests", "[ledger]") {
   CHECK(r.answers == Answers{{"first", 1}, {"look", 1}, {"second", 3}});
   r.ask("free", Look{"a"});  // nothing is open: at once
   CHECK(r.answers.back() == std::pair<std::string, int64_t>{"free", 3});
+}
+
+TEST_CASE("the records of one tick are one batch, and requests build on each other", "[ledger]") {
+  MachineRig r;
+  r.start();
+  r.loop.in_tick([&] {
+    r.ask("first", Add{"a", 1});
+    r.ask("look", Look{"a"});
+    r.ask("second", Add{"a", 2});
+  });
+  CHECK(r.answers.empty());
+  CHECK(r.messages.empty());
+  r.run_disk();
+  CHECK(r.answers == Answers{{"first", 1}, {"look", 1}, {"second", 3}});
+  CHECK(r.messages.size() == 2);
+  partition::Offsets offsets;
+  const auto read =
+      r.partition->fetch_cold(Offset(0), 1 << 20, true, partition::Isolation::read_uncommitted, {}, offsets);
+  CHECK(record::BatchView::parse(read->verified)->record_count() == 2);
+}
+
+TEST_CASE("a refused append fails no other request of its tick", "[ledger]") {
+  MachineRig r;
+  r.start();
+  r.ask("kept", Add{"a", 1});
+  r.run_all();
+  r.config.min_insync_replicas = 2;
+  r.partition->configure(std::make_shared<const partition::PartitionConfig>(r.config), 3);
+  r.loop.in_tick([&] {
+    r.ask("refused", Forget{"a"});
+    r.ask("look", Look{"a"});
+  });
+  CHECK(r.errors == Errors{{"refused", ErrorCode::coordinator_not_available}});
+  CHECK(r.answers == Answers{{"kept", 1}, {"look", 1}});
+}
+
+TEST_CASE("a machine that can undo a refused change is kept", "[ledger]") {
+  struct Undoing : SumMachine {
+    void on_refused(const SumOutput& refused, Now, SumOutput&) { sums.erase(refused.messages.front()); }
+  };
+  MachineRig r;
+  r.lead();
+  const auto runner = std::make_shared<MachineRunner<Undoing, SumToken, SumOutput, Context, int64_t>>(
+      Runner::Environment{&r.loop, &r.disk, &r.clock, Trace()}, r.partition,
+      [] { return std::make_unique<Undoing>(); });
+  r.loop.in_tick([&] { runner->start(); });
+  r.run_all();
+  r.files.capacity = r.files.used();
+  ErrorCode told = ErrorCode::none;
+  r.loop.in_tick(
+      [&] { runner->submit(Add{"a", 1}, Context{}, [&](Result<int64_t> a) { told = a.code(); }); });
+  CHECK(told == ErrorCode::coordinator_not_available);
+  CHECK(runner->active());
+  CHECK(runner->machine()->sums.empty());
+}
+
+TEST_CASE("a machine whose applied records are lost is discarded with its messages and events", "[ledger]") {
+  MachineRig r;
+  r.start();
+  const Runner::Events old = r.runner->events();
+  r.loop.in_tick([&] {
+    r.ask("first", Add{"a", 1});
+    r.ask("second", Forget{"b"});
+    r.files.capacity = r.files.used();
+  });
+  CHECK(r.errors.size() == 2);
+  r.files.capacity = UINT64_MAX;
+  r.loop.advance(Runner::kRestartMs);
+  r.run_all();
+  r.loop.in_tick([&] {
+    old.deliver(Add{"a", 2});
+    r.runner->events().deliver(Add{"a", 4});
+  });
+  r.run_all();
+  CHECK(r.runner->machine()->sums.at("a") == 4);
+  CHECK(r.messages.empty());
+}
+
+TEST_CASE("transactional records are pending until their marker, also after loading", "[ledger]") {
+  MachineRig r;
+  r.start();
+  const auto mark = [&](int64_t id, bool commit) {
+    r.loop.in_tick([&] {
+      REQUIRE(r.runner->append_marker({{ProducerId(id), ProducerEpoch(1), commit, 0}, true}).ok());
+    });
+    r.run_all();
+  };
+  for (const uint8_t n : Bytes{1, 2, 4})
+    r.ask("promise", Promise{{"a", n}, {ProducerId(n), ProducerEpoch(0)}});
+  mark(1, true);
+  mark(2, false);
+  CHECK(r.runner->machine()->sums.at("a") == 1);
+  r.start();
+  CHECK(r.runner->machine()->sums.at("a") == 1);
+  r.ask("fenced", Promise{{"a", 8}, {ProducerId(1), ProducerEpoch(0)}});
+  CHECK(r.errors == Errors{{"fenced", ErrorCode::invalid_producer_epoch}});
+  mark(4, true);
+  CHECK(r.runner->machine()->sums.at("a") == 5);
 }
 
 TEST_CASE("a machine that may have a successor answers nothing, not even what it knows", "[ledger]") {

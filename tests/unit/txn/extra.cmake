@@ -1,0 +1,1 @@
+target_link_libraries(test_txn PRIVATE millrace_log)
