@@ -33,6 +33,7 @@ class MarkerWrites final : public partition::CommitWaiter, public std::enable_sh
         const meta::Topic* known = call_.view().image->topic(topic.name);
         for (size_t i = 0; i < out.partitions.size(); ++i) {
           out.partitions[i].partition_index = topic.partition_indexes[i];
+          out.partitions[i].error_code = txn_error(call_, ErrorCode::request_timed_out);
           errors_.push_back(&out.partitions[i].error_code);
           ++left_;
           marker.leader_epoch =
@@ -41,16 +42,24 @@ class MarkerWrites final : public partition::CommitWaiter, public std::enable_sh
         }
       }
     }
-    count_down();
+    if (--left_ == 0) return call_.reply(response_);
+    timer_ = loop_.call_after(kWaitMs, [self = shared_from_this()] {
+      if (std::exchange(self->left_, 0) > 0) self->call_.reply(self->response_);
+    });
   }
 
   io::Loop& loop() override { return loop_; }
   void on_commit(uint64_t tag, ErrorCode outcome) override {
+    if (left_ == 0) return;  // timed out
     *errors_[tag] = txn_error(call_, outcome);
-    count_down();
+    if (--left_ > 0) return;
+    loop_.cancel(timer_);
+    call_.reply(response_);
   }
 
  private:
+  // A partition that cannot commit delays the other transactions of the request for at most this time.
+  static constexpr int64_t kWaitMs = 2'000;
   static constexpr size_t kOperatorAbortsMax = 100;  // in one request; each asks all coordinators
 
   void admit(uint64_t tag, const meta::Topic* known, int32_t index, const log::TxnMarker& marker) {
@@ -97,12 +106,9 @@ class MarkerWrites final : public partition::CommitWaiter, public std::enable_sh
     loop_.post([self = shared_from_this(), tag, outcome] { self->on_commit(tag, outcome); });
   }
 
-  void count_down() {
-    if (--left_ == 0) call_.reply(response_);
-  }
-
   Call call_;
   io::Loop& loop_;
+  io::TimerId timer_ = 0;
   wire::WriteTxnMarkersResponse response_;
   std::vector<int16_t*> errors_;  // point into response_
   size_t left_ = 1;               // markers without an outcome, plus one until start() ends

@@ -11,6 +11,7 @@
 #include "broker/call.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "support/asked_network.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"
 #include "support/memory_disk.h"
@@ -26,6 +27,7 @@ struct BrokerRig {
   test::ManualLoop loop{clock};
   test::MemoryDisk files;
   test::SeededRandom random;
+  test::AskedNetwork connects;
   MetricsRegistry metrics;
   Broker broker{environment(), config()};
   HandlerContext& context = broker.loop_state(0).broker;
@@ -44,6 +46,7 @@ struct BrokerRig {
     e.loops = {&loop};
     e.control_loop = &loop;
     e.disk = &files;
+    e.network = &connects;
     e.clock = &clock;
     e.random = &random;
     e.metrics = &metrics;
