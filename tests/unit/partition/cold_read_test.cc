@@ -53,10 +53,10 @@ TEST_CASE("a replica gets the batches that compaction has emptied, a consumer do
   REQUIRE(r.partition->lead({LeaderEpoch(7), {BrokerId(1)}, 1}).ok());
   REQUIRE(r.append().base_offset == Offset(1));
   r.run_all();
-  CHECK(r.fetch(Offset(0)) == std::vector<int64_t>{1});
-  const Result<Fetched> copied = r.partition->fetch(Offset(0), 1 << 20, true, Isolation::replica, {}, r.seen);
+  CHECK(r.fetch(Offset(0), 1) == std::vector<int64_t>{1});
+  const Result<Fetched> copied = r.partition->fetch(Offset(0), 1, true, Isolation::replica, {}, r.seen);
   REQUIRE(copied.ok());
-  CHECK(copied->bytes == emptied.size() + batch().size());
+  CHECK(copied->bytes == emptied.size());
 }
 
 TEST_CASE("cold data is not read by fetch, and is by fetch_cold", "[cold]") {
