@@ -19,7 +19,7 @@ foreach(room base io wire raft link record log meta control group share txn repl
   endif()
 endforeach()
 
-foreach(target millrace_proto millrace_cli millrace_server millrace_server_config millrace)
+foreach(target millrace_proto millrace_cli millrace_server millrace_server_config)
   millrace_cold(${target})
 endforeach()
 if(MILLRACE_SANITIZE)

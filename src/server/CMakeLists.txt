@@ -17,6 +17,9 @@ millrace_room(server EXCLUDE "/server/(cluster|config|config_environment|config_
   DEPS ${server_deps} LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
 
 add_executable(millrace main.cc)
+# The linker takes the first copy of an inline function, so the libraries that are optimized for speed come first.
+target_link_libraries(millrace PRIVATE millrace_broker millrace_partition millrace_log millrace_record millrace_link
+  millrace_net millrace_group millrace_replica millrace_io millrace_base millrace_wire)
 target_link_libraries(millrace PRIVATE millrace_server millrace_cli CLI11::CLI11 millrace_warnings)
 
 # The embedded cluster for other people's programs: one shared library that shows nothing but its header.
