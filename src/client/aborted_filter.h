@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-#include "record/control.h"
+#include "record/control_batch.h"
 #include "wire/messages/fetch.h"
 
 namespace millrace::client {

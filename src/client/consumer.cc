@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
+#include "client/aborted_filter.h"
 #include "record/batch_iterator.h"
-#include "record/control_batch.h"
 #include "record/opened_batch.h"
 
 namespace millrace::client {
