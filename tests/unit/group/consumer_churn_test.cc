@@ -23,7 +23,8 @@ class ConsumerChurn : public ConsumerRig {
     const size_t i = below(clients_.size());
     const size_t action = below(200);
     if (action < 8) {
-      if (action < 6 && !is_classic(i)) beat_with_epoch(clients_[i], clients_[i].instance ? kStaticLeaveEpoch : kLeaveEpoch);
+      if (action < 6 && !is_classic(i))
+        beat_with_epoch(clients_[i], clients_[i].instance ? kStaticLeaveEpoch : kLeaveEpoch);
       restart(i);
     } else if (action < 12) {
       if (!is_classic(i)) subscribe(i);

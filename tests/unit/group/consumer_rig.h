@@ -71,7 +71,8 @@ class ConsumerRig : public ShardHost {
     wire::ConsumerProtocolSubscription subscription;
     subscription.topics = c.topics;
     for (const TopicIdPartition& each : c.owned) {
-      if (const meta::Topic* topic = image.topic(each.topic_id)) subscription.owned_partitions.push_back({topic->name, {each.partition}});
+      if (const meta::Topic* topic = image.topic(each.topic_id))
+        subscription.owned_partitions.push_back({topic->name, {each.partition}});
     }
     JoinGroupRequest request;
     request.group_id = "g";
@@ -113,12 +114,14 @@ class ConsumerRig : public ShardHost {
   /// "consumer Stable"; empty if there is no group.
   std::string listed() {
     const ListGroupsResponse response = ask(ListGroupsRequest());
-    return response.groups.empty() ? "" : response.groups[0].group_type + " " + response.groups[0].group_state;
+    return response.groups.empty() ? ""
+                                   : response.groups[0].group_type + " " + response.groups[0].group_state;
   }
   const ConsumerGroup* stored() { return shard().protocol<ConsumerProtocol>().find("g"); }
   PartitionSet all_of(const std::string& name) const {
     PartitionSet set;
-    for (size_t p = 0; p < image.topic(name)->partitions.size(); ++p) set.push_back({image.topic(name)->id, static_cast<int32_t>(p)});
+    for (size_t p = 0; p < image.topic(name)->partitions.size(); ++p)
+      set.push_back({image.topic(name)->id, static_cast<int32_t>(p)});
     return set;
   }
 

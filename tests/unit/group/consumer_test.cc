@@ -171,8 +171,12 @@ TEST_CASE_METHOD(ConsumerRig, "consumer: an empty group is deleted, expires or b
   now.wall_ms += limits.offsets_retention_ms;
   advance(limits.offsets_retention_check_interval_ms);
   CHECK(listed() == "consumer Empty");  // the retention counts from when the last member left
-  SECTION("deleted") { CHECK(ask(DeleteGroupsRequest{{"g"}}).results[0].error_code == 0); }
-  SECTION("expired") { advance(limits.offsets_retention_ms); }
+  SECTION("deleted") {
+    CHECK(ask(DeleteGroupsRequest{{"g"}}).results[0].error_code == 0);
+  }
+  SECTION("expired") {
+    advance(limits.offsets_retention_ms);
+  }
   SECTION("classic") {
     TestConsumer c{""};
     join_and_sync(c);
@@ -248,7 +252,8 @@ TEST_CASE_METHOD(ConsumerRig, "consumer: a static member changes its protocol") 
   CHECK(listed() == "classic PreparingRebalance");
 }
 
-TEST_CASE_METHOD(ConsumerRig, "consumer: an upgrade answers parked joins, and removes members that do not rejoin") {
+TEST_CASE_METHOD(ConsumerRig,
+                 "consumer: an upgrade answers parked joins, and removes members that do not rejoin") {
   TestConsumer c{""}, a{"a"};
   join_and_sync(c);
   send(join_request({""}), at_version(3));
@@ -261,8 +266,12 @@ TEST_CASE_METHOD(ConsumerRig, "consumer: an upgrade answers parked joins, and re
 
 TEST_CASE_METHOD(ConsumerRig, "consumer: upgrades that are refused") {
   wire::ConsumerProtocolAssignment assignment;
-  SECTION("a custom assignor's data") { assignment.user_data = Bytes{1}; }
-  SECTION("the policy") { settings["group.consumer.migration.policy"] = "downgrade"; }
+  SECTION("a custom assignor's data") {
+    assignment.user_data = Bytes{1};
+  }
+  SECTION("the policy") {
+    settings["group.consumer.migration.policy"] = "downgrade";
+  }
   publish();
   TestConsumer c{""};
   join_and_sync(c, wire::encode_versioned(assignment, 0));
