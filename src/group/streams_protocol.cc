@@ -119,7 +119,7 @@ StreamsPlan StreamsProtocol::make_plan(const std::string& group_id, const Topolo
     return topic == nullptr ? 0 : static_cast<int32_t>(topic->partitions.size());
   });
   for (const auto& [name, count] : plan.layout.partitions)
-    plan.inputs.metadata_hash ^= topic_hash(image(), name);
+    plan.inputs.metadata_hash ^= shard_.cached_topic_hash(name);
   plan.inputs.validated_topology_epoch = plan.layout.problem ? -1 : topology.epoch;
   plan.inputs.standby_replicas = config.standby_replicas;
   plan.initial_delay_ms = config.initial_rebalance_delay_ms;

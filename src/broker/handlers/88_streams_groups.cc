@@ -7,6 +7,7 @@
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/internal_topics.h"
+#include "control/features.h"
 #include "control/topic_name.h"
 #include "group/streams_protocol.h"
 #include "wire/messages/streams_group_describe.h"
@@ -67,6 +68,9 @@ void refuse_streams_heartbeat(Call& call, const Error& error) {
 }  // namespace
 
 void handle(Call call, wire::StreamsGroupHeartbeatRequest& request) {
+  if (!control::is_enabled(*call.view().image, "streams.version"))
+    return refuse_streams_heartbeat(
+        call, Error(ErrorCode::unsupported_version, "The feature streams.version is 0."));
   if (const Status names = check_names_to_create(request); !names.ok())
     return refuse_streams_heartbeat(call, names.error());
   const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, request.group_id);
