@@ -4,6 +4,8 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# Without the first option g++ inlines no exported function in position-independent code.
+add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition;-fno-plt>")
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 
 set(MILLRACE_SANITIZE "" CACHE STRING "address,undefined | thread | empty")

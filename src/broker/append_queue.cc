@@ -16,7 +16,7 @@ void append_alone(Produce& produce, const AcceptedBatch& batch, Now now) {
 
 }  // namespace
 
-void AppendQueue::submit(Call call, wire::ProduceRequest& request, const Status* verdicts) {
+void AppendQueue::submit(Call&& call, wire::ProduceRequest& request, const Status* verdicts) {
   Request& last = requests_.emplace_back(Request{Produce(std::move(call), request)});
   const Now now = last.produce.call().now();
   for (wire::ProduceRequest::TopicProduceData& topic : request.topic_data) {
@@ -37,7 +37,7 @@ void AppendQueue::submit(Call call, wire::ProduceRequest& request, const Status*
   if (last.collected) return;
   Request done = std::move(last);
   requests_.pop_back();
-  finish(std::move(done));
+  finish(done);
 }
 
 void AppendQueue::add(const meta::Topic* known, int32_t index, const wire::Records& records, Now now) {
@@ -89,7 +89,7 @@ bool AppendQueue::any_of(const link::ConnectionContext& connection) const {
 void AppendQueue::append_now() {
   append_collected();
   std::vector<Request> done = std::exchange(requests_, std::exchange(spare_, {}));
-  for (Request& r : done) finish(std::move(r));
+  for (Request& r : done) finish(r);
   done.clear();
   spare_ = std::move(done);
 }
@@ -111,7 +111,7 @@ void AppendQueue::append_collected() {
 }
 
 // No batch of the request waits for the end of the tick any more.
-void AppendQueue::finish(Request request) {
+void AppendQueue::finish(Request& request) {
   if (request.produce.awaited().empty() && request.held.empty()) return request.produce.answer();
   auto pending = std::make_shared<PendingProduce>(std::move(request.produce), request.held.size());
   for (const Held& h : request.held) pending->expect_held(h.tag, number_of(h.records));

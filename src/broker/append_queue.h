@@ -26,7 +26,7 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
 
   /// Takes all batches of `request`, and answers `call` now or later. Nothing refers to `request` afterwards.
   /// `verdicts`: null, or one for each partition of the request; a batch with an error is refused.
-  void submit(Call call, wire::ProduceRequest& request, const Status* verdicts = nullptr);
+  void submit(Call&& call, wire::ProduceRequest& request, const Status* verdicts = nullptr);
   /// Whether a request of this connection waits for the end of the tick.
   bool any_of(const link::ConnectionContext& connection) const;
   /// Appends the collected batches at once, without waiting for the end of the tick. Call it before an
@@ -54,7 +54,7 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   void collect(const Uuid& topic, int32_t index, const AcceptedBatch& batch);
 
   void append_collected();
-  void finish(Request request);
+  void finish(Request& request);
   static void append_held(PendingProduce& pending, Held& held, const Status& ready);
 
   io::Loop& loop_;

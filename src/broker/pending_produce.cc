@@ -12,7 +12,7 @@ constexpr int64_t kDiskWaitMaxMs = 120'000;
 
 }  // namespace
 
-PendingProduce::PendingProduce(Produce produce, size_t held) : produce_(std::move(produce)) {
+PendingProduce::PendingProduce(Produce&& produce, size_t held) : produce_(std::move(produce)) {
   waiting_.reserve(produce_.awaited().size() + held);
   for (const AwaitedCommit& a : produce_.awaited())
     waiting_.push_back({a.tag, a.number, a.partition, a.committed_at});

@@ -18,7 +18,7 @@ class PendingProduce final : public partition::CommitWaiter,
                              public std::enable_shared_from_this<PendingProduce> {
  public:
   /// `held`: how many calls of expect_held() follow.
-  PendingProduce(Produce produce, size_t held);
+  PendingProduce(Produce&& produce, size_t held);
 
   // The steps that begin the wait, in order. All batches are registered first; otherwise a batch that
   // completes immediately could look like the last one and trigger the reply.

@@ -51,7 +51,7 @@ BatchNumber number_of(ByteView records) {
   return view.ok() ? BatchNumber::of(*view) : BatchNumber{};
 }
 
-Produce::Produce(Call call, const wire::ProduceRequest& request)
+Produce::Produce(Call&& call, const wire::ProduceRequest& request)
     : call_(std::move(call)),
       acks_(request.acks),
       has_transactional_id_(request.transactional_id.has_value()),

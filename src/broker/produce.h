@@ -54,7 +54,7 @@ struct AwaitedCommit {
 
 class Produce {
  public:
-  Produce(Call call, const wire::ProduceRequest& request);
+  Produce(Call&& call, const wire::ProduceRequest& request);
 
   const Call& call() const { return call_; }
   bool acks_all() const { return acks_ == -1; }

@@ -31,7 +31,7 @@ add_custom_command(OUTPUT ${gen_headers} ${gen_sources} ${case_sources}
 add_custom_target(wire_messages DEPENDS ${gen_headers} ${gen_sources} ${case_sources})
 
 # Only the messages that a busy broker handles all the time are optimized for speed.
-set(frequent "/(api_rows|produce|fetch|metadata|list_offsets|heartbeat|[a-z_]*offset_commit[a-z_]*|offset_fetch|share_fetch|share_acknowledge|[a-z]*_header)\\.cc$")
+set(frequent "/(api_rows|produce|fetch|metadata|list_offsets|heartbeat|[a-z_]*offset_commit[a-z_]*|offset_fetch|share_fetch|share_acknowledge|headers)\\.cc$")
 set(cold_sources ${gen_sources})
 list(FILTER cold_sources EXCLUDE REGEX ${frequent})
 list(FILTER gen_sources INCLUDE REGEX ${frequent})
