@@ -117,9 +117,9 @@ async function send(topic, messages, { compression = CompressionTypes.None, ...c
 }
 
 // A consumer that hands count messages to the caller, then is stopped. eachMessage may commit.
-async function consume(topic, count, { groupId = name(`read-${topic}`), start, each = async () => {}, keep } = {}) {
+async function consume(topic, count, { groupId = name(`read-${topic}`), start, each = async () => {}, keep, readUncommitted } = {}) {
   const consumer = kafka.consumer({ groupId, sessionTimeout: 6000, heartbeatInterval: 500, maxWaitTimeInMs: 100,
-    rebalanceTimeout: 10000 });
+    rebalanceTimeout: 10000, readUncommitted });
   const got = [];
   await consumer.connect();
   try {
@@ -368,6 +368,65 @@ const errorUnknownTopic = () =>
   expectError('UNKNOWN_TOPIC_OR_PARTITION', admin.deleteTopics({ topics: [name('nowhere')], timeout: 3000 }));
 const errorBadTopicName = () => expectError('INVALID_TOPIC_EXCEPTION', create('bad/name!'));
 
+// Calls body with a function that begins a transaction and waits until the broker has its records.
+async function transactional(topic, body) {
+  const producer = kafka.producer({ transactionalId: topic, idempotent: true, maxInFlightRequests: 1 });
+  try {
+    await producer.connect();
+    await body(async values => {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic, messages: values.map(value => ({ value })) });
+      return transaction;
+    });
+  } finally {
+    await producer.disconnect();
+  }
+}
+
+const expectValues = async (topic, want, how) => expectEqual(texts(await consume(topic, want.length, how)), want, 'values');
+
+async function transactions() {
+  const topic = await create('transactions');
+  await transactional(topic, async begin => {
+    await (await begin(numbers(0, 10))).commit();
+    await (await begin(numbers(10, 20))).abort();
+    await (await begin(numbers(20, 30))).commit();
+  });
+  await expectValues(topic, [...numbers(0, 10), ...numbers(20, 30)]);
+  await expectValues(topic, numbers(0, 30), { readUncommitted: true });
+}
+
+async function transactionFencing() {
+  const topic = await create('fencing');
+  await transactional(topic, async beginFirst => {
+    const first = await beginFirst(numbers(0, 10));
+    await transactional(topic, async beginSecond => {
+      const second = await beginSecond(numbers(10, 20));
+      await expectError('INVALID_PRODUCER_EPOCH', first.commit());
+      await second.commit();
+    });
+  });
+  await expectValues(topic, numbers(10, 20));
+}
+
+async function exactlyOnce() {
+  const input = await numberedTopic('copy-in'), output = await create('copy-out');
+  for (const commits of [[true, true, false], [true, true]]) {
+    const held = [];
+    await transactional(output, begin => consume(input, 10 * commits.length, {
+      groupId: output,
+      each: async (consumer, partition, message) => {
+        if (held.push(message.value) < 10) return;
+        const transaction = await begin(held.splice(0));
+        const partitions = [{ partition, offset: String(BigInt(message.offset) + 1n) }];
+        await transaction.sendOffsets({ consumerGroupId: output, topics: [{ topic: input, partitions }] });
+        await (commits.shift() ? transaction.commit() : transaction.abort());
+      },
+    }));
+  }
+  await expectValues(output, numbers(0, 40));
+}
+
 async function main() {
   if (options.victim) return runVictim(...positionals);
   await admin.connect();
@@ -394,7 +453,12 @@ async function main() {
   await run('error_too_large', errorTooLarge);
   await run('error_unknown_topic', errorUnknownTopic);
   await run('error_bad_topic_name', errorBadTopicName);
-  await Promise.all([1, 2, 3, 4].map(n => run(`group_${n}`, () => group(n))));
+  await run('describe_transaction', () => { throw new NotOffered('kafkajs cannot list or describe transactions'); });
+  for (const check of ['consumer_protocol', 'share_consumer']) {
+    await run(check, () => { throw new NotOffered('kafkajs has only the classic group protocol'); });
+  }
+  await Promise.all([...[1, 2, 3, 4].map(n => run(`group_${n}`, () => group(n))), run('transactions', transactions),
+    run('transaction_fencing', transactionFencing), run('exactly_once', exactlyOnce)]);
   await admin.disconnect();
 }
 

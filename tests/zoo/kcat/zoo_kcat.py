@@ -15,7 +15,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "python"
 from confluent_kafka import ConsumerGroupTopicPartitions, Producer  # noqa: E402
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
-from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, NotOffered, Report, expect, expect_equal, payloads,  # noqa: E402
+from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, Report, expect, expect_equal, payloads,  # noqa: E402
                         wait_until)
 
 VERSION = re.search(r"Version (\S+) .*librdkafka (\S+)", subprocess.run(["kcat", "-V"], capture_output=True,
@@ -240,8 +240,41 @@ def error_bad_topic_name():
     return re.search(r"[^\n]*Broker: Invalid topic[^\n]*", text)[0].strip()
 
 
-def not_offered():
-    raise NotOffered("kcat produces, consumes and lists metadata; it has no administration")
+def open_transaction(topic):
+    """A kcat with records in an open transaction. It commits when its input ends, and aborts after a signal."""
+    process = subprocess.Popen(["kcat", "-b", BOOTSTRAP, "-P", "-t", topic, "-X", f"transactional.id={topic}"],
+                               stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+    process.stdin.write(b"open\n" * 1024)  # kcat reads its input in blocks
+    wait_until(lambda: b"open" in read_to_end(topic, "read_uncommitted"), "records of the open transaction")
+    return process
+
+
+def commit(topic, data):
+    kcat("-P", "-t", topic, "-X", f"transactional.id={topic}", data=data)
+
+
+def read_to_end(topic, isolation):
+    return kcat("-C", "-q", "-e", "-t", topic, "-X", f"isolation.level={isolation}", "-X", "fetch.wait.max.ms=50")
+
+
+def transactions():
+    topic = create("transactions")
+    commit(topic, lines(0, 10))
+    aborting = open_transaction(topic)
+    aborting.terminate()
+    expect(b"Aborting transaction" in aborting.communicate(timeout=20)[1], "kcat did not abort")
+    commit(topic, lines(10, 20))
+    expect_equal(read(topic, 20), lines(0, 20), "committed values")
+    expect(b"open" in read_to_end(topic, "read_uncommitted"), "read_uncommitted does not see the aborted records")
+
+
+def transaction_fencing():
+    topic = create("fencing")
+    first = open_transaction(topic)
+    commit(topic, lines(0, 10))
+    errors = first.communicate(timeout=20)[1]
+    expect(first.returncode != 0 and re.search(b"fenced|old epoch", errors), f"the first producer was not fenced: {errors[-400:]}")
+    expect_equal(read(topic, 10), lines(0, 10), "committed values")
 
 
 for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
@@ -249,10 +282,11 @@ for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
 for function in (record_fields, null_value, consume_start, consume_offset, consume_timestamp, commit_resume, list_offsets,
                  error_too_large, error_unknown_topic, error_bad_topic_name):
     report.run(function.__name__, function)
-for check in ("create_topic", "describe_configs", "alter_configs", "list_groups", "describe_group", "delete_records",
-              "delete_topic"):
-    report.run(check, not_offered)
+report.not_offered("kcat produces, consumes and lists metadata; it has no administration", "create_topic", "describe_configs",
+                   "alter_configs", "list_groups", "describe_group", "delete_records", "delete_topic", "describe_transaction")
+report.not_offered("kcat cannot commit offsets in a transaction", "exactly_once")
+report.not_offered("Debian 12's librdkafka has only the classic group protocol", "consumer_protocol", "share_consumer")
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
 report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [("static_member", static_member)])
+                    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing)])

@@ -927,6 +927,121 @@ static bool error_bad_topic_name(const void* unused) {
   return create_error(topic, 1, NULL, NULL) == RD_KAFKA_RESP_ERR_TOPIC_EXCEPTION;
 }
 
+/* ---- transactions: each check uses its topic's name as the transactional id ---- */
+
+static bool succeeded(rd_kafka_error_t* error) {
+  if (!error) return true;
+  fail("%s: %s", rd_kafka_error_name(error), rd_kafka_error_string(error));
+  rd_kafka_error_destroy(error);
+  return false;
+}
+
+static rd_kafka_t* transactional(const char* id) {
+  rd_kafka_t* producer = client_of(RD_KAFKA_PRODUCER, conf_of(PAIRS("transactional.id", id)));
+  return succeeded(rd_kafka_init_transactions(producer, 20000)) ? producer : NULL;
+}
+
+/* Begins a transaction with one record for each letter, and waits until the broker has them. */
+static bool begin_transaction(rd_kafka_t* producer, const char* topic, const char* letters) {
+  if (!producer || !succeeded(rd_kafka_begin_transaction(producer))) return false;
+  for (; *letters; letters++) {
+    EXPECT(!rd_kafka_producev(producer, RD_KAFKA_V_TOPIC(topic), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),
+                              RD_KAFKA_V_VALUE((void*)letters, 1), RD_KAFKA_V_END),
+           "a record was refused");
+  }
+  EXPECT(!rd_kafka_flush(producer, 20000), "undelivered records");
+  return true;
+}
+
+static bool end_transaction(rd_kafka_t* producer, bool commit) {
+  return succeeded(commit ? rd_kafka_commit_transaction(producer, 20000)
+                          : rd_kafka_abort_transaction(producer, 20000));
+}
+
+/* Stores the first byte of each of the next count records. */
+static bool poll_letters(rd_kafka_t* consumer, char* letters, size_t count) {
+  for (rd_kafka_message_t* got; count > 0; count--) {
+    if (!poll_messages(consumer, &got, 1)) return false;
+    *letters++ = *(const char*)got->payload;
+    rd_kafka_message_destroy(got);
+  }
+  return true;
+}
+
+static bool expect_letters(const char* topic, const char* isolation, const char* want) {
+  char got[name_size] = "";
+  rd_kafka_t* consumer = client_of(
+      RD_KAFKA_CONSUMER, conf_of(PAIRS("group.id", topic, "enable.auto.commit", "false", "auto.offset.reset",
+                                       "earliest", "isolation.level", isolation)));
+  subscribe(consumer, topic);
+  if (!poll_letters(consumer, got, strlen(want))) return false;
+  close_consumer(consumer);
+  EXPECT(!strcmp(got, want), "%s: got %s, expected %s", isolation, got, want);
+  return true;
+}
+
+static bool transactions(const void* unused) {
+  (void)unused;
+  static const char* const parts[] = {"abc", "def", "ghi"};
+  char topic[name_size];
+  if (!create(topic, "transactions", 1, NULL, NULL)) return false;
+  rd_kafka_t* producer = transactional(topic);
+  for (int i = 0; i < 3; i++) {
+    if (!begin_transaction(producer, topic, parts[i]) || !end_transaction(producer, i != 1)) return false;
+  }
+  rd_kafka_destroy(producer);
+  return expect_letters(topic, "read_committed", "abcghi") &&
+         expect_letters(topic, "read_uncommitted", "abcdefghi");
+}
+
+static bool transaction_fencing(const void* unused) {
+  (void)unused;
+  char topic[name_size];
+  if (!create(topic, "fencing", 1, NULL, NULL)) return false;
+  rd_kafka_t* first = transactional(topic);
+  if (!begin_transaction(first, topic, "abc")) return false;
+  rd_kafka_t* second = transactional(topic);
+  if (!begin_transaction(second, topic, "def")) return false;
+  EXPECT(!end_transaction(first, true), "the first producer committed");
+  if (!strstr(detail, "FENCED") || !end_transaction(second, true)) return false;
+  rd_kafka_destroy(first);
+  rd_kafka_destroy(second);
+  return expect_letters(topic, "read_committed", "def");
+}
+
+/* Copies two records in each of count transactions. The third transaction is aborted. */
+static bool copy_pairs(const char* input, const char* output, int count) {
+  rd_kafka_t* producer = transactional(output);
+  rd_kafka_t* consumer = group_consumer(input, NULL, NULL, NULL);
+  subscribe(consumer, input);
+  for (int i = 0; i < count; i++) {
+    char pair[3] = "";
+    if (!poll_letters(consumer, pair, 2) || !begin_transaction(producer, output, pair)) return false;
+    rd_kafka_topic_partition_list_t* offsets;
+    EXPECT(!rd_kafka_assignment(consumer, &offsets) && !rd_kafka_position(consumer, offsets), "no position");
+    rd_kafka_consumer_group_metadata_t* membership = rd_kafka_consumer_group_metadata(consumer);
+    bool good = succeeded(rd_kafka_send_offsets_to_transaction(producer, offsets, membership, 20000));
+    rd_kafka_consumer_group_metadata_destroy(membership);
+    rd_kafka_topic_partition_list_destroy(offsets);
+    if (!good || !end_transaction(producer, i != 2)) return false;
+  }
+  close_consumer(consumer);
+  rd_kafka_destroy(producer);
+  return true;
+}
+
+static bool exactly_once(const void* unused) {
+  (void)unused;
+  char input[name_size], output[name_size];
+  return numbered_topic(input, "copy-in") && create(output, "copy-out", 1, NULL, NULL) &&
+         copy_pairs(input, output, 3) && copy_pairs(input, output, 2) &&
+         expect_letters(output, "read_committed", "01234567");
+}
+
+static bool not_offered(const void* why) {
+  return fail("n/a: %s", (const char*)why);
+}
+
 typedef struct {
   const char* check;
   body_fn body;
@@ -979,13 +1094,21 @@ int main(int count, char** arguments) {
                                    {"error_bad_topic_name", error_bad_topic_name, NULL}};
   for (size_t i = 0; i < sizeof checks / sizeof *checks; i++)
     run(checks[i].check, checks[i].body, checks[i].argument);
+  run("describe_transaction", not_offered, "librdkafka cannot list or describe transactions");
+  const char* too_old =
+      "Debian 12's librdkafka has only the classic group protocol; confluent-kafka has a newer one";
+  run("consumer_protocol", not_offered, too_old);
+  run("share_consumer", not_offered, too_old);
   /* Checks that mostly wait run side by side. */
   static const int members[] = {1, 2, 3, 4};
   static check_t together[] = {{"group_1", group_of, &members[0]},
                                {"group_2", group_of, &members[1]},
                                {"group_3", group_of, &members[2]},
                                {"group_4", group_of, &members[3]},
-                               {"static_member", static_member, NULL}};
+                               {"static_member", static_member, NULL},
+                               {"transactions", transactions, NULL},
+                               {"transaction_fencing", transaction_fencing, NULL},
+                               {"exactly_once", exactly_once, NULL}};
   enum { waiting = sizeof together / sizeof *together };
   pthread_t threads[waiting];
   for (int i = 0; i < waiting; i++) pthread_create(&threads[i], NULL, run_one, &together[i]);

@@ -4,12 +4,12 @@ import threading
 import time
 
 import confluent_kafka as ck
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import AcknowledgeType, Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic,
                                    OffsetSpec)
 
 from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, VICTIM_RECORDS, Report, Seen, expect, expect_equal,
-                        expect_error, judge_group, payloads, victim, victim_dies, victim_says, wait_until)
+                        expect_error, judge_group, numbers, payloads, victim, victim_dies, victim_says, wait_until)
 
 report = Report("confluent-kafka", f"{ck.__version__} (librdkafka {ck.libversion()[0]})")
 BOOTSTRAP = report.args.bootstrap
@@ -78,8 +78,8 @@ def poll_records(consumer, count, seconds=20):
     return records
 
 
-def read(topic, count, start=0, partition=0):
-    consumer = Consumer({**BASE, "group.id": "unused", "enable.auto.commit": False})
+def read(topic, count, start=0, partition=0, isolation="read_committed"):
+    consumer = Consumer({**BASE, "group.id": "unused", "enable.auto.commit": False, "isolation.level": isolation})
     consumer.assign([TopicPartition(topic, partition, start)])
     records = poll_records(consumer, count)
     consumer.close()
@@ -376,6 +376,102 @@ def error_bad_topic_name():
     return expect_error("TOPIC_EXCEPTION", lambda: create("bad/name!"))
 
 
+def transactional(name):
+    producer = Producer({**BASE, "transactional.id": name})
+    producer.init_transactions(20)
+    return producer
+
+
+def begin(producer, topic, values):
+    """Begins a transaction and waits until the broker has its records."""
+    producer.begin_transaction()
+    for value in values:
+        producer.produce(topic, value)
+    expect_equal(producer.flush(20), 0, "undelivered records")
+
+
+def expect_values(topic, want, isolation="read_committed"):
+    expect_equal([m.value() for m in read(topic, len(want), isolation=isolation)], want, isolation)
+
+
+def transactions():
+    topic = create("transactions")
+    producer = transactional(topic)
+    for start in (0, 10, 20):
+        begin(producer, topic, numbers(start, start + 10))
+        (producer.abort_transaction if start == 10 else producer.commit_transaction)(20)
+    expect_values(topic, numbers(0, 10) + numbers(20, 30))
+    expect_values(topic, numbers(0, 30), "read_uncommitted")
+
+
+def transaction_fencing():
+    topic = create("fencing")
+    first = transactional(topic)
+    begin(first, topic, numbers(0, 10))
+    second = transactional(topic)
+    begin(second, topic, numbers(10, 20))
+    expect_error("FENCED", lambda: first.commit_transaction(20))
+    second.commit_transaction(20)
+    expect_values(topic, numbers(10, 20))
+
+
+def exactly_once():
+    source, output = numbered_topic("copy-in"), create("copy-out")
+    for commits in ((True, True, False), (True, True)):
+        producer, consumer = transactional(output), group_consumer(output)
+        consumer.subscribe([source])
+        for commit in commits:
+            begin(producer, output, [m.value() for m in poll_records(consumer, 10)])
+            producer.send_offsets_to_transaction(consumer.position(consumer.assignment()), consumer.consumer_group_metadata(), 20)
+            (producer.commit_transaction if commit else producer.abort_transaction)(20)
+        consumer.close()
+    expect_values(output, numbers(0, 40))
+
+
+def consumer_protocol():
+    topic = create("kip-848", 2)
+    a, b = members = [Consumer({**BASE, "group.id": topic, "group.protocol": "consumer", "auto.offset.reset": "earliest",
+                                "enable.auto.commit": False}) for _ in range(2)]
+    for consumer in members:
+        consumer.subscribe([topic])
+    wait_until(lambda: [(c.poll(0), len(c.assignment())) for c in members] == [(None, 1)] * 2, "one partition each")
+    expect_equal(done(admin.describe_consumer_groups([topic])).type.name, "CONSUMER", "type of the group")
+    for partition in (0, 1):
+        send_all(topic, [b"first", b"second"], partition)
+    for consumer in members:
+        consumer.commit(message=poll_records(consumer, 1)[0], asynchronous=False)
+    b.close()
+    expect_equal([m.value() for m in poll_records(a, 2)], [b"second"] * 2, "values")
+    a.close()
+
+
+def deliveries(topic, count):
+    """Joins the share group and returns count pairs (value, delivery count). Releases 3 once and rejects 5."""
+    special, got = {(3, 1): AcknowledgeType.RELEASE, (5, 1): AcknowledgeType.REJECT}, []
+
+    def step():
+        for message in consumer.poll(0.1):
+            expect_equal(message.error(), None, "error")
+            got.append((int(message.value()), message.delivery_count()))
+            consumer.acknowledge(message, special.get(got[-1], AcknowledgeType.ACCEPT))
+        expect_equal([e for e in consumer.commit_sync(20).values() if e], [], "errors of acknowledgements")
+        return len(got) >= count
+
+    with ShareConsumer({**BASE, "group.id": topic, "share.acknowledgement.mode": "explicit"}) as consumer:
+        consumer.subscribe([topic])
+        wait_until(step, f"{count} deliveries")
+    return sorted(got)
+
+
+def share_consumer():
+    topic = numbered_topic("share")
+    entry = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
+    done(admin.incremental_alter_configs([ConfigResource(ConfigResource.Type.GROUP, topic, incremental_configs=[entry])]))
+    expect_equal(deliveries(topic, 41), sorted([(i, 1) for i in range(40)] + [(3, 2)]), "deliveries")
+    send_all(topic, [b"40"])
+    expect_equal(deliveries(topic, 1), [(40, 1)], "deliveries to the next member")
+
+
 if report.args.victim:
     run_victim(*report.args.victim)
 for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
@@ -387,4 +483,6 @@ for function in (create_topic, record_fields, null_value, consume_start, consume
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
 report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [("static_member", static_member)])
+                    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing, exactly_once,
+                                                 consumer_protocol, share_consumer)])
+report.not_offered("librdkafka cannot list or describe transactions", "describe_transaction")

@@ -1,5 +1,6 @@
 """kafka-python (a client written in Python alone) against a broker."""
 
+import contextlib
 import logging
 import threading
 import time
@@ -10,7 +11,7 @@ from kafka.admin import AlterConfigOp, ConfigResource, ConfigResourceType, Offse
 from kafka.structs import OffsetAndMetadata
 
 from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, VICTIM_RECORDS, Report, Seen, expect, expect_equal,
-                        expect_error, judge_group, payloads, victim, victim_dies, victim_says, wait_until)
+                        expect_error, judge_group, numbers, payloads, victim, victim_dies, victim_says, wait_until)
 
 logging.getLogger("kafka").setLevel(logging.CRITICAL)
 report = Report("kafka-python", kafka.__version__)
@@ -63,8 +64,8 @@ def poll_records(consumer, count, seconds=20):
     return records
 
 
-def read(topic, count, start=0):
-    consumer = new_consumer()
+def read(topic, count, start=0, **config):
+    consumer = new_consumer(**config)
     consumer.assign([TopicPartition(topic, 0)])
     consumer.seek(TopicPartition(topic, 0), start)
     records = poll_records(consumer, count)
@@ -366,6 +367,74 @@ def error_bad_topic_name():
     return expect_error("InvalidTopic", lambda: create("bad/name!"))
 
 
+@contextlib.contextmanager
+def transactional(name):
+    producer = KafkaProducer(bootstrap_servers=BOOTSTRAP, transactional_id=name)
+    try:
+        producer.init_transactions()
+        yield producer
+    finally:
+        producer.close(5)
+
+
+def begin(producer, topic, values):
+    """Begins a transaction and waits until the broker has its records."""
+    producer.begin_transaction()
+    for future in [producer.send(topic, value) for value in values]:
+        future.get(20)
+
+
+def expect_values(topic, want, isolation="read_committed"):
+    expect_equal([r.value for r in read(topic, len(want), isolation_level=isolation)], want, isolation)
+
+
+def transactions():
+    topic = create("transactions")
+    with transactional(topic) as producer:
+        for start in (0, 10, 20):
+            begin(producer, topic, numbers(start, start + 10))
+            (producer.abort_transaction if start == 10 else producer.commit_transaction)()
+    expect_values(topic, numbers(0, 10) + numbers(20, 30))
+    expect_values(topic, numbers(0, 30), "read_uncommitted")
+
+
+def transaction_fencing():
+    topic = create("fencing")
+    with transactional(topic) as first:
+        begin(first, topic, numbers(0, 10))
+        with transactional(topic) as second:
+            begin(second, topic, numbers(10, 20))
+            expect_error("ProducerFenced", first.commit_transaction)
+            second.commit_transaction()
+    expect_values(topic, numbers(10, 20))
+
+
+def describe_transaction():
+    topic = create("describe-transaction")
+    with transactional(topic) as producer:
+        begin(producer, topic, numbers(0, 10))
+        expect_equal(set(admin.describe_transactions([topic])[topic].topic_partitions), {TopicPartition(topic, 0)}, "partitions")
+        listed = admin.list_transactions(state_filters=["Ongoing"], transactional_id_pattern=topic[:-1] + ".")
+        expect_equal([t.transactional_id for of_broker in listed.values() for t in of_broker], [topic], "listed ids")
+        producer.commit_transaction()
+
+
+def exactly_once():
+    source, output = numbered_topic("copy-in"), create("copy-out")
+    for commits in ((True, True, False), (True, True)):
+        with transactional(output) as producer:
+            consumer = group_consumer(output, isolation_level="read_committed")
+            consumer.subscribe([source])
+            for commit in commits:
+                records = poll_records(consumer, 10)
+                begin(producer, output, [r.value for r in records])
+                producer.send_offsets_to_transaction({TopicPartition(source, 0): OffsetAndMetadata(records[9].offset + 1, "", -1)},
+                                                     consumer.group_metadata())
+                (producer.commit_transaction if commit else producer.abort_transaction)()
+            consumer.close()
+    expect_values(output, numbers(0, 40))
+
+
 if report.args.victim:
     run_victim(*report.args.victim)
 for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
@@ -377,5 +446,7 @@ for function in (create_topic, record_fields, null_value, consume_start, consume
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
 report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [("static_member", static_member)])
+                    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing, describe_transaction,
+                                                 exactly_once)])
+report.not_offered("kafka-python has only the classic group protocol", "consumer_protocol", "share_consumer")
 admin.close()

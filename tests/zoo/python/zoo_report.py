@@ -53,6 +53,12 @@ class Report:
         with self.lock:
             print(json.dumps(line), flush=True)
 
+    def not_offered(self, why, *checks):
+        def refuse():
+            raise NotOffered(why)
+        for check in checks:
+            self.run(check, refuse)
+
     def run_together(self, checks):
         """Checks that mostly wait run side by side."""
         threads = [threading.Thread(target=self.run, args=check) for check in checks]
@@ -75,6 +81,10 @@ def payloads():
             noise += (state >> 24).to_bytes(5, "big")
         values.append(bytes(noise[:size]))
     return values
+
+
+def numbers(start, end):
+    return [b"%d" % i for i in range(start, end)]
 
 
 def expect(condition, message):

@@ -97,8 +97,12 @@ func values(messages []*sarama.ConsumerMessage) (found [][]byte) {
 }
 
 // read returns count records from an offset on, or fewer when twenty seconds are over.
-func read(topic string, count int, start int64) (got []*sarama.ConsumerMessage, err error) {
-	consumer, err := sarama.NewConsumer([]string{zoo.Bootstrap}, config())
+func read(topic string, count int, start int64) ([]*sarama.ConsumerMessage, error) {
+	return readWith(config(), topic, count, start)
+}
+
+func readWith(c *sarama.Config, topic string, count int, start int64) (got []*sarama.ConsumerMessage, err error) {
+	consumer, err := sarama.NewConsumer([]string{zoo.Bootstrap}, c)
 	if err != nil {
 		return nil, err
 	}
@@ -657,5 +661,8 @@ func main() {
 		zoo.Check{Name: "delete_topic", Run: deleteTopic}, zoo.Check{Name: "error_too_large", Run: errorTooLarge},
 		zoo.Check{Name: "error_unknown_topic", Run: errorUnknownTopic},
 		zoo.Check{Name: "error_bad_topic_name", Run: errorBadTopicName})
-	zoo.RunTogether(group(1), group(2), group(3), group(4), zoo.Check{Name: "static_member", Run: staticMember})
+	zoo.RunTogether(group(1), group(2), group(3), group(4), zoo.Check{Name: "static_member", Run: staticMember},
+		zoo.Check{Name: "transactions", Run: transactions}, zoo.Check{Name: "transaction_fencing", Run: transactionFencing},
+		zoo.Check{Name: "describe_transaction", Run: describeTransaction}, zoo.Check{Name: "exactly_once", Run: exactlyOnce},
+		zoo.Check{Name: "consumer_protocol", Run: classicGroupsOnly}, zoo.Check{Name: "share_consumer", Run: classicGroupsOnly})
 }

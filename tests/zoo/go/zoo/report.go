@@ -180,6 +180,19 @@ func First(errs ...error) error {
 	return nil
 }
 
+// Require ends the running check as failed if there is an error. Call it only on the check's own goroutine.
+func Require(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// Must is Require for a call that also returns a value.
+func Must[T any](value T, err error) T {
+	Require(err)
+	return value
+}
+
 // WaitUntil polls a condition.
 func WaitUntil(what string, limit time.Duration, condition func() bool) error {
 	for end := time.Now().Add(limit); !condition(); time.Sleep(20 * time.Millisecond) {

@@ -44,10 +44,10 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** Java kafka-clients against a broker; the same source for every version. */
 public final class Clients {
-  private static Zoo zoo;
-  private static Admin admin;
+  static Zoo zoo;
+  static Admin admin;
 
-  private static <T> T get(KafkaFuture<T> future) throws Exception {
+  static <T> T get(KafkaFuture<T> future) throws Exception {
     try {
       return future.get(20, TimeUnit.SECONDS);
     } catch (ExecutionException error) {
@@ -55,7 +55,7 @@ public final class Clients {
     }
   }
 
-  private static String create(String what, int partitions, String... configs) throws Exception {
+  static String create(String what, int partitions, String... configs) throws Exception {
     Map<String, String> settings = new HashMap<>();
     for (int i = 0; i < configs.length; i += 2) settings.put(configs[i], configs[i + 1]);
     String topic = zoo.name(what);
@@ -73,14 +73,14 @@ public final class Clients {
     }
   }
 
-  private static KafkaProducer<byte[], byte[]> producer(Object... configs) {
+  static KafkaProducer<byte[], byte[]> producer(Object... configs) {
     Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", zoo.bootstrap, "linger.ms", 5,
         "delivery.timeout.ms", 30_000, "request.timeout.ms", 20_000));
     for (int i = 0; i < configs.length; i += 2) settings.put((String) configs[i], configs[i + 1]);
     return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
   }
 
-  private static void send(List<ProducerRecord<byte[], byte[]>> records, Object... configs) throws Exception {
+  static void send(List<ProducerRecord<byte[], byte[]>> records, Object... configs) throws Exception {
     try (KafkaProducer<byte[], byte[]> producer = producer(configs)) {
       List<Future<RecordMetadata>> sent = new ArrayList<>();
       for (ProducerRecord<byte[], byte[]> record : records) sent.add(producer.send(record));
@@ -88,26 +88,26 @@ public final class Clients {
     }
   }
 
-  private static List<ProducerRecord<byte[], byte[]>> records(String topic, List<byte[]> values) {
+  static List<ProducerRecord<byte[], byte[]>> records(String topic, List<byte[]> values) {
     List<ProducerRecord<byte[], byte[]>> records = new ArrayList<>();
     for (byte[] value : values) records.add(new ProducerRecord<>(topic, 0, null, value));
     return records;
   }
 
-  private static List<byte[]> values(List<ConsumerRecord<byte[], byte[]>> records) {
+  static List<byte[]> values(List<ConsumerRecord<byte[], byte[]>> records) {
     List<byte[]> values = new ArrayList<>();
     for (ConsumerRecord<byte[], byte[]> record : records) values.add(record.value());
     return values;
   }
 
-  private static KafkaConsumer<byte[], byte[]> consumer(Object... configs) {
+  static KafkaConsumer<byte[], byte[]> consumer(Object... configs) {
     Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", zoo.bootstrap, "auto.offset.reset",
         "earliest", "enable.auto.commit", false, "fetch.max.wait.ms", 100));
     for (int i = 0; i < configs.length; i += 2) settings.put((String) configs[i], configs[i + 1]);
     return new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
   }
 
-  private static KafkaConsumer<byte[], byte[]> groupConsumer(String group, Object... configs) {
+  static KafkaConsumer<byte[], byte[]> groupConsumer(String group, Object... configs) {
     Object[] all = Arrays.copyOf(new Object[] {"group.id", group, "session.timeout.ms", 6000, "heartbeat.interval.ms", 500,
         "max.poll.records", 1}, 8 + configs.length);
     System.arraycopy(configs, 0, all, 8, configs.length);
@@ -115,7 +115,7 @@ public final class Clients {
   }
 
   /** The next count records, or fewer when twenty seconds are over. */
-  private static List<ConsumerRecord<byte[], byte[]>> poll(KafkaConsumer<byte[], byte[]> consumer, int count) {
+  static List<ConsumerRecord<byte[], byte[]>> poll(KafkaConsumer<byte[], byte[]> consumer, int count) {
     List<ConsumerRecord<byte[], byte[]>> got = new ArrayList<>();
     for (long end = System.nanoTime() + 20_000_000_000L; got.size() < count && System.nanoTime() < end; ) {
       consumer.poll(Duration.ofMillis(100)).forEach(got::add);
@@ -186,7 +186,7 @@ public final class Clients {
   }
 
   /** Forty records, one second apart. */
-  private static String numberedTopic(String what) throws Exception {
+  static String numberedTopic(String what) throws Exception {
     String topic = create(what, 1);
     List<ProducerRecord<byte[], byte[]>> sent = new ArrayList<>();
     for (byte[] value : Zoo.numbers(0, 40)) {
@@ -372,6 +372,30 @@ public final class Clients {
     return get(admin.describeConsumerGroups(List.of(group)).describedGroups().get(group));
   }
 
+  private static void sendToBoth(String topic, byte[] value) throws Exception {
+    send(List.of(new ProducerRecord<>(topic, 0, null, value), new ProducerRecord<>(topic, 1, null, value)));
+  }
+
+  private static String consumerProtocol() throws Exception {
+    String topic = create("kip-848", 2);
+    Object[] settings = {"group.id", topic, "group.protocol", "consumer"};
+    try (var a = consumer(settings)) {
+      try (var b = consumer(settings)) {
+        for (var member : List.of(a, b)) member.subscribe(List.of(topic));
+        Zoo.waitUntil("one partition each", 20, () -> {
+          for (var member : List.of(a, b)) member.poll(Duration.ofMillis(50));
+          return a.assignment().size() == 1 && b.assignment().size() == 1;
+        });
+        Zoo.expectEqual(describe(topic).type().toString(), "Consumer", "type of the group");
+        sendToBoth(topic, new byte[] {1});
+        for (var member : List.of(a, b)) commit(member, poll(member, 1).get(0));
+      }
+      sendToBoth(topic, new byte[] {2});
+      Zoo.sameValues(values(poll(a, 2)), List.of(new byte[] {2}, new byte[] {2}));
+    }
+    return null;
+  }
+
   private static String commitResume() throws Exception {
     String topic = numberedTopic("resume");
     try (KafkaConsumer<byte[], byte[]> first = groupConsumer(zoo.name("resume"))) {
@@ -529,6 +553,12 @@ public final class Clients {
       together.put("group_" + n, () -> group(members));
     }
     together.put("static_member", Clients::staticMember);
+    together.put("transactions", Transactions::commitAndAbort);
+    together.put("transaction_fencing", Transactions::fencing);
+    together.put("describe_transaction", Transactions::describe);
+    together.put("exactly_once", Transactions::exactlyOnce);
+    together.put("consumer_protocol", Clients::consumerProtocol);
+    together.put("share_consumer", Shares::check);
     zoo.runTogether(together);
     admin.close(Duration.ofSeconds(5));
   }

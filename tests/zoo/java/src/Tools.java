@@ -29,11 +29,11 @@ import org.apache.kafka.tools.VerifiableProducer;
  * them inside one JVM. The verifiable producer and consumer are processes, so that they can be stopped and killed.
  */
 public final class Tools {
-  private static final String TOOLS = "org.apache.kafka.tools.";
+  static final String TOOLS = "org.apache.kafka.tools.";
   private static final String CONSUMER = TOOLS + "consumer.ConsoleConsumer";
   private static final String PRODUCER = TOOLS + "ConsoleProducer";
   private static final String GROUPS = TOOLS + "consumer.group.ConsumerGroupCommand";
-  private static Zoo zoo;
+  static Zoo zoo;
   private static Integer exitCode;
 
   /** Ends a tool that asks for the end of the process. Some tools catch it and ask again: the first code counts. */
@@ -44,7 +44,7 @@ public final class Tools {
     }
   }
 
-  private record Output(int code, String standard, String text) {
+  record Output(int code, String standard, String text) {
     List<String> lines() {
       return standard.lines().toList();
     }
@@ -66,7 +66,7 @@ public final class Tools {
   }
 
   /** Calls a tool's main method, then its shutdown hooks; what it prints goes to the result. */
-  private static synchronized Output call(String tool, String input, String... arguments) throws Exception {
+  static synchronized Output call(String tool, String input, String... arguments) throws Exception {
     InputStream in = System.in;
     PrintStream out = System.out;
     PrintStream err = System.err;
@@ -95,7 +95,7 @@ public final class Tools {
   }
 
   /** The same for a tool that takes a bootstrap server and must succeed. */
-  private static Output tool(String tool, String input, String... arguments) throws Exception {
+  static Output tool(String tool, String input, String... arguments) throws Exception {
     List<String> all = new ArrayList<>(List.of("--bootstrap-server", zoo.bootstrap));
     all.addAll(List.of(arguments));
     Output output = call(tool, input, all.toArray(new String[0]));
@@ -122,7 +122,7 @@ public final class Tools {
     return tool(TOOLS + "TopicCommand", "", arguments);
   }
 
-  private static String create(String what, int partitions, String... configs) throws Exception {
+  static String create(String what, int partitions, String... configs) throws Exception {
     String topic = zoo.name(what);
     List<String> arguments = new ArrayList<>(List.of("--create", "--topic", topic, "--partitions", "" + partitions));
     for (String config : configs) arguments.addAll(List.of("--config", config));
@@ -135,11 +135,11 @@ public final class Tools {
     return Arrays.stream(lines).map(line -> line + "\n").collect(Collectors.joining());
   }
 
-  private static String numbers(int from, int to) {
+  static String numbers(int from, int to) {
     return text(IntStream.range(from, to).mapToObj(Integer::toString).toArray(String[]::new));
   }
 
-  private static void send(String topic, String lines, String... arguments) throws Exception {
+  static void send(String topic, String lines, String... arguments) throws Exception {
     List<String> all = new ArrayList<>(List.of("--topic", topic));
     all.addAll(List.of(arguments));
     Output output = tool(PRODUCER, lines, all.toArray(new String[0]));
@@ -147,7 +147,7 @@ public final class Tools {
   }
 
   /** What the console consumer prints for count records. */
-  private static String read(String topic, int count, String... arguments) throws Exception {
+  static String read(String topic, int count, String... arguments) throws Exception {
     List<String> all = new ArrayList<>(List.of("--topic", topic, "--max-messages", "" + count, "--timeout-ms", "15000"));
     all.addAll(List.of(arguments));
     return tool(CONSUMER, "", all.toArray(new String[0])).standard;
@@ -542,6 +542,12 @@ public final class Tools {
     zoo.run("error_too_large", Tools::errorTooLarge);
     zoo.run("error_unknown_topic", Tools::errorUnknownTopic);
     zoo.run("error_bad_topic_name", Tools::errorBadTopicName);
+    zoo.run("transactions", CoordinatorTools::transactions);
+    zoo.run("transaction_fencing", CoordinatorTools::fencing);
+    zoo.run("describe_transaction", CoordinatorTools::describeTransaction);
+    zoo.run("exactly_once", CoordinatorTools::exactlyOnce);
+    zoo.run("consumer_protocol", CoordinatorTools::consumerProtocol);
+    zoo.run("share_consumer", CoordinatorTools::shareConsumer);
     Map<String, Zoo.Body> together = new LinkedHashMap<>();
     for (int n = 1; n <= 4; n++) {
       int members = n;

@@ -82,8 +82,8 @@ final class Zoo {
       Throwable cause = error.getCause() == null ? error : error.getCause();
       detail = cause.getClass().getSimpleName() + ": " + cause.getMessage();
       for (StackTraceElement frame : error.getStackTrace()) {
-        if (Set.of("Clients", "Tools").contains(frame.getClassName())) {
-          detail += " (line " + frame.getLineNumber() + ")";
+        if (!frame.getClassName().contains(".") && !frame.getClassName().startsWith("Zoo")) {
+          detail += " (" + frame.getFileName() + ":" + frame.getLineNumber() + ")";
           break;
         }
       }
