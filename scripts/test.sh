@@ -197,11 +197,12 @@ if [ -n "$release" ]; then
       suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py --rounds 20
       suite power-cut build/zoo/venv/bin/python tests/e2e/power_cut.py
       suite share-groups build/zoo/venv/bin/python tests/e2e/share_groups.py
+      suite cli-coordinators build/zoo/venv/bin/python tests/e2e/cli_coordinators.py
       suite dev build/zoo/venv/bin/python tests/e2e/dev.py
       suite consumer-groups build/zoo/venv/bin/python tests/e2e/consumer_groups.py
       suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5
     else
-      skip confluent 'confluent-kafka could not be installed (see install-clients.log): five suites'
+      skip confluent 'confluent-kafka could not be installed (see install-clients.log): six suites'
     fi
     run disk-fail tests/e2e/disk_fail.py
     run log-dirs tests/e2e/log_dirs.py
@@ -223,6 +224,7 @@ if [ -z "$quick" ] && [ -n "$release" ]; then
     suite cluster-operation build/zoo/venv/bin/python tests/e2e/cluster_operation.py
     if [ -n "$zoo" ]; then  # whose clients it runs
       suite rolling build/zoo/venv/bin/python tests/e2e/rolling.py rolling --clients java-4,confluent,franz-go,kafkajs --calm 1
+      suite exactly-once build/zoo/venv/bin/python tests/e2e/exactly_once.py
     fi
   else
     skip clusters 'confluent-kafka could not be installed (see install-clients.log): four suites'

@@ -1,7 +1,6 @@
 #include "group/offsets.h"
 
 #include <algorithm>
-
 #include <utility>
 
 namespace millrace::group {

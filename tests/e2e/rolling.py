@@ -30,9 +30,9 @@ ZOO, SOURCES = ROOT / "build/zoo", ROOT / "tests/zoo"
 PARTITIONS = 4
 
 
-def java(module):
+def java(module, main="Steady"):
     return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", f"{ZOO}/java-classes/{module}:{ZOO}/java/{module}/*",
-            "Steady"]
+            main]
 
 
 CLIENTS = {
