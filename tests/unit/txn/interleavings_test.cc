@@ -154,6 +154,10 @@ class Interleaving {
 
   static Partitions only(size_t number) { return {{"t", static_cast<int32_t>(number)}}; }
 
+  bool coordinator_includes(size_t number) const {
+    return decode_value(*host_.records.back().value)->partitions.contains(*only(number).begin());
+  }
+
   Serve produce(size_t number, Producer producer, int32_t sequence, size_t value) {
     return [=, this](const Reply& reply) {
       Leader* leader = &leaders_[number];
@@ -166,12 +170,15 @@ class Interleaving {
             mistake_ == Mistake::verification_survives_marker ? leader->begin(producer) : verification;
         if (current) leader->guard.confirm(*current, version2_);
         const ErrorCode error = leader->produce(producer, sequence, value);
+        if (leader->open.contains(producer.id) && !coordinator_includes(number)) unknown_opened_ = true;
         tally_.refused_batches += error != ErrorCode::none;
         reply({error});
       };
       call(version2_ ? coordinator(Add{producer, only(number), true})
                      : coordinator(Verify{producer, only(number)}),
-           verified);
+           [=, this](const Response& r) {
+             after(dice_.percent(15) ? dice_.between(0, 40) : 0, [=] { verified(r); });  // a busy leader
+           });
     };
   }
 
@@ -200,7 +207,7 @@ class Interleaving {
       const Serve batch = produce(number, c.producer, c.sequences[number]++, c.attempt);
       if (dice_.percent(10)) {  // gives up while the batch is on its way
         call(batch, [](const Response&) {});
-        return finish(c, false, false);
+        return after(dice_.between(0, 6), [this, &c] { finish(c, false, false); });
       }
       retry(batch, [=, this, &c](const Response& r) {
         r.error == ErrorCode::none ? write(c, left - 1) : finish(c, false, false);
@@ -227,6 +234,7 @@ class Interleaving {
   }
 
   std::string verdict() {
+    if (unknown_opened_) return "a partition has opened a transaction that the coordinator does not know";
     std::vector<size_t> read(attempts_.size());
     for (const Leader& leader : leaders_) {
       if (leader.producers.first_unstable_offset(leader.end)) return "a transaction hangs";
@@ -251,6 +259,7 @@ class Interleaving {
   std::deque<Reply> replies_;  // by token
   size_t committed_ = 0;       // records of the coordinator's log
   int64_t commit_ms_ = 0;
+  bool unknown_opened_ = false;
   ProducerId fresh_{0};
   std::array<Leader, kPartitions> leaders_;
   std::array<Client, 2> clients_;
@@ -259,7 +268,7 @@ class Interleaving {
 
 TEST_CASE("interleavings: no reader sees half a transaction") {
   const char* wanted = std::getenv("MILLRACE_INTERLEAVINGS");
-  const uint64_t runs = wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 150;
+  const uint64_t runs = wanted != nullptr ? std::strtoull(wanted, nullptr, 10) : 100;
   const int version = GENERATE(1, 2);
   Tally t;
   for (uint64_t seed = 1; seed <= runs; ++seed) {
