@@ -666,7 +666,8 @@ TEST_CASE("a share group gets every record until it is acknowledged, one member 
   }
   SECTION("deleted") {
     r.h.add_deletion(0, 20, 1);
-    CHECK(drained(2).empty());
+    in_group(r, Kind::drained, "b", {50, 51}, {Item{.deliveries = 2}});
+    CHECK(found(r.h).empty());
   }
   SECTION("aborted") {
     in_txn(r.h.operations[0], 1);
