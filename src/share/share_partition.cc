@@ -103,8 +103,7 @@ bool SharePartition::acquire_batch(Holder holder, Offset from, Offset to, Demand
       split(from + std::min(count, demand.exact ? room : room + kOvershootMax));
     }
     Range& r = split(from)->second;
-    if (r.state == RecordState::available ||
-        (planted(Plant::acquire_locked) && r.state == RecordState::acquired)) {
+    if (r.state == RecordState::available) {
       const bool alone = r.deliveries >= alone_from;
       if (alone && demand.any) {
         demand.records = 0;
@@ -115,7 +114,7 @@ bool SharePartition::acquire_batch(Holder holder, Offset from, Offset to, Demand
       r.state = RecordState::acquired;
       ++r.deliveries;
       r.holder = holder;
-      r.lock_end_ms = now.mono_ms + limits_.lock_ms;
+      r.lock_end_ms = now.mono_ms + (planted(Plant::acquire_locked) ? 100 : limits_.lock_ms);
       if (!out.empty() && out.back().last + 1 == from && out.back().deliveries == r.deliveries) {
         out.back().last = r.end - 1;
       } else {

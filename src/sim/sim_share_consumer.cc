@@ -42,7 +42,7 @@ void SimShareConsumer::drop() {
 }
 
 void SimShareConsumer::next() {
-  const bool stalls = !world_.healed && dice_.percent(1);
+  const bool stalls = !world_.healed && dice_.percent(2);
   later(dice_.between(1, stalls ? 2 * world_.knobs.coordinated.share_lock_ms : 150), [this] { step(); });
 }
 

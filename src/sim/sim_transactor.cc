@@ -177,7 +177,7 @@ void SimTransactor::commit_offsets(const Partitions& partitions) {
 void SimTransactor::write(const Attempt& add, const Attempt& request, const Answered& done) {
   const auto send = [=, this](const Answer& added) {
     if (!added.ok()) return done({added.code});
-    if (misbehaves(3)) {
+    if (misbehaves(5)) {
       txn_.late.push_back(request);
       return done({.code = ErrorCode::request_timed_out, .doubtful = true});
     }
@@ -195,6 +195,7 @@ void SimTransactor::written(const Answer& answer) {
     txn_.expires_us =
         std::min(txn_.expires_us, world_.recorder.stamp() + (timeout_ms_ + kTxnRoundingMs) * 1'000);
   if (--txn_.pending > 0) return;
+  if (dice_.percent(10)) read_stable_offsets(world_, client(), id_, [](bool) {});
   const int64_t pause_ms = misbehaves(3) ? timeout_ms_ + dice_.between(-200, 500) : dice_.skewed(0, 400);
   later(pause_ms, [this] {
     // The coordinator has to abort an abandoned transaction: at its timeout, or for the next instance.
