@@ -160,7 +160,7 @@ def check_versions(checks, c):
             missing.add(name)
         elif ours[0] > versions[0] or ours[1] < versions[-1] - request.get("latestVersionUnstable", False):
             behind[name] = ours
-    checks.equal("the requests of Kafka 4.3.1 that are not served", missing, UNSERVED)
+    checks.equal("the requests of Kafka 4.3.1 that are not served", sorted(missing), sorted(UNSERVED))
     checks.equal("all others are served in all their stable versions", behind, {})
 
 
