@@ -33,7 +33,7 @@ class Interleaving {
     if (dice_.percent(20)) host_.load("x", {fresh_, kLastEpoch - 3});
     after(0, [this] { init(clients_[0]); });
     after(dice_.between(0, 2 * kFaultsMs), [this] { init(clients_[1]); });
-    for (int i = 0; i < 10; ++i) after(dice_.between(0, kFaultsMs), [this] { fault(); });
+    for (int i = 0; i < 6; ++i) after(dice_.between(0, kFaultsMs), [this] { fault(); });
     for (const int64_t end_ms = calm_ms_ + 10'000;;) {
       const int64_t due_ms = host_.machine->next_deadline_mono_ms();
       const int64_t next_ms = std::min(due_ms, events_.empty() ? kNoDeadline : events_.begin()->first);
@@ -48,7 +48,7 @@ class Interleaving {
   }
 
  private:
-  static constexpr int64_t kFaultsMs = 1'500;
+  static constexpr int64_t kFaultsMs = 1'000;
   static constexpr int64_t kAnswerMs = 30;
   static constexpr size_t kPartitions = 3;
   using Action = std::function<void()>;
@@ -94,12 +94,19 @@ class Interleaving {
     } else if (dice_.percent(20)) {
       host_.refuses = true;
       after(20, [this] { host_.refuses = false; });
-    } else {  // the new coordinator has only some of the uncommitted records
-      committed_ += dice_.index(host_.records.size() - committed_ + 1);
-      host_.records.resize(committed_);
-      host_.load();
-      ++tally_.failovers;
+    } else {
+      fail_over();
     }
+  }
+
+  // The new coordinator has only some of the uncommitted records. Its clock may be ahead, so that the
+  // transaction times out at once.
+  void fail_over() {
+    committed_ += dice_.index(host_.records.size() - committed_ + 1);
+    host_.records.resize(committed_);
+    if (dice_.percent(30)) host_.now.wall_ms += 400;
+    host_.load();
+    ++tally_.failovers;
   }
 
   // --- the coordinator's broker ---
@@ -108,6 +115,8 @@ class Interleaving {
     Output out;
     act(out);
     host_.append(out);
+    if (!calm() && !out.messages.empty() && dice_.percent(15))
+      after(dice_.between(0, 8), [this] { fail_over(); });
     if (mistake_ == Mistake::markers_before_commit) {
       for (const WriteMarkers& m : std::exchange(out.messages, {})) send(m);
     }
