@@ -16,8 +16,9 @@ import threading
 import time
 
 from confluent_kafka import Consumer, KafkaException, TopicPartition
+from confluent_kafka.admin import AdminClient
 
-from cluster_under_test import Cluster, Loopback
+from cluster_under_test import ADMIN, Cluster, Loopback
 from groups import NO_TAGS, Asker, FlexibleReader, compact, compact_array
 from harness import OFFSET_COMMIT, OFFSET_FETCH, Checks, eventually, i8, i32, i64
 
@@ -31,7 +32,7 @@ class Group:
 
     def __init__(self, cluster, name, partitions, commits=True):
         self.cluster, self.name, self.partitions, self.commits = cluster, name, partitions, commits
-        self.lock = threading.Lock()
+        self.admin, self.lock = cluster.admin, threading.Lock()
         self.members, self.problems = [], []
         self.owners, self.acknowledged = {}, {}  # by partition
         self.last_offset = self.commit_count = self.handovers = 0
@@ -57,8 +58,10 @@ class Group:
     def state(self):
         """(type, state, number of members)"""
         try:
-            found = self.cluster.admin.describe_consumer_groups([self.name], request_timeout=3)[self.name].result()
+            found = self.admin.describe_consumer_groups([self.name], request_timeout=3)[self.name].result()
         except KafkaException:
+            # After NOT_COORDINATOR librdkafka's admin client keeps asking the same broker.
+            self.admin = AdminClient({"bootstrap.servers": self.cluster.servers, **ADMIN})
             return None
         return found.type.name, found.state.name, len(found.members)
 
