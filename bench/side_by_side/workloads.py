@@ -211,10 +211,9 @@ def written_once(bench, system, topic, partitions, *arguments):
 def passes(bench, system, row, read):
     """For a log that is read in less than a window: repeats read() and returns its results from the measured window."""
     for window in bench.windows(system, row):
-        for option in ("--warmup", "--seconds"):
-            results, deadline = [], time.monotonic() + window[window.index(option) + 1]
-            while time.monotonic() < deadline:
-                results.append(read())
+        results, deadline = [], time.monotonic() + window[window.index("--seconds") + 1]
+        while time.monotonic() < deadline:
+            results.append(read())
     return results
 
 
