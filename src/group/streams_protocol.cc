@@ -101,6 +101,13 @@ ErrorCode StreamsProtocol::check_commit(const Committer& committer, Now now) {
   return code == ErrorCode::none && by_partition ? ErrorCode::stale_member_epoch : code;
 }
 
+// A fetch of offsets often follows a heartbeat that raises the member's epoch. Reading does no harm, and Kafka Streams would log an error before it tries again.
+ErrorCode StreamsProtocol::check_fetch(const std::string& group_id, const std::string& member_id,
+                                       int32_t epoch) const {
+  const ErrorCode code = HeartbeatProtocol::check_fetch(group_id, member_id, epoch);
+  return code == ErrorCode::stale_member_epoch ? ErrorCode::none : code;
+}
+
 bool StreamsProtocol::owned_since(const Committer& committer, const Uuid& topic_id, int32_t partition) const {
   const StreamsGroup& group = *find(committer.group_id);
   const StreamsMember& member = group.members.at(committer.member_id);

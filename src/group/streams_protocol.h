@@ -33,6 +33,8 @@ class StreamsProtocol final : public HeartbeatProtocol<StreamsGroup, GroupType::
   void remove(const std::string& group_id, Output& out) override;
   bool is_subscribed(const std::string& group_id, const std::string& topic) const override;
   ErrorCode check_commit(const Committer& committer, Now now) override;
+  ErrorCode check_fetch(const std::string& group_id, const std::string& member_id,
+                        int32_t epoch) const override;
   bool owned_since(const Committer& committer, const Uuid& topic_id, int32_t partition) const override;
 
  private:

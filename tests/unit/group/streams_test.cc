@@ -293,6 +293,13 @@ TEST_CASE("a stream thread commits only for tasks that it has owned since its ep
   CHECK(app.commit("a", old_epoch, 0) == ErrorCode::none);
   CHECK(app.commit("a", old_epoch, 3) == ErrorCode::stale_member_epoch);
   CHECK(app.commit("b", old_epoch, 3) == ErrorCode::unknown_member_id);
+
+  OffsetFetchRequest fetch;
+  fetch.group.group_id = "app";
+  fetch.group.member_id = "a";
+  fetch.group.member_epoch = old_epoch;
+  app.send(fetch, {});
+  CHECK(app.only_reply<OffsetFetchResponse>().error_code == 0);
 }
 
 TEST_CASE("a stream thread that does not give up its tasks is removed", "[streams]") {
