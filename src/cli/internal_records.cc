@@ -86,13 +86,62 @@ Json group_value(const record::OptionalBytes& bytes) {
   return j;
 }
 
+/// An object from topic ids to partition numbers.
+template <class Topic>
+Json partitions_by_topic_id(const std::vector<Topic>& topics) {
+  Json j = Json::object();
+  for (const Topic& topic : topics) j[topic.topic_id.to_string()] = topic.partitions;
+  return j;
+}
+
+void add_fields(Json& j, const wire::ConsumerGroupMetadataValue& v) {
+  j["epoch"] = v.epoch;
+}
+
+void add_fields(Json& j, const wire::ConsumerGroupMemberMetadataValue& v) {
+  if (v.instance_id) j["instance_id"] = *v.instance_id;
+  if (v.rack_id) j["rack"] = *v.rack_id;
+  j["client_id"] = v.client_id;
+  j["client_host"] = v.client_host;
+  j["topics"] = v.subscribed_topic_names;
+  if (v.subscribed_topic_regex) j["regular_expression"] = *v.subscribed_topic_regex;
+  if (v.server_assignor) j["assignor"] = *v.server_assignor;
+  j["rebalance_timeout_ms"] = v.rebalance_timeout_ms;
+  if (!v.classic_member_metadata) return;
+  for (const auto& protocol : v.classic_member_metadata->supported_protocols)
+    j["classic_protocols"].push_back(protocol.name);
+}
+
+void add_fields(Json& j, const wire::ConsumerGroupTargetAssignmentMetadataValue& v) {
+  j["assignment_epoch"] = v.assignment_epoch;
+  j["assignment_timestamp_ms"] = v.assignment_timestamp;
+}
+
+void add_fields(Json& j, const wire::ConsumerGroupTargetAssignmentMemberValue& v) {
+  j["target"] = partitions_by_topic_id(v.topic_partitions);
+}
+
+void add_fields(Json& j, const wire::ConsumerGroupCurrentMemberAssignmentValue& v) {
+  static constexpr const char* kStates[] = {"stable", "unrevoked", "unreleased"};
+  j["member_epoch"] = v.member_epoch;
+  j["previous_member_epoch"] = v.previous_member_epoch;
+  j["state"] = v.state >= 0 && v.state < std::ssize(kStates) ? kStates[v.state] : "unknown";
+  j["assigned"] = partitions_by_topic_id(v.assigned_partitions);
+  j["revoking"] = partitions_by_topic_id(v.partitions_pending_revocation);
+}
+
+void add_fields(Json& j, const wire::ConsumerGroupRegularExpressionValue& v) {
+  j["topics"] = v.topics;
+}
+
+template <class Value>
 Json consumer_value(const record::OptionalBytes& bytes) {
-  wire::ConsumerGroupMetadataValue v;
+  Value v;
   int16_t version = 0;
   if (!read_value(bytes, v, version)) return broken("consumer_group", "the value does not parse");
   Json j = Json::object();
   j["version"] = version;
-  j["epoch"] = v.epoch;
+  add_fields(j, v);
   return j;
 }
 
@@ -102,23 +151,29 @@ struct GroupRecordKind {
   int16_t type = -1;
   const char* name = "unknown";
   const char* second_key_field = nullptr;
+  Json (*decode_value)(const record::OptionalBytes&) = nullptr;  // null: only the size is shown
 };
 
 GroupRecordKind group_record_kind(int16_t type) {
   static constexpr GroupRecordKind kKinds[] = {
-      {3, "consumer_group_metadata"},
+      {3, "consumer_group_metadata", nullptr, consumer_value<wire::ConsumerGroupMetadataValue>},
       {4, "consumer_group_partition_metadata"},
-      {5, "consumer_group_member_metadata", "member_id"},
-      {6, "consumer_group_target_assignment_metadata"},
-      {7, "consumer_group_target_assignment_member", "member_id"},
-      {8, "consumer_group_current_member_assignment", "member_id"},
+      {5, "consumer_group_member_metadata", "member_id",
+       consumer_value<wire::ConsumerGroupMemberMetadataValue>},
+      {6, "consumer_group_target_assignment_metadata", nullptr,
+       consumer_value<wire::ConsumerGroupTargetAssignmentMetadataValue>},
+      {7, "consumer_group_target_assignment_member", "member_id",
+       consumer_value<wire::ConsumerGroupTargetAssignmentMemberValue>},
+      {8, "consumer_group_current_member_assignment", "member_id",
+       consumer_value<wire::ConsumerGroupCurrentMemberAssignmentValue>},
       {10, "share_group_member_metadata", "member_id"},
       {11, "share_group_metadata"},
       {12, "share_group_target_assignment_metadata"},
       {13, "share_group_target_assignment_member", "member_id"},
       {14, "share_group_current_member_assignment", "member_id"},
       {15, "share_group_state_partition_metadata"},
-      {16, "consumer_group_regular_expression", "regular_expression"},
+      {16, "consumer_group_regular_expression", "regular_expression",
+       consumer_value<wire::ConsumerGroupRegularExpressionValue>},
       {17, "streams_group_metadata"},
       {19, "streams_group_member_metadata", "member_id"},
       {20, "streams_group_target_assignment_metadata"},
@@ -216,8 +271,8 @@ Json decode_offsets_record(const record::OptionalBytes& key, const record::Optio
     j["key"] = std::move(k);
     if (!value) {
       j["value"] = nullptr;
-    } else if (type == 3) {
-      j["value"] = consumer_value(value);
+    } else if (kind.decode_value != nullptr) {
+      j["value"] = kind.decode_value(value);
     } else {
       j["value_bytes"] = value->size();
     }

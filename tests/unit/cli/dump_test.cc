@@ -9,10 +9,12 @@
 #include "record/builder.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
+#include "wire/records/consumer_group.h"
 #include "wire/records/group_metadata.h"
 #include "wire/records/offset_commit.h"
 #include "wire/records/share_state.h"
 #include "wire/records/transaction_log.h"
+#include "wire/versioned.h"
 #include "wire/writer.h"
 
 namespace millrace::cli {
@@ -181,6 +183,17 @@ TEST_CASE("what the directory's name says decides how records are read") {
   CHECK(rig.json()["records"][0].contains("value_encoding"));
   options.decode = "sideways";
   CHECK(rig.dump(path, options).code() == ErrorCode::invalid_argument);
+}
+
+TEST_CASE("dump shows the current assignment of a consumer group's member") {
+  const Bytes key = wire::encode_key(wire::ConsumerGroupCurrentMemberAssignmentKey{"g", "m"});
+  wire::ConsumerGroupCurrentMemberAssignmentValue stored;
+  stored.state = 1;
+  stored.partitions_pending_revocation.emplace_back().partitions = {4, 5};
+  const Bytes value = wire::encode_versioned(stored, 0);
+  const Json shown = decode_offsets_record(ByteView(key), ByteView(value)).at("value");
+  CHECK(shown.at("state") == "unrevoked");
+  CHECK(shown.at("revoking").dump() == R"({"AAAAAAAAAAAAAAAAAAAAAA":[4,5]})");
 }
 
 TEST_CASE("indexes, room at their end, checkpoints, strangers") {
