@@ -45,10 +45,10 @@ Result<Ends> offsets_of_existing(Session& session, std::map<TopicPartition, int6
 ExitCode run(const GroupList& options, const Context& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  const auto view = (*session)->metadata(std::vector<std::string>{});
-  if (!view.ok()) return fail(view.error());
+  const auto brokers = (*session)->coordinators("__consumer_offsets");
+  if (!brokers.ok()) return fail(brokers.error());
   std::map<std::string, wire::ListGroupsResponse::ListedGroup> groups;
-  for (const auto& [id, broker] : view->brokers()) {
+  for (const int32_t id : *brokers) {
     wire::ListGroupsRequest request;
     if (!options.state.empty()) request.states_filter = {options.state};
     const auto response = (*session)->call<wire::ListGroupsRequest>(

@@ -62,4 +62,21 @@ Result<client::TopicInfo> Session::topic(const std::string& name) {
   });
 }
 
+// Metadata still lists a stopped broker for a while, and a request to it would run into the timeout.
+Result<std::set<int32_t>> Session::coordinators(const std::string& internal_topic) {
+  TRY_ASSIGN(const client::ClusterView view, metadata(std::vector<std::string>{internal_topic}));
+  std::set<int32_t> out;
+  if (view.topic(internal_topic) == nullptr) {
+    for (const auto& [id, broker] : view.brokers()) out.insert(id);
+    return out;
+  }
+  for (const client::PartitionInfo& p : view.topic(internal_topic)->partitions) {
+    if (p.leader < 0)
+      return Error(ErrorCode::coordinator_not_available,
+                   internal_topic + "-" + std::to_string(p.id) + " has no leader");
+    out.insert(p.leader);
+  }
+  return out;
+}
+
 }  // namespace millrace::cli

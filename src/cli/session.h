@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -96,6 +97,10 @@ class Session {
   Result<client::ClusterView> metadata(std::optional<std::vector<std::string>> topics);
   /// Metadata of one topic. Errors: unknown_topic_or_partition.
   Result<client::TopicInfo> topic(const std::string& name);
+  /// The brokers that lead a partition of this internal topic, or all brokers if the topic is not visible.
+  /// Errors:
+  /// coordinator_not_available (a partition has no leader).
+  Result<std::set<int32_t>> coordinators(const std::string& internal_topic);
 
  private:
   static constexpr int64_t kInterruptCheckMs = 50;

@@ -22,6 +22,8 @@ namespace {
 using client::TopicPartition;
 using DescribedTransaction = wire::DescribeTransactionsResponse::TransactionState;
 
+constexpr const char* kTransactionStateTopic = "__transaction_state";
+
 struct ListedTransaction {
   int32_t coordinator = -1;
   int64_t producer_id = -1;
@@ -33,12 +35,12 @@ using ListedTransactions = std::map<std::string, ListedTransaction>;  // by tran
 using OpenTransactions =
     std::map<std::pair<TopicPartition, int64_t>, wire::DescribeProducersResponse::ProducerState>;
 
-/// Sends `request` to every broker, because each one lists only the ids that it coordinates.
+/// Sends `request` to every coordinator, because each one lists only its own ids.
 Result<ListedTransactions> list_transactions(Session& session, const wire::ListTransactionsRequest& request) {
-  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>{}));
+  TRY_ASSIGN(const auto brokers, session.coordinators(kTransactionStateTopic));
   const auto error_of = [](const wire::ListTransactionsResponse& r) { return error_from_wire(r.error_code); };
   ListedTransactions out;
-  for (const auto& [id, broker] : view.brokers()) {
+  for (const int32_t id : brokers) {
     TRY_ASSIGN(const auto response, session.call(client::Target::broker(id), request, error_of));
     if (response.error_code != 0)
       return Error(error_of(response), fmt::format("transactions of broker {}", id));
@@ -107,16 +109,13 @@ Result<OpenTransactions> open_transactions(Session& session, const client::Clust
   return out;
 }
 
-/// The leader epoch of each partition of `__transaction_state`. Fails if a partition has no leader.
+/// The leader epoch of each partition of `__transaction_state`.
 Result<std::vector<int32_t>> coordinator_epochs(Session& session) {
-  const std::string name = "__transaction_state";
-  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>{name}));
+  TRY_ASSIGN(const client::ClusterView view,
+             session.metadata(std::vector<std::string>{kTransactionStateTopic}));
   std::vector<int32_t> out;
-  if (view.topic(name) == nullptr) return out;
-  for (const client::PartitionInfo& p : view.topic(name)->partitions) {
-    if (p.leader < 0)
-      return Error(ErrorCode::coordinator_not_available, fmt::format("{}-{} has no leader", name, p.id));
-    out.push_back(p.leader_epoch);
+  if (const client::TopicInfo* topic = view.topic(kTransactionStateTopic)) {
+    for (const client::PartitionInfo& p : topic->partitions) out.push_back(p.leader_epoch);
   }
   return out;
 }
@@ -127,7 +126,7 @@ Result<OpenTransactions> hanging_among(Session& session, const client::ClusterVi
   if (open.empty()) return OpenTransactions{};
   wire::ListTransactionsRequest request;
   for (const auto& [place, producer] : open) request.producer_id_filters.push_back(producer.producer_id);
-  // A coordinator that is down or moves is missing in the list, and its transactions would seem to hang.
+  // A coordinator that moves can be missing in the list, and its transactions would seem to hang.
   TRY_ASSIGN(const auto epochs_before, coordinator_epochs(session));
   TRY_ASSIGN(const ListedTransactions listed, list_transactions(session, request));
   TRY_ASSIGN(const auto epochs_after, coordinator_epochs(session));
