@@ -28,8 +28,13 @@ PARTITIONS, TRANSACTION_RECORDS = 6, 750
 SESSION_SECONDS = 6  # the copiers use the same with the classic protocol
 SETTINGS = ["transaction.state.log.num.partitions=4", f"group.consumer.session.timeout.ms={SESSION_SECONDS * 1000}",
             f"group.consumer.min.session.timeout.ms={SESSION_SECONDS * 1000}"]
-# The only errors that may end a copier: its group has rebalanced or removed it.
-EXPECTED_ERRORS = "CommitFailedException|UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION|REBALANCE_IN_PROGRESS"
+# The only errors that may end a copier.
+EXPECTED_ERRORS = "|".join([
+    "CommitFailedException|UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION|REBALANCE_IN_PROGRESS",  # the group went on without it
+    "unable to dial",  # franz-go does not retry every refused connection
+    "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
+    "send_offsets_to_transaction hangs",  # see copier_confluent.py
+])
 
 
 def output_partition(number):
@@ -189,8 +194,11 @@ class Run:
 
     def finished(self, output):
         group = self.cluster.asked("group", "describe", output)
-        return (group and sum(p["committed_offset"] or 0 for p in group[0]["partitions"]) == self.records
-                and self.cluster.asked("transaction", "list", "--state", "Ongoing,PrepareCommit,PrepareAbort") == [])
+        if not group or sum(p["committed_offset"] or 0 for p in group[0]["partitions"]) < self.records:
+            return False
+        code, said, why = self.cluster.tool("transaction", "list", "--state", "Ongoing,PrepareCommit,PrepareAbort")
+        assert code == 0, why  # also while a broker is down
+        return output not in said
 
     def read(self, topic, *how):
         code, said, why = self.cluster.tool("consume", topic, "--exit-at-end", *how)
@@ -210,7 +218,8 @@ class Run:
         self.checks.that(f"{output}: the faults aborted transactions", aborted > 0)
         self.checks.equal(f"{output}: hanging transactions", self.cluster.asked("transaction", "find-hanging"), [])
         self.checks.equal(f"{output}: unexpected errors", [e for e in errors if not re.search(EXPECTED_ERRORS, e)], [])
-        print(f"# {output}: {len(got)} records committed, {aborted} aborted; {len(errors)} errors ended a copier", flush=True)
+        expected = collections.Counter(name for e in errors for name in re.findall(EXPECTED_ERRORS, e)[:1])
+        print(f"# {output}: {len(got)} records committed, {aborted} aborted; expected errors: {dict(expected)}", flush=True)
 
 
 def main():

@@ -2,8 +2,14 @@
 
 import os
 import sys
+import threading
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+
+
+def give_up(why):
+    print(why, file=sys.stderr, flush=True)
+    os._exit(1)
 
 
 def copy(bootstrap, source, output, name, protocol, size):
@@ -38,12 +44,16 @@ def copy(bootstrap, source, output, name, protocol, size):
         print(flush=True)
         if not sys.stdin.readline():
             return
+        # If the group's coordinator has left the metadata, the call ignores its timeout and may never return
+        # (librdkafka issues 5456 and 5511).
+        watchdog = threading.Timer(20, give_up, ["send_offsets_to_transaction hangs"])
+        watchdog.start()
         producer.send_offsets_to_transaction([TopicPartition(source, *at) for at in offsets.items()], membership)
+        watchdog.cancel()
         producer.commit_transaction()
 
 
 try:
     copy(*sys.argv[1:])
 except KafkaException as error:
-    print(error, file=sys.stderr, flush=True)
-    os._exit(1)
+    give_up(error)
