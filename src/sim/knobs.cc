@@ -282,6 +282,8 @@ std::shared_ptr<const meta::ConfigValues> broker_settings(const Knobs& k) {
   set("group.share.min.record.lock.duration.ms", k.coordinated.share_lock_ms);
   set("group.share.record.lock.duration.ms", k.coordinated.share_lock_ms);
   set("group.share.max.delivery.count.limit", 25);
+  // The state of a share partition must fit into the smallest segment of a run.
+  set("group.share.partition.max.record.locks", 150);
   set("share.coordinator.snapshot.update.records.per.snapshot", 20);
   set("share.coordinator.state.topic.prune.interval.ms", 5'000);
   set("group.initial.rebalance.delay.ms", 100);
