@@ -52,11 +52,27 @@ void ConsumerChange::update_member(const std::string& member_id, const std::stri
       (group_.may_assign(now_) || group_.members.empty() || member.is_classic()))
     update_target(member_id, old_id, member);
 
-  group_.reconcile(member, assignment_epoch_, owned);
+  if (sent_epoch == kJoinEpoch || !must_delay_revocation(member))
+    group_.reconcile(member, assignment_epoch_, owned);
   if (!new_id && member.epoch == old->epoch && member.current == old->current) return;
   // If the response is lost, the member sends this epoch again.
   member.previous_epoch = sent_epoch;
   records_.current(member_id, member);
+}
+
+// A client that is still starting to read new partitions reports its previous assignment. That report would look
+// like the confirmation of a revocation, so nothing is revoked until the new partitions are reported. The wait is
+// limited, because a client never reports a topic for which it gets no metadata.
+bool ConsumerChange::must_delay_revocation(const ConsumerMember& member) const {
+  constexpr int64_t kDelayMsMax = 10'000;
+  if (member.is_classic() || !member.current.revoking.empty() || !member.unreported_since_ms ||
+      now_.mono_ms >= *member.unreported_since_ms + kDelayMsMax) {
+    return false;
+  }
+  const PartitionSet& assigned = member.current.assigned;
+  return std::any_of(assigned.begin(), assigned.end(), [&](const TopicIdPartition& each) {
+    return !has_partition(member.target, each) && shard_.cluster.image->topic(each.topic_id) != nullptr;
+  });
 }
 
 void ConsumerChange::remove_members(const std::vector<std::string>& member_ids) {

@@ -42,6 +42,7 @@ class ConsumerChange {
   std::span<const std::string> topics_of(const std::string& pattern) const;
   /// Returns whether other topics match now.
   bool resolve(const std::string& pattern);
+  bool must_delay_revocation(const ConsumerMember& member) const;
   void update_epoch(bool subscriptions_changed);
   void update_target(const std::string& member_id, const std::string& old_id, ConsumerMember& member);
 

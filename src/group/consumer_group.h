@@ -45,7 +45,10 @@ struct ConsumerMember : HeartbeatMember {
   ConsumerMetadata metadata;
   PartitionSet target;
   CurrentAssignment current;
-  bool must_rejoin = false;  // in memory only: a classic member got REBALANCE_IN_PROGRESS
+
+  // In memory only.
+  std::optional<int64_t> unreported_since_ms;  // monotonic; set until a heartbeat lists `current.assigned`
+  bool must_rejoin = false;                    // a classic member got REBALANCE_IN_PROGRESS
 
   /// Whether the member speaks the classic protocol.
   bool is_classic() const { return metadata.classic_member_metadata.has_value(); }

@@ -93,10 +93,9 @@ wire::ConsumerGroupHeartbeatResponse advance_consumer(ConsumerChange change, con
   response.member_epoch = member.epoch;
   response.heartbeat_interval_ms =
       group.heartbeat_interval_ms(group.members.size(), !member.has_reached(change.epoch()));
-  // The assignment is sent when it changes, and when the member may have missed a response.
+  // A response may be lost, so the assignment is repeated until the member reports it.
   const PartitionSet& assigned = member.current.assigned;
-  if (is_full_request(request) || request.member_epoch != old->second.epoch ||
-      assigned != old->second.current.assigned || (owned && *owned != assigned)) {
+  if (is_full_request(request) || assigned != old->second.current.assigned || member.unreported_since_ms) {
     response.assignment = wire::ConsumerGroupHeartbeatResponse::Assignment();
     list_partitions(assigned, response.assignment->topic_partitions);
   }
@@ -135,7 +134,14 @@ ConsumerProtocol::Answer ConsumerProtocol::heartbeat(const Request& request, con
   const auto is_held = [&](const TopicIdPartition& each) {
     return member->current.held_since(each).has_value();
   };
-  TRY(member->check_epoch(request.member_epoch, owned && std::all_of(owned->begin(), owned->end(), is_held)));
+  const Status epoch =
+      member->check_epoch(request.member_epoch, !owned || std::all_of(owned->begin(), owned->end(), is_held));
+  if (!epoch.ok()) {
+    shard_.trace.info("group {}: member {} is fenced. {}", group->id, request.member_id,
+                      epoch.error().message);
+    return epoch.error();
+  }
+  if (owned == member->current.assigned) member->unreported_since_ms.reset();
   touch(*group, *member, now);
   return advance_consumer({shard_, *group, now, out}, *group, request.member_id, request.member_id, request,
                           client, owned);
@@ -159,7 +165,10 @@ ConsumerProtocol::Answer ConsumerProtocol::join(const Request& request, const Cl
                  "The member with this instance id has not left the group.");
 
   if (stored != nullptr) {
-    if (old != group.members.end()) touch(group, old->second, now);
+    if (old != group.members.end()) {
+      if (!old->second.current.assigned.empty()) old->second.unreported_since_ms = now.mono_ms;
+      touch(group, old->second, now);
+    }
   } else if (created.members.empty()) {
     TRY(shard_.claim(request.group_id, kType, out));
   } else {

@@ -34,14 +34,16 @@ ConsumerCurrentValue encode_current(const ConsumerMember& member) {
   return value;
 }
 
-void decode_current(const ConsumerCurrentValue& value, ConsumerMember& member) {
+void decode_current(const ConsumerCurrentValue& value, Now now, ConsumerMember& member) {
   member.epoch = value.member_epoch;
   member.previous_epoch = value.previous_member_epoch;
   CurrentAssignment& current = member.current;
+  const PartitionSet before = std::move(current.assigned);
   current = {static_cast<Reconciliation>(value.state),
              partition_set(value.assigned_partitions),
              partition_set(value.partitions_pending_revocation),
              {}};
+  if (current.assigned != before || !current.revoking.empty()) member.unreported_since_ms = now.mono_ms;
   for (const auto* topics : {&value.assigned_partitions, &value.partitions_pending_revocation}) {
     for (const auto& topic : *topics) {
       // Kafka stores these epochs since 4.3.
@@ -132,7 +134,7 @@ Status ConsumerProtocol::apply(int16_t record_type, ByteView key, std::optional<
                            const ConsumerCurrentValue* stored) {
     if (stored == nullptr && !group.members.contains(of.member_id)) return;
     ConsumerMember member = group.take(of.member_id);
-    decode_current(stored == nullptr ? ConsumerCurrentValue() : *stored, member);
+    decode_current(stored == nullptr ? ConsumerCurrentValue() : *stored, now, member);
     member.rebalance_deadline_ms = kNoDeadline;  // each revocation has the full timeout
     touch(group, group.put(of.member_id, std::move(member)), now);
   };

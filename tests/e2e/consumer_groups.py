@@ -182,9 +182,14 @@ def churn(checks, cluster):
         group.remove(*dice.sample(group.members, size // 4))
         while len(group.members) < size:
             group.add()
-        time.sleep(dice.uniform(0, 2))
+        time.sleep(dice.uniform(0, 0.5))
+        # While a follower is paused, the coordinator writes records but holds back its responses, which are then lost.
         node = coordinator_of(cluster, group.name)
+        follower = dice.choice([other for other in cluster.nodes.values() if other is not node])
+        follower.pause()
+        time.sleep(0.5)
         node.kill()
+        follower.resume()
         before = group.commit_count
         checks.that("churn: commits continue", eventually(lambda: group.commit_count > before + 2 * size, 60))
         node.start()

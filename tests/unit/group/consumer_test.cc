@@ -71,6 +71,42 @@ TEST_CASE_METHOD(ConsumerRig, "consumer: a partition moves only after its revoca
   }
 }
 
+TEST_CASE_METHOD(ConsumerRig, "consumer: a heartbeat without fields may be repeated after a lost response") {
+  TestConsumer a{"a"};
+  converge({&a});
+  wire::ConsumerGroupHeartbeatRequest brief;
+  brief.group_id = "g";
+  brief.member_id = "a";
+  brief.member_epoch = a.epoch;
+  SECTION("with a new epoch") {
+    add_topic("t", 7);
+  }
+  SECTION("with the same epoch") {
+    CHECK(beat_with_epoch({"b"}, 0) == 0);
+  }
+  const auto lost = ask(brief);
+  CHECK(lost.assignment);
+  CHECK((ask(brief) == lost));
+  reload();
+  CHECK((ask(brief) == lost));
+}
+
+TEST_CASE_METHOD(ConsumerRig, "consumer: an outdated report does not release new partitions") {
+  TestConsumer a{"a"}, b{"b"};
+  REQUIRE((beat(a) == 0 && beat(b) == 0));
+  if (GENERATE(false, true)) reload();
+  const TestConsumer starting{"a"};  // has received its partitions, but reports none yet
+  CHECK((beat_with_epoch(starting, 2) == 0 && beat(b) == 0 && b.owned.empty()));
+  SECTION("they are reported") {
+    converge({&a});
+  }
+  SECTION("they are never reported") {
+    advance(10'000);
+    CHECK(beat_with_epoch(starting, 2) == 0);
+  }
+  CHECK((beat(b) == 0 && b.owned.size() == 3));
+}
+
 TEST_CASE_METHOD(ConsumerRig, "consumer: the group configuration and the heartbeat interval") {
   const HeartbeatGroup plain;
   CHECK(plain.heartbeat_interval_ms(100, false) == 1'000);
