@@ -21,6 +21,7 @@ struct StreamsMember : HeartbeatMember {
   wire::StreamsGroupMemberMetadataValue metadata;
   Tasks target;
   CurrentTasks current;
+  std::optional<int64_t> unreported_since_ms;  // monotonic; set until a heartbeat lists the assigned tasks
 };
 
 /// What a target assignment depends on, apart from the members. A change increases the group epoch.

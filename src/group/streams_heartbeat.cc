@@ -14,6 +14,7 @@ using StreamsMetadata = wire::StreamsGroupMemberMetadataValue;
 constexpr size_t kStreamsMembersMax = 10'000;
 constexpr size_t kStreamsMetadataBytesMax = 16 * 1024;
 constexpr int64_t kTopicCreationIntervalMs = 1'000;
+constexpr int64_t kTaskStartMsMax = 10'000;
 // Kafka's defaults. Members need them for warm-up tasks, which are never assigned here.
 constexpr int32_t kAcceptableRecoveryLag = 10'000;
 constexpr int32_t kTaskOffsetIntervalMs = 60'000;
@@ -172,6 +173,12 @@ bool includes_tasks(const Tasks& all, const Tasks& some) {
          std::includes(all.standby.begin(), all.standby.end(), some.standby.begin(), some.standby.end());
 }
 
+// A member that is still starting new tasks reports its previous ones, which would look like a confirmed revocation. So for a limited time nothing is taken from it.
+bool is_starting_lost_tasks(const StreamsMember& member, const Tasks& target, Now now) {
+  return member.unreported_since_ms && now.mono_ms < *member.unreported_since_ms + kTaskStartMsMax &&
+         !includes_tasks(target, member.current.assigned);
+}
+
 // The three steps that the head of this file names. The group's plan must be up to date.
 StreamsHeartbeatReply advance_streams_member(StreamsGroup& group, const StreamsRequest& request,
                                              const std::optional<Tasks>& owned, bool member_changed, Now now,
@@ -197,10 +204,12 @@ StreamsHeartbeatReply advance_streams_member(StreamsGroup& group, const StreamsR
   }
 
   std::optional<CurrentTasks> step;
-  if (member.epoch != target_epoch || member.current.state != CurrentTasks::State::stable)
+  const bool behind = member.epoch != target_epoch || member.current.state != CurrentTasks::State::stable;
+  if (behind && !is_starting_lost_tasks(member, *target, now))
     step = group.reconcile(member, *target, target_epoch, owned);
   const CurrentTasks& current = step ? *step : member.current;
-  const int32_t epoch = current.state == CurrentTasks::State::unrevoked ? member.epoch : target_epoch;
+  const int32_t epoch =
+      !step || current.state == CurrentTasks::State::unrevoked ? member.epoch : target_epoch;
   const bool changed = step && *step != member.current;
   if (changed || epoch != member.epoch)
     write_current(out, {group.id, request.member_id}, member, epoch, current);
@@ -297,6 +306,7 @@ Result<StreamsHeartbeatReply> StreamsProtocol::heartbeat(const StreamsRequest& r
   const bool member_changed = metadata != member.metadata;
   if (member_changed)
     write_record(out, wire::StreamsGroupMemberMetadataKey{group->id, request.member_id}, metadata);
+  if (owned == member.current.assigned) member.unreported_since_ms.reset();
   touch(*group, member, now);
   plan_of(*group);
   return advance_streams_member(*group, request, owned, member_changed, now, out);

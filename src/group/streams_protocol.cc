@@ -93,7 +93,7 @@ bool StreamsProtocol::is_subscribed(const std::string& group_id, const std::stri
   return !group.members.empty() && group.subtopology_of.contains(topic);
 }
 
-// A member may be starting a task while it reports that it does not run it, and so lose the task without a revocation. It must not commit a transaction for that task. Therefore even the current epoch counts as stale here, so that owned_since() checks each partition.
+// A member that is very slow to start a task can lose it without a revocation. It must not commit a transaction for that task. Therefore even the current epoch counts as stale here, so that owned_since() checks each partition.
 ErrorCode StreamsProtocol::check_commit(const Committer& committer, Now now) {
   const ErrorCode code = HeartbeatProtocol::check_commit(committer, now);
   const bool by_partition =

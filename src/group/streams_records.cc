@@ -158,7 +158,9 @@ Status StreamsProtocol::apply(int16_t record_type, ByteView key, std::optional<B
             member.epoch = v->member_epoch;
             member.previous_epoch = v->previous_member_epoch;
             member.rebalance_deadline_ms = kNoDeadline;  // each revocation gets the full timeout
-            group.set_current(k.member_id, read_current_tasks(*v));
+            CurrentTasks current = read_current_tasks(*v);
+            if (current.assigned != member.current.assigned) member.unreported_since_ms = now.mono_ms;
+            group.set_current(k.member_id, std::move(current));
             touch(group, member, now);
           });
     default:

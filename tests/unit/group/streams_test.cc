@@ -316,6 +316,23 @@ TEST_CASE("a stream thread that does not give up its tasks is removed", "[stream
   CHECK(app.threads.at("b").running.active.size() == 8);
 }
 
+TEST_CASE("tasks that a stream thread is still starting do not count as given up", "[streams]") {
+  App app;
+  app.beat("a");
+  app.advance(3'000);
+  app.beat("a");
+  app.beat("b");
+  app.advance(1'000);
+  app.reload();
+  Beat early = app.request_of("a");
+  early.active_tasks.value().clear();
+  CHECK(app.ask(early) == ErrorCode::none);
+  app.beat("b");
+  CHECK(app.threads.at("b").running.empty());
+  app.run();
+  CHECK(app.threads.at("b").running.active.size() == 4);
+}
+
 TEST_CASE("all stream threads get the endpoints and a request to shut down", "[streams]") {
   App app;
   app.run({"a1", "a2", "b1"});
