@@ -74,11 +74,12 @@ std::string CoordinatedClients::open_transaction() const {
 
 std::string CoordinatedClients::undrained(int64_t since_us) const {
   const CoordinatedKnobs& k = world_.knobs.coordinated;
-  const int64_t silence_us = (k.share_lock_ms + 2'000) * 1'000;
   for (int32_t i = 0; k.share_group && i < world_.topics.at(SimShareConsumer::kTopic); ++i) {
     const auto at = share_activity_.find(i);
-    if (at == share_activity_.end() ||
-        at->second.fetched_us < std::max(since_us, at->second.delivered_us) + silence_us)
+    const ShareActivity seen = at == share_activity_.end() ? ShareActivity() : at->second;
+    // A leader that still waits for the share coordinator answers without records, too.
+    const int64_t silence_ms = k.share_lock_ms + (seen.works ? 2'000 : 20'000);
+    if (seen.fetched_us < std::max(since_us, seen.delivered_us) + silence_ms * 1'000)
       return fmt::format("the share group does not reach the end of {}-{}", SimShareConsumer::kTopic, i);
   }
   return {};

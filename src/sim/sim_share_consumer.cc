@@ -173,6 +173,7 @@ void SimShareConsumer::acknowledged(int32_t partition, ErrorCode code) {
   const int32_t epoch = exchange_epoch(partition);
   for (const auto& [of, operation] : exchange_.acknowledgements) {
     if (of != partition) continue;
+    if (code == ErrorCode::none && world_.healed) activity_[partition].works = true;
     for (check::Item& item : world_.recorder.items(operation)) item.epoch = epoch;
     world_.recorder.finish(operation, code == ErrorCode::none ? check::Outcome::ok : failure);
     world_.count("share acknowledgements: " + std::string(error_name(code)));

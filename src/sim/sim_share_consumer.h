@@ -15,6 +15,7 @@ namespace millrace::sim {
 struct ShareActivity {
   int64_t delivered_us = 0;  // the last response with records or an error
   int64_t fetched_us = 0;    // the last fetch that was answered
+  bool works = false;        // an acknowledgement has succeeded since the faults ended
 };
 
 class SimShareConsumer final : public ClientProcess {
