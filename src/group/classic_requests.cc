@@ -2,6 +2,7 @@
 #include "group/classic_protocol.h"
 #include "group/consumer_protocol.h"
 #include "group/shard.h"
+#include "group/share_protocol.h"
 
 namespace millrace::group {
 
@@ -23,6 +24,7 @@ template void GroupShard::handle_classic(Token, const HeartbeatRequest&, const C
 template void GroupShard::handle_classic(Token, const LeaveGroupRequest&, const ClientContext&, Now, Output&);
 
 void GroupShard::on_refused(const Output& refused, Now now, Output& out) {
+  protocol<ShareProtocol>().cancel_work(refused);
   for (const RecordOut& record : refused.records) {
     const Result<RecordKey> key = decode_key(record.key);
     if (const auto* group_key = std::get_if<GroupKey>(&*key))

@@ -27,13 +27,13 @@ Status check_share_heartbeat(const wire::ShareGroupHeartbeatRequest& request, co
 
 void ShareProtocol::handle(Token token, const wire::ShareGroupHeartbeatRequest& request,
                            const ClientContext& client, Now now, Output& out) {
-  out.only_records = true;
   ShareHeartbeatReply reply;
   if (const Status status = heartbeat(request, client, now, reply, out); !status) {
     set_error(reply.response, status.error());
   } else {
     reply.response.member_id = request.member_id;
   }
+  out.only_records = reply.work.partitions.empty();
   out.reply(token, std::move(reply));
 }
 

@@ -98,11 +98,13 @@ class ShareProtocol final : public HeartbeatProtocol<ShareGroup, GroupType::shar
               Output& out);
   template <class Request>
   void handle(Token token, const Request& request, const ClientContext&, Now now, Output& out) {
-    out.only_records = true;
     ShareStateReply reply;
     reply.status = serve(request, now, reply, out);
+    out.only_records = reply.work.partitions.empty();
     out.reply(token, std::move(reply));
   }
+  /// Ends the wait for the work in the replies of `refused`: they are not delivered, so nobody does that work.
+  void cancel_work(const Output& refused);
 
   Status apply(int16_t record_type, ByteView key, std::optional<ByteView> value, Now now) override;
   void on_loaded(Now now) override;

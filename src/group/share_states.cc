@@ -85,6 +85,19 @@ ShareWork ShareProtocol::pursue(ShareGroup& group, const ShareGroup::States& sta
   return work;
 }
 
+void ShareProtocol::cancel_work(const Output& refused) {
+  const auto cancel = [this](const auto* reply) {
+    ShareGroup* group = reply == nullptr ? nullptr : open(reply->work.group_id);
+    if (group != nullptr) group->work_deadline_ms = 0;
+  };
+  for (const Reply& each : refused.replies) {
+    if (const auto* boxed = std::get_if<BoxedResponse>(&each.response)) {
+      cancel(std::any_cast<ShareHeartbeatReply>(&boxed->message));
+      cancel(std::any_cast<ShareStateReply>(&boxed->message));
+    }
+  }
+}
+
 Status ShareProtocol::serve(const ShareWorkDone& request, Now, ShareStateReply&, Output& out) {
   const ShareWork& work = request.work;
   ShareGroup* group = open(work.group_id);

@@ -73,6 +73,25 @@ TEST_CASE("share group: new partitions are initialized until that has succeeded"
   CHECK(h.beat("a", 3).work.partitions.empty());
 }
 
+TEST_CASE("share group: a request whose records are refused does not delay the next one") {
+  ShareHost h;
+  h.finish(h.beat("a", 0).work);
+  h.beat("a", -1);
+  h.refuse_appends = true;
+  SECTION("join") {
+    wire::ShareGroupHeartbeatRequest join;
+    join.group_id = "g";
+    join.member_id = "a";
+    join.subscribed_topic_names = std::vector<std::string>{"t"};
+    h.send(join, {});
+  }
+  SECTION("removal") {
+    h.send(RemoveShareState{"g"}, {});
+  }
+  h.refuse_appends = false;
+  CHECK(h.beat("a", 0).work.partitions.size() == 4);
+}
+
 TEST_CASE("share group: nobody joins while state is reset or removed, also after a failover") {
   ShareHost h;
   h.finish(h.beat("a", 0).work);
