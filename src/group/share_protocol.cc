@@ -167,13 +167,14 @@ ShareProtocol::Target ShareProtocol::update_target(ShareGroup& group, const std:
 
 void ShareProtocol::remove_members(const ShareGroup& group, const std::vector<std::string>& member_ids, Now,
                                    Output& out) {
+  // The epoch comes first, because the records may need several batches and the last one may be lost.
+  write_record(out, wire::ShareGroupMetadataKey{group.id},
+               wire::ShareGroupMetadataValue{group.epoch + 1, group.metadata_hash});
   for (const std::string& id : member_ids) {
     write_tombstone(out, wire::ShareGroupCurrentMemberAssignmentKey{group.id, id});
     write_tombstone(out, wire::ShareGroupTargetAssignmentMemberKey{group.id, id});
     write_tombstone(out, wire::ShareGroupMemberMetadataKey{group.id, id});
   }
-  write_record(out, wire::ShareGroupMetadataKey{group.id},
-               wire::ShareGroupMetadataValue{group.epoch + 1, group.metadata_hash});
 }
 
 void ShareProtocol::remove(const std::string& group_id, Output& out) {

@@ -104,12 +104,13 @@ void write_current(Output& out, const CurrentTasksKey& key, const StreamsMember&
 
 void StreamsProtocol::remove_members(const StreamsGroup& group, const std::vector<std::string>& member_ids,
                                      Now, Output& out) {
+  // The epoch comes first, because the records may need several batches and the last one may be lost.
+  write_next_epoch(out, group, group.inputs);
   for (const std::string& member_id : member_ids) {
     write_tombstone(out, CurrentTasksKey{group.id, member_id});
     write_tombstone(out, TaskTargetKey{group.id, member_id});
     write_tombstone(out, StreamsMemberKey{group.id, member_id});
   }
-  write_next_epoch(out, group, group.inputs);
 }
 
 void StreamsProtocol::remove(const std::string& group_id, Output& out) {

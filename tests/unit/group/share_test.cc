@@ -58,6 +58,21 @@ TEST_CASE("share group: members get partitions at once, and those of an expired 
   CHECK(h.assigned(h.beat("a", 3)) == 4);
 }
 
+TEST_CASE("share group: partitions are assigned again if the end of a member's removal is lost") {
+  ShareHost h;
+  h.finish(h.beat("a", 0).work);
+  h.advance(1'000);
+  h.beat("b", 0);
+  CHECK(h.assigned(h.beat("a", 2)) == 2);
+  h.beat("b", -1);
+  h.log.pop_back();
+  h.reload();
+  h.advance(30'000);
+  h.beat("a", 3);
+  h.advance(16'000);
+  CHECK(h.assigned(h.beat("a", 0)) == 4);
+}
+
 TEST_CASE("share group: new partitions are initialized until that has succeeded") {
   ShareHost h;
   h.finish(h.beat("a", 0).work);
