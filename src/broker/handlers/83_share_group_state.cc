@@ -2,6 +2,9 @@
 // ReadShareGroupState (84) and DeleteShareGroupState (86), version 0; WriteShareGroupState (85) and
 // ReadShareGroupStateSummary (87), versions 0-1.
 //   1 number of complete records (KIP-1226). The coordinator counts them itself and ignores the writer's.
+//
+// Clients may only ask for summaries. Even a read changes the state: its leader epoch fences the real leader.
+#include "broker/broker_requests.h"
 #include "broker/gather.h"
 #include "broker/handlers/handlers.h"
 #include "broker/share_coordinators.h"
@@ -19,6 +22,7 @@ void serve_states(Call call, const Request& request, share::StateOperation opera
   for (const auto& t : request.topics) count += t.partitions.size();
   if (count * (request.group_id.size() + sizeof(share::StateRequest)) > kStateKeyBytesMax)
     return call.close_connection();
+  const bool permitted = operation == share::StateOperation::summarize || from_broker(call);
   const auto gather = std::make_shared<Gather<typename Request::Response>>(share(std::move(call)), count);
   gather->response.results.reserve(request.topics.size());
   for (const auto& t : request.topics) {
@@ -28,6 +32,10 @@ void serve_states(Call call, const Request& request, share::StateOperation opera
     for (const auto& p : t.partitions) {
       auto* const result = &topic.partitions.emplace_back();
       result->partition = p.partition;
+      if (!permitted) {
+        share::to_wire(share::StateReply{ErrorCode::cluster_authorization_failed}, *result);
+        continue;
+      }
       share::StateRequest one{operation, {request.group_id, {t.topic_id, p.partition}}};
       share::from_wire(p, one);
       ask_local_share_coordinator(gather->call()->loop_state(), std::move(one),
@@ -37,7 +45,7 @@ void serve_states(Call call, const Request& request, share::StateOperation opera
                                   });
     }
   }
-  if (count == 0) gather->finish();
+  if (count == 0 || !permitted) gather->finish();
 }
 
 }  // namespace
