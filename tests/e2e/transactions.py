@@ -217,6 +217,7 @@ def offsets(c):
     p = Producer(c, "offsets")
     checks.equal("TxnOffsetCommit without AddOffsetsToTxn", [p.commit_offset(1, v) for v in (3, 4)], [48, 120])
     checks.equal("with it", (p.add_offsets(), p.commit_offset(1, 3), p.end(version=3)), (0, 0, 0))
+    p = Producer(c, "offsets")  # a change to version 2 needs a new epoch
     checks.equal("version 5 needs none", p.commit_offset(2), 0)
     checks.equal("pending offsets", [c.group_offset("offsets", "offsets", s) for s in (True, False)], [(88, -1), (0, 1)])
     r = c.request(11, 0, text("offsets") + i32(30000) + text("") + text("any") + array([text("p") + i32(0)]))  # JoinGroup
