@@ -300,10 +300,16 @@ def main():
     try:
         cluster.start()
         checks.that("the cluster starts", cluster.ready())
-        for part in (topic_ids, migration, churn, joining, large_group):
+
+        def run(part):
             if not chosen or part.__name__ in chosen:
                 with checks.group(part.__name__):
                     part(checks, cluster)
+        run(topic_ids)
+        run(churn)
+        # The long form measures times, so its parts run one after the other.
+        with concurrent.futures.ThreadPoolExecutor(1 if LONG else 3) as pool:
+            list(pool.map(run, (migration, joining, large_group)))
     finally:
         cluster.stop()
     if checks.failed:
