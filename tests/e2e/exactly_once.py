@@ -31,6 +31,7 @@ SETTINGS = ["transaction.state.log.num.partitions=4", f"group.consumer.session.t
 # The only errors that may end a copier.
 EXPECTED_ERRORS = "|".join([
     "CommitFailedException|UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION|REBALANCE_IN_PROGRESS",  # the group went on without it
+    "without a valid current position",  # an internal error of Java's KIP-848 consumer, rare after leader changes
     "unable to dial",  # franz-go does not retry every refused connection
     "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
     "send_offsets_to_transaction hangs",  # see copier_confluent.py

@@ -446,7 +446,8 @@ for function in (create_topic, record_fields, null_value, consume_start, consume
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
 report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing, describe_transaction,
-                                                 exactly_once)])
+                    + [("static_member", static_member)])
+# The checks share one admin client, which fails with more than five requests in flight.
+report.run_together([(f.__name__, f) for f in (transactions, transaction_fencing, describe_transaction, exactly_once)])
 report.not_offered("kafka-python has only the classic group protocol", "consumer_protocol", "share_consumer")
 admin.close()
