@@ -377,6 +377,7 @@ TEST_CASE("no task runs twice under churn, lost responses, refused appends and f
         const auto before = app.describe();
         app.reload();
         CHECK(app.describe() == before);
+        for (auto& [name, thread] : app.threads) thread.report = true;  // their connections broke
       } else {
         app.beat(id);
       }
