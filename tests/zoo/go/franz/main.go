@@ -370,8 +370,11 @@ func staticMember() (string, error) {
 		}
 		return ids
 	}
-	a, b := start("a"), start("b")
+	// The first member leads the group. A restarted leader would start a rebalance if it prefers another assignment.
+	a := start("a")
 	defer a.Close()
+	zoo.Require(zoo.WaitUntil("all partitions for the first member", 20*time.Second, func() bool { return seen.Held("a") == 4 }))
+	b := start("b")
 	if err := zoo.WaitUntil("two partitions each", 20*time.Second, func() bool { return seen.Held("a") == 2 && seen.Held("b") == 2 }); err != nil {
 		b.Close()
 		return "", err
