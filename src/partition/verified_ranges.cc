@@ -54,11 +54,6 @@ void VerifiedRanges::forget(Offset log_end) {
   reset(std::max(own_from_, log_end));
 }
 
-void VerifiedRanges::truncate(Offset end) {
-  verified_.forget_from(end);
-  own_from_ = std::min(own_from_, end);
-}
-
 void VerifiedRanges::reset(Offset log_end) {
   verified_ = {};
   own_from_ = log_end;
