@@ -87,7 +87,8 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
     return refuse(tag, records.view,
                   by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition);
   }
-  if (is_internal_topic(known->name) && call_.client_id() != "__admin_client")
+  if (is_internal_topic(known->name) &&
+      (known->name != kOffsetsTopic || call_.client_id() != "__admin_client"))
     return refuse(tag, records.view, ErrorCode::invalid_topic_exception,
                   "internal topics are not for producers");
   const PartitionRef* partition = call_.view().partition(known->id, index);

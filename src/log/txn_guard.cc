@@ -77,7 +77,11 @@ const TxnGuard::Entry* TxnGuard::find(ProducerId producer) const {
 
 TxnGuard::Entry& TxnGuard::entry_of(ProducerId producer) {
   if (!entries_) entries_ = std::make_unique<std::map<ProducerId, Entry>>();
-  if (entries_->size() >= kProducersMax && !entries_->contains(producer)) entries_->clear();
+  if (entries_->size() >= kProducersMax && !entries_->contains(producer)) {
+    // A verification is simply repeated, so the entries that protect from delayed markers are dropped last.
+    std::erase_if(*entries_, [](const auto& entry) { return entry.second.marker_sent_ms < 0; });
+    while (entries_->size() > kProducersMax / 2) entries_->erase(entries_->begin());
+  }
   return (*entries_)[producer];
 }
 

@@ -79,7 +79,7 @@ class Image {
     return configs_;
   }
 
-  /// 0: not enabled.
+  /// The level that a record has set; 0 if none has. control::feature_level() also knows the defaults.
   int16_t feature_level(std::string_view name) const;
   const PersistentMap<std::string, int16_t>& features() const { return features_; }
 

@@ -27,7 +27,9 @@ ErrorCode Coordinator::check(const Request& request, bool known) const {
   if (const Init* init = std::get_if<Init>(&request.what)) {
     if (init->timeout_ms <= 0 || init->timeout_ms > settings_.timeout_ms_max)
       return ErrorCode::invalid_transaction_timeout;
-    return known || entries_.size() < settings_.ids_max ? ErrorCode::none : ErrorCode::policy_violation;
+    const bool fits =
+        entries_.size() < settings_.ids_max && id_bytes_ + request.id.size() <= settings_.id_bytes_max;
+    return known || fits ? ErrorCode::none : ErrorCode::policy_violation;
   }
   if (known) return ErrorCode::none;
   return std::holds_alternative<Describe>(request.what) ? ErrorCode::transactional_id_not_found
@@ -107,10 +109,12 @@ void Coordinator::apply(ByteView key, std::optional<ByteView> value, Now now) {
   Result<Transaction> next = value ? decode_value(*value) : Transaction();
   if (!id.ok() || !next.ok())
     return trace_.error("skipped a record: {}", id.ok() ? next.error().message : id.error().message);
-  const auto it = entries_.try_emplace(std::move(*id)).first;
+  const auto [it, added] = entries_.try_emplace(std::move(*id));
+  if (added) id_bytes_ += it->first.size();
   Entry& entry = it->second;
   if (!value) {
     timers_.erase({entry.timer_ms, it->first});
+    id_bytes_ -= it->first.size();
     entries_.erase(it);
     return;
   }

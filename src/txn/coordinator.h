@@ -16,7 +16,8 @@ namespace millrace::txn {
 struct Settings {
   int64_t timeout_ms_max = 900'000;        // transaction.max.timeout.ms
   int64_t id_expiration_ms = 604'800'000;  // transactional.id.expiration.ms
-  size_t ids_max = 1'000'000;
+  size_t ids_max = 100'000;                // of one coordinator; further ids get policy_violation
+  size_t id_bytes_max = 16u << 20;         // their total length
   /// False if the partition was deleted, and so needs no marker. The metadata behind it must not be older
   /// than the metadata against which partitions were added. Null: all partitions exist.
   std::function<bool(const TopicPartition&)> exists{};
@@ -79,6 +80,7 @@ class Coordinator {
   const Trace trace_;
   Settings settings_;
   Entries entries_;
+  size_t id_bytes_ = 0;                                    // total length of the keys of entries_
   std::set<std::pair<int64_t, std::string_view>> timers_;  // the views refer to the keys of entries_
 };
 

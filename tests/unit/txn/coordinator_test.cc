@@ -194,7 +194,7 @@ TEST_CASE_METHOD(OneId, "markers are sent again until they are written or their 
 }
 
 TEST_CASE_METHOD(OneId, "wrong requests change nothing") {
-  settings.ids_max = 1;
+  (GENERATE(true, false) ? settings.ids_max : settings.id_bytes_max) = 1;
   load();
   CHECK(ask(Init{900'001}).error == invalid_transaction_timeout);
   CHECK(ask(Init{0}).error == invalid_transaction_timeout);
