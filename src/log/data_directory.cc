@@ -224,6 +224,8 @@ Result<DirectoryListing> DataDirectory::list(const Manifest* known) {
     Result<std::optional<PartitionMetadata>> metadata = read_partition_metadata(disk_, path);
     if (metadata && *metadata) {
       partition.topic_id = (*metadata)->topic_id;
+    } else if (metadata.code() == ErrorCode::io_error) {
+      return metadata.error();  // without its topic id, the partition could be taken for a deleted one
     } else if (!metadata) {
       trace_.warn("{}: {}", path, metadata.error().message);
       partition.metadata_torn = metadata.code() == ErrorCode::parse_error;
