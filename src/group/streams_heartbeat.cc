@@ -291,8 +291,9 @@ Result<StreamsHeartbeatReply> StreamsProtocol::heartbeat(const StreamsRequest& r
   if (found == group->members.end())
     return Error(ErrorCode::unknown_member_id, "The group has no such member.");
   StreamsMember& member = found->second;
-  if (request.shutdown_application && !group->shutdown_by) group->shutdown_by = request.member_id;
+  const bool shuts_down = request.shutdown_application && !group->shutdown_by;
   if (request.member_epoch == kLeaveEpoch) {
+    if (shuts_down) group->shutdown_by = request.member_id;
     remove_members(*group, {request.member_id}, now, out);
     StreamsHeartbeatReply reply;
     reply.response.member_epoch = kLeaveEpoch;
@@ -302,6 +303,7 @@ Result<StreamsHeartbeatReply> StreamsProtocol::heartbeat(const StreamsRequest& r
   std::optional<Tasks> owned;
   if (request.active_tasks) owned = Tasks{task_set(*request.active_tasks), task_set(*request.standby_tasks)};
   TRY(member.check_epoch(request.member_epoch, owned && includes_tasks(member.current.assigned, *owned)));
+  if (shuts_down) group->shutdown_by = request.member_id;
   TRY_ASSIGN(const StreamsMetadata metadata, updated_metadata(member.metadata, request, client));
   const bool member_changed = metadata != member.metadata;
   if (member_changed)
