@@ -79,7 +79,7 @@ void PartitionLog::set_closed(const log::RestingLog& rest) {
 }
 
 void PartitionLog::note_cut(Offset end) {
-  verified_.reset(end);  // restoring the producer state has read earlier batches from the disk
+  verified_.truncate(end);
   ++cuts_;
 }
 

@@ -54,6 +54,10 @@ void VerifiedRanges::forget(Offset log_end) {
   reset(std::max(own_from_, log_end));
 }
 
+void VerifiedRanges::truncate(Offset end) {
+  reset(end);  // restoring the producer state has read earlier batches from the disk
+}
+
 void VerifiedRanges::reset(Offset log_end) {
   verified_ = {};
   own_from_ = log_end;

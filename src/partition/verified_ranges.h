@@ -26,7 +26,9 @@ class VerifiedRanges {
 
   /// Marks all records below `log_end` as unverified, including those that this process wrote.
   void forget(Offset log_end);
-  /// Call it when the log was truncated or its files were replaced. The log now ends at `log_end`.
+  /// Reports that the records from `end` on were removed.
+  void truncate(Offset end);
+  /// Call it when the log's files were replaced. The new log ends at `log_end`.
   void reset(Offset log_end);
   /// Call these two before and after a read from the disk that verifies nothing. add() has no effect
   /// meanwhile.
