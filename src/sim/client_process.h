@@ -38,6 +38,21 @@ struct NodeLosses {
   std::set<int32_t> voteless;   // nodes that ever lost their metadata log, and with it their votes
 };
 
+/// The compacted topics, and which records they must have.
+struct CompactedTopics {
+  std::set<std::string> names;
+  struct LastRecord {
+    int64_t offset = -1;
+    bool tombstone = false;
+  };
+  /// For compacted partitions: the last acknowledged record of each key.
+  std::map<std::pair<std::string, int32_t>, std::map<int32_t, LastRecord>> last_records;
+  /// Compacted partitions with a replica that was behind for longer than half of delete.retention.ms. A
+  /// tombstone may have been removed before that replica fetched it: then the replica keeps the deleted
+  /// value.
+  std::set<std::pair<std::string, int32_t>> stale;
+};
+
 struct World {
   World(uint64_t seed_, Knobs knobs_)
       : seed(seed_),
@@ -55,21 +70,11 @@ struct World {
   /// The existing topics whose records the simulation checks.
   std::map<std::string, int32_t> topics;  // partition count, as far as the administrator knows
   std::set<std::string> doomed;           // topics whose deletion was requested
-  std::set<std::string> compacted;        // those of `topics` that are compacted
   std::map<std::string, Uuid> topic_ids;  // of `topics`
   RareCounts met{};
   // -- the run's own record of the cluster; no node has this information
   KnownOffsets offsets;
-  struct LastRecord {
-    int64_t offset = -1;
-    bool tombstone = false;
-  };
-  /// For compacted partitions: the last acknowledged record of each key.
-  std::map<std::pair<std::string, int32_t>, std::map<int32_t, LastRecord>> last_records;
-  /// Compacted partitions with a replica that was behind for longer than half of delete.retention.ms. A
-  /// tombstone may have been removed before that replica fetched it: then the replica keeps the deleted
-  /// value.
-  std::set<std::pair<std::string, int32_t>> stale;
+  CompactedTopics compacted;
   NodeLosses losses;
   int64_t votes_in_doubt_until_us = 0;  // a requested change of voters may take effect until this time
   int32_t draining = -1;                // the node that is being drained

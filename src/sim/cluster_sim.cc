@@ -538,7 +538,7 @@ class ClusterRun {
     if (const std::string lost = admin_->lost_setting(*newest_image(nodes_)); !lost.empty())
       return world_.fail("metadata: " + lost);
     for (const auto& [place, end] : ends_) {
-      if (world_.compacted.contains(place.first)) continue;  // each replica is compacted separately
+      if (world_.compacted.names.contains(place.first)) continue;  // each replica is compacted separately
       std::string first_holder;
       std::optional<Bytes> first;
       int64_t begin = 0;
@@ -604,9 +604,9 @@ class ClusterRun {
 
   void note_compacted() {
     const Knobs& k = world_.knobs;
-    for (const std::string& topic : world_.compacted) {
+    for (const std::string& topic : world_.compacted.names) {
       for (int32_t i = 0; i < world_.topics[topic]; ++i) {
-        const bool judged = k.clocks_agree() && !world_.stale.contains({topic, i});
+        const bool judged = k.clocks_agree() && !world_.compacted.stale.contains({topic, i});
         world_.count(judged ? "compacted partitions"
                             : "compacted partitions whose tombstones are not judged");
         // Brokers count in whole milliseconds.

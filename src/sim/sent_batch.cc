@@ -38,7 +38,7 @@ void invoke_send(World& world, Dice& dice, const std::string& producer, int64_t 
                  const record::BatchOptions& options, SentBatch& batch) {
   record::BatchBuilder builder(options);
   const uint32_t place = world.recorder.partition(batch.topic, batch.partition);
-  const bool keyed = world.compacted.contains(batch.topic);
+  const bool keyed = world.compacted.names.contains(batch.topic);
   std::vector<check::Item> items;
   const int64_t count = dice.skewed(1, world.knobs.workload.records_max);
   for (int64_t i = 0; i < count; ++i) {
@@ -88,7 +88,8 @@ void finish_send(World& world, const SentBatch& batch, check::Outcome outcome, i
   }
   for (const check::Item& item : items) {
     if (item.key < 0 || item.offset < 0) continue;
-    World::LastRecord& last = world.last_records[{batch.topic, batch.partition}][item.key];
+    CompactedTopics::LastRecord& last =
+        world.compacted.last_records[{batch.topic, batch.partition}][item.key];
     if (item.offset > last.offset) last = {item.offset, item.tombstone};
   }
   world.recorder.finish(batch.operation, outcome);

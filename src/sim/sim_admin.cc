@@ -90,7 +90,7 @@ void SimAdmin::create_next() {
   }
   create(topic, world_.knobs.partitions, settings, [this, topic, compacted](ErrorCode code) {
     if (code == ErrorCode::none || code == ErrorCode::topic_already_exists) {
-      if (compacted) world_.compacted.insert(topic);
+      if (compacted) world_.compacted.names.insert(topic);
       world_.topics[topic] = world_.knobs.partitions;
       ++created_;
     }
@@ -276,7 +276,7 @@ void SimAdmin::delete_records() {
   int32_t partition = 0;
   if (!world_.knobs.workload.deletes_records || !pick_partition(world_, dice_, topic, partition))
     return next();
-  if (world_.compacted.contains(topic)) return next();  // compacted topics refuse it
+  if (world_.compacted.names.contains(topic)) return next();  // compacted topics refuse it
   int64_t& deleted = world_.offsets.deleted_to[{topic, partition}];
   const int64_t read = world_.offsets.read_to[{topic, partition}];
   if (read <= deleted) return next();

@@ -119,7 +119,7 @@ void SimPipeline::settle(Batch& batch, ErrorCode answer) {
 void SimPipeline::all_answered() {
   const std::string place = fmt::format("{}-{}", batches_.front()->topic, batches_.front()->partition);
   // Compaction, DeleteRecords and damage remove batches, so that a broker cannot recognise them any more.
-  const bool all_kept = !world_.compacted.contains(batches_.front()->topic) &&
+  const bool all_kept = !world_.compacted.names.contains(batches_.front()->topic) &&
                         !world_.knobs.workload.deletes_records && !world_.knobs.faults.rot;
   // As if the answers had been lost: all batches are sent again seconds later, perhaps to a broker that has
   // begun a new segment and restarted since.

@@ -291,9 +291,9 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
 
 void SimReader::note_gap(const Place& place, int64_t from, int64_t to) {
   // Transactions leave gaps, too.
-  if (!world_.compacted.contains(place.first) || world_.knobs.coordinated.transactions) return;
+  if (!world_.compacted.names.contains(place.first) || world_.knobs.coordinated.transactions) return;
   world_.meet(rare("read-past-compacted"));
-  for (const auto& [key, last] : world_.last_records[place]) {
+  for (const auto& [key, last] : world_.compacted.last_records[place]) {
     if (last.tombstone && last.offset >= from && last.offset < to) world_.meet(rare("tombstone-removed"));
   }
 }

@@ -237,7 +237,7 @@ void StateWatch::look_at_partitions(SimNode& node) {
         int64_t& start = world_.offsets.starts[{partition->name().topic, static_cast<int32_t>(i)}];
         start = std::max(start, usage.offsets.log_start.v);
       }
-      if (world_.compacted.contains(partition->name().topic)) note_stale(place, usage.offsets);
+      if (world_.compacted.names.contains(partition->name().topic)) note_stale(place, usage.offsets);
       if (usage.role == partition::Partition::Role::follower) following_.insert(place);
       if (usage.role != partition::Partition::Role::leader) continue;
       if (usage.under_min_isr && usage.offsets.high_watermark < usage.offsets.log_end) held.insert(place);
@@ -271,7 +271,7 @@ void StateWatch::note_stale(const Place& place, const partition::Offsets& offset
   const int64_t mark = offsets.high_watermark.v;
   if (committed.empty() || mark > committed.back().second) committed.emplace_back(now_us, mark);
   if (committed.front().first <= since_us && offsets.log_end.v < committed.front().second)
-    world_.stale.insert(partition);
+    world_.compacted.stale.insert(partition);
 }
 
 }  // namespace millrace::sim

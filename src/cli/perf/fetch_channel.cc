@@ -29,14 +29,14 @@ FetchChannel::FetchChannel(int socket, Options options, Tally& tally)
     place_[number] = i;
     if (end < 0 || p.offset < end) ++reading_;
   }
-  session_epoch_ = options_.session ? 0 : -1;
+  session_.epoch = options_.session ? 0 : -1;
   buffer_.resize(kBufferBytes);
 }
 
 void FetchChannel::ask() {
   ASSERT(!asked_);
   asked_positions_.clear();
-  const bool all = session_epoch_ <= 0;
+  const bool all = session_.epoch <= 0;
   for (Position& p : positions_) {
     // This partition was read to its end. With a session it would need an entry in forgotten_topics_data, so
     // it stays.
@@ -45,7 +45,7 @@ void FetchChannel::ask() {
     p.moved = false;
   }
   encode_fetch(request_, ++correlation_id_, options_.topic, options_.limits, options_.read_committed,
-               session_id_, session_epoch_, asked_positions_);
+               session_.id, session_.epoch, asked_positions_);
   sent_ = 0;
   asked_ = true;
   asked_ns_ = now_ns();
@@ -186,9 +186,9 @@ Result<bool> FetchChannel::read_head() {
   fruitful_ = false;
   if (code != 0) ++tally_.errors[error_from_wire(code)];
   if (options_.session) {
-    session_id_ = code == 0 ? session : 0;
+    session_.id = code == 0 ? session : 0;
     // Without a granted session every request names all partitions.
-    session_epoch_ = code == 0 && session != 0 ? (session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1) : 0;
+    session_.epoch = code == 0 && session != 0 ? (session_.epoch == INT32_MAX ? 1 : session_.epoch + 1) : 0;
   }
   state_ = topics_left_ > 0 ? State::topic : State::topic_end;
   return true;

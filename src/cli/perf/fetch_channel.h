@@ -49,6 +49,10 @@ class FetchChannel final : public Channel {
     int64_t end = -1;
     bool moved = false;  // the offset has changed since the last request
   };
+  struct FetchSession {
+    int32_t id = 0;
+    int32_t epoch = 0;
+  };
   struct Aborted {
     std::vector<std::pair<int64_t, int64_t>> ahead;  // first offset and producer id, descending
     std::vector<int64_t> open;  // producer ids of the transactions whose marker is still to come
@@ -82,8 +86,7 @@ class FetchChannel final : public Channel {
   size_t sent_ = 0;
   std::vector<FetchPosition> asked_positions_;
   int32_t correlation_id_ = 0;
-  int32_t session_id_ = 0;
-  int32_t session_epoch_ = 0;
+  FetchSession session_;
   bool asked_ = false;
   int64_t asked_ns_ = 0;
   bool stopped_ = false;
