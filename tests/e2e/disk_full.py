@@ -136,6 +136,9 @@ def run(checks, folder, name, megabytes, floor):
         write_again(checks, f"{name}, topic deleted", acked, began)
 
         # Filled from outside.
+        checks.that(f"{name}: the deleted topic's space is free",
+                    eventually(lambda: not any(broker.directory.glob("bulk-*")), 30, 0.1))
+        os.sync()  # the file system frees blocks when it commits its journal
         outside = image.path / "outside"
         full_at = fill(outside, 0 if hard else 1 << 20)
         refused(checks, f"{name}, from outside", acked, full_at, seconds=1.0 if not hard else 20.0, hard=hard)
