@@ -12,7 +12,7 @@ namespace millrace::broker {
 namespace {
 
 using Request = wire::IncrementalAlterConfigsRequest;
-using Response = wire::IncrementalAlterConfigsResponse;
+using LoggersResponse = wire::IncrementalAlterConfigsResponse;
 using Resource = Request::AlterConfigsResource;
 
 bool is_logger(const Resource& r) {
@@ -51,7 +51,7 @@ Status alter(const Call& call, const Resource& resource, bool validate_only) {
 }
 
 struct Split {
-  Response response;              // in the order of the request
+  LoggersResponse response;       // in the order of the request
   std::vector<size_t> elsewhere;  // positions in `response` of the resources that are not loggers
   Request rest;
 };
@@ -105,7 +105,7 @@ Status alter_loggers_first(Call&& call, MutableByteView body,
   ForwardSink sink([whole, parts](std::optional<Bytes> said) {
     if (!said) return whole->close_connection();
     wire::Reader answer{MutableByteView(*said)};
-    Response others;
+    LoggersResponse others;
     if (!decode(answer, whole->version(), others).ok() || others.responses.size() != parts->elsewhere.size())
       return whole->close_connection();
     for (size_t i = 0; i < parts->elsewhere.size(); ++i)
