@@ -44,8 +44,7 @@ def copy(bootstrap, source, output, name, protocol, size):
         print(flush=True)
         if not sys.stdin.readline():
             return
-        # If the group's coordinator has left the metadata, the call ignores its timeout and may never return
-        # (librdkafka issues 5456 and 5511).
+        # The call sometimes ignores its timeout.
         watchdog = threading.Timer(20, give_up, ["send_offsets_to_transaction hangs"])
         watchdog.start()
         producer.send_offsets_to_transaction([TopicPartition(source, *at) for at in offsets.items()], membership)
