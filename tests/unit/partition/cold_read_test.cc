@@ -41,6 +41,7 @@ struct ColdRig : Rig {
 
 TEST_CASE("a replica gets the batches that compaction has emptied, a consumer does not") {
   Rig r;
+  r.config.log.compact_policy = true;
   r.open();
   record::BatchOptions options;
   options.leader_epoch = LeaderEpoch(1);
