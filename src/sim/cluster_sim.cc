@@ -7,6 +7,7 @@
 
 #include "broker/internal_topics.h"
 #include "broker/metadata_ledger.h"
+#include "broker/partition_host.h"
 #include "check/timeline.h"
 #include "client/offsets.h"
 #include "ledger/raft_store.h"
@@ -415,6 +416,21 @@ class ClusterRun {
            admin_->idle();
   }
 
+  /// With min.insync.replicas=1 a replica with flipped bits can become the only member of the ISR. No other
+  /// replica may then be elected, so the partition has to wait for an operator.
+  bool only_copy_is_damaged() {
+    const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
+    if (world_.knobs.min_insync > 1 || !image) return false;
+    for (const auto& node : nodes_) {
+      if (!node->runs() || rotten_segments(node->disk()).empty()) continue;
+      for (const log::CommitKey& key : node->broker().host().damaged()) {
+        const meta::Partition* p = image->partition(key.topic_id, key.partition);
+        if (p != nullptr && p->isr.empty() && p->elr.empty()) return true;
+      }
+    }
+    return false;
+  }
+
   bool liveness() {
     admin_->rest();
     operator_->rest();
@@ -429,6 +445,10 @@ class ClusterRun {
       return ill.empty();
     });
     if (failed()) return false;
+    if (!whole && only_copy_is_damaged()) {
+      world_.count("run ended early: the only complete replica is damaged");
+      return false;
+    }
     if (!whole) {
       for (const auto& node : nodes_) world_.say(quorum_of(*node));
       world_.fail("liveness: " + ill);
