@@ -12,7 +12,7 @@ option(MILLRACE_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 add_subdirectory(proto)
 
 # The rooms, floor by floor: a room links only what scripts/layers.txt allows it to include.
-foreach(room base io wire raft link record log meta control group share txn replica partition ledger
+foreach(room base security io wire raft link record log meta control group share txn replica partition ledger
              broker net client check server sim cli)
   if(EXISTS ${PROJECT_SOURCE_DIR}/src/${room}/CMakeLists.txt)
     add_subdirectory(src/${room})

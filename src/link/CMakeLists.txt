@@ -1,1 +1,1 @@
-millrace_room(link DEPS base io wire)
+millrace_room(link DEPS base security io wire)

@@ -1,1 +1,1 @@
-millrace_room(meta DEPS base wire PRIVATE_LIBS millrace_proto)
+millrace_room(meta DEPS base security wire PRIVATE_LIBS millrace_proto)
