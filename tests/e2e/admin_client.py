@@ -46,8 +46,7 @@ def run(checks, admin, nodes):
         return dict(zip(words[1::2], words[2::2]))
 
     with checks.group("what there is"):
-        checks.equal("nodes", eventually(lambda: (lambda n: n if n == "1 alive; 2 alive; 3 alive; 4 alive" else None)(admin("nodes")), 10),
-                     "1 alive; 2 alive; 3 alive; 4 alive")
+        checks.becomes("nodes", lambda: admin("nodes"), "1 alive; 2 alive; 3 alive; 4 alive")
         found = admin("quorum")
         checks.that("the quorum", " voters 1,2,3 observers 4 nodes 1,2,3" in found, found)
         checks.that("finalized features", "metadata.version" in admin("features"), admin("features"))
@@ -69,7 +68,7 @@ def run(checks, admin, nodes):
     with checks.group("a reassignment"):
         checks.equal("begun", admin("reassign t 0 2,3,4"), "done")
         checks.that("done", eventually(lambda: described()["replicas"] == "2,3,4" and described()["isr"] in ("2,3,4",) or None, 20), described())
-        checks.equal("nothing is under way", admin("reassigning"), "")
+        checks.becomes("nothing is under way", lambda: admin("reassigning"), "")
         checks.equal("a broker that is not there", admin("reassign t 0 1,2,9"), "failed: InvalidReplicaAssignmentException")
         checks.equal("a partition that is not there", admin("reassign t 7 1,2,3"), "failed: UnknownTopicOrPartitionException")
         checks.equal("nothing to cancel", admin("cancel t 0"), "failed: NoReassignmentInProgressException")
@@ -80,24 +79,24 @@ def run(checks, admin, nodes):
         # Only an observer of the metadata log: it is no controller, which everything here goes to.
         nodes[4].process.send_signal(signal.SIGSTOP)
         checks.equal("begun", admin("reassign t 0 2,3,4"), "done")
-        checks.equal("under way", admin("reassigning"), "t-0 adding [4] removing [1]")
+        checks.becomes("under way", lambda: admin("reassigning"), "t-0 adding [4] removing [1]")
         checks.equal("cancelled", admin("cancel t 0"), "done")
-        checks.equal("nothing is under way", admin("reassigning"), "")
+        checks.becomes("nothing is under way", lambda: admin("reassigning"), "")
         nodes[4].process.send_signal(signal.SIGCONT)
         checks.that("the paused node is back", eventually(lambda: "4 alive" in admin("nodes"), 20), admin("nodes"))
-        checks.equal("as before", described()["replicas"], "2,3,1")
+        checks.becomes("as before", lambda: described()["replicas"], "2,3,1")
 
     with checks.group("a preferred election"):
         checks.that("the preferred one leads", eventually(lambda: described()["leader"] == "2", 5), described())
         checks.equal("not needed", admin("elect t 0 preferred"), "failed: ElectionNotNeededException")
         nodes[2].kill()
         checks.that("another leads", eventually(lambda: described()["leader"] in ("1", "3"), 10), described())
-        checks.that("the dead one is fenced", "2 fenced" in admin("nodes"), admin("nodes"))
+        checks.becomes("the dead one is fenced", lambda: admin("nodes"), "1 alive; 2 fenced; 3 alive; 4 alive")
         checks.equal("not available", admin("elect t 0 preferred"), "failed: PreferredLeaderNotAvailableException")
         nodes[2].start()
         checks.that("it is in sync again", eventually(lambda: "2" in described()["isr"].split(","), 20), described())
         checks.equal("elected", admin("elect t 0 preferred"), "done")
-        checks.equal("and leads", described()["leader"], "2")
+        checks.becomes("and leads", lambda: described()["leader"], "2")
 
     with checks.group("an unclean election"):
         # Two replicas: the one that is killed first misses what the other is told alone.
@@ -110,7 +109,7 @@ def run(checks, admin, nodes):
         checks.that("nobody leads", eventually(lambda: described("pair")["leader"] == "-", 10), described("pair"))
         checks.equal("a clean election finds nobody", admin("elect pair 0 preferred"), "failed: PreferredLeaderNotAvailableException")
         checks.equal("an unclean one takes what there is", admin("elect pair 0 unclean"), "done")
-        checks.equal("which leads", described("pair")["leader"], second)
+        checks.becomes("which leads", lambda: described("pair")["leader"], second)
         nodes[int(first)].start()
         checks.that("the other follows", eventually(lambda: len(described("pair")["isr"]) == 3, 20), described("pair"))
 
@@ -121,7 +120,7 @@ def run(checks, admin, nodes):
         nodes[4].stop()
         checks.that("fenced", eventually(lambda: "4 fenced" in admin("nodes"), 10), admin("nodes"))
         checks.equal("unregistered", admin("unregister 4"), "done")
-        checks.equal("forgotten", admin("nodes"), "1 alive; 2 alive; 3 alive")
+        checks.becomes("forgotten", lambda: admin("nodes"), "1 alive; 2 alive; 3 alive")
 
 
 def main():

@@ -68,7 +68,7 @@ def load(cluster):
 
 def is_even(cluster):
     loads = load(cluster)
-    return all(max(l[i] for l in loads.values()) - min(l[i] for l in loads.values()) <= 1 for i in (0, 1)), loads
+    return all(max(l[i] for l in loads.values()) - min(l[i] for l in loads.values()) <= 1 for i in (0, 1))
 
 
 def operate(checks, cluster):
@@ -108,9 +108,8 @@ def operate(checks, cluster):
         checks.that("others lead", others, cluster.placed())
         code, _, why = cluster.tool("partition", "elect", f"{TOPIC}:0")
         checks.equal("the preferred replica cannot be elected", code, REFUSED)
-        found = cluster.status()
-        checks.equal("the status knows it is fenced", [n["state"] for n in found["nodes"]], ["alive", "alive", "fenced"])
-        checks.that("and what lacks a replica", found["partitions"]["under_replicated"] >= PARTITIONS, found["partitions"])
+        checks.becomes("the status knows it is fenced", lambda: [n["state"] for n in cluster.status()["nodes"]], ["alive", "alive", "fenced"])
+        checks.that("and what lacks a replica", eventually(lambda: cluster.status()["partitions"]["under_replicated"] >= PARTITIONS))
         cluster.nodes[3].start()
         checks.that("it is in sync again", eventually(cluster.settled, 30))
         checks.equal("now it can be elected", cluster.tool("partition", "elect")[0], OK)
@@ -118,9 +117,9 @@ def operate(checks, cluster):
 
     with checks.group("a fourth broker"):
         checks.that("it joins", cluster.add(4))
+        checks.becomes("as a broker that follows the metadata log",
+                       lambda: [(n["roles"], n["state"]) for n in cluster.status()["nodes"] if n["node"] == 4], [("broker", "alive")])
         found = cluster.status()
-        checks.equal("as a broker that follows the metadata log",
-                     [(n["roles"], n["state"]) for n in found["nodes"] if n["node"] == 4], [("broker", "alive")])
         checks.equal("and observes", [r["node"] for r in found["quorum"]["replicas"] if r["part"] == "observer"], [4])
         before = cluster.placed()
         code, said, _ = cluster.tool("cluster", "rebalance", "--dry-run", "--json")
@@ -130,8 +129,7 @@ def operate(checks, cluster):
         checks.equal("and is the same again", json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1]), plan)
         code, said, why = cluster.tool("cluster", "rebalance")
         checks.equal("rebalanced", code, OK)
-        even, loads = is_even(cluster)
-        checks.that("replicas and preferred leaders differ by one at most", even, loads)
+        checks.that("replicas and preferred leaders differ by one at most", eventually(lambda: is_even(cluster)), load(cluster))
         leaders = lambda: cluster.status()["partitions"]["led_by_others_than_preferred"]  # noqa: E731
         checks.that("which lead", eventually(lambda: leaders() == 0, 10), leaders())
         checks.equal("nothing more to do", json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1])["moves"], [])
@@ -149,7 +147,7 @@ def operate(checks, cluster):
         code, _, why = cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")
         checks.equal("cancelled", (code, why), (OK, ""))
         checks.equal("nothing moves", cluster.asked("partition", "list", "--reassigning"), [])
-        checks.equal("the replicas are where they were", cluster.placed()[partition][1], replicas)
+        checks.becomes("the replicas are where they were", lambda: cluster.placed()[partition][1], replicas)
         checks.equal("what does not move cannot be cancelled",
                      cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")[0], REFUSED)
         cluster.nodes[4].resume()
@@ -180,16 +178,15 @@ def operate(checks, cluster):
         code, said, why = cluster.tool("cluster", "drain", "3", "--json")
         checks.equal("drained", (code, why), (OK, ""))
         checks.that("partitions were moved", json.loads(said)["partitions_moved"] > 0, said)
-        checks.equal("nothing is there", load(cluster)[3], (0, 0))
+        checks.becomes("nothing is there", lambda: load(cluster)[3], (0, 0))
         checks.equal("again: nothing to do", json.loads(cluster.tool("cluster", "drain", "3", "--json")[1])["partitions_moved"], 0)
         checks.equal("the load is spread again", cluster.tool("cluster", "rebalance")[0], OK)
-        even, loads = is_even(cluster)
-        checks.that("evenly", even, loads)
+        checks.that("evenly", eventually(lambda: is_even(cluster)), load(cluster))
 
     with checks.group("a broker is decommissioned"):
         code, said = decommission(cluster, 4)
         checks.equal("decommissioned", code, OK)
-        checks.equal("it is forgotten", [n["node"] for n in cluster.status()["nodes"]], [1, 2, 3])
+        checks.becomes("it is forgotten", lambda: [n["node"] for n in cluster.status()["nodes"]], [1, 2, 3])
         checks.that("all replicas are in sync", eventually(cluster.settled, 20), cluster.placed())
 
     with checks.group("a voter has lost its disk"):

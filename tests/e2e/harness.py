@@ -8,8 +8,10 @@ throughout.
 import atexit
 import contextlib
 import http.client
+import itertools
 import os
 import pathlib
+import random
 import signal
 import socket
 import struct
@@ -53,6 +55,12 @@ class Checks:
         holds = found in expected if isinstance(expected, (set, frozenset)) else found == expected
         return self.that(what, holds, f"found {found!r}, expected {expected!r}")
 
+    def becomes(self, what, probe, expected, seconds=20):
+        """Polls until `probe` gives `expected`. For changes that reach one node later than another."""
+        seen = []
+        eventually(lambda: seen.append(probe()) or seen[-1] == expected, seconds, 0.05)
+        return self.equal(what, seen[-1], expected)
+
     @contextlib.contextmanager
     def group(self, what):
         """An exception inside is one failed check; the next group still runs."""
@@ -82,8 +90,15 @@ def eventually(probe, seconds=10.0, step=0.02):
 
 # --- the process ---
 
+PORTS_TO_TRY = itertools.cycle(random.SystemRandom().sample(range(24_000, 32_000), 8_000))
+
+
 def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
+    """Ports below the ephemeral range: no outgoing connection takes one while its node is down."""
+    sockets = []
+    while len(sockets) < count:
+        with contextlib.suppress(OSError):
+            sockets.append(socket.create_server(("127.0.0.1", next(PORTS_TO_TRY))))
     ports = [s.getsockname()[1] for s in sockets]
     for s in sockets:
         s.close()

@@ -195,7 +195,7 @@ def damaged_while_serving(checks, cluster):
                     said(node, since)[-2000:])
         checks.that(f"{role}: it is in the ISR again", cluster.wait_full(topic, 40), said(node, since)[-2000:])
         if role == "leader":
-            checks.that("another leads", cluster.leader(topic) not in (-1, leader))
+            checks.that("another leads", eventually(lambda: cluster.leader(topic) not in (-1, leader)))
         checks.equal(f"{role}: what was there is kept", len(list(node.directory.glob(f"{topic}-0.*.stray"))), before + 1)
 
     # With one of three away, min.insync.replicas needs the damaged one.
@@ -255,8 +255,7 @@ def main():
         writers = [Writer(f"w{i}", cluster.servers, 0.004) for i in range(2)]
         for w in writers:
             w.start()
-        time.sleep(2)
-        checks.that("acks=all is answered", all(w.acknowledged for w in writers))
+        checks.that("acks=all is answered", eventually(lambda: all(w.acknowledged for w in writers)))
         until, kills, rejoined = time.monotonic() + arguments.seconds, 0, 0
         while time.monotonic() < until:
             partitions = cluster.partitions(TOPIC)
