@@ -162,8 +162,7 @@ Status DataDirectory::claim(const std::string& cluster_id) {
 }
 
 Status DataDirectory::remove_clean_marker() {
-  Status removed = disk_.remove(io::join_path(path_, kCleanMarkerName));
-  if (!removed && removed.code() != ErrorCode::not_found) return removed;
+  TRY(disk_.remove_if_exists(io::join_path(path_, kCleanMarkerName)));
   return disk_.sync_directory(path_);
 }
 

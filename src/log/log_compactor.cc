@@ -206,9 +206,8 @@ Status LogCompactor::replace_sources(const CleanedGroup& group, size_t first, No
 
 Status LogCompactor::cancel_swap() {
   if (swap_base_ == kNoOffset) return {};
-  const Status removed = files_.disk().remove(
-      io::join_path(files_.path(), file_name(swap_base_, FileKind::log)) + std::string(kSwapSuffix));
-  if (!removed && removed.code() != ErrorCode::not_found) return removed;
+  TRY(files_.disk().remove_if_exists(io::join_path(files_.path(), file_name(swap_base_, FileKind::log)) +
+                                     std::string(kSwapSuffix)));
   TRY(files_.disk().sync_directory(files_.path()));
   swap_base_ = kNoOffset;
   return {};

@@ -118,8 +118,7 @@ Status LogOpener::run() {
 }
 
 Status LogOpener::remove_leftover(const std::string& name) {
-  Status removed = files_.disk().remove(path(name));
-  if (!removed && removed.code() != ErrorCode::not_found) return removed;
+  TRY(files_.disk().remove_if_exists(path(name)));
   ++stats_.leftovers_removed;
   files_.note_names_changed();
   return {};
@@ -338,8 +337,7 @@ Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
     stats_.bytes_cut += last.size_bytes();
     for (const FileKind kind :
          {FileKind::offset_index, FileKind::time_index, FileKind::txn_index, FileKind::log}) {
-      Status removed = files_.disk().remove(last.path_of(kind));
-      if (!removed && removed.code() != ErrorCode::not_found) return removed;
+      TRY(files_.disk().remove_if_exists(last.path_of(kind)));
     }
     ++stats_.segments_removed;
     files_.note_names_changed();
