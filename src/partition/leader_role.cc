@@ -148,11 +148,12 @@ std::vector<ReplicaState> LeaderRole::replica_states() const {
   if (!local_.leader()) return out;
   const int64_t now_ms = local_.env().clock->now().mono_ms;
   const std::vector<BrokerId> isr = local_.leader()->isr();
+  const auto maximal_isr = local_.leader()->maximal_isr();
   for (const BrokerId id : local_.leader()->known_replicas()) {
     ReplicaState& r = out.emplace_back();
     r.id = id;
     r.in_sync = contains(isr, id);
-    r.joining = !r.in_sync && contains(local_.leader()->maximal_isr(), id);
+    r.joining = !r.in_sync && contains(maximal_isr, id);
     if (const auto ends = local_.leader()->ends_of(id)) {
       r.log_end = ends->log_end;
       r.durable_end = ends->durable_end;
