@@ -1,4 +1,21 @@
 # Everything comes from Debian packages; nothing is fetched at configure time.
+
+# millrace_find_library(NAME HEADER DEBIAN_PACKAGE)
+# Defines the target NAME::NAME for a library that comes without CMake files.
+function(millrace_find_library name header package)
+  if(TARGET ${name}::${name})
+    return()
+  endif()
+  find_path(${name}_INCLUDE_DIR ${header})
+  find_library(${name}_LIBRARY ${name})
+  if(NOT ${name}_INCLUDE_DIR OR NOT ${name}_LIBRARY)
+    message(FATAL_ERROR "lib${name} was not found: install the Debian package ${package}")
+  endif()
+  add_library(${name}::${name} UNKNOWN IMPORTED)
+  set_target_properties(${name}::${name} PROPERTIES IMPORTED_LOCATION ${${name}_LIBRARY}
+    INTERFACE_INCLUDE_DIRECTORIES ${${name}_INCLUDE_DIR})
+endfunction()
+
 find_package(Threads REQUIRED)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)
@@ -9,8 +26,8 @@ find_package(OpenSSL REQUIRED)
 find_package(ZLIB REQUIRED)
 find_package(Snappy REQUIRED)
 find_package(asio REQUIRED)
-find_package(lz4 REQUIRED)
-find_package(re2 REQUIRED)
+millrace_find_library(lz4 lz4frame.h liblz4-dev)
+millrace_find_library(re2 re2/re2.h libre2-dev)
 find_package(zstd REQUIRED)
 if(NOT TARGET zstd::zstd)
   add_library(zstd::zstd INTERFACE IMPORTED)
