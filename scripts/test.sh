@@ -119,7 +119,8 @@ build() {
 background_suites=(build-asan ctest-asan storage-sim cluster-sim planted-bugs storage-asan same-hashes)
 background() {
   local idle=(nice -n 19) failed_before=tests/sim/failed_seeds.txt
-  build asan unit_tests "${idle[@]}"
+  # After a failed build the programs of an earlier run must not be tested.
+  build asan unit_tests "${idle[@]}" || rm -f build/asan/test_* build/asan/millrace*sim
   # Some unit tests use real sockets and timers, so they get their share of the processor.
   execute ctest-asan ctest --test-dir build/asan --output-on-failure --timeout 600 -LE 'lint|e2e|sim' &
   execute storage-sim "${idle[@]}" build/release/millrace-storage-sim --listed $failed_before \
@@ -202,7 +203,7 @@ if [ -n "$release" ]; then
       suite consumer-groups build/zoo/venv/bin/python tests/e2e/consumer_groups.py
       suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5
     else
-      skip confluent 'confluent-kafka could not be installed (see install-clients.log): six suites'
+      skip confluent 'confluent-kafka could not be installed (see install-clients.log)'
     fi
     run disk-fail tests/e2e/disk_fail.py
     run log-dirs tests/e2e/log_dirs.py
@@ -213,7 +214,7 @@ if [ -n "$release" ]; then
       suite kafka-platform build/zoo/venv/bin/python tests/e2e/kafka_platform.py
       suite kafka-streams build/zoo/venv/bin/python tests/e2e/kafka_streams.py
     else
-      skip kafka-jars "Apache Kafka's jars could not be installed (see install-clients.log): four suites"
+      skip kafka-jars "Apache Kafka's jars could not be installed (see install-clients.log)"
     fi
   fi
 fi
@@ -227,7 +228,7 @@ if [ -z "$quick" ] && [ -n "$release" ]; then
       suite exactly-once build/zoo/venv/bin/python tests/e2e/exactly_once.py
     fi
   else
-    skip clusters 'confluent-kafka could not be installed (see install-clients.log): four suites'
+    skip clusters 'confluent-kafka could not be installed (see install-clients.log)'
   fi
   echo "== the sanitizer build and the simulations (their seconds overlap with those above)"
   wait
