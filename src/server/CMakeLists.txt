@@ -1,6 +1,6 @@
 # The configuration is a library of its own: text work that the tests and the documentation tools link without
 # the rest of the server.
-add_library(millrace_server_config STATIC config.cc config_environment.cc config_loader.cc listeners.cc properties.cc)
+add_library(millrace_server_config STATIC config.cc config_environment.cc config_loader.cc listeners.cc)
 target_link_libraries(millrace_server_config PUBLIC millrace_base millrace_meta PRIVATE millrace_warnings)
 target_include_directories(millrace_server_config PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 add_executable(millrace_options_dump options_main.cc)

@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "base/properties.h"
 #include "server/config.h"
-#include "server/properties.h"
 
 namespace millrace::server {
 namespace {
@@ -20,8 +20,8 @@ constexpr std::string_view kImageVariables[] = {
 };
 constexpr std::string_view kImagePrefixes[] = {"JMX_", "LOG4J_", "TOOLS_LOG4J_"};
 // Millrace's own variables, read by the command line tool or the container image.
-constexpr std::string_view kMillraceVariables[] = {"BOOTSTRAP", "BOOTSTRAP_SERVERS", "CONFIG", "DATA", "HOME",
-                                                   "VERSION"};
+constexpr std::string_view kMillraceVariables[] = {
+    "BOOTSTRAP", "BOOTSTRAP_SERVERS", "COMMAND_CONFIG", "CONFIG", "DATA", "HOME", "VERSION"};
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';

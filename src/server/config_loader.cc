@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "base/properties.h"
 #include "meta/options.h"
 #include "server/config.h"
-#include "server/properties.h"
 
 namespace millrace::server {
 namespace {

@@ -17,7 +17,7 @@
 
 #include "base/result.h"
 
-namespace millrace::server {
+namespace millrace {
 
 struct Property {
   std::string key;
@@ -33,4 +33,4 @@ inline constexpr size_t kPropertiesCountMax = 10'000;
 /// NUL byte, an empty key), limit_exceeded.
 Result<std::vector<Property>> parse_properties(std::string_view text);
 
-}  // namespace millrace::server
+}  // namespace millrace

@@ -1,12 +1,12 @@
-#include "server/properties.h"
+#include "base/properties.h"
 
 #include "support/catch.h"
 
 using millrace::ErrorCode;
-using millrace::server::kPropertiesBytesMax;
-using millrace::server::kPropertiesCountMax;
-using millrace::server::parse_properties;
-using millrace::server::Property;
+using millrace::kPropertiesBytesMax;
+using millrace::kPropertiesCountMax;
+using millrace::parse_properties;
+using millrace::Property;
 
 namespace {
 

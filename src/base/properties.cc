@@ -1,10 +1,10 @@
-#include "server/properties.h"
+#include "base/properties.h"
 
 #include <fmt/format.h>
 
 #include <optional>
 
-namespace millrace::server {
+namespace millrace {
 namespace {
 
 bool is_blank(char c) {
@@ -175,4 +175,4 @@ Result<std::vector<Property>> parse_properties(std::string_view text) {
   return properties;
 }
 
-}  // namespace millrace::server
+}  // namespace millrace
