@@ -21,6 +21,7 @@
 #include "ledger/quorum_messages.h"
 #include "meta/image.h"
 #include "partition/shared_sync.h"
+#include "security/authorizer.h"
 
 namespace millrace::broker {
 
@@ -61,6 +62,7 @@ struct BrokerConfig {
   bool is_broker = true;                   // registers and hosts partitions
   bool is_controller = true;               // may create a new metadata quorum
   std::optional<std::string> rack;
+  security::AuthorizerConfig authorizer;
   std::shared_ptr<const meta::ConfigValues>
       settings;  // from the properties file, for DescribeConfigs and defaults
   size_t fetch_bytes_max = 55 * 1024 * 1024;

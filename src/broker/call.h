@@ -11,11 +11,15 @@
 #include "base/time.h"
 #include "broker/loop_state.h"
 #include "link/service.h"
+#include "security/acl.h"
 #include "wire/api_table.h"
 #include "wire/headers.h"
 #include "wire/writer.h"
 
 namespace millrace::broker {
+
+using security::Operation;
+using security::Resource;
 
 /// Gets the body of the response to a request that another node forwarded. If the sink is destroyed before
 /// that, `taken` is called with nullopt.
@@ -79,6 +83,24 @@ class Call {
   /// Reports that `bytes` bytes of a Produce or Fetch request stay in memory until the reply.
   void keep(size_t bytes) { responder_.keep(bytes); }
 
+  // Authorization (broker/authorization.cc). For a forwarded request, connection() has the principal, the
+  // address and the listener of the client.
+  const security::Principal& principal() const { return connection_->principal; }
+  /// False if the broker has no authorizer: may() is then always true.
+  bool checks_acls() const { return loop_state_->checks_acls; }
+  /// Whether the client may perform `operation` on `resource`. A denial is written to the audit log.
+  bool may(Operation operation, Resource resource) const {
+    return !checks_acls() || authorize(operation, resource);
+  }
+  /// Like may(), without the audit log: for filtering a list, or if another permission can replace this one.
+  bool may_quietly(Operation operation, Resource resource) const {
+    return !checks_acls() || (permitted(resource) & security::bit_of(operation)) != 0;
+  }
+  /// The "authorized operations" of a response (KIP-430); INT32_MIN if the client has not `asked` for them.
+  int32_t authorized_operations(Resource resource, bool asked = true) const;
+  /// Writes to the audit log that the request changed `subject`, such as "topic orders", or failed to.
+  void audit(std::string_view subject, ErrorCode result) const;
+
   template <class Response>
   void reply(const Response& response, int64_t mute_ms = 0) {
     wire::Writer writer;
@@ -98,6 +120,8 @@ class Call {
   void close_connection();
 
  private:
+  bool authorize(Operation operation, Resource resource) const;
+  security::Operations permitted(Resource resource) const;
   void finish(Payload framed, int64_t mute_ms);
   void finish_forwarded(Bytes body);
   void record_latency();

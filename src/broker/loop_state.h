@@ -16,6 +16,7 @@
 #include "broker/view.h"
 #include "io/loop.h"
 #include "record/codec.h"
+#include "security/audit_log.h"
 
 namespace millrace::broker {
 
@@ -41,6 +42,7 @@ struct LoopMetrics {
   Counter* records_in = nullptr;
   Counter* batches_in = nullptr;
   Counter* produce_rejected = nullptr;
+  Counter* denials = nullptr;  // operations that were not authorized
   Counter* fetch_rejected = nullptr;
   Counter* requests_refused = nullptr;  // unparsable or of an unsupported version
 };
@@ -85,6 +87,8 @@ struct LoopState {
   record::Codecs codecs;
   LoopMetrics metrics;
   Trace trace;
+  bool checks_acls = false;  // the broker has an authorizer
+  security::AuditLog audit{trace};
   TraceLimits complaints{5, 10'000};
   FetchSessions fetch_sessions{};
   /// Each follower's latest waiting fetch, by broker id.

@@ -2,10 +2,16 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "io/loop.h"
 #include "io/network.h"
+#include "security/principal.h"
+
+namespace millrace::security {
+class Authorizer;
+}
 
 namespace millrace::link {
 
@@ -16,6 +22,9 @@ struct ConnectionContext {
   std::string listener;  // the listener's name: replies advertise addresses of the same listener
   io::Endpoint peer;
   io::Endpoint local;
+  /// Set by TLS or SASL before the service gets any request but ApiVersions. Its text never changes afterwards.
+  security::Principal principal;
+  std::shared_ptr<security::Authorizer> authorizer;  // null until ACLs are first checked for this connection
   // From ApiVersions v3+ (KIP-511). Empty before that request, and always with older clients.
   std::string software_name;
   std::string software_version;
