@@ -58,6 +58,11 @@ if(MILLRACE_HARDEN)
   add_link_options(-Wl,-z,relro,-z,now)
 endif()
 
+if(CMAKE_BUILD_TYPE STREQUAL "Release")
+  # The same source gives the same bytes, wherever it is built (scripts/release --check).
+  add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=. -ffile-prefix-map=${PROJECT_BINARY_DIR}=.)
+endif()
+
 add_library(millrace_warnings INTERFACE)
 target_compile_options(millrace_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wold-style-cast -Wnon-virtual-dtor
