@@ -13,7 +13,8 @@ using AddressGroups = std::vector<unsigned>;  // of 16 bits each
 constexpr size_t kIpv6Groups = 8;
 
 /// Appends the numbers between the separators. False if one is empty, malformed or above `most`.
-bool read_address_numbers(std::string_view text, char separator, int base, unsigned most, AddressGroups& out) {
+bool read_address_numbers(std::string_view text, char separator, int base, unsigned most,
+                          AddressGroups& out) {
   while (true) {
     const std::string_view piece = text.substr(0, text.find(separator));
     unsigned value = 0;
@@ -49,7 +50,8 @@ bool read_ipv6(std::string_view text, AddressGroups& out) {
   const size_t gap = text.find("::");
   if (gap == std::string_view::npos) return read_last_groups(text, out) && out.size() == kIpv6Groups;
   AddressGroups last;
-  if (!read_hex_groups(text.substr(0, gap), out) || !read_last_groups(text.substr(gap + 2), last)) return false;
+  if (!read_hex_groups(text.substr(0, gap), out) || !read_last_groups(text.substr(gap + 2), last))
+    return false;
   if (out.size() + last.size() >= kIpv6Groups) return false;
   out.resize(kIpv6Groups - last.size());
   out.insert(out.end(), last.begin(), last.end());
