@@ -13,13 +13,13 @@ namespace {
 
 using Request = wire::IncrementalAlterConfigsRequest;
 using LoggersResponse = wire::IncrementalAlterConfigsResponse;
-using Resource = Request::AlterConfigsResource;
+using AskedResource = Request::AlterConfigsResource;
 
-bool is_logger(const Resource& r) {
+bool is_logger(const AskedResource& r) {
   return r.resource_type == static_cast<int8_t>(meta::ResourceType::broker_logger);
 }
 
-Status check_change(const Resource& resource, size_t at) {
+Status check_change(const AskedResource& resource, size_t at) {
   const auto& c = resource.configs[at];
   const auto op = static_cast<control::AlterOp>(c.config_operation);
   if (op != control::AlterOp::set && op != control::AlterOp::remove)
@@ -33,7 +33,7 @@ Status check_change(const Resource& resource, size_t at) {
 }
 
 // Changes all levels of a resource or none.
-Status alter(const Call& call, const Resource& resource, bool validate_only) {
+Status alter(const Call& call, const AskedResource& resource, bool validate_only) {
   HandlerContext& broker = call.broker();
   if (resource.resource_name != std::to_string(broker.config().node_id.v)) {
     return Error(ErrorCode::invalid_request,
@@ -61,10 +61,10 @@ Split split(const Call& call, Request& request) {
   out.rest.validate_only = request.validate_only;
   std::set<std::string> seen;
   std::set<std::string> twice;
-  for (const Resource& r : request.resources) {
+  for (const AskedResource& r : request.resources) {
     if (is_logger(r) && !seen.insert(r.resource_name).second) twice.insert(r.resource_name);
   }
-  for (Resource& r : request.resources) {
+  for (AskedResource& r : request.resources) {
     auto& answer = out.response.responses.emplace_back();
     answer.resource_type = r.resource_type;
     answer.resource_name = r.resource_name;
