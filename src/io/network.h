@@ -61,6 +61,9 @@ class Stream {
   virtual void set_handler(StreamHandler* handler) = 0;
   virtual Endpoint peer() const = 0;
   virtual Endpoint local() const = 0;
+  /// For an accepted TLS connection: the user name from the client's verified certificate. Known from the
+  /// first on_bytes on. Empty without a certificate.
+  virtual std::string certified_name() const { return {}; }
 };
 
 class Listener {

@@ -12,10 +12,20 @@
 
 namespace millrace::net {
 
+class TlsContext;
+
 struct TcpOptions {
   SocketOptions socket;
   int backlog = 1024;             // connections the kernel holds until they are accepted
   int64_t flush_ms_max = 30'000;  // how long a close with flush waits for a peer that does not read
+  /// If set, listeners speak TLS. listen() passes a stream on before its handshake, which runs when the stream
+  /// is read: the owner's limits and timeouts then cover the handshake.
+  std::shared_ptr<TlsContext> tls_server{};
+  /// If set, connect() includes a TLS handshake. Its error is permission_denied if TLS itself fails.
+  std::shared_ptr<TlsContext> tls_client{};
+  /// Chooses the loop on which a connection of listen_by_first_bytes() waits for these bytes and does its TLS
+  /// handshake. Default: the loop that watches the listening sockets.
+  std::function<LoopThread&()> handshake_loop{};
 };
 
 /// How many bytes a new connection must send, and within what time, before its loop is chosen.

@@ -1,0 +1,16 @@
+// Small files outside the data directories: configuration, certificates, secrets. The calls block.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+
+namespace millrace::io {
+
+/// The content of a regular file of at most 1 MiB. Errors name the path: not_found, limit_exceeded, io_error.
+Result<std::string> read_local_file(const std::string& path);
+
+/// Whether the modes of the file and of the directories above it let every user of the machine read it.
+bool is_world_readable(const std::string& path);
+
+}  // namespace millrace::io
