@@ -516,10 +516,15 @@ public final class Tools {
     return null;
   }
 
-  public static void main(String[] arguments) throws Exception {
+  /** After this, a tool that exits ends only its {@link #call}. */
+  static void interceptExit() {
     Exit.setExitProcedure((code, message) -> {
       throw new Ended(code);
     });
+  }
+
+  public static void main(String[] arguments) throws Exception {
+    interceptExit();
     String jar = VerifiableProducer.class.getProtectionDomain().getCodeSource().getLocation().getPath();
     zoo = new Zoo("java-tools", jar.replaceFirst(".*-(\\d[^/]*)\\.jar$", "$1"), arguments);
     zoo.run("create_topic", Tools::createTopic);
