@@ -1,5 +1,6 @@
 #include "cli/metadata_records.h"
 
+#include "meta/options.h"
 #include "meta/records.h"
 #include "raft/types.h"
 
@@ -16,6 +17,15 @@ Json uuids_json(const std::vector<Uuid>& ids) {
   Json out = Json::array();
   for (const Uuid& id : ids) out.push_back(id.to_string());
   return out;
+}
+
+// Hides the same values as DescribeConfigs.
+Json config_value_json(const meta::ConfigRecord& r) {
+  if (!r.value) return {};
+  if (r.resource.type != meta::ResourceType::broker) return *r.value;
+  const meta::OptionDef* option = meta::find_broker_option(r.key);
+  const bool secret = option != nullptr ? option->sensitive : meta::unlisted_broker_option(r.key).sensitive;
+  return secret ? "[hidden]" : *r.value;
 }
 
 struct MetadataRecordJson {
@@ -60,7 +70,7 @@ struct MetadataRecordJson {
             {"resource_type", static_cast<int>(r.resource.type)},
             {"resource", r.resource.name},
             {"key", r.key},
-            {"value", r.value ? Json(*r.value) : Json()}};
+            {"value", config_value_json(r)}};
   }
   Json operator()(const meta::RegisterBrokerRecord& r) const {
     Json endpoints = Json::array();
@@ -90,6 +100,33 @@ struct MetadataRecordJson {
             {"broker", r.broker.v},
             {"broker_epoch", r.broker_epoch.v},
             {"next_producer_id", r.next_producer_id.v}};
+  }
+  Json operator()(const meta::AclRecord& r) const {
+    return {{"type", r.removed ? "remove_acl" : "acl"}, {"acl", security::to_string(r.acl)}};
+  }
+  // The salt and the keys are left out, because passwords can be tested against them.
+  Json operator()(const meta::ScramCredentialRecord& r) const {
+    Json j = {{"type", r.credential ? "scram_credential" : "remove_scram_credential"},
+              {"user", r.user},
+              {"mechanism", security::name_of(r.mechanism)}};
+    if (r.credential) j["iterations"] = r.credential->iterations;
+    return j;
+  }
+  Json operator()(const meta::TokenRecord& r) const {
+    return {{"type", "token"},
+            {"id", r.token.id},
+            {"owner", r.token.owner},
+            {"requester", r.token.requester},
+            {"renewers", r.token.renewers},
+            {"expiry_ms", r.token.expiry_ms},
+            {"max_ms", r.token.max_ms}};
+  }
+  Json operator()(const meta::RemoveTokenRecord& r) const { return {{"type", "remove_token"}, {"id", r.id}}; }
+  Json operator()(const meta::QuotaRecord& r) const {
+    Json j = {{"type", "quota"}};
+    for (const auto& [type, name] : r.entity) j["entity"][type] = name ? Json(*name) : Json();
+    for (const auto& [kind, limit] : r.values) j[std::string(security::quota_key(kind))] = limit;
+    return j;
   }
 };
 

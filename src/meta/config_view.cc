@@ -86,6 +86,15 @@ EffectiveConfig ConfigView::group(std::string_view group, const OptionDef& optio
   return out;
 }
 
+EffectiveConfig ConfigView::client_metrics(std::string_view subscription, const OptionDef& option) const {
+  ASSERT(option.scope == OptionScope::client_metrics);
+  EffectiveConfig out;
+  add_override(image_.config({ResourceType::client_metrics, std::string(subscription)}), option.name, 1,
+               ConfigSource::dynamic_client_metrics, out);
+  add_default(option, out);
+  return out;
+}
+
 EffectiveConfig ConfigView::broker(const OptionDef& option) const {
   ASSERT(option.scope == OptionScope::broker);
   EffectiveConfig out;

@@ -23,6 +23,7 @@ enum class ConfigSource : int8_t {
   static_broker = 4,
   default_config = 5,
   dynamic_broker_logger = 6,
+  dynamic_client_metrics = 7,
   dynamic_group = 8,
 };
 
@@ -48,6 +49,7 @@ class ConfigView {
   EffectiveConfig topic(std::string_view topic, const OptionDef& option) const;
   /// For a group id, whether the group exists or not.
   EffectiveConfig group(std::string_view group, const OptionDef& option) const;
+  EffectiveConfig client_metrics(std::string_view subscription, const OptionDef& option) const;
   /// The value for this broker.
   EffectiveConfig broker(const OptionDef& option) const;
   /// As topic() and broker(), for people and tools: a special value (min.insync.replicas=0) is replaced by

@@ -204,6 +204,46 @@ struct Image::Applier {
     if (delta != nullptr) delta->producer_ids = true;
     return {};
   }
+
+  Status operator()(const AclRecord& r) const {
+    if (const Status valid = security::check(r.acl); !valid.ok()) return misfit(valid.error().message);
+    if (r.removed ? image.acls_.erase(r.acl) : image.acls_.insert(r.acl)) return {};
+    return misfit(r.removed ? "removal of an unknown ACL" : "the ACL exists");
+  }
+
+  Status operator()(const ScramCredentialRecord& r) const {
+    const UserRef* at = image.users_.find(r.user);
+    auto user = std::make_shared<UserCredentials>(at == nullptr ? UserCredentials() : **at);
+    user->erase(r.mechanism);
+    if (r.credential) user->emplace(r.mechanism, *r.credential);
+    if (user->empty()) {
+      image.users_.erase(r.user);
+    } else {
+      image.users_.insert_or_assign(r.user, std::move(user));
+    }
+    image.has_had_users_ = true;
+    return {};
+  }
+
+  Status operator()(const TokenRecord& r) const {
+    image.tokens_.insert_or_assign(r.token.id, std::make_shared<const security::DelegationToken>(r.token));
+    return {};
+  }
+
+  Status operator()(const RemoveTokenRecord& r) const {
+    return image.tokens_.erase(r.id) ? Status() : misfit(fmt::format("removal of unknown token {}", r.id));
+  }
+
+  Status operator()(const QuotaRecord& r) const {
+    security::QuotaTable table = image.quotas_ ? *image.quotas_ : security::QuotaTable();
+    if (r.values.empty()) {
+      table.erase(r.entity);
+    } else {
+      table.insert_or_assign(r.entity, r.values);
+    }
+    image.quotas_ = table.empty() ? nullptr : std::make_shared<const security::QuotaTable>(std::move(table));
+    return {};
+  }
 };
 
 const Topic* Image::topic(std::string_view name) const {
@@ -242,9 +282,31 @@ const ConfigValues* Image::config(const ConfigResource& resource) const {
   return values == nullptr ? nullptr : values->get();
 }
 
+std::vector<std::string> Image::configured(ResourceType type) const {
+  std::vector<std::string> names;
+  configs_.scan(ConfigResource{type, ""}, [&](const ConfigResource& resource, const auto&) {
+    if (resource.type == type) names.push_back(resource.name);
+    return resource.type == type;
+  });
+  return names;
+}
+
 int16_t Image::feature_level(std::string_view name) const {
   const int16_t* level = features_.find(name);
   return level == nullptr ? int16_t{0} : *level;
+}
+
+const security::ScramCredential* Image::scram_credential(std::string_view user,
+                                                         security::ScramMechanism mechanism) const {
+  const UserRef* credentials = users_.find(user);
+  if (credentials == nullptr) return nullptr;
+  const auto at = (*credentials)->find(mechanism);
+  return at == (*credentials)->end() ? nullptr : &at->second;
+}
+
+const security::DelegationToken* Image::token(std::string_view id) const {
+  const TokenRef* found = tokens_.find(id);
+  return found == nullptr ? nullptr : found->get();
 }
 
 Status Image::apply(const Record& record, Delta* delta) {

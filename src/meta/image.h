@@ -20,6 +20,7 @@
 #include "base/persistent_map.h"
 #include "meta/partition_list.h"
 #include "meta/records.h"
+#include "security/acl_set.h"
 
 namespace millrace::meta {
 
@@ -31,6 +32,10 @@ struct Topic {
 
 using TopicRef = std::shared_ptr<const Topic>;
 using BrokerRef = std::shared_ptr<const Broker>;
+using TokenRef = std::shared_ptr<const security::DelegationToken>;
+/// The credentials of one user; never empty.
+using UserCredentials = std::map<security::ScramMechanism, security::ScramCredential>;
+using UserRef = std::shared_ptr<const UserCredentials>;
 
 /// The configuration values that are set for one topic, broker or group, by key.
 using ConfigValues = std::map<std::string, std::string, std::less<>>;
@@ -42,7 +47,7 @@ struct HashConfigResource {
 };
 
 /// What a series of records changed. A topic in `topics` was created, changed or, if the image no longer has
-/// it, removed.
+/// it, removed. ACLs, users, tokens and quotas are not listed: readers look them up in the latest image.
 struct Delta {
   std::set<Uuid> topics;
   std::map<Uuid, std::set<PartitionId>> partitions;  // the added and changed partitions, by topic id
@@ -79,9 +84,27 @@ class Image {
     return configs_;
   }
 
+  /// The names of the resources of this type that have values, sorted.
+  std::vector<std::string> configured(ResourceType type) const;
+
   /// The level that a record has set; 0 if none has. control::feature_level() also knows the defaults.
   int16_t feature_level(std::string_view name) const;
   const PersistentMap<std::string, int16_t>& features() const { return features_; }
+  /// See meta/format_level.h.
+  int16_t format_level() const { return feature_level(kFormatFeature); }
+
+  const security::AclSet& acls() const { return acls_; }
+  const PersistentMap<std::string, UserRef>& users() const { return users_; }
+  /// nullptr if unknown. Logins use broker::scram_credential(), which also knows a cluster's first users.
+  const security::ScramCredential* scram_credential(std::string_view user,
+                                                    security::ScramMechanism mechanism) const;
+  /// Whether a user was ever stored, even if all users have been deleted since.
+  bool has_had_users() const { return has_had_users_; }
+  /// By id. A token stays for some time after it has expired.
+  const PersistentMap<std::string, TokenRef>& tokens() const { return tokens_; }
+  const security::DelegationToken* token(std::string_view id) const;
+  /// Null if there are no quotas. Every change makes a new table, so equal pointers mean equal quotas.
+  const std::shared_ptr<const security::QuotaTable>& quotas() const { return quotas_; }
 
   /// Zero until the first ClusterRecord.
   const Uuid& cluster_id() const { return cluster_id_; }
@@ -110,6 +133,11 @@ class Image {
   PersistentMap<BrokerId, BrokerRef> brokers_;
   PersistentMap<ConfigResource, std::shared_ptr<const ConfigValues>, HashConfigResource> configs_;
   PersistentMap<std::string, int16_t> features_;
+  security::AclSet acls_;
+  PersistentMap<std::string, UserRef> users_;
+  bool has_had_users_ = false;
+  PersistentMap<std::string, TokenRef> tokens_;
+  std::shared_ptr<const security::QuotaTable> quotas_;
   Uuid cluster_id_;
   ProducerId next_producer_id_{0};
   BrokerEpoch next_broker_epoch_{1};
@@ -125,7 +153,7 @@ bool same_state(const Image& a, const Image& b);
 /// Calls `out` with records that produce this state when they are applied to an empty image.
 void for_each_record(const Image& image, const std::function<void(Record)>& out);
 
-/// Converts the image and its applied position to a snapshot, and back. Error: corrupt.
+/// Converts the image and its applied position to a snapshot, and back. Errors: as decode_entry().
 Bytes encode_snapshot(const Image& image);
 Result<Image> decode_snapshot(ByteView bytes);
 
@@ -137,7 +165,7 @@ Status write_snapshot(const Image& image, const std::function<Status(ByteView)>&
 /// Reads a snapshot that arrives in pieces of any size. Buffers at most one frame besides the image.
 class SnapshotReader {
  public:
-  /// Error: corrupt; after that the reader cannot be used.
+  /// Errors: as decode_entry(); after an error the reader cannot be used.
   Status add(ByteView piece);
   /// Error: corrupt, if the snapshot is incomplete.
   Result<Image> finish();

@@ -38,10 +38,6 @@ constexpr std::string_view kKnownKeys[] = {
     "cordoned.log.dirs",
     "create.topic.policy.class.name",
     "create.topic.policy.kraft.compatibility.enable",
-    "delegation.token.expiry.check.interval.ms",
-    "delegation.token.expiry.time.ms",
-    "delegation.token.max.lifetime.ms",
-    "delegation.token.secret.key",
     "delete.records.purgatory.purge.interval.requests",
     "early.start.listeners",
     "fetch.purgatory.purge.interval.requests",
@@ -254,7 +250,6 @@ constexpr std::string_view kAlterableKeys[] = {
 };
 
 constexpr std::string_view kSecretKeys[] = {
-    "delegation.token.secret.key",
     "sasl.jaas.config",
     "sasl.oauthbearer.assertion.private.key.passphrase",
     "sasl.oauthbearer.client.credentials.client.secret",

@@ -126,6 +126,10 @@ const OptionDef* find_group_option(std::string_view name) {
   return find_option(group_options(), name);
 }
 
+const OptionDef* find_client_metrics_option(std::string_view name) {
+  return find_option(client_metrics_options(), name);
+}
+
 Status check_option_value(const OptionDef& option, std::string_view value) {
   switch (option.type) {
     case ConfigType::boolean:

@@ -33,7 +33,7 @@ enum class ConfigType : int8_t {
   password = 9,
 };
 
-enum class OptionScope : uint8_t { topic, broker, group };
+enum class OptionScope : uint8_t { topic, broker, group, client_metrics };
 
 /// Whether AlterConfigs can change a broker key, for one broker or for all. Topic and group keys can always
 /// be changed.
@@ -83,11 +83,13 @@ struct OptionDef {
 std::span<const OptionDef> topic_options();
 std::span<const OptionDef> broker_options();
 std::span<const OptionDef> group_options();
+std::span<const OptionDef> client_metrics_options();
 
 /// nullptr if there is no such key.
 const OptionDef* find_topic_option(std::string_view name);
 const OptionDef* find_broker_option(std::string_view name);
 const OptionDef* find_group_option(std::string_view name);
+const OptionDef* find_client_metrics_option(std::string_view name);
 
 /// Keys that a Kafka 4.x broker accepts and Millrace ignores, sorted. Setting one is a warning, not an error.
 std::span<const std::string_view> kafka_known_keys();

@@ -1,9 +1,12 @@
 #include "meta/records.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <limits>
 
 #include "base/protobuf_bytes.h"
+#include "base/utf8.h"
 #include "proto/metadata.pb.h"
 
 namespace millrace::meta {
@@ -13,6 +16,17 @@ namespace pb = millrace::internal::v1;
 
 Error corrupt_record(const char* what) {
   return Error(ErrorCode::corrupt, std::string("metadata record: ") + what);
+}
+
+Error from_newer_release(int64_t level) {
+  return Error(ErrorCode::unsupported_version,
+               fmt::format("a newer release of Millrace has written metadata of {} {}, and this release "
+                           "supports levels up to {}. The files are intact: install the newer release",
+                           kFormatFeature, level, kFormatLatest));
+}
+
+int16_t level_of(const Record& record) {
+  return std::visit([]<class Kind>(const Kind&) { return Kind::kLevel; }, record);
 }
 
 // --- helpers ---
@@ -52,6 +66,14 @@ Status narrow_from_pb(Wide in, Narrow& out) {
   return {};
 }
 
+template <class Enum>
+Status enum_from_pb(int32_t in, Enum& out) {
+  std::underlying_type_t<Enum> number = 0;
+  TRY(narrow_from_pb(in, number));
+  out = static_cast<Enum>(number);
+  return {};
+}
+
 // --- conversion of each record to a message and back ---
 
 void put_record(const NoOpRecord&, pb::Record& out) {
@@ -81,6 +103,7 @@ Result<Record> get_record(const pb::FeatureLevel& in) {
   FeatureLevelRecord r;
   r.name = in.name();
   TRY(narrow_from_pb(in.level(), r.level));
+  if (r.name == kFormatFeature && r.level > kFormatLatest) return from_newer_release(r.level);
   return Record(std::move(r));
 }
 
@@ -189,9 +212,8 @@ void put_record(const ConfigRecord& in, pb::Record& out) {
 
 Result<Record> get_record(const pb::Config& in) {
   ConfigRecord r;
-  int8_t type = 0;
-  TRY(narrow_from_pb(in.resource_type(), type));
-  r.resource = {static_cast<ResourceType>(type), in.resource_name()};
+  TRY(enum_from_pb(in.resource_type(), r.resource.type));
+  r.resource.name = in.resource_name();
   r.key = in.key();
   if (in.has_value()) r.value = in.value();
   return Record(std::move(r));
@@ -233,9 +255,7 @@ Result<Record> get_record(const pb::RegisterBroker& in) {
     e.name = p.name();
     e.host = p.host();
     TRY(narrow_from_pb(p.port(), e.port));
-    int16_t protocol = 0;
-    TRY(narrow_from_pb(p.security_protocol(), protocol));
-    e.protocol = static_cast<SecurityProtocol>(protocol);
+    TRY(enum_from_pb(p.security_protocol(), e.protocol));
   }
   for (const pb::FeatureRange& p : in.features()) {
     FeatureRange range;
@@ -294,7 +314,105 @@ Result<Record> get_record(const pb::ProducerIds& in) {
                                   ProducerId(in.next_producer_id())});
 }
 
+void put_record(const AclRecord& in, pb::Record& out) {
+  pb::Acl& m = *out.mutable_acl();
+  m.set_resource_type(static_cast<int32_t>(in.acl.resource_type));
+  m.set_resource_name(in.acl.resource_name);
+  m.set_pattern_type(static_cast<int32_t>(in.acl.pattern_type));
+  m.set_principal(in.acl.principal);
+  m.set_host(in.acl.host);
+  m.set_operation(static_cast<int32_t>(in.acl.operation));
+  m.set_permission(static_cast<int32_t>(in.acl.permission));
+  m.set_removed(in.removed);
+}
+
+Result<Record> get_record(const pb::Acl& in) {
+  AclRecord r{{.resource_name = in.resource_name(), .principal = in.principal(), .host = in.host()},
+              in.removed()};
+  TRY(enum_from_pb(in.resource_type(), r.acl.resource_type));
+  TRY(enum_from_pb(in.pattern_type(), r.acl.pattern_type));
+  TRY(enum_from_pb(in.operation(), r.acl.operation));
+  TRY(enum_from_pb(in.permission(), r.acl.permission));
+  return Record(std::move(r));
+}
+
+void put_record(const ScramCredentialRecord& in, pb::Record& out) {
+  pb::ScramCredential& m = *out.mutable_scram_credential();
+  m.set_user(in.user);
+  m.set_mechanism(static_cast<int32_t>(in.mechanism));
+  if (!in.credential) return;
+  m.set_iterations(in.credential->iterations);
+  m.set_salt(std::string(as_text(in.credential->salt)));
+  m.set_stored_key(std::string(as_text(in.credential->stored_key)));
+  m.set_server_key(std::string(as_text(in.credential->server_key)));
+}
+
+Result<Record> get_record(const pb::ScramCredential& in) {
+  ScramCredentialRecord r;
+  r.user = in.user();
+  TRY(enum_from_pb(in.mechanism(), r.mechanism));
+  if (in.has_iterations()) {
+    r.credential = security::ScramCredential{to_bytes(in.salt()), to_bytes(in.stored_key()),
+                                             to_bytes(in.server_key()), in.iterations()};
+  }
+  return Record(std::move(r));
+}
+
+void put_record(const TokenRecord& in, pb::Record& out) {
+  pb::Token& m = *out.mutable_token();
+  m.set_id(in.token.id);
+  m.set_owner(in.token.owner);
+  m.set_requester(in.token.requester);
+  for (const std::string& renewer : in.token.renewers) m.add_renewers(renewer);
+  m.set_issue_ms(in.token.issue_ms);
+  m.set_expiry_ms(in.token.expiry_ms);
+  m.set_max_ms(in.token.max_ms);
+  m.set_fingerprint(std::string(as_text(in.token.fingerprint)));
+}
+
+Result<Record> get_record(const pb::Token& in) {
+  return Record(TokenRecord{{.id = in.id(),
+                             .owner = in.owner(),
+                             .requester = in.requester(),
+                             .renewers = {in.renewers().begin(), in.renewers().end()},
+                             .issue_ms = in.issue_ms(),
+                             .expiry_ms = in.expiry_ms(),
+                             .max_ms = in.max_ms(),
+                             .fingerprint = to_bytes(in.fingerprint())}});
+}
+
+void put_record(const RemoveTokenRecord& in, pb::Record& out) {
+  out.mutable_remove_token()->set_id(in.id);
+}
+
+void put_record(const QuotaRecord& in, pb::Record& out) {
+  pb::Quota& m = *out.mutable_quota();
+  for (const auto& [type, name] : in.entity) {
+    pb::Quota::EntityPart& part = *m.add_entity();
+    part.set_type(type);
+    if (name) part.set_name(*name);
+  }
+  for (const auto& [kind, limit] : in.values) {
+    pb::Quota::Value& value = *m.add_values();
+    value.set_key(std::string(security::quota_key(kind)));
+    value.set_limit(limit);
+  }
+}
+
+Result<Record> get_record(const pb::Quota& in) {
+  QuotaRecord r;
+  for (const pb::Quota::EntityPart& part : in.entity())
+    r.entity[part.type()] = part.has_name() ? std::optional(part.name()) : std::nullopt;
+  for (const pb::Quota::Value& value : in.values()) {
+    const std::optional<security::QuotaKind> kind = security::parse_quota_key(value.key());
+    if (!kind) return corrupt_record("an unknown quota");
+    r.values[*kind] = value.limit();
+  }
+  return Record(std::move(r));
+}
+
 Result<Record> from_message(const pb::Record& in) {
+  if (in.level() > uint32_t{kFormatLatest}) return from_newer_release(in.level());
   switch (in.kind_case()) {
     case pb::Record::kNoOp:
       return Record(NoOpRecord{});
@@ -320,10 +438,20 @@ Result<Record> from_message(const pb::Record& in) {
       return get_record(in.unregister_broker());
     case pb::Record::kProducerIds:
       return get_record(in.producer_ids());
+    case pb::Record::kAcl:
+      return get_record(in.acl());
+    case pb::Record::kScramCredential:
+      return get_record(in.scram_credential());
+    case pb::Record::kToken:
+      return get_record(in.token());
+    case pb::Record::kRemoveToken:
+      return Record(RemoveTokenRecord{in.remove_token().id()});
+    case pb::Record::kQuota:
+      return get_record(in.quota());
     case pb::Record::KIND_NOT_SET:
       break;
   }
-  return corrupt_record("a kind that this version does not know");
+  return corrupt_record("its level has no record of this kind");
 }
 
 }  // namespace
@@ -333,10 +461,33 @@ Uuid Partition::directory_of(BrokerId broker) const {
   return at < directories.size() ? directories[at] : Uuid{};
 }
 
+Status check_format_level(int16_t in_force, int16_t needed) {
+  if (in_force >= needed) return {};
+  return Error(ErrorCode::unsupported_version,
+               fmt::format("This needs {} {}, and the cluster is at level {}. Upgrade all nodes, then run "
+                           "`millrace cluster finalize`.",
+                           kFormatFeature, needed, in_force));
+}
+
+Status check_writable(const Record& record, int16_t in_force) {
+  // Protobuf writes a `string` field that is not UTF-8, but refuses to read it.
+  const auto text = [](const std::string& field) { return is_utf8(as_bytes(field)); };
+  bool readable = true;
+  if (const auto* c = std::get_if<ConfigRecord>(&record)) {
+    readable = text(c->resource.name) && text(c->key) && text(c->value.value_or(""));
+  } else if (const auto* r = std::get_if<RegisterBrokerRecord>(&record)) {
+    readable = text(r->broker.rack.value_or(""));
+    for (const Endpoint& e : r->broker.endpoints) readable = readable && text(e.name) && text(e.host);
+  }
+  if (!readable) return Error(ErrorCode::invalid_request, "Names and values of settings must be UTF-8.");
+  return check_format_level(in_force, level_of(record));
+}
+
 Bytes encode_entry(std::span<const Record> records) {
   pb::MetadataEntry entry;
   for (const Record& r : records) {
     pb::Record& out = *entry.add_records();
+    out.set_level(static_cast<uint32_t>(level_of(r)));
     std::visit([&out](const auto& record) { put_record(record, out); }, r);
   }
   return protobuf_bytes(entry);

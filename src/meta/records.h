@@ -1,4 +1,5 @@
-// The records of the metadata log as plain structs, and their encoding (proto/metadata.proto).
+// The records of the metadata log as plain structs, and their encoding (proto/metadata.proto). The `kLevel`
+// of a record is the format level (meta/format_level.h) that must be in force before the record is written.
 #pragma once
 
 #include <map>
@@ -12,6 +13,11 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "meta/format_level.h"
+#include "security/acl.h"
+#include "security/delegation_token.h"
+#include "security/quota.h"
+#include "security/scram.h"
 
 namespace millrace::meta {
 
@@ -87,28 +93,33 @@ struct Broker {
 };
 
 struct NoOpRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   bool operator==(const NoOpRecord&) const = default;
 };
 
 struct ClusterRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   Uuid cluster_id;
   BrokerEpoch next_broker_epoch{0};
   bool operator==(const ClusterRecord&) const = default;
 };
 
 struct FeatureLevelRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   std::string name;
   int16_t level = 0;  // 0: removed
   bool operator==(const FeatureLevelRecord&) const = default;
 };
 
 struct TopicRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   std::string name;
   Uuid id;
   bool operator==(const TopicRecord&) const = default;
 };
 
 struct PartitionRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   Uuid topic_id;
   PartitionId partition;
   Partition state;
@@ -118,6 +129,7 @@ struct PartitionRecord {
 /// Absent fields stay unchanged. Applying the record increments the partition epoch. If `leader` is set, even
 /// to the current leader, the leader epoch is incremented too.
 struct PartitionChangeRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   Uuid topic_id;
   PartitionId partition;
   std::optional<BrokerId> leader = {};
@@ -133,11 +145,13 @@ struct PartitionChangeRecord {
 };
 
 struct RemoveTopicRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   Uuid id;
   bool operator==(const RemoveTopicRecord&) const = default;
 };
 
 struct ConfigRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   ConfigResource resource;
   std::string key;
   std::optional<std::string> value = {};  // absent: the override is removed
@@ -145,11 +159,13 @@ struct ConfigRecord {
 };
 
 struct RegisterBrokerRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   Broker broker;
   bool operator==(const RegisterBrokerRecord&) const = default;
 };
 
 struct BrokerChangeRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   BrokerId id;
   BrokerEpoch epoch;
   std::optional<bool> fenced = {};
@@ -159,25 +175,70 @@ struct BrokerChangeRecord {
 };
 
 struct UnregisterBrokerRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   BrokerId id;
   BrokerEpoch epoch;
   bool operator==(const UnregisterBrokerRecord&) const = default;
 };
 
 struct ProducerIdsRecord {
+  static constexpr int16_t kLevel = kFormatFirst;
   BrokerId broker;
   BrokerEpoch broker_epoch;
   ProducerId next_producer_id;  // all ids below are assigned
   bool operator==(const ProducerIdsRecord&) const = default;
 };
 
+struct AclRecord {
+  static constexpr int16_t kLevel = kFormatSecurity;
+  security::Acl acl;
+  bool removed = false;
+  bool operator==(const AclRecord&) const = default;
+};
+
+struct ScramCredentialRecord {
+  static constexpr int16_t kLevel = kFormatSecurity;
+  std::string user{};
+  security::ScramMechanism mechanism = security::ScramMechanism::sha256;
+  std::optional<security::ScramCredential> credential = {};  // absent: it is removed, if there is one
+  bool operator==(const ScramCredentialRecord&) const = default;
+};
+
+/// Adds a token, or replaces the token with the same id.
+struct TokenRecord {
+  static constexpr int16_t kLevel = kFormatSecurity;
+  security::DelegationToken token;
+  bool operator==(const TokenRecord&) const = default;
+};
+
+struct RemoveTokenRecord {
+  static constexpr int16_t kLevel = kFormatSecurity;
+  std::string id;
+  bool operator==(const RemoveTokenRecord&) const = default;
+};
+
+/// Replaces all quotas of the entity.
+struct QuotaRecord {
+  static constexpr int16_t kLevel = kFormatSecurity;
+  security::QuotaEntity entity;
+  security::QuotaValues values;
+  bool operator==(const QuotaRecord&) const = default;
+};
+
 using Record = std::variant<NoOpRecord, ClusterRecord, FeatureLevelRecord, TopicRecord, PartitionRecord,
                             PartitionChangeRecord, RemoveTopicRecord, ConfigRecord, RegisterBrokerRecord,
-                            BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord>;
+                            BrokerChangeRecord, UnregisterBrokerRecord, ProducerIdsRecord, AclRecord,
+                            ScramCredentialRecord, TokenRecord, RemoveTokenRecord, QuotaRecord>;
+
+/// Error: unsupported_version, with advice for the operator, if the format level `in_force` is below `needed`.
+Status check_format_level(int16_t in_force, int16_t needed);
+/// Checks that every node of a cluster at the format level `in_force` can read `record`. Errors:
+/// unsupported_version, invalid_request (a text is not UTF-8).
+Status check_writable(const Record& record, int16_t in_force);
 
 /// The payload of one Raft entry.
 Bytes encode_entry(std::span<const Record> records);
-/// Error: corrupt (not an entry, an unknown kind of record, a value out of range).
+/// Errors: corrupt (not an entry, a value out of range), unsupported_version (a newer release has written it).
 Result<std::vector<Record>> decode_entry(ByteView bytes);
 
 }  // namespace millrace::meta

@@ -44,7 +44,29 @@ size_t weight(const Record& record) {
   if (const auto* c = std::get_if<ConfigRecord>(&record)) {
     return 32 + c->resource.name.size() + c->key.size() + (c->value ? c->value->size() : 0);
   }
-  return 256;
+  if (const auto* a = std::get_if<AclRecord>(&record))
+    return 32 + a->acl.resource_name.size() + a->acl.principal.size() + a->acl.host.size();
+  size_t bytes = 256;
+  if (const auto* q = std::get_if<QuotaRecord>(&record)) {
+    for (const auto& [type, name] : q->entity) bytes += name ? name->size() : 0;
+  } else if (const auto* t = std::get_if<TokenRecord>(&record)) {
+    for (const std::string& renewer : t->token.renewers) bytes += renewer.size();
+  }
+  return bytes;
+}
+
+void for_each_security_record(const Image& image, const std::function<void(Record)>& out) {
+  image.acls().for_each([&](const security::Acl& acl) { out(AclRecord{acl}); });
+  image.users().for_each([&](const std::string& name, const UserRef& user) {
+    for (const auto& [mechanism, credential] : *user) out(ScramCredentialRecord{name, mechanism, credential});
+  });
+  // This record removes nothing. Its only effect is to set has_had_users().
+  if (image.has_had_users() && image.users().empty()) out(ScramCredentialRecord{});
+  image.tokens().for_each([&](const std::string&, const TokenRef& token) { out(TokenRecord{*token}); });
+  if (!image.quotas()) return;
+  image.quotas()->for_each([&](const security::QuotaEntity& entity, const security::QuotaValues& values) {
+    out(QuotaRecord{entity, values});
+  });
 }
 
 }  // namespace
@@ -67,6 +89,7 @@ void for_each_record(const Image& image, const std::function<void(Record)>& out)
       [&](const ConfigResource& resource, const std::shared_ptr<const ConfigValues>& values) {
         for (const auto& [key, value] : *values) out(ConfigRecord{resource, key, value});
       });
+  for_each_security_record(image, out);
 }
 
 bool same_state(const Image& a, const Image& b) {
@@ -162,7 +185,10 @@ Status SnapshotReader::take_message(ByteView message) {
   if (!header_seen_) {
     pb::SnapshotHeader header;
     if (!parse_protobuf(message, header)) return bad_snapshot("bad header");
-    if (header.format() != kSnapshotFormat) return bad_snapshot("a format this version does not know");
+    if (header.format() > kSnapshotFormat)
+      return Error(ErrorCode::unsupported_version,
+                   "a newer release of Millrace has written the metadata snapshot");
+    if (header.format() != kSnapshotFormat) return bad_snapshot("bad header");
     header_seen_ = true;
     expected_ = header.record_count();
     last_index_ = LogIndex(header.last_index());

@@ -26,13 +26,20 @@ void add_to_entity(QuotaEntity& entity, std::string_view type, Naming naming, st
 }
 
 std::optional<double> quota_of(const QuotaTable& table, const QuotaEntity& entity, QuotaKind kind) {
-  const auto values = table.find(entity);
-  if (values == table.end()) return std::nullopt;
-  const auto value = values->second.find(kind);
-  return value == values->second.end() ? std::nullopt : std::optional(value->second);
+  const QuotaValues* values = table.find(entity);
+  if (values == nullptr) return std::nullopt;
+  const auto value = values->find(kind);
+  return value == values->end() ? std::nullopt : std::optional(value->second);
 }
 
 }  // namespace
+
+size_t HashQuotaEntity::operator()(const QuotaEntity& entity) const {
+  size_t hash = 0;
+  for (const auto& [type, name] : entity)
+    hash = hash * 31 + std::hash<std::string>()(type + name.value_or(""));
+  return hash;
+}
 
 std::string_view quota_key(QuotaKind kind) {
   return kQuotaKeys[static_cast<size_t>(kind)];

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/persistent_map.h"
 #include "base/result.h"
 
 namespace millrace::security {
@@ -32,8 +33,11 @@ inline constexpr std::string_view kQuotaIp = "ip";
 /// Whom a quota applies to: entity types with their names. nullopt is the default of that type.
 using QuotaEntity = std::map<std::string, std::optional<std::string>, std::less<>>;
 using QuotaValues = std::map<QuotaKind, double>;
+struct HashQuotaEntity {
+  size_t operator()(const QuotaEntity& entity) const;
+};
 /// All quotas of a cluster.
-using QuotaTable = std::map<QuotaEntity, QuotaValues>;
+using QuotaTable = PersistentMap<QuotaEntity, QuotaValues, HashQuotaEntity>;
 
 /// Returns the entity as it is stored: an address is written as a connection reports it.
 /// Errors: invalid_request (no type, an unknown type, an empty name, an address together with another type, a

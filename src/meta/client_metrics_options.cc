@@ -1,0 +1,40 @@
+// The keys of a subscription to the metrics of clients (KIP-714), sorted by name.
+#include "meta/options.h"
+#include "security/client_match.h"
+
+namespace millrace::meta {
+namespace {
+
+std::string check_client_match(std::string_view value) {
+  const Result<security::ClientMatch> match = security::ClientMatch::parse(value);
+  return match.ok() ? "" : match.error().message;
+}
+
+constexpr OptionDef kClientMetricsOptions[] = {
+    {.name = "interval.ms",
+     .type = ConfigType::int32,
+     .default_value = "300000",
+     .doc = "Time between two reports of a client.",
+     .min = 100,
+     .max = 3'600'000,
+     .scope = OptionScope::client_metrics},
+    {.name = "match",
+     .type = ConfigType::list,
+     .default_value = "",
+     .doc = "Selects clients by PROPERTY=PATTERN, such as client_id=orders-.*. Empty: all clients.",
+     .check = check_client_match,
+     .scope = OptionScope::client_metrics},
+    {.name = "metrics",
+     .type = ConfigType::list,
+     .default_value = "",
+     .doc = "Prefixes of the names of the metrics that clients report, or * for all.",
+     .scope = OptionScope::client_metrics},
+};
+
+}  // namespace
+
+std::span<const OptionDef> client_metrics_options() {
+  return kClientMetricsOptions;
+}
+
+}  // namespace millrace::meta
