@@ -10,6 +10,7 @@
 
 #include "io/posix_file.h"
 #include "net/socket.h"
+#include "net/tls_session.h"
 
 namespace millrace::net {
 namespace {
@@ -39,11 +40,12 @@ struct SendQueue::Gathered {
   std::array<iovec, kPiecesPerSend> pieces;
   size_t count = 0;
   size_t bytes = 0;
-  Buffer scratch;  // content of small file regions
+  size_t bytes_max = kBytesPerSend;  // the last slice may exceed it
+  Buffer scratch;                    // content of small file regions
   size_t scratch_used = 0;
   bool cold = false;
 
-  bool full() const { return count == pieces.size() || bytes >= kBytesPerSend; }
+  bool full() const { return count == pieces.size() || bytes >= bytes_max; }
   void add(const uint8_t* data, size_t size) {
     // sendmsg only reads these buffers.
     pieces[count++] = iovec{const_cast<uint8_t*>(data), size};
@@ -104,6 +106,51 @@ void SendQueue::consume(size_t n) {
   }
 }
 
+// Gathers from the front: the supplied bytes, slices, and regions by way of the scratch buffer.
+inline bool SendQueue::gather(Gathered& g, BufferPool& buffers, bool sendfile, Status& why) const {
+  size_t at_piece = piece_;
+  size_t at_offset = offset_;
+  if (!supplied_.empty()) {
+    g.add(supplied_.data(), supplied_.size());
+    at_offset += supplied_.size();
+  }
+  for (size_t p = 0; p < payloads_.size() && !g.full() && !g.cold; ++p) {
+    const std::vector<Payload::Piece>& pieces = payloads_[p].pieces();
+    for (; at_piece < pieces.size() && !g.full(); ++at_piece, at_offset = 0) {
+      if (const Slice* slice = std::get_if<Slice>(&pieces[at_piece])) {
+        if (slice->size() > at_offset) g.add(slice->data() + at_offset, slice->size() - at_offset);
+        continue;
+      }
+      const io::FileRegion& r = as_region(pieces[at_piece]);
+      const size_t left = r.length - at_offset;
+      if (left == 0) continue;
+      const bool by_sendfile =
+          sendfile && left >= kSendfileMin && dynamic_cast<const io::PosixFile*>(r.file.get()) != nullptr;
+      if (by_sendfile) break;
+      if (g.scratch.empty()) g.scratch = buffers.acquire(kScratchBytes);
+      const size_t take = std::min({left, g.scratch.capacity() - g.scratch_used, g.bytes_max - g.bytes});
+      if (take == 0) break;
+      const MutableByteView out(g.scratch.data() + g.scratch_used, take);
+      const Result<std::optional<size_t>> got = r.file->read_at_cached(r.position + at_offset, out);
+      if (!got.ok() || (got.value().has_value() && *got.value() < take)) {
+        why = got.ok() ? short_file(r) : got.error();
+        buffers.release(std::move(g.scratch));
+        return false;
+      }
+      if (!got.value().has_value()) {
+        g.cold = true;
+        break;
+      }
+      g.add(out.data(), take);
+      g.scratch_used += take;
+      if (take < left) break;
+    }
+    if (at_piece < pieces.size()) break;
+    at_piece = 0;
+  }
+  return true;
+}
+
 SendQueue::Progress SendQueue::write_to(int socket, BufferPool& buffers, bool sendfile, Status& why) {
   size_t sent_this_turn = 0;
   while (!empty()) {
@@ -136,48 +183,8 @@ SendQueue::Progress SendQueue::write_to(int socket, BufferPool& buffers, bool se
       }
     }
 
-    // Gather from the front: the supplied bytes, slices, and small regions by way of the scratch buffer.
     Gathered g;
-    size_t at_piece = piece_;
-    size_t at_offset = offset_;
-    if (!supplied_.empty()) {
-      g.add(supplied_.data(), supplied_.size());
-      at_offset += supplied_.size();
-    }
-    for (size_t p = 0; p < payloads_.size() && !g.full() && !g.cold; ++p) {
-      const std::vector<Payload::Piece>& pieces = payloads_[p].pieces();
-      for (; at_piece < pieces.size() && !g.full(); ++at_piece, at_offset = 0) {
-        if (const Slice* slice = std::get_if<Slice>(&pieces[at_piece])) {
-          if (slice->size() > at_offset) g.add(slice->data() + at_offset, slice->size() - at_offset);
-          continue;
-        }
-        const io::FileRegion& r = as_region(pieces[at_piece]);
-        const size_t left = r.length - at_offset;
-        if (left == 0) continue;
-        const bool by_sendfile =
-            sendfile && left >= kSendfileMin && dynamic_cast<const io::PosixFile*>(r.file.get()) != nullptr;
-        if (by_sendfile) break;
-        if (g.scratch.empty()) g.scratch = buffers.acquire(kScratchBytes);
-        const size_t take = std::min(left, g.scratch.capacity() - g.scratch_used);
-        if (take == 0) break;
-        const MutableByteView out(g.scratch.data() + g.scratch_used, take);
-        const Result<std::optional<size_t>> got = r.file->read_at_cached(r.position + at_offset, out);
-        if (!got.ok() || (got.value().has_value() && *got.value() < take)) {
-          why = got.ok() ? short_file(r) : got.error();
-          buffers.release(std::move(g.scratch));
-          return Progress::broken;
-        }
-        if (!got.value().has_value()) {
-          g.cold = true;
-          break;
-        }
-        g.add(out.data(), take);
-        g.scratch_used += take;
-        if (take < left) break;
-      }
-      if (at_piece < pieces.size()) break;
-      at_piece = 0;
-    }
+    if (!gather(g, buffers, sendfile, why)) return Progress::broken;
     if (g.count == 0) {
       ASSERT(g.cold);
       buffers.release(std::move(g.scratch));
@@ -205,6 +212,28 @@ SendQueue::Progress SendQueue::write_to(int socket, BufferPool& buffers, bool se
     if (static_cast<size_t>(got) < g.bytes) return Progress::blocked;
   }
   return Progress::drained;
+}
+
+SendQueue::Progress SendQueue::write_to(TlsSession& tls, BufferPool& buffers, Status& why) {
+  for (size_t sent_this_turn = 0;;) {
+    why = tls.flush();
+    if (!why.ok()) return Progress::broken;
+    if (tls.unsent_bytes() > 0) return Progress::blocked;
+    if (empty()) return Progress::drained;
+    if (sent_this_turn >= kBytesPerTurn) return Progress::yielded;
+    Gathered g;
+    g.bytes_max = TlsSession::kEncryptMax;
+    if (!gather(g, buffers, false, why)) return Progress::broken;
+    const Result<size_t> taken = g.count == 0 ? size_t{0} : tls.encrypt({g.pieces.data(), g.count});
+    buffers.release(std::move(g.scratch));
+    if (!taken.ok()) {
+      why = taken.error();
+      return Progress::broken;
+    }
+    if (*taken == 0) return Progress::cold;
+    consume(*taken);
+    sent_this_turn += *taken;
+  }
 }
 
 SendQueue::ColdRead SendQueue::cold_read() const {

@@ -2,7 +2,8 @@
 //
 // Slices and small file regions are gathered into one sendmsg; a region of at least kSendfileMin that is in
 // the page cache is sent by sendfile. If a region would have to be read from the disk, write_to() returns
-// `cold`: the stream then reads the bytes on another thread and supplies them.
+// `cold`: the stream then reads the bytes on another thread and supplies them. With TLS all regions are
+// gathered, because they must be encrypted.
 #pragma once
 
 #include <deque>
@@ -14,6 +15,8 @@
 #include "net/buffer_pool.h"
 
 namespace millrace::net {
+
+class TlsSession;
 
 class SendQueue {
  public:
@@ -41,6 +44,8 @@ class SendQueue {
 
   /// Sends as much as the non-blocking `socket` takes. Sets `why` if the result is `broken`.
   Progress write_to(int socket, BufferPool& buffers, bool sendfile, Status& why);
+  /// The same through TLS, after its handshake. `drained` includes the bytes that `tls` has encrypted.
+  Progress write_to(TlsSession& tls, BufferPool& buffers, Status& why);
   /// After `cold`: the file range at the front of the queue that must be read.
   ColdRead cold_read() const;
   /// Supplies the bytes of cold_read(), all of them.
@@ -49,6 +54,8 @@ class SendQueue {
  private:
   struct Gathered;
 
+  /// False, with `why` set, if a file failed.
+  bool gather(Gathered& g, BufferPool& buffers, bool sendfile, Status& why) const;
   bool at_region() const;
   const io::FileRegion& region() const;
   size_t front_left() const;

@@ -148,8 +148,29 @@ void Connector::on_writable() {
     failed(Error(ErrorCode::closed, what() + ": nobody listens"));
     return;
   }
+  if (options_.tls_client == nullptr) return succeed();
+  // This address answers, so the handshake gets all of the remaining time.
+  if (attempt_timer_ != 0) loop_.cancel(std::exchange(attempt_timer_, 0));
+  tls_ = std::make_unique<TlsSession>(options_.tls_client, socket_.native_handle(), loop_.buffers(),
+                                      endpoint_.host);
+  shake_hands();
+}
+
+void Connector::shake_hands() {
+  const Result<bool> complete = tls_->handshake();
+  if (!complete.ok()) return finish(Error(complete.code(), what() + ": " + complete.error().message));
+  if (*complete && tls_->unsent_bytes() == 0) return succeed();
+  using Wait = asio::posix::descriptor_base;
+  socket_.async_wait(tls_->unsent_bytes() > 0 ? Wait::wait_write : Wait::wait_read,
+                     [self = shared_from_this(), attempt = attempt_](const asio::error_code& stopped) {
+                       self->loop_.woken();
+                       if (!stopped && attempt == self->attempt_) self->shake_hands();
+                     });
+}
+
+void Connector::succeed() {
   auto connection = std::make_shared<TcpConnection>(loop_, SocketDescriptor(socket_.release()), disk_,
-                                                    options_.flush_ms_max);
+                                                    options_.flush_ms_max, std::move(tls_));
   finish(std::unique_ptr<io::Stream>(std::make_unique<TcpStream>(std::move(connection))));
 }
 

@@ -14,6 +14,7 @@
 #include "net/asio_loop.h"
 #include "net/socket.h"
 #include "net/tcp_network.h"
+#include "net/tls_session.h"
 
 namespace millrace::net {
 
@@ -31,6 +32,8 @@ class Connector final : public std::enable_shared_from_this<Connector> {
   void resolved(const asio::error_code& failed, const asio::ip::tcp::resolver::results_type& found);
   void try_next();
   void on_writable();
+  void shake_hands();
+  void succeed();
   void failed(Error why);
   void finish(Result<std::unique_ptr<io::Stream>> result);
   std::string what() const;
@@ -44,6 +47,7 @@ class Connector final : public std::enable_shared_from_this<Connector> {
 
   asio::ip::tcp::resolver resolver_;
   asio::posix::stream_descriptor socket_;
+  std::unique_ptr<TlsSession> tls_;
   std::deque<Address> addresses_;
   uint64_t attempt_ = 0;
   io::TimerId total_timer_ = 0;

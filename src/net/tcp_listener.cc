@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <sys/socket.h>
 
-#include <array>
 #include <chrono>
 #include <utility>
 
@@ -17,9 +16,42 @@ constexpr size_t kAcceptsPerEvent = 64;
 // If no descriptor is free, connections wait in the kernel's queue, and accepting is tried again after this
 // time.
 constexpr int64_t kRetryMs = 100;
-constexpr int64_t kLookAgainMs = 5;
+// At most this many connections may wait for their first bytes; normally there are few.
+constexpr size_t kUndecidedMax = 1'000;
 
 }  // namespace
+
+// An accepted connection on its way to a loop. If that loop has stopped, it is dropped and thereby closed.
+struct Acceptor::Arrival {
+  SocketDescriptor socket;
+  std::unique_ptr<TlsSession> tls;
+  Bytes first;  // read already
+};
+
+// A connection that waits on `loop` for the bytes that decide its final loop.
+struct Acceptor::Undecided {
+  LoopThread& loop;
+  asio::posix::stream_descriptor socket;
+  std::shared_ptr<Arrival> arrival;
+  io::TimerId timer = 0;
+
+  /// Reads until `count` first bytes are there or the socket has no more. False if the connection has ended.
+  bool read(size_t count) {
+    Bytes& first = arrival->first;
+    uint8_t bytes[kFirstBytesMax];
+    const MutableByteView room(bytes, count - first.size());
+    if (TlsSession* tls = arrival->tls.get()) {
+      const Result<size_t> got = tls->receive(room);
+      if (!got.ok() || !tls->flush().ok()) return false;
+      first.insert(first.end(), bytes, bytes + *got);
+      return first.size() == count || !tls->has_input();  // the remaining input is the end or an error
+    }
+    const ssize_t got = ::recv(socket.native_handle(), room.data(), room.size(), MSG_DONTWAIT);
+    if (got < 0) return errno == EAGAIN || errno == EINTR;
+    first.insert(first.end(), bytes, bytes + got);
+    return got > 0;
+  }
+};
 
 Acceptor::Acceptor(LoopThread& home, SocketDescriptor socket, const TcpOptions& options, io::Disk* disk,
                    Trace trace, FirstBytes first, std::function<io::Loop&(ByteView)> choose,
@@ -78,10 +110,15 @@ void Acceptor::on_readable() {
     SocketDescriptor socket(
         ::accept4(socket_.native_handle(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (socket) {
+      apply(options_.socket, socket.get());
+      const auto arrival = std::make_shared<Arrival>();
+      arrival->socket = std::move(socket);
       if (first_.count == 0) {
-        hand_over(std::move(socket), {});
-      } else {
-        look(std::move(socket));
+        hand_over(arrival);
+      } else if (undecided_ < kUndecidedMax) {
+        ++undecided_;
+        LoopThread& loop = options_.handshake_loop ? options_.handshake_loop() : home_;
+        loop.post([self = shared_from_this(), &loop, arrival] { self->await_first_bytes(loop, arrival); });
       }
       continue;
     }
@@ -110,72 +147,62 @@ void Acceptor::on_readable() {
   arm();
 }
 
-// At most this many connections may wait here for their first bytes; normally there are few.
-constexpr size_t kUndecidedMax = 1'000;
-
-void Acceptor::look(SocketDescriptor socket) {
-  if (undecided_ >= kUndecidedMax) return;
+void Acceptor::await_first_bytes(LoopThread& loop, const std::shared_ptr<Arrival>& arrival) {
   const auto undecided =
-      std::make_shared<Undecided>(Undecided{asio::posix::stream_descriptor(home_.context())});
+      std::make_shared<Undecided>(Undecided{loop, asio::posix::stream_descriptor(loop.context()), arrival});
   asio::error_code failed;
-  undecided->socket.assign(socket.get(), failed);
-  if (failed) return;
-  (void)socket.release();
-  ++undecided_;
-  undecided->timer = home_.call_after(first_.timeout_ms, [self = shared_from_this(), undecided] {
-    if (std::exchange(undecided->over, true)) return;
-    --self->undecided_;
+  undecided->socket.assign(arrival->socket.get(), failed);
+  if (failed) {
+    --undecided_;
+    return;
+  }
+  const int socket = arrival->socket.release();
+  if (options_.tls_server)
+    arrival->tls = std::make_unique<TlsSession>(options_.tls_server, socket, loop.buffers());
+  undecided->timer = loop.call_after(first_.timeout_ms, [undecided] {
     asio::error_code ignored;
-    undecided->socket.close(ignored);
+    undecided->socket.close(ignored);  // ends the wait in read_first_bytes()
   });
-  look_again(undecided);
+  read_first_bytes(undecided);
 }
 
-void Acceptor::look_again(const std::shared_ptr<Undecided>& undecided) {
-  undecided->socket.async_wait(
-      asio::posix::descriptor_base::wait_read,
-      [self = shared_from_this(), undecided](const asio::error_code& failed) {
-        self->home_.woken();
-        if (undecided->over) return;
-        std::array<uint8_t, kFirstBytesMax> bytes{};
-        const ssize_t seen =
-            failed ? 0
-                   : ::recv(undecided->socket.native_handle(), bytes.data(), self->first_.count, MSG_PEEK);
-        const bool wait = seen < 0 ? errno == EAGAIN || errno == EINTR
-                                   : seen > 0 && static_cast<size_t>(seen) < self->first_.count;
-        if (wait) {
-          // The socket is readable already, so waiting for that would spin: if the peer sends the first bytes
-          // in pieces, they are checked again a little later.
-          self->home_.call_after(kLookAgainMs, [self, undecided] {
-            if (!undecided->over) self->look_again(undecided);
-          });
-          return;
-        }
-        undecided->over = true;
-        --self->undecided_;
-        self->home_.cancel(undecided->timer);
-        SocketDescriptor socket(undecided->socket.release());
-        if (seen > 0) self->hand_over(std::move(socket), ByteView(bytes).first(static_cast<size_t>(seen)));
-      });
+void Acceptor::read_first_bytes(const std::shared_ptr<Undecided>& undecided) {
+  Arrival& arrival = *undecided->arrival;
+  const bool open = undecided->socket.is_open() && undecided->read(first_.count);
+  if (open && arrival.first.size() < first_.count) {
+    using Wait = asio::posix::descriptor_base;
+    undecided->socket.async_wait(
+        arrival.tls && arrival.tls->unsent_bytes() > 0 ? Wait::wait_write : Wait::wait_read,
+        [self = shared_from_this(), undecided](const asio::error_code&) {
+          undecided->loop.woken();
+          self->read_first_bytes(undecided);
+        });
+    return;
+  }
+  --undecided_;
+  undecided->loop.cancel(undecided->timer);
+  if (!open) return;
+  arrival.socket = SocketDescriptor(undecided->socket.release());
+  hand_over(undecided->arrival);
 }
 
-void Acceptor::hand_over(SocketDescriptor socket, ByteView first) {
+void Acceptor::hand_over(const std::shared_ptr<Arrival>& arrival) {
   LoopThread* loop = nullptr;
   {
     const std::lock_guard lock(mutex_);
     if (!open_) return;
-    loop = dynamic_cast<LoopThread*>(&choose_(first));
+    loop = dynamic_cast<LoopThread*>(&choose_(arrival->first));
   }
   ASSERT(loop != nullptr);  // a requirement of TcpNetwork
-  apply(options_.socket, socket.get());
-  // Posted functions must be copyable. If the loop has stopped, the post is dropped and the connection
-  // closed.
-  const auto held = std::make_shared<SocketDescriptor>(std::move(socket));
-  loop->post([self = shared_from_this(), loop, held] {
+  loop->post([self = shared_from_this(), loop, arrival] {
+    const TcpOptions& options = self->options_;
+    if (options.tls_server && !arrival->tls)
+      arrival->tls = std::make_unique<TlsSession>(options.tls_server, arrival->socket.get(), loop->buffers());
     const std::lock_guard lock(self->mutex_);
     if (!self->open_) return;
-    auto connection =
-        std::make_shared<TcpConnection>(*loop, std::move(*held), self->disk_, self->options_.flush_ms_max);
+    auto connection = std::make_shared<TcpConnection>(*loop, std::move(arrival->socket), self->disk_,
+                                                      options.flush_ms_max, std::move(arrival->tls));
+    connection->put_back(arrival->first);
     self->accepted_(*loop, std::make_unique<TcpStream>(std::move(connection)));
   });
 }

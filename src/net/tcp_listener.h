@@ -2,6 +2,7 @@
 #pragma once
 
 #include <asio/posix/stream_descriptor.hpp>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -18,13 +19,6 @@ namespace millrace::net {
 
 inline constexpr size_t kFirstBytesMax = 64;
 
-/// A connection whose loop is not chosen yet.
-struct Undecided {
-  asio::posix::stream_descriptor socket;
-  io::TimerId timer = 0;
-  bool over = false;
-};
-
 /// The part of a listener that pending asio waits and posted functions keep alive.
 class Acceptor final : public std::enable_shared_from_this<Acceptor> {
  public:
@@ -40,18 +34,22 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
   void stop();
 
  private:
+  struct Arrival;
+  struct Undecided;
+
   void arm();
   void on_readable();
-  void hand_over(SocketDescriptor socket, ByteView first);
-  void look(SocketDescriptor socket);
-  void look_again(const std::shared_ptr<Undecided>& undecided);
+  /// Chooses the loop and makes the stream there.
+  void hand_over(const std::shared_ptr<Arrival>& arrival);
+  void await_first_bytes(LoopThread& loop, const std::shared_ptr<Arrival>& arrival);
+  void read_first_bytes(const std::shared_ptr<Undecided>& undecided);
 
   LoopThread& home_;
   const TcpOptions options_;
   io::Disk* const disk_;
   Trace trace_;
   const FirstBytes first_;
-  size_t undecided_ = 0;
+  std::atomic<size_t> undecided_{0};
   TraceLimit complaints_;
   SocketDescriptor unwatched_;  // holds the listening socket until start()
   asio::posix::stream_descriptor socket_;

@@ -17,7 +17,8 @@ constexpr size_t kDiscardMax = size_t{1} << 20;
 
 }  // namespace
 
-TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, int64_t flush_ms_max)
+TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, int64_t flush_ms_max,
+                             std::unique_ptr<TlsSession> tls)
     : loop_(loop),
       socket_(loop.context()),
       disk_(disk),
@@ -25,7 +26,9 @@ TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk
       sendfile_(prefers_sendfile(socket.get())),
       peer_(peer_address(socket.get()).endpoint()),
       local_(local_address(socket.get()).endpoint()),
+      tls_(std::move(tls)),
       received_(loop.buffers()) {
+  if (tls_) tls_->use_pool(loop.buffers());
   asio::error_code failed;
   socket_.assign(socket.get(), failed);
   if (failed) {
@@ -34,6 +37,13 @@ TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk
     return;
   }
   (void)socket.release();
+}
+
+void TcpConnection::put_back(ByteView bytes) {
+  if (bytes.empty()) return;
+  received_.make_room(bytes.size());
+  std::memcpy(received_.room().data(), bytes.data(), bytes.size());
+  received_.add(bytes.size());
 }
 
 void TcpConnection::set_handler(io::StreamHandler* handler) {
@@ -54,6 +64,13 @@ void TcpConnection::set_handler(io::StreamHandler* handler) {
 void TcpConnection::arm_read() {
   if (read_armed_ || offer_posted_ || !can_read()) return;
   read_armed_ = true;
+  if (tls_ && tls_->has_input()) {
+    loop_.post([self = shared_from_this()] {
+      self->read_armed_ = false;
+      self->read_tls();
+    });
+    return;
+  }
   socket_.async_wait(asio::posix::descriptor_base::wait_read,
                      [self = shared_from_this()](const asio::error_code& failed) {
                        self->loop_.woken();
@@ -63,6 +80,7 @@ void TcpConnection::arm_read() {
 }
 
 void TcpConnection::on_readable() {
+  if (tls_) return read_tls();
   for (size_t i = 0; i < kReadsPerEvent && can_read(); ++i) {
     received_.make_room(handler_->wanted());
     const MutableByteView room = received_.room();
@@ -81,6 +99,24 @@ void TcpConnection::on_readable() {
     received_.add(n);
     offer();
     if (n < room.size()) break;
+  }
+  received_.shrink();
+  arm_read();
+}
+
+void TcpConnection::read_tls() {
+  for (size_t i = 0; i < kReadsPerEvent && can_read(); ++i) {
+    received_.make_room(handler_->wanted());
+    const Result<size_t> got = tls_->receive(received_.room());
+    if (!got.ok()) return finish(got.error(), true);
+    if (unsent_bytes() > 0) schedule_flush();  // TLS may have a reply, or the handshake is complete now
+    if (*got == 0) {
+      if (!tls_->ended()) break;
+      return tls_->established() ? on_peer_closed() : finish({}, true);
+    }
+    received_.add(*got);
+    offer();
+    if (*got < ReceiveBuffer::kReadMin / 2 && !tls_->has_input()) break;  // the socket is probably empty
   }
   received_.shrink();
   arm_read();
@@ -131,7 +167,7 @@ void TcpConnection::on_peer_closed() {
   received_.clear();
   // Responses to requests that arrived just before the end are still gathered in this tick.
   loop_.at_end_of_tick([self = shared_from_this()] {
-    if (!self->dead_ && self->queue_.empty()) self->finish({}, true);
+    if (!self->dead_ && self->unsent_bytes() == 0) self->finish({}, true);
   });
 }
 
@@ -155,8 +191,10 @@ void TcpConnection::schedule_flush() {
 
 void TcpConnection::flush() {
   if (dead_) return;
+  if (tls_ && !tls_->established()) return flush_handshake();
   Status failed;
-  switch (queue_.write_to(socket_.native_handle(), loop_.buffers(), sendfile_, failed)) {
+  switch (tls_ ? queue_.write_to(*tls_, loop_.buffers(), failed)
+               : queue_.write_to(socket_.native_handle(), loop_.buffers(), sendfile_, failed)) {
     case SendQueue::Progress::drained:
       if (closing_ || peer_closed_) {
         finish({}, true);
@@ -175,6 +213,11 @@ void TcpConnection::flush() {
       finish(std::move(failed), true);
       break;
   }
+}
+
+void TcpConnection::flush_handshake() {
+  if (Status sent = tls_->flush(); !sent.ok()) return finish(std::move(sent), true);
+  if (tls_->unsent_bytes() > 0) arm_write();
 }
 
 void TcpConnection::arm_write() {
@@ -229,7 +272,7 @@ void TcpConnection::start_cold_read() {
 void TcpConnection::close(bool flush) {
   ASSERT(loop_.may_touch());
   if (dead_) return;
-  if (!flush || queue_.empty()) {
+  if (!flush || unsent_bytes() == 0 || (tls_ && !tls_->established())) {
     closing_ = closing_ || flush;
     finish({}, false);
     return;
@@ -257,7 +300,9 @@ void TcpConnection::finish(Status why, bool now) {
   if (flush_timer_ != 0) loop_.cancel(std::exchange(flush_timer_, 0));
   received_.clear();
   queue_.clear();
-  if (closing_ && why_.ok()) {
+  if (tls_ && why_.ok()) tls_->notify_close();
+  // After a failure of TLS, the last bytes are the alert that tells the peer why.
+  if ((closing_ && why_.ok()) || why_.code() == ErrorCode::permission_denied) {
     ::shutdown(socket_.native_handle(), SHUT_WR);
     Buffer scratch = loop_.buffers().acquire(ReceiveBuffer::kReadMin);
     for (size_t n = 0; n < kDiscardMax / ReceiveBuffer::kReadMin; ++n) {

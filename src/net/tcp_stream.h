@@ -1,4 +1,4 @@
-// A TCP connection as io::Stream.
+// A TCP connection, with or without TLS, as io::Stream.
 //
 // TcpConnection is the connection itself. It belongs to one loop and exists as long as an operation is
 // pending (an asio wait, a flush). TcpStream is the owner's handle: its destructor detaches the handler and
@@ -19,16 +19,20 @@
 #include "net/receive_buffer.h"
 #include "net/send_queue.h"
 #include "net/socket.h"
+#include "net/tls_session.h"
 
 namespace millrace::net {
 
 class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
  public:
   /// `disk` reads file regions that are not cached; if it is null, the loop reads them itself. On the loop.
-  TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, int64_t flush_ms_max);
+  TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, int64_t flush_ms_max,
+                std::unique_ptr<TlsSession> tls);
+  /// Supplies bytes that were read from the connection earlier. Before set_handler().
+  void put_back(ByteView bytes);
 
   void send(Payload payload);
-  size_t unsent_bytes() const { return queue_.bytes(); }
+  size_t unsent_bytes() const { return queue_.bytes() + (tls_ ? tls_->unsent_bytes() : 0); }
   void pause_reading();
   void resume_reading();
   void close(bool flush);
@@ -38,11 +42,13 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
 
   const io::Endpoint& peer() const { return peer_; }
   const io::Endpoint& local() const { return local_; }
+  std::string certified_name() const { return tls_ ? tls_->certified_name() : ""; }
 
  private:
   bool can_read() const { return handler_ != nullptr && !paused_ && !closing_ && !peer_closed_ && !dead_; }
   void arm_read();
   void on_readable();
+  void read_tls();
   /// Passes the received bytes to the handler.
   void offer();
   void offer_soon();
@@ -50,6 +56,8 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
 
   void schedule_flush();
   void flush();
+  /// Sends only the bytes of the TLS handshake; the queue waits until that is complete.
+  void flush_handshake();
   void arm_write();
   void start_cold_read();
 
@@ -67,6 +75,7 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
   io::Endpoint local_;
   io::StreamHandler* handler_ = nullptr;
 
+  const std::unique_ptr<TlsSession> tls_;  // null: plain text
   ReceiveBuffer received_;
   SendQueue queue_;
   io::TimerId flush_timer_ = 0;
@@ -98,6 +107,7 @@ class TcpStream final : public io::Stream {
   void set_handler(io::StreamHandler* handler) override { connection_->set_handler(handler); }
   io::Endpoint peer() const override { return connection_->peer(); }
   io::Endpoint local() const override { return connection_->local(); }
+  std::string certified_name() const override { return connection_->certified_name(); }
 
  private:
   const std::shared_ptr<TcpConnection> connection_;

@@ -55,7 +55,7 @@ class TlsContext {
   std::atomic<uint64_t> failed_handshakes_{0};
   mutable std::mutex mutex_;  // guards the members below
   std::shared_ptr<const TlsSetup> setup_;
-  TraceLimit complaints_;
+  TraceLimit complaints_{10};
 };
 
 }  // namespace millrace::net
