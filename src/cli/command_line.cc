@@ -14,6 +14,7 @@
 #include "cli/disk_commands.h"
 #include "cli/dump_command.h"
 #include "cli/group_commands.h"
+#include "cli/manual.h"
 #include "cli/partition_commands.h"
 #include "cli/perf/perf_commands.h"
 #include "cli/produce_command.h"
@@ -28,7 +29,13 @@ CommandTree tree_of(const CLI::App& app) {
   CommandTree tree;
   tree.name = app.get_name();
   tree.description = app.get_description();
+  tree.footer = app.get_footer();
   for (const CLI::Option* o : app.get_options()) {
+    if (o != app.get_help_ptr() && !o->get_group().empty()) {
+      const bool is_flag = o->get_expected_max() == 0;
+      tree.arguments.push_back({o->get_name(false, o->nonpositional()), is_flag ? "" : o->get_type_name(),
+                                o->get_description(), is_flag ? "" : o->get_default_str(), o->get_required()});
+    }
     for (const std::string& name : o->get_lnames()) tree.options.push_back("--" + name);
     for (const std::string& name : o->get_snames()) tree.options.push_back("-" + name);
   }
@@ -737,6 +744,15 @@ void add_perf(CommandTable& table) {
   c->add_option("--json-file", o.json_file, "Also write the result to this file, as JSON")->type_name("FILE");
 }
 
+void add_manual(CommandTable& table) {
+  auto& directory = table.make_options<std::string>();
+  CLI::App* c = table.command(table.app(), "manual", "Write the manual pages", [&table, &directory] {
+    const Status written = write_manual(tree_of(table.app()), directory);
+    return written.ok() ? ExitCode::ok : fail(written.error());
+  });
+  c->add_option("directory", directory, "An existing directory")->required()->type_name("DIR");
+}
+
 void add_completion(CommandTable& table) {
   auto& shell = table.make_options<std::string>();
   CLI::App* c = table.command(table.app(), "completion", "Print a completion script", [&table, &shell] {
@@ -766,6 +782,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_disk(*table);
   add_perf(*table);
   add_completion(*table);
+  add_manual(*table);
   return table;
 }
 

@@ -9,12 +9,23 @@
 
 namespace millrace::cli {
 
+/// What the manual says about an option or a positional argument.
+struct ArgumentHelp {
+  std::string names;  // "-b,--bootstrap-server", "topic"
+  std::string value;  // "LIST"; empty for a flag
+  std::string description;
+  std::string default_value;
+  bool required = false;
+};
+
 /// A command with its options and subcommands.
 struct CommandTree {
   std::string name;
   std::string description;
   std::vector<std::string> options;  // "--output", "-b"
   std::vector<CommandTree> commands;
+  std::vector<ArgumentHelp> arguments = {};
+  std::string footer = {};  // the last lines of --help
 };
 
 /// `shell`: bash, zsh or fish. Errors: invalid_argument.
