@@ -21,14 +21,16 @@ void AppendQueue::submit(Call&& call, wire::ProduceRequest& request, const Statu
   const Now now = last.produce.call().now();
   for (wire::ProduceRequest::TopicProduceData& topic : request.topic_data) {
     const meta::Topic* known = last.produce.add_topic(topic);
+    const bool allowed = last.produce.may_write(known);
     for (const wire::ProduceRequest::PartitionProduceData& p : topic.partition_data) {
       const Status* verdict = verdicts == nullptr ? nullptr : verdicts++;
-      if (verdict == nullptr || verdict->ok()) {
+      const bool verified = verdict == nullptr || verdict->ok();
+      if (verified && allowed) {
         add(known, p.index, p.records, now);
       } else {
+        const Error why = verified ? Error(ErrorCode::topic_authorization_failed) : verdict->error();
         append_collected();  // the refusal must not apply to earlier batches
-        last.produce.refuse(last.produce.add_partition(p.index), p.records.view, verdict->code(),
-                            verdict->error().message);
+        last.produce.refuse(last.produce.add_partition(p.index), p.records.view, why.code, why.message);
       }
     }
   }

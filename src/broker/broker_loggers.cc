@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/trace_levels.h"
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "control/requests.h"
 #include "wire/messages/incremental_alter_configs.h"
@@ -34,6 +35,8 @@ Status check_change(const AskedResource& resource, size_t at) {
 
 // Changes all levels of a resource or none.
 Status alter(const Call& call, const AskedResource& resource, bool validate_only) {
+  if (!call.may(Operation::alter_configs, Resource::cluster()))
+    return Error(ErrorCode::cluster_authorization_failed, kNotAuthorized);
   HandlerContext& broker = call.broker();
   if (resource.resource_name != std::to_string(broker.config().node_id.v)) {
     return Error(ErrorCode::invalid_request,
@@ -44,6 +47,7 @@ Status alter(const Call& call, const AskedResource& resource, bool validate_only
   if (validate_only || levels == nullptr) return {};
   for (const auto& c : resource.configs) {
     const bool set = static_cast<control::AlterOp>(c.config_operation) == control::AlterOp::set;
+    call.audit("logger " + c.name, ErrorCode::none);  // first, because the change may silence the audit log
     TRY(levels->set(c.name, set ? c.value : std::nullopt));
     call.loop_state().trace.info("log level of {}: {}", c.name, levels->level(c.name));
   }

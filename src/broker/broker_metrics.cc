@@ -126,6 +126,7 @@ LoopMetrics register_loop_metrics(MetricsRegistry& m) {
   s.batches_in = &m.counter("millrace_produced_batches_total", "Record batches accepted from producers.");
   s.produce_rejected =
       &m.counter("millrace_produce_rejected_total", "Produce requests' partitions answered with an error.");
+  s.denials = &m.counter("millrace_authorization_denials_total", "Operations that the authorizer denied.");
   s.fetch_rejected =
       &m.counter("millrace_fetch_rejected_total", "Fetch requests' partitions answered with an error.");
   s.requests_refused =

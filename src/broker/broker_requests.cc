@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/authorization.h"
 #include "broker/dispatcher.h"
 #include "broker/handler_context.h"
 #include "link/broker_link.h"
@@ -9,7 +10,6 @@
 namespace millrace::broker {
 namespace {
 
-constexpr std::string_view kOwnListener = "(self)";  // no configured listener can have this name
 constexpr int64_t kReconnectMs = 20;
 constexpr int64_t kReconnectMaxMs = 200;
 
@@ -39,7 +39,9 @@ void BrokerRequests::send_bytes(BrokerId to, Encoded request, Done done) {
     wire::RequestHeader header;
     header.request_api_key = static_cast<int16_t>(request.api);
     header.request_api_version = request.version;
-    return run_locally(state_, std::move(header), kOwnListener, request.body,
+    auto own = std::make_shared<link::ConnectionContext>();
+    own->listener = kOwnListener;
+    return run_locally(state_, std::move(header), std::move(own), request.body,
                        ForwardSink([answer](std::optional<Bytes> body) {
                          answer(body ? Result<Bytes>(std::move(*body)) : Result<Bytes>(ErrorCode::closed));
                        }));
@@ -104,12 +106,6 @@ void BrokerRequests::close() {
 BrokerRequests& requests_of(LoopState& state) {
   if (!state.requests) state.requests = std::make_shared<BrokerRequests>(state);
   return *state.requests;
-}
-
-bool from_broker(const Call& call) {
-  const std::optional<meta::Endpoint>& internal = call.broker().config().internal;
-  const std::string& listener = call.connection().listener;
-  return listener == kOwnListener || (internal && listener == internal->name);
 }
 
 }  // namespace millrace::broker

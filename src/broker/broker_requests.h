@@ -20,7 +20,6 @@
 
 namespace millrace::broker {
 
-class Call;
 struct LoopState;
 
 class BrokerRequests : public std::enable_shared_from_this<BrokerRequests> {
@@ -81,8 +80,5 @@ class BrokerRequests : public std::enable_shared_from_this<BrokerRequests> {
 
 /// The loop's BrokerRequests, which is made at its first use. On that loop.
 BrokerRequests& requests_of(LoopState& state);
-
-/// Whether the request comes from a broker of this cluster, and not from a client.
-bool from_broker(const Call& call);
 
 }  // namespace millrace::broker

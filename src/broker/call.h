@@ -120,8 +120,8 @@ class Call {
   void close_connection();
 
  private:
-  bool authorize(Operation operation, Resource resource) const;
-  security::Operations permitted(Resource resource) const;
+  bool authorize(Operation operation, const Resource& resource) const;
+  security::Operations permitted(const Resource& resource) const;
   void finish(Payload framed, int64_t mute_ms);
   void finish_forwarded(Bytes body);
   void record_latency();

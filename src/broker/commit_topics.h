@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "meta/image.h"
+#include "broker/call.h"
 
 namespace millrace::broker {
 
@@ -24,22 +24,26 @@ Response commit_refused(const Topics& topics, ErrorCode code) {
   return r;
 }
 
-/// Removes the partitions that do not exist, and returns their errors. The remaining topics have both name
-/// and id. `by_id`: the request names its topics by id.
+/// Removes the partitions that do not exist or that the client may not read, and returns their errors. The
+/// remaining topics have both name and id. `by_id`: the request names its topics by id.
 template <class Response, class Topics>
-Response take_unknown_partitions(const meta::Image& image, Topics& topics, bool by_id) {
-  Response unknown;
+Response take_refused_partitions(const Call& call, Topics& topics, bool by_id) {
+  const meta::Image& image = *call.view().image;
+  Response refused;
   for (auto& t : topics) {
     const meta::Topic* known = by_id ? image.topic(t.topic_id) : image.topic(t.name);
     if (known != nullptr) t.topic_id = known->id;
     if (known != nullptr && by_id) t.name = known->name;
+    const bool denied = (known != nullptr || !by_id) && !call.may(Operation::read, Resource::topic(t.name));
+    if (denied) known = nullptr;
     const auto missing = [known](const auto& p) {
       return known == nullptr || static_cast<size_t>(p.partition_index) >= known->partitions.size();
     };
     if (std::none_of(t.partitions.begin(), t.partitions.end(), missing)) continue;
-    const ErrorCode code =
-        known == nullptr && by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
-    auto& out = unknown.topics.emplace_back();
+    const ErrorCode code = denied                      ? ErrorCode::topic_authorization_failed
+                           : known == nullptr && by_id ? ErrorCode::unknown_topic_id
+                                                       : ErrorCode::unknown_topic_or_partition;
+    auto& out = refused.topics.emplace_back();
     out.name = t.name;
     out.topic_id = t.topic_id;
     for (const auto& p : t.partitions) {
@@ -48,7 +52,7 @@ Response take_unknown_partitions(const meta::Image& image, Topics& topics, bool 
     std::erase_if(t.partitions, missing);
   }
   std::erase_if(topics, [](const auto& t) { return t.partitions.empty(); });
-  return unknown;
+  return refused;
 }
 
 /// Both responses as one, in which a topic of both appears once.

@@ -84,7 +84,8 @@ void stop_runner(const RunnerRef& runner) {
 CoordinatorNews coordinator_news(const meta::Delta& delta, const meta::Image& before,
                                  std::shared_ptr<const meta::Image> after) {
   CoordinatorNews news;
-  news.any = !delta.configs.empty() || !delta.brokers.empty() || delta.features;
+  news.any = !delta.configs.empty() || !delta.brokers.empty() || delta.features ||
+             before.acls().version() != after->acls().version();
   for (const Uuid& id : delta.topics) {
     const meta::Topic* was = before.topic(id);
     const meta::Topic* is = after->topic(id);

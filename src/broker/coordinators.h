@@ -48,7 +48,7 @@ struct CoordinatorStart {
 
 /// What a metadata change means for the coordinators.
 struct CoordinatorNews {
-  bool any = false;  // topics, partition counts, replicas, brokers, configurations or features have changed
+  bool any = false;  // topics, partition counts, replicas, brokers, configurations, features or ACLs changed
   std::shared_ptr<const meta::Image> image;
   std::vector<std::string> removed;  // names of deleted topics
   const BrokerConfig* config = nullptr;

@@ -3,11 +3,34 @@
 
 #include <set>
 
-#include "broker/authorized_operations.h"
+#include "broker/authorization.h"
 #include "broker/gather.h"
 #include "broker/group_shards.h"
 
 namespace millrace::broker {
+
+/// Whether the client may describe all topics in a group's description. The assignments of a classic group
+/// are opaque bytes and are not checked, as in Kafka.
+template <class Described>
+bool may_see_topics_of(const Call& call, const Described& described) {
+  if constexpr (requires { described.topology; }) {
+    return !described.topology || !described.topology->subtopologies ||
+           may_describe_topology(call, *described.topology->subtopologies);
+  } else if constexpr (requires { described.assignor_name; }) {
+    const auto visible = [&](const auto& assignment) {
+      return std::all_of(
+          assignment.topic_partitions.begin(), assignment.topic_partitions.end(),
+          [&](const auto& t) { return call.may(Operation::describe, Resource::topic(t.topic_name)); });
+    };
+    for (const auto& member : described.members) {
+      if (!visible(member.assignment)) return false;
+      if constexpr (requires { member.target_assignment; }) {
+        if (!visible(member.target_assignment)) return false;
+      }
+    }
+  }
+  return true;
+}
 
 /// Sends each group's coordinator a copy of the request that names only this group, and joins the responses.
 /// `ids`: the request's field with the group ids.
@@ -27,16 +50,20 @@ void describe_each_group(Call call, Request& request, std::vector<std::string> R
     gather->response.groups[i].group_id = groups[i];
     const auto done = [gather, i, operations](Result<group::Response> answer) {
       auto& described = gather->response.groups[i];
+      if (answer.ok() &&
+          !may_see_topics_of(*gather->call(), group::response_as<Response>(*answer).groups.at(0)))
+        answer = ErrorCode::topic_authorization_failed;
       if (answer.ok()) {
         described = std::move(group::response_as<Response>(*answer).groups.at(0));
       } else {
         described.error_code = group::wire_number(answer.code());
       }
-      described.authorized_operations =
-          operations_if(operations && described.error_code == 0, kGroupOperations);
+      described.authorized_operations = gather->call()->authorized_operations(
+          Resource::group(described.group_id), operations && described.error_code == 0);
       gather->part_done();
     };
-    const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*gather->call(), groups[i]);
+    const Result<std::shared_ptr<GroupRunner>> runner =
+        find_group_runner(*gather->call(), Operation::describe, groups[i]);
     if (!runner.ok()) {
       done(runner.error());
       continue;

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "broker/append_queue.h"
+#include "broker/authorization.h"
 #include "broker/broker.h"
 #include "broker/broker_loggers.h"
 #include "broker/forwarding.h"
@@ -220,6 +221,11 @@ Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView bo
   passed.api_version = call.version();
   passed.client_id = call.client_id();
   passed.listener = call.connection().listener;
+  passed.principal = call.principal().text;
+  passed.by_token = call.principal().by_token;
+  passed.client_host = call.connection().peer.host;
+  passed.needs_authorizer =
+      call.checks_acls() && !call.broker().config().authorizer.is_super_user(passed.principal);
   passed.body = Slice::copy_of(body);
   const SharedCall shared = share(std::move(call));
   forwarding.pass_on(std::move(passed), shared, [handler, shared](const ledger::ForwardRequest& r) {
@@ -267,6 +273,13 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     request.responder.close_connection();
     return;
   }
+  // A connection that has an authorizer has passed this check before. ApiVersions may precede the login.
+  if (state.checks_acls && !context->authorizer && api->key != wire::ApiKey::api_versions &&
+      is_barred(broker_.config(), *context)) {
+    record_denial(state, *context, api->name, Operation::cluster_action, Resource::cluster());
+    complain(api->name, "on the internal listener needs a principal of super.users");
+    return request.responder.close_connection();
+  }
   if (handler == nullptr || !api->served()) return refuse(*api, "is not served");
   const int64_t start_ns = broker_.environment().clock->mono_ns();
   // A request that follows a produce on the same connection must see the produced records.
@@ -300,23 +313,31 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
 
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink) {
   if (!is_handled(request.api_key) || !kIsForController[static_cast<size_t>(request.api_key)]) return;
+  if (state.checks_acls ? request.principal.empty() : request.needs_authorizer) {
+    uint64_t held_back = 0;
+    if (state.complaints.admit(UINT64_MAX, state.broker.environment().clock->now().mono_ms, held_back))
+      state.trace.warn("refusing a forwarded request: authorizer.class.name is set on some nodes only");
+    return;
+  }
   wire::RequestHeader header;
   header.request_api_key = request.api_key;
   header.request_api_version = request.api_version;
   header.client_id = request.client_id;
   Bytes body(request.body.view().begin(), request.body.view().end());
-  run_locally(state, std::move(header), request.listener, body, std::move(sink));
+  auto client = std::make_shared<link::ConnectionContext>();
+  client->listener = request.listener;
+  client->peer.host = request.client_host;
+  if (!request.principal.empty()) client->principal = {request.principal, request.by_token};
+  run_locally(state, std::move(header), std::move(client), body, std::move(sink));
 }
 
-void run_locally(LoopState& state, wire::RequestHeader header, std::string_view listener,
-                 MutableByteView body, ForwardSink sink) {
+void run_locally(LoopState& state, wire::RequestHeader header,
+                 std::shared_ptr<link::ConnectionContext> context, MutableByteView body, ForwardSink sink) {
   const wire::ApiInfo* api = wire::find_api(header.request_api_key);
   const Invoke handler = find_handler(header.request_api_key);
   if (api == nullptr || handler == nullptr || !api->serves(header.request_api_version)) return;
-  auto context = std::make_shared<link::ConnectionContext>();
   context->loop = state.loop;
   context->loop_index = state.index;
-  context->listener = listener;
   const int64_t start_ns = state.broker.environment().clock->mono_ns();
   (void)handler(Call(state, std::move(context), *api, std::move(header), std::move(sink), start_ns),
                 body);  // an error drops the sink, which reports it

@@ -31,13 +31,13 @@ inline constexpr size_t kForwardBytesMax = size_t{8} << 20;
 
 /// Runs a request that another node forwarded, with its usual handler, on `state`'s loop. `sink` gets the
 /// body of the response. The sink is dropped if the request is of a kind that is not forwarded, cannot be
-/// decoded or has a version that is not served.
+/// decoded, has a version that is not served, or cannot be authorized by this node.
 void run_forwarded(LoopState& state, const ledger::ForwardRequest& request, ForwardSink sink);
 
-/// Runs a request that has no connection, as if it had arrived on `listener`. `sink` is used as in
-/// run_forwarded().
-void run_locally(LoopState& state, wire::RequestHeader header, std::string_view listener,
-                 MutableByteView body, ForwardSink sink);
+/// Runs a request that has no connection, with the listener, peer and principal of `context`. `sink` is
+/// used as in run_forwarded().
+void run_locally(LoopState& state, wire::RequestHeader header,
+                 std::shared_ptr<link::ConnectionContext> context, MutableByteView body, ForwardSink sink);
 
 /// Whether the API has a handler; ApiVersions advertises only those.
 bool is_handled(int16_t api_key);

@@ -86,18 +86,22 @@ void FetchSession::forget(const Key& key) {
 }
 
 FetchSessions::Opened FetchSessions::open(const wire::FetchRequest& request, int16_t version,
-                                          uint64_t fresh_id, const Settings& settings, int64_t now_mono_ms) {
+                                          uint64_t fresh_id, const Settings& settings, int64_t now_mono_ms,
+                                          std::string_view principal) {
   Opened out;
   if (version < kSessionsVersion) return out;
   const bool by_id = version >= kTopicIdsVersion;
+  const auto it = sessions_.find(request.session_id);
+  const bool found = it != sessions_.end() && it->second->principal == principal;
   if (request.session_epoch == kFinalEpoch || request.session_epoch == kInitialEpoch) {
     // A full fetch ends the old session.
-    if (request.session_id != 0) sessions_.erase(request.session_id);
+    if (found) sessions_.erase(it);
     if (request.session_epoch == kFinalEpoch || request.topics.empty()) return out;
     const size_t count = partition_count(request);
     const bool of_replica = (version >= 15 ? request.replica_state.replica_id : request.replica_id) >= 0;
     if (count > kPartitionsMax || (!of_replica && count + partitions() > kPartitionsTotalMax)) return out;
     auto session = std::make_shared<FetchSession>();
+    session->principal = principal;
     session->by_id = by_id;
     session->of_replica = of_replica;
     session->created_ms = session->used_ms = now_mono_ms;
@@ -111,8 +115,7 @@ FetchSessions::Opened FetchSessions::open(const wire::FetchRequest& request, int
     out.session = std::move(session);
     return out;
   }
-  const auto it = sessions_.find(request.session_id);
-  if (it == sessions_.end()) {
+  if (!found) {
     out.error = ErrorCode::fetch_session_id_not_found;
     return out;
   }

@@ -55,6 +55,7 @@ struct FetchSession {
   const Key* note_change(uint64_t tag);
   void forget(const Key& key);
 
+  std::string principal;  // for other principals the session does not exist
   int32_t id = 0;
   int32_t epoch = 0;  // of the next request
   bool by_id = false;
@@ -92,7 +93,7 @@ class FetchSessions {
 
   /// `fresh_id`: a random number, for the id of a new session.
   Opened open(const wire::FetchRequest& request, int16_t version, uint64_t fresh_id, const Settings& settings,
-              int64_t now_mono_ms);
+              int64_t now_mono_ms, std::string_view principal = {});
   size_t size() const { return sessions_.size(); }
   size_t partitions() const;
   /// FetchSession::looks of a session; 0 if there is none.

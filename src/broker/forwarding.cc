@@ -103,7 +103,17 @@ void Forwarding::on_published_request(LogIndex index, std::function<void(bool)> 
 
 void Forwarding::on_forward(ledger::ForwardRequest request,
                             std::function<void(const ledger::ForwardReply&)> done) {
-  if (!ledger_.leading() || stopping_) {
+  // Handlers take the ACLs from the published metadata, which can be far behind on a new controller.
+  const LogIndex needed = config_.authorizer.enabled ? ledger_.committed() : LogIndex(0);
+  ledger_.when_published(needed, kOneAskMs / 2,
+                         [this, needed, asked = std::move(request), then = std::move(done)]() mutable {
+                           run(std::move(asked), needed, std::move(then));
+                         });
+}
+
+void Forwarding::run(ledger::ForwardRequest request, LogIndex needed,
+                     std::function<void(const ledger::ForwardReply&)> done) {
+  if (!ledger_.leading() || stopping_ || ledger_.published() < needed) {
     ledger::ForwardReply reply;
     reply.error = ErrorCode::not_controller;
     done(reply);

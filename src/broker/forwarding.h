@@ -42,6 +42,9 @@ class Forwarding {
  private:
   struct Passing;
   void try_passing(std::shared_ptr<Passing> passing);
+  /// Answers not_controller unless this node leads and has published entry `needed` of the metadata log.
+  void run(ledger::ForwardRequest request, LogIndex needed,
+           std::function<void(const ledger::ForwardReply&)> done);
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;

@@ -23,7 +23,9 @@ void inform_group_runner(ledger::RunnerBase& runner, const CoordinatorNews& news
   });
 }
 
-Result<std::shared_ptr<GroupRunner>> find_group_runner(const Call& call, std::string_view group) {
+Result<std::shared_ptr<GroupRunner>> find_group_runner(const Call& call, Operation operation,
+                                                       std::string_view group) {
+  if (!call.may(operation, Resource::group(group))) return ErrorCode::group_authorization_failed;
   return find_runner<GroupRunner>(call, CoordinatorType::group, group);
 }
 
@@ -34,6 +36,14 @@ group::ClientContext group_context(const Call& call) {
   c.api_version = call.version();
   c.listener = call.connection().listener;
   c.fresh_uuid = call.broker().environment().random->uuid();
+  if (call.checks_acls() && call.api().key == wire::ApiKey::consumer_group_heartbeat) {
+    security::Authorizer own(call.broker().config().authorizer, call.principal().text,
+                             call.connection().peer.host);
+    c.may_describe = [own](const meta::Image& image, std::string_view topic) mutable {
+      return (own.permitted(image.acls(), Resource::topic(topic)) & security::bit_of(Operation::describe)) !=
+             0;
+    };
+  }
   return c;
 }
 

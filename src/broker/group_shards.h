@@ -25,8 +25,9 @@ RunnerRef make_group_runner(const CoordinatorStart& start);
 void inform_group_runner(ledger::RunnerBase& runner, const CoordinatorNews& news);
 
 /// The coordinator of `group`, or why there is none: coordinator_not_available (the topic is being created),
-/// not_coordinator.
-Result<std::shared_ptr<GroupRunner>> find_group_runner(const Call& call, std::string_view group);
+/// not_coordinator. Also group_authorization_failed, if the client may not perform `operation` on the group.
+Result<std::shared_ptr<GroupRunner>> find_group_runner(const Call& call, Operation operation,
+                                                       std::string_view group);
 
 group::ClientContext group_context(const Call& call);
 
@@ -44,12 +45,12 @@ void ask_runner(const SharedCall& call, const std::shared_ptr<GroupRunner>& runn
   ask_runner(call->loop(), runner, std::move(request), group_context(*call), std::move(done));
 }
 
-/// Handles a request that names one group and has a response type of its own. `refuse(code)` makes the
-/// response when there is no coordinator or it failed.
+/// Handles a member's request, which needs READ on the group. `refuse(code)` makes the response when that
+/// is denied, there is no coordinator, or the coordinator failed.
 template <class Request, class Refuse>
 void forward_to_group(Call call, std::string_view group, Request request, Refuse refuse) {
   using Response = typename Request::Response;
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, group);
+  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, Operation::read, group);
   if (!runner.ok()) {
     call.reply(Response(refuse(wire_code(runner.code()))));
     return;

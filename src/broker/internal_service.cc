@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/endian.h"
+#include "broker/authorization.h"
 #include "broker/broker.h"
 #include "broker/controller_channel.h"
 #include "broker/forwarding.h"
@@ -30,6 +31,8 @@ bool begins_private(ByteView first_bytes) {
          wire::is_private_api(static_cast<wire::ApiKey>(load_be<int16_t>(&first_bytes[4])));
 }
 
+InternalService::InternalService(Broker& broker) : broker_(broker), audit_(broker.environment().trace) {}
+
 void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>& context,
                                  link::Request request) {
   const wire::ApiKey api = wire::api_key(request.header);
@@ -42,6 +45,11 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     }
     request.responder.close_connection();
   };
+  if (is_barred(broker_.config(), *context)) {
+    audit_.denial(broker_.environment().clock->now().mono_ms, actor_of(*context), "(internal)",
+                  Operation::cluster_action, Resource::cluster());
+    return refuse("its principal is not in super.users");
+  }
   if (request.header.request_api_version != 0)
     return refuse("a version of the internal protocol that is not known here");
   if (api == ledger::kRaftApi) {

@@ -9,6 +9,7 @@
 
 #include "base/trace.h"
 #include "link/service.h"
+#include "security/audit_log.h"
 
 namespace millrace::broker {
 
@@ -21,12 +22,13 @@ bool begins_private(ByteView first_bytes);
 
 class InternalService final : public link::Service {
  public:
-  explicit InternalService(Broker& broker) : broker_(broker) {}
+  explicit InternalService(Broker& broker);
   void on_request(const std::shared_ptr<link::ConnectionContext>& context, link::Request request) override;
   void on_connection_closed(const link::ConnectionContext&) override {}
 
  private:
   Broker& broker_;
+  security::AuditLog audit_;
   TraceLimit complaints_{5, 10'000};
 };
 

@@ -39,6 +39,12 @@ void hint_leaders(const Call& call, ProduceReply& response) {
   }
 }
 
+// Kafka lets this client id write to internal topics. Any client can choose its id, so ACLs must allow it, too.
+bool may_write_internal(const Call& call, std::string_view topic) {
+  return topic == kOffsetsTopic && call.client_id() == "__admin_client" &&
+         call.may(Operation::cluster_action, Resource::cluster());
+}
+
 bool is_compressed(ByteView records) {
   const Result<record::BatchView> batch = record::BatchView::parse(records);
   return batch.ok() && batch->codec() != record::Codec::none;
@@ -87,8 +93,7 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
     return refuse(tag, records.view,
                   by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition);
   }
-  if (is_internal_topic(known->name) &&
-      (known->name != kOffsetsTopic || call_.client_id() != "__admin_client"))
+  if (is_internal_topic(known->name) && !may_write_internal(call_, known->name))
     return refuse(tag, records.view, ErrorCode::invalid_topic_exception,
                   "internal topics are not for producers");
   const PartitionRef* partition = call_.view().partition(known->id, index);
@@ -117,8 +122,11 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   const MutableByteView batch = valid->bytes;
   const Result<record::BatchView> view = record::BatchView::parse(batch);
   ASSERT(view.ok());
-  if (view->is_transactional() && !has_transactional_id_)
-    return refuse(tag, records.view, ErrorCode::invalid_txn_state, "the request has no transactional id");
+  if (view->is_transactional() && !has_transactional_id_) {
+    const ErrorCode code =
+        call_.checks_acls() ? ErrorCode::transactional_id_authorization_failed : ErrorCode::invalid_txn_state;
+    return refuse(tag, records.view, code, "the request has no transactional id");
+  }
   if (batch.size() > static_cast<size_t>(config->log.segment_bytes)) {
     return refuse(tag, records.view, ErrorCode::record_list_too_large,
                   "the batch is larger than segment.bytes");

@@ -64,6 +64,12 @@ class Produce {
 
   /// Adds a topic to the response, and takes its name. Returns the topic; null if it does not exist.
   const meta::Topic* add_topic(wire::ProduceRequest::TopicProduceData& topic);
+  /// Whether the client may write to the last topic, for which add_topic() returned `known`. True for an unknown
+  /// topic id, which has no name to check and gets its own error.
+  bool may_write(const meta::Topic* known) const {
+    return !call_.checks_acls() || (known == nullptr && call_.version() >= kProduceTopicIdsFrom) ||
+           call_.may(Operation::write, Resource::topic(response_.responses.back().name));
+  }
   /// The batch's topic in the loop's current view, or null.
   const meta::Topic* find_topic(uint64_t tag) const {
     return produced_topic(call_, topic_of(tag), response_.responses[tag >> 32].topic_id);

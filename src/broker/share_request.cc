@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/loop_state.h"
 #include "broker/share_read.h"
@@ -47,10 +48,23 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
   }
 
  private:
+  // The topics of a session are checked whenever they are used, because ACLs change.
+  ErrorCode denial(const share::TopicPartition& at) const {
+    if (!request_.client) return ErrorCode::none;
+    const meta::Topic* topic = state_.view->image->topic(at.topic_id);
+    if (topic == nullptr) return ErrorCode::unknown_topic_id;
+    const char* const api = request_.is_fetch ? "ShareFetch" : "ShareAcknowledge";
+    return client_may(state_, *request_.client, api, Operation::read, Resource::topic(topic->name))
+               ? ErrorCode::none
+               : ErrorCode::topic_authorization_failed;
+  }
+
   void acknowledge(LocalShareGroup& group, share::Holder holder) {
     for (const auto& [at, acknowledgements] : request_.partitions) {
       ErrorCode& outcome = response_.partitions[at].acknowledge_error;
       if (acknowledgements.empty()) continue;
+      outcome = denial(at);
+      if (outcome != ErrorCode::none) continue;
       const Result<std::shared_ptr<ShareLeader>> leader = group.find_leader(at);
       if (!leader) {
         outcome = leader.code();
@@ -100,6 +114,11 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
 
   void resolve() {
     for (auto& [at, leader] : session_->partitions) {
+      if (const ErrorCode denied = denial(at); denied != ErrorCode::none) {
+        leader = nullptr;
+        fail(at, denied);
+        continue;
+      }
       if (leader && !leader->closed()) continue;
       const Result<std::shared_ptr<ShareLeader>> found = group_->leader_for(at);
       leader = found ? *found : nullptr;
@@ -200,7 +219,8 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
 
 void run_share_request(LoopState& state, ShareRequest request, std::function<void(ShareResponse)> done) {
   const Result<ShareSessions::Entered> entered =
-      ShareSessions::of(state).enter(request.group, request.member, request.epoch, request.connection);
+      ShareSessions::of(state).enter(request.group, request.member, request.epoch, request.connection,
+                                     request.client ? request.client->principal.text : std::string_view());
   if (!entered) return done({entered.code()});
   std::make_shared<ShareRun>(state, std::move(request), std::move(done))
       ->start(*entered->group, *entered->session);

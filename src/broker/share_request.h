@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/share_sessions.h"
+#include "link/connection_context.h"
 
 namespace millrace::broker {
 
@@ -18,7 +19,8 @@ struct ShareRequest {
   std::string member;
   int32_t epoch = 0;
   ShareSession::Connection connection;
-  bool renews = false;  // the acknowledgements may include renewals (KIP-1222)
+  std::shared_ptr<link::ConnectionContext> client;  // from copy_identity(); null: ACLs are not checked
+  bool renews = false;                              // the acknowledgements may include renewals (KIP-1222)
   std::map<share::TopicPartition, std::vector<share::Acknowledgement>> partitions;
 
   bool is_fetch = false;  // `partitions` are added to the session, and the following members are used

@@ -82,7 +82,8 @@ void ShareSessions::on_connection_closed(uint64_t connection) {
 }
 
 Result<ShareSessions::Entered> ShareSessions::enter(const std::string& group, const std::string& member,
-                                                    int32_t epoch, ShareSession::Connection connection) {
+                                                    int32_t epoch, ShareSession::Connection connection,
+                                                    std::string_view principal) {
   auto found = groups_.find(group);
   if (found == groups_.end() || !found->second->sessions_.contains(member)) {
     if (epoch != 0) return ErrorCode::share_session_not_found;
@@ -94,9 +95,11 @@ Result<ShareSessions::Entered> ShareSessions::enter(const std::string& group, co
     if (found == groups_.end())
       found = groups_.emplace(group, std::make_shared<LocalShareGroup>(state_, group)).first;
     found->second->sessions_[member].holder = ++last_holder_;
+    found->second->sessions_[member].principal = principal;
     ++session_count_;
   }
   ShareSession& session = found->second->sessions_[member];
+  if (session.principal != principal) return ErrorCode::share_session_not_found;
   if (epoch != 0 && epoch != -1 && epoch != session.next_epoch) return ErrorCode::invalid_share_session_epoch;
   detach_fetch(session);
   if (epoch == 0) {  // a member that opens its session again keeps its locks

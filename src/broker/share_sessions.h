@@ -30,6 +30,7 @@ struct ShareSession {
   /// The index of a loop, and the id of a connection on it.
   using Connection = std::pair<size_t, uint64_t>;
 
+  std::string principal;  // for other principals the session does not exist
   share::Holder holder;
   Connection connection;
   int32_t next_epoch = 0;
@@ -89,7 +90,7 @@ class ShareSessions final : public std::enable_shared_from_this<ShareSessions> {
   /// previous fetch. Errors: share_session_not_found, invalid_share_session_epoch,
   /// share_session_limit_reached.
   Result<Entered> enter(const std::string& group, const std::string& member, int32_t epoch,
-                        ShareSession::Connection connection);
+                        ShareSession::Connection connection, std::string_view principal);
   /// Ends an existing session.
   void close(LocalShareGroup& group, const std::string& member);
 

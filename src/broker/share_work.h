@@ -15,11 +15,11 @@ void do_share_work(LoopState& state, std::shared_ptr<GroupRunner> runner, group:
                    std::function<void(ErrorCode)> done);
 
 /// Sends ResetShareState, RemoveShareState or ListShareState to the group's coordinator, which must be this
-/// broker, and does the resulting work. The reply's status covers both.
+/// broker, and does the resulting work. The reply's status covers both. The client needs `operation` on the group.
 template <class Request>
-void ask_share_group(const SharedCall& call, Request request,
+void ask_share_group(const SharedCall& call, Operation operation, Request request,
                      std::function<void(const group::ShareStateReply&)> done) {
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*call, request.group_id);
+  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*call, operation, request.group_id);
   if (!runner) return done({runner.error()});
   ask_runner(call, *runner, std::move(request), [call, runner, done](Result<group::Response> answer) {
     if (!answer) return done({answer.error()});

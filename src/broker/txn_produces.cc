@@ -45,11 +45,16 @@ class TxnProduces {
     TxnWrite write;
     write.transactional_id = *w.request.transactional_id;
     write.version2 = w.call.version() >= kVersion2From;
+    const bool own_id = w.call.may(Operation::write, Resource::transactional_id(write.transactional_id));
     for (const auto& topic : w.request.topic_data) {
       const meta::Topic* known = produced_topic(w.call, topic.name, topic.topic_id);
+      ErrorCode denial = own_id ? ErrorCode::none : ErrorCode::transactional_id_authorization_failed;
+      if (own_id && known != nullptr && !w.call.may_quietly(Operation::write, Resource::topic(known->name)))
+        denial = ErrorCode::topic_authorization_failed;
       for (const auto& p : topic.partition_data) {
         write.partitions.emplace_back();
-        w.verdicts.emplace_back();
+        w.verdicts.emplace_back(denial);
+        if (denial != ErrorCode::none) continue;
         const PartitionRef* here = known == nullptr ? nullptr : w.call.view().partition(known->id, p.index);
         const Result<record::BatchView> batch = record::BatchView::parse(p.records.view);
         if (here == nullptr || is_internal_topic(known->name) || !batch.ok() || !batch->is_transactional() ||

@@ -20,6 +20,7 @@ LoopState& ViewPublisher::add_loop(io::Loop& loop, HandlerContext& context) {
   loop_states_.push_back(std::unique_ptr<LoopState>(new LoopState{
       context, loop_states_.size(), &loop, view_, {}, {}, context.environment().trace.named("broker")}));
   loop_states_.back()->appends = std::make_shared<AppendQueue>(loop);
+  loop_states_.back()->checks_acls = context.config().authorizer.enabled;
   return *loop_states_.back();
 }
 

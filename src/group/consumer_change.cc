@@ -31,7 +31,8 @@ std::string chosen_assignor(const Cluster& cluster, const SubscriptionCounts& co
 
 void ConsumerChange::update_member(const std::string& member_id, const std::string& old_id,
                                    ConsumerMember& member, int32_t sent_epoch,
-                                   const std::optional<PartitionSet>& owned) {
+                                   const std::optional<PartitionSet>& owned,
+                                   const TopicFilter& may_describe) {
   const auto found = group_.members.find(old_id);
   const ConsumerMember* old = found == group_.members.end() ? nullptr : &found->second;
   const bool replaces = member_id != old_id;
@@ -45,7 +46,7 @@ void ConsumerChange::update_member(const std::string& member_id, const std::stri
   }
   if (replaces) records_.target(member_id, member.target);
 
-  const bool other_matches = resolve(member.regex());
+  const bool other_matches = resolve(member.regex(), may_describe);
   update_epoch(other_matches || old == nullptr || !same_for_assignors(member, *old));
   // A classic member gets no assignment between two joins, so it cannot wait for the assignment interval.
   if (epoch_ > assignment_epoch_ &&
@@ -92,16 +93,22 @@ std::span<const std::string> ConsumerChange::topics_of(const std::string& patter
 }
 
 // A heartbeat resolves only its sender's expression, which limits the work of one request.
-bool ConsumerChange::resolve(const std::string& pattern) {
+bool ConsumerChange::resolve(const std::string& pattern, const TopicFilter& may_describe) {
   const auto stored = group_.regexes.find(pattern);
   const bool known = stored != group_.regexes.end();
   if (pattern.empty() || (known && stored->second.checked_version == shard_.topic_names_version))
     return false;
   const meta::Image& image = *shard_.cluster.image;
+  // Members with different permissions would otherwise replace each other's result with every heartbeat.
+  if (may_describe && known && stored->second.image_index == image.applied_index()) {
+    stored->second.checked_version = shard_.topic_names_version;
+    return false;
+  }
   resolved_pattern_ = pattern;
   if (const Result<Regex> regex = Regex::compile(pattern); regex.ok()) {
     image.topics().for_each([&](const std::string& name, const meta::TopicRef&) {
-      if (regex->matches(name)) resolved_topics_.push_back(name);
+      if (regex->matches(name) && (!may_describe || may_describe(image, name)))
+        resolved_topics_.push_back(name);
     });
   }
   std::sort(resolved_topics_.begin(), resolved_topics_.end());

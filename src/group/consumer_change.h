@@ -28,7 +28,8 @@ class ConsumerChange {
   /// metadata. It gets its next epoch and assignment. The two ids differ if a static member is replaced.
   /// `sent_epoch` and `owned` are what the member reports.
   void update_member(const std::string& member_id, const std::string& old_id, ConsumerMember& member,
-                     int32_t sent_epoch, const std::optional<PartitionSet>& owned);
+                     int32_t sent_epoch, const std::optional<PartitionSet>& owned,
+                     const TopicFilter& may_describe = {});
   /// The next heartbeat of another member calculates the new target.
   void remove_members(const std::vector<std::string>& member_ids);
   /// Increases the group epoch if the subscribed topics have changed.
@@ -41,7 +42,7 @@ class ConsumerChange {
   const SubscriptionCounts& counts() const { return counts_ ? *counts_ : group_.counts(); }
   std::span<const std::string> topics_of(const std::string& pattern) const;
   /// Returns whether other topics match now.
-  bool resolve(const std::string& pattern);
+  bool resolve(const std::string& pattern, const TopicFilter& may_describe);
   bool must_delay_revocation(const ConsumerMember& member) const;
   void update_epoch(bool subscriptions_changed);
   void update_target(const std::string& member_id, const std::string& old_id, ConsumerMember& member);

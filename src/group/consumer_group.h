@@ -75,6 +75,7 @@ struct SubscriptionCounts {
 
 struct ResolvedRegex {
   std::vector<std::string> topics;  // sorted
+  LogIndex image_index{-1};         // of the metadata in which the topics were found
   uint64_t checked_version = 0;     // in memory only: the last ShardContext::topic_names_version that matched
 };
 

@@ -86,7 +86,7 @@ wire::ConsumerGroupHeartbeatResponse advance_consumer(ConsumerChange change, con
   const auto old = group.members.find(old_id);
   ConsumerMember member = old == group.members.end() ? ConsumerMember() : old->second;
   update_consumer_metadata(member.metadata, request, client);
-  change.update_member(member_id, old_id, member, request.member_epoch, owned);
+  change.update_member(member_id, old_id, member, request.member_epoch, owned, client.may_describe);
 
   wire::ConsumerGroupHeartbeatResponse response;
   response.member_id = member_id;

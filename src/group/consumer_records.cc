@@ -142,7 +142,7 @@ Status ConsumerProtocol::apply(int16_t record_type, ByteView key, std::optional<
     group.regexes.erase(of.regular_expression);
     if (stored == nullptr) return;
     std::sort(stored->topics.begin(), stored->topics.end());
-    group.regexes[of.regular_expression].topics = std::move(stored->topics);
+    group.regexes[of.regular_expression] = {std::move(stored->topics), LogIndex(stored->version)};
   };
   switch (record_type) {
     case ConsumerEpochKey::kRecordType:

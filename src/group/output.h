@@ -5,6 +5,7 @@
 
 #include <any>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -17,7 +18,13 @@
 #include "base/uuid.h"
 #include "group/messages.h"
 
+namespace millrace::meta {
+class Image;
+}
+
 namespace millrace::group {
+
+using TopicFilter = std::function<bool(const meta::Image&, std::string_view topic)>;
 
 /// Identifies one request of one connection. Chosen by the runner, and not reused while the request is
 /// unanswered.
@@ -29,7 +36,8 @@ struct ClientContext {
   std::string client_host;  // as Kafka shows it: "/127.0.0.1"
   int16_t api_version = 0;
   std::string listener;
-  Uuid fresh_uuid;  // for the id of a new member
+  Uuid fresh_uuid;             // for the id of a new member
+  TopicFilter may_describe{};  // limits the topics that a regular expression matches; null: no limit
 };
 
 /// A response of the consumer, share or streams protocol, whose messages this header does not include.

@@ -28,8 +28,10 @@ void GroupShard::set_limits(const GroupLimits& limits) {
 void GroupShard::set_cluster(Cluster cluster, const std::vector<std::string>& removed, Now now) {
   ASSERT(cluster.image && cluster.settings);
   const meta::Image* old = context_.cluster.image.get();
-  if (old == nullptr || !removed.empty() || old->topics().size() != cluster.image->topics().size())
+  if (old == nullptr || !removed.empty() || old->topics().size() != cluster.image->topics().size() ||
+      old->acls().version() != cluster.image->acls().version()) {
     ++context_.topic_names_version;
+  }
   ++context_.cluster_version;
   context_.cluster = std::move(cluster);
   if (removed.empty()) return;

@@ -60,7 +60,7 @@ class ShardContext {
   Cluster cluster;
   // A group compares these numbers with those that it saw last, so new metadata costs idle groups nothing.
   uint64_t cluster_version = 1;      // increases whenever `cluster` changes
-  uint64_t topic_names_version = 1;  // increases when topics are created or deleted
+  uint64_t topic_names_version = 1;  // increases when topics are created or deleted, or ACLs change
 
  private:
   Protocols protocols_;

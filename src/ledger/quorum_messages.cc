@@ -227,7 +227,14 @@ Result<JoinReply> decode_join_reply(ByteView bytes) {
 
 Bytes encode(const ForwardRequest& m) {
   pb::ForwardRequest out;
-  out.set_api_key(m.api_key);
+  if (m.needs_authorizer) {
+    out.set_checked_api_key(m.api_key);
+  } else {
+    out.set_api_key(m.api_key);
+  }
+  out.set_principal(m.principal);
+  out.set_by_token(m.by_token);
+  out.set_client_host(m.client_host);
   out.set_api_version(m.api_version);
   out.set_client_id(m.client_id);
   out.set_listener(m.listener);
@@ -239,10 +246,19 @@ Result<ForwardRequest> decode_forward_request(ByteView bytes) {
   pb::ForwardRequest in;
   TRY(parse_into(bytes, in));
   constexpr int32_t kMax = std::numeric_limits<int16_t>::max();
+  const bool checked = in.checked_api_key() != 0;
+  if (checked) in.set_api_key(in.checked_api_key());
   if (in.api_key() < 0 || in.api_key() > kMax || in.api_version() < 0 || in.api_version() > kMax)
     return not_quorum("not an api");
-  return ForwardRequest{static_cast<int16_t>(in.api_key()), static_cast<int16_t>(in.api_version()),
-                        in.client_id(), in.listener(), slice_of(in.body())};
+  return ForwardRequest{static_cast<int16_t>(in.api_key()),
+                        static_cast<int16_t>(in.api_version()),
+                        in.client_id(),
+                        in.listener(),
+                        slice_of(in.body()),
+                        in.principal(),
+                        in.by_token(),
+                        in.client_host(),
+                        checked};
 }
 
 Bytes encode(const ForwardReply& m) {

@@ -107,6 +107,10 @@ struct ForwardRequest {
   std::string client_id;
   std::string listener;
   Slice body;
+  std::string principal{};  // of the client; empty if the sender's version has no principals
+  bool by_token = false;    // the client logged in with a delegation token
+  std::string client_host{};
+  bool needs_authorizer = false;  // a node that does not check ACLs must refuse the request
 };
 
 struct ForwardReply {

@@ -26,6 +26,14 @@ const OptionDef kBrokerOptions[] = {
      .doc = "Addresses given to clients, as name://host:port pairs; a listener that is not listed here "
             "advertises the address that it binds.",
      .importance = Importance::high},
+    {.name = "allow.everyone.if.no.acl.found",
+     .type = ConfigType::boolean,
+     .default_value = "false",
+     .doc = "Whether every client may use a resource to which no ACL applies."},
+    {.name = "authorizer.class.name",
+     .type = ConfigType::string,
+     .doc = "Enables ACLs: standard, or the name of Kafka's StandardAuthorizer class. Empty: every client "
+            "may do everything."},
     {.name = "auto.create.topics.enable",
      .type = ConfigType::boolean,
      .default_value = "true",
@@ -968,6 +976,10 @@ const OptionDef kBrokerOptions[] = {
      .doc = "Kernel send buffer of a connection; -1 for the system default.",
      .min = -1,
      .importance = Importance::high},
+    {.name = "super.users",
+     .type = ConfigType::string,
+     .doc = "Principals that may do everything, separated by semicolons. Must include those of the cluster's "
+            "nodes."},
     {.name = "transaction.max.timeout.ms",
      .type = ConfigType::int32,
      .default_value = "900000",

@@ -8,12 +8,10 @@ namespace millrace::meta {
 namespace {
 
 constexpr std::string_view kKnownKeys[] = {
-    "allow.everyone.if.no.acl.found",
     "alter.config.policy.class.name",
     "alter.config.policy.kraft.compatibility.enable",
     "alter.log.dirs.replication.quota.window.num",
     "alter.log.dirs.replication.quota.window.size.seconds",
-    "authorizer.class.name",
     "auto.include.jmx.reporter",
     "background.threads",
     "client.quota.callback.class",
@@ -200,7 +198,6 @@ constexpr std::string_view kKnownKeys[] = {
     "ssl.truststore.location",
     "ssl.truststore.password",
     "ssl.truststore.type",
-    "super.users",
     "telemetry.max.bytes",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
     "transaction.partition.verification.enable",

@@ -31,9 +31,8 @@ class Authorizer {
 
   Authorizer(const AuthorizerConfig& config, std::string principal, std::string host);
 
-  bool super_user() const { return super_user_; }
   /// The operations that the principal may perform on `resource`.
-  Operations permitted(const AclSet& acls, Resource resource);
+  Operations permitted(const AclSet& acls, const Resource& resource);
   /// Whether there is a topic name that the principal may write to (KIP-679).
   bool may_write_some_topic(const AclSet& acls);
 
@@ -44,7 +43,9 @@ class Authorizer {
     std::string name;
   };
   void forget_if_changed(const AclSet& acls);
-  Operations decide(const AclSet& acls, Resource resource) const;
+  void forget();
+  /// Asks `acls`, and remembers the decision at `position`.
+  [[gnu::noinline]] Operations decide(const AclSet& acls, const Resource& resource, size_t position);
 
   const std::string principal_;
   const std::string host_;

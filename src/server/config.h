@@ -19,6 +19,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/trace.h"
+#include "security/authorizer.h"
 #include "server/listeners.h"
 
 namespace millrace::server {
@@ -67,6 +68,7 @@ class ServerConfig {
   bool node_id_given = false;
   std::optional<std::string> cluster_id;
   std::optional<std::string> rack;
+  security::AuthorizerConfig authorizer;
   bool is_broker = true;
   bool is_controller = true;
   /// Client listeners, in the order given. At least one if is_broker.

@@ -232,6 +232,7 @@ class ConfigLoader {
   void derive() {
     derive_node();
     derive_quorum();
+    derive_authorizer();
     derive_listeners();
     derive_directories();
     const std::optional<std::string>& admin = config_.value("admin.listener").text;
@@ -272,6 +273,17 @@ class ConfigLoader {
     config_.is_controller = has("controller");
     if (roles.empty())
       fault_at("process.roles", "process.roles: a node must be a broker, a controller or both");
+  }
+
+  void derive_authorizer() {
+    Result<security::AuthorizerConfig> parsed = security::parse_authorizer_config(
+        config_.value("authorizer.class.name").text.value_or(""),
+        config_.value("super.users").text.value_or(""), config_.flag("allow.everyone.if.no.acl.found"));
+    if (!parsed.ok()) {
+      const std::string& message = parsed.error().message;  // begins with the key
+      return fault_at(message.substr(0, message.find(':')), message);
+    }
+    config_.authorizer = std::move(*parsed);
   }
 
   void derive_quorum() {

@@ -202,6 +202,7 @@ broker::BrokerConfig Node::broker_config() const {
   c.is_broker = config_.is_broker;
   c.is_controller = config_.is_controller;
   c.rack = config_.rack;
+  c.authorizer = config_.authorizer;
   c.fetch_bytes_max = static_cast<size_t>(config_.number("fetch.max.bytes"));
   c.shared_sync.file_bytes = static_cast<uint64_t>(config_.number("log.journal.bytes"));
   c.settings = std::make_shared<const meta::ConfigValues>(settings_in_force(c));

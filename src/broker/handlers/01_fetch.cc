@@ -24,6 +24,7 @@
 #include <tuple>
 #include <vector>
 
+#include "broker/authorization.h"
 #include "broker/fetch_sessions.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -181,6 +182,29 @@ class FetchRun final : public partition::DataWaiter,
   }
 
  private:
+  struct Topic {
+    std::string name;
+    Uuid id;
+    const meta::Topic* known = nullptr;  // in image_, which changes only during a replica's fetch
+    bool denied = false;
+  };
+
+  // An unknown topic id has no name to check, and gets its own error.
+  void authorize(Topic& t) const {
+    if (t.denied || (t.known == nullptr && call_.version() >= 13)) return;
+    t.denied = !call_.may(Operation::read, Resource::topic(t.known == nullptr ? t.name : t.known->name));
+  }
+
+  // The client chooses how long a fetch waits, and may lose its permission meanwhile.
+  void authorize_again() {
+    for (Topic& t : topics_) authorize(t);
+    for (FetchEntry& e : entries_) {
+      if (!topics_[e.topic].denied) continue;
+      e.error = ErrorCode::topic_authorization_failed;
+      total_ -= std::exchange(e.found, {}).bytes;
+    }
+  }
+
   void look_again(FetchEntry& e) {
     if (reading_) return;  // all partitions are looked at again afterwards
     total_ -= e.found.bytes;
@@ -363,6 +387,7 @@ class FetchRun final : public partition::DataWaiter,
     if (!same_image) image_ = call_.view().image;
     if (!same_image || topics_.empty() || topics_.back().name != name || topics_.back().id != id) {
       topics_.push_back({name, id, by_id ? image_->topic(id) : image_->topic(name)});
+      if (call_.checks_acls()) authorize(topics_.back());
     }
     const meta::Topic* topic = topics_.back().known;
     FetchEntry& e = entries_.emplace_back();
@@ -375,6 +400,10 @@ class FetchRun final : public partition::DataWaiter,
     // Followers serve only consumers whose version can read from followers.
     e.check.from_follower = replica_ < 0 && call_.version() >= 11;
     if (replica_ < 0) e.last_fetched_epoch = LeaderEpoch(p.last_fetched_epoch);
+    if (topics_.back().denied) {
+      e.error = ErrorCode::topic_authorization_failed;
+      return e;
+    }
     if (topic == nullptr) {
       e.error = by_id ? ErrorCode::unknown_topic_id : ErrorCode::unknown_topic_or_partition;
       return e;
@@ -578,6 +607,7 @@ class FetchRun final : public partition::DataWaiter,
 
   void answer() {
     forget();
+    if (call_.checks_acls() && replica_ < 0 && call_.view().image != image_) authorize_again();
     size_t last_topic = topics_.size();
     for (FetchEntry& e : entries_) {
       if (by_session_) settle(e);
@@ -656,12 +686,6 @@ class FetchRun final : public partition::DataWaiter,
     p.records.payload = std::move(out);
   }
 
-  struct Topic {
-    std::string name;
-    Uuid id;
-    const meta::Topic* known = nullptr;  // in image_; not used later
-  };
-
   Call call_;
   const int32_t replica_;
   const std::shared_ptr<FetchSession> session_;
@@ -725,10 +749,9 @@ void drop_repeated(wire::FetchRequest& request) {
 void handle(Call call, wire::FetchRequest& request) {
   const int32_t replica = call.version() >= 15 ? request.replica_state.replica_id : request.replica_id;
   if (replica < 0) drop_repeated(request);
-  const std::optional<meta::Endpoint>& internal = call.broker().config().internal;
   FetchReply refusal;
   FetchSessions::Opened opened;
-  if (replica >= 0 && (!internal || call.connection().listener != internal->name || call.version() < 17)) {
+  if (replica >= 0 && (!from_broker(call) || call.version() < 17)) {
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);
   } else {
     if (replica >= 0) call.broker().lease().note_fetch(BrokerId(replica), call.now().mono_ms);
@@ -744,7 +767,7 @@ void handle(Call call, wire::FetchRequest& request) {
     const auto fresh =
         static_cast<uint64_t>(call.broker().environment().clock->mono_ns()) * 0x9E3779B97F4A7C15u;
     opened = call.loop_state().fetch_sessions.open(request, call.version(), fresh >> 16, settings,
-                                                   call.now().mono_ms);
+                                                   call.now().mono_ms, call.principal().text);
     refusal.error_code = static_cast<int16_t>(wire_code(opened.error));
   }
   if (refusal.error_code != 0) {

@@ -159,12 +159,14 @@ void handle(Call call, ListRequest& request) {
   for (const auto& topic : request.topics) {
     std::vector<PartitionRef>& row = job->partitions.emplace_back();
     std::vector<ErrorCode>& absences = job->absences.emplace_back();
-    const meta::Topic* known = call.view().image->topic(topic.name);
+    const bool allowed = call.may(Operation::describe, Resource::topic(topic.name));
+    const meta::Topic* known = allowed ? call.view().image->topic(topic.name) : nullptr;
     for (const auto& p : topic.partitions) {
       const PartitionRef* found =
           known == nullptr ? nullptr : call.view().partition(known->id, p.partition_index);
       row.push_back(found == nullptr ? nullptr : *found);
-      absences.push_back(absence(known, p.partition_index, call.broker().config().node_id));
+      absences.push_back(allowed ? absence(known, p.partition_index, call.broker().config().node_id)
+                                 : ErrorCode::topic_authorization_failed);
       disk = disk || reads_disk(p.timestamp);
       const bool from_mark =
           (p.timestamp == kLatest && request.replica_id != kDebuggingReplica) || reads_disk(p.timestamp);

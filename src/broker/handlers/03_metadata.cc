@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/authorized_operations.h"
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/internal_topics.h"
@@ -44,11 +44,12 @@ class MetadataRun {
     const BrokerId controller = controller_for_clients(call_.view(), self);
     r.controller_id = (controller == self && call_.broker().lease().aside() ? kNoBroker : controller).v;
     r.cluster_authorized_operations =
-        operations_if(request_.include_cluster_authorized_operations, kClusterOperations);
+        call_.authorized_operations(Resource::cluster(), request_.include_cluster_authorized_operations);
     const bool all = !request_.topics || (call_.version() == 0 && request_.topics->empty());
     if (all) {
-      image_.topics().for_each(
-          [&](const std::string&, const meta::TopicRef& t) { r.topics.push_back(describe(*t)); });
+      image_.topics().for_each([&](const std::string& name, const meta::TopicRef& t) {
+        if (call_.may_quietly(Operation::describe, Resource::topic(name))) r.topics.push_back(describe(*t));
+      });
       return r;
     }
     // A topic that is named twice is described once, so that the answer is never larger than one for all
@@ -77,7 +78,7 @@ class MetadataRun {
   }
 
   MetadataTopic one(const wire::MetadataRequest::MetadataRequestTopic& asked) {
-    MetadataTopic t = blank_topic();
+    MetadataTopic t;
     t.name = asked.name;
     t.topic_id = asked.topic_id;
     const auto refuse = [&](ErrorCode code) {
@@ -90,31 +91,37 @@ class MetadataRun {
     }
     if (!asked.name) {
       const meta::Topic* known = image_.topic(asked.topic_id);
-      return known == nullptr ? refuse(ErrorCode::unknown_topic_id) : describe(*known);
+      if (known == nullptr) return refuse(ErrorCode::unknown_topic_id);
+      return call_.may(Operation::describe, Resource::topic(known->name))
+                 ? describe(*known)
+                 : refuse(ErrorCode::topic_authorization_failed);
     }
-    if (const meta::Topic* known = image_.topic(*asked.name)) return describe(*known);
     t.topic_id = {};
+    if (!call_.may(Operation::describe, Resource::topic(*asked.name)))
+      return refuse(ErrorCode::topic_authorization_failed);
+    if (const meta::Topic* known = image_.topic(*asked.name)) return describe(*known);
+    t.topic_authorized_operations = operations_on(*asked.name);
     if (!control::topic_name_fault(*asked.name).empty()) return refuse(ErrorCode::invalid_topic_exception);
     const bool may_create = call_.version() < 4 || request_.allow_auto_topic_creation;
     if (may_create) {
       if (is_internal_topic(*asked.name) ||
           call_.broker().config().setting_bool(image_, "auto.create.topics.enable")) {
+        if (!may_create_topic(call_, *asked.name)) return refuse(ErrorCode::topic_authorization_failed);
+        call_.audit("automatic creation of topic " + *asked.name, ErrorCode::none);
         call_.broker().create_automatically(*asked.name);  // the client asks again until it exists
       }
     }
     return refuse(ErrorCode::unknown_topic_or_partition);
   }
 
-  MetadataTopic blank_topic() const {
-    MetadataTopic t;
-    t.topic_authorized_operations =
-        operations_if(request_.include_topic_authorized_operations, kTopicOperations);
-    return t;
+  int32_t operations_on(std::string_view topic) const {
+    return call_.authorized_operations(Resource::topic(topic), request_.include_topic_authorized_operations);
   }
 
   MetadataTopic describe(const meta::Topic& topic) {
-    MetadataTopic t = blank_topic();
+    MetadataTopic t;
     t.name = topic.name;
+    t.topic_authorized_operations = operations_on(topic.name);
     t.topic_id = topic.id;
     t.is_internal = is_internal_topic(topic.name);
     t.partitions.reserve(topic.partitions.size());

@@ -11,10 +11,12 @@ namespace millrace::broker {
 void handle(Call call, wire::OffsetCommitRequest& request) {
   using Response = wire::OffsetCommitResponse;
   constexpr int16_t kTopicIdsFrom = 10;
-  auto unknown =
-      take_unknown_partitions<Response>(*call.view().image, request.topics, call.version() >= kTopicIdsFrom);
+  const Result<std::shared_ptr<GroupRunner>> runner =
+      find_group_runner(call, Operation::read, request.group_id);
+  if (runner.code() == ErrorCode::group_authorization_failed)
+    return call.reply(commit_refused<Response>(request.topics, runner.code()));
+  auto unknown = take_refused_partitions<Response>(call, request.topics, call.version() >= kTopicIdsFrom);
   if (request.topics.empty()) return call.reply(unknown);
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, request.group_id);
   const SharedCall shared = share(std::move(call));
   auto reply = [shared, topics = request.topics,
                 refused = std::move(unknown)](Result<group::Response> answer) {

@@ -49,6 +49,22 @@ void flatten_old(int16_t version, const WireRequest& asked, WireResponse& r) {
 
 constexpr int16_t kFetchByTopicIdFrom = 10;
 
+// Topics that the client may not describe get an error if the request `named` them, and are left out if not.
+void hide_denied_offsets(const Call& call, bool named, group::OffsetFetchResponse& response) {
+  if (!named) {
+    std::erase_if(response.topics, [&](const auto& t) {
+      return !call.may_quietly(Operation::describe, Resource::topic(t.name));
+    });
+    return;
+  }
+  for (auto& t : response.topics) {
+    const bool unknown_id = call.version() >= kFetchByTopicIdFrom && t.name.empty();
+    if (unknown_id || call.may(Operation::describe, Resource::topic(t.name))) continue;
+    for (auto& p : t.partitions)
+      p = {p.partition_index, -1, -1, "", group::wire_number(ErrorCode::topic_authorization_failed)};
+  }
+}
+
 // The coordinator stores offsets by topic name. The name of an unknown id stays empty.
 void name_fetched_topics(const meta::Image& image, WireRequest& request) {
   for (auto& g : request.groups) {
@@ -86,7 +102,7 @@ void handle(Call call, WireRequest& request) {
   for (size_t i = 0; i < count; ++i) {
     group::OffsetFetchRequest one{request.groups[i], request.require_stable};
     const Result<std::shared_ptr<GroupRunner>> runner =
-        find_group_runner(*gather->call(), one.group.group_id);
+        find_group_runner(*gather->call(), Operation::describe, one.group.group_id);
     if (!runner.ok()) {
       gather->response.groups[i] = offsets_refused(one, wire_code(runner.code()));
       gather->part_done();
@@ -95,6 +111,7 @@ void handle(Call call, WireRequest& request) {
     ask_runner(gather->call(), *runner, one, [gather, i, one](Result<group::Response> answer) {
       gather->response.groups[i] = answer.ok() ? std::get<group::OffsetFetchResponse>(std::move(*answer))
                                                : offsets_refused(one, wire_code(answer.code()));
+      hide_denied_offsets(*gather->call(), one.group.topics.has_value(), gather->response.groups[i]);
       gather->part_done();
     });
   }

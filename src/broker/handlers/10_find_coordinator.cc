@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/authorization.h"
 #include "broker/coordinators.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/find_coordinator.h"
@@ -14,6 +15,7 @@ namespace {
 using CoordinatorAnswer = wire::FindCoordinatorResponse::Coordinator;
 
 constexpr int8_t kGroupKey = 0;
+constexpr int8_t kTransactionKey = 1;
 constexpr int8_t kShareKey = 2;
 
 CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_t type) {
@@ -28,6 +30,12 @@ CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_
   };
   if (type < kGroupKey || type > kShareKey || (type == kShareKey && call.version() < 6))
     return refuse(ErrorCode::invalid_request, "unknown key type");
+  if (type == kGroupKey && !call.may(Operation::describe, Resource::group(key)))
+    return refuse(ErrorCode::group_authorization_failed, kNotAuthorized);
+  if (type == kTransactionKey && !call.may(Operation::describe, Resource::transactional_id(key)))
+    return refuse(ErrorCode::transactional_id_authorization_failed, kNotAuthorized);
+  if (type == kShareKey && !call.may(Operation::cluster_action, Resource::cluster()))
+    return refuse(ErrorCode::cluster_authorization_failed, kNotAuthorized);
   if (type == kShareKey && std::count(key.begin(), key.end(), ':') < 2)
     return refuse(ErrorCode::invalid_request, "the key of a share partition is GROUP:TOPIC_ID:PARTITION");
   const Result<BrokerId> leader =

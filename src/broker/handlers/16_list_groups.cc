@@ -27,7 +27,12 @@ void handle(Call call, wire::ListGroupsRequest& request) {
   narrow(request.types_filter);
   const auto runners = local_runners<GroupRunner>(call.view(), CoordinatorType::group);
   auto gather = std::make_shared<Gather<wire::ListGroupsResponse>>(share(std::move(call)), runners.size());
-  gather->before_reply = [](wire::ListGroupsResponse& r) {
+  gather->before_reply = [asker = gather->call()](wire::ListGroupsResponse& r) {
+    if (!asker->may_quietly(Operation::describe, Resource::cluster())) {
+      std::erase_if(r.groups, [&](const auto& g) {
+        return !asker->may_quietly(Operation::describe, Resource::group(g.group_id));
+      });
+    }
     std::sort(r.groups.begin(), r.groups.end(),
               [](const auto& a, const auto& b) { return a.group_id < b.group_id; });
   };

@@ -2,6 +2,7 @@
 // the topic.
 //   4 -1 asks for the broker's default partitions and replication factor
 //   5 flexible, configs in the response | 7 topic id
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -27,7 +28,7 @@ control::NewTopic new_topic(wire::CreateTopicsRequest::CreatableTopic& t) {
   return out;
 }
 
-CreateResponse::CreatableTopicResult created_topic(control::CreatedTopic& t) {
+CreateResponse::CreatableTopicResult created_topic(const Call& call, control::CreatedTopic& t) {
   CreateResponse::CreatableTopicResult out;
   out.name = std::move(t.name);
   out.error_code = static_cast<int16_t>(wire_code(t.outcome.error));
@@ -37,6 +38,10 @@ CreateResponse::CreatableTopicResult created_topic(control::CreatedTopic& t) {
     return out;
   }
   out.topic_id = t.id;
+  if (!call.may_quietly(Operation::describe_configs, Resource::topic(out.name))) {
+    out.topic_config_error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
+    return out;
+  }
   out.num_partitions = t.partitions;
   out.replication_factor = t.replication_factor;
   for (control::DescribedConfig& c : t.configs) {
@@ -49,11 +54,14 @@ CreateResponse::CreatableTopicResult created_topic(control::CreatedTopic& t) {
 }  // namespace
 
 void handle(Call call, wire::CreateTopicsRequest& request) {
+  const auto denied = take_denied_topics<CreateResponse::CreatableTopicResult>(
+      request.topics, [&](const std::string& name) { return may_create_topic(call, name); });
   // If this is the only broker, a topic that it cannot place is refused before anything is recorded.
   const Status room =
       call.broker().config().has_peers() ? Status() : call.broker().host().data_directories().may_place();
   if (!room.ok()) {
     CreateResponse response;
+    response.topics = denied;
     for (auto& t : request.topics) {
       auto& refused = response.topics.emplace_back();
       refused.name = std::move(t.name);
@@ -71,22 +79,29 @@ void handle(Call call, wire::CreateTopicsRequest& request) {
     ask.topics.push_back(new_topic(t));
   }
   const SharedCall shared = share(std::move(call));
-  shared->broker().controller().ask_from(
-      shared->loop(), std::move(ask),
-      [shared, names = std::move(names)](Result<control::CreateTopicsReply> r) {
-        CreateResponse response;
-        if (r.ok()) {
-          for (control::CreatedTopic& t : r->topics) response.topics.push_back(created_topic(t));
-        } else {
-          for (const std::string& name : names) {
-            auto& t = response.topics.emplace_back();
-            t.name = name;
-            t.error_code = static_cast<int16_t>(wire_code(r.code()));
-            t.error_message = r.error().message;
-          }
-        }
-        shared->reply(response);
-      });
+  shared->broker().controller().ask_from(shared->loop(), std::move(ask),
+                                         [shared, denied, dry = request.validate_only,
+                                          names = std::move(names)](Result<control::CreateTopicsReply> r) {
+                                           CreateResponse response;
+                                           response.topics = denied;
+                                           if (r.ok()) {
+                                             for (control::CreatedTopic& t : r->topics)
+                                               response.topics.push_back(created_topic(*shared, t));
+                                           } else {
+                                             for (const std::string& name : names) {
+                                               auto& t = response.topics.emplace_back();
+                                               t.name = name;
+                                               t.error_code = static_cast<int16_t>(wire_code(r.code()));
+                                               t.error_message = r.error().message;
+                                             }
+                                           }
+                                           for (const auto& t : response.topics) {
+                                             if (!dry)
+                                               shared->audit("topic " + t.name,
+                                                             static_cast<ErrorCode>(t.error_code));
+                                           }
+                                           shared->reply(response);
+                                         });
 }
 
 }  // namespace millrace::broker

@@ -1,5 +1,6 @@
 // DeleteTopics (20), versions 1-6.
 //   4 flexible | 5 error message | 6 by name or id
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -20,6 +21,30 @@ DeleteResponse::DeletableTopicResult delete_result(std::optional<std::string> na
   return out;
 }
 
+// Removes the topics that the client may not delete, and returns their errors. Only a client that may describe
+// a topic learns whether its name exists, or the name behind its id.
+DeleteResponse take_undeletable(const Call& call, std::vector<control::TopicHandle>& topics) {
+  DeleteResponse refused;
+  if (call.may_quietly(Operation::remove, Resource::cluster())) return refused;
+  const meta::Image& image = *call.view().image;
+  std::erase_if(topics, [&](const control::TopicHandle& t) {
+    const auto refuse = [&](const std::optional<std::string>& shown, ErrorCode code, const char* message) {
+      refused.responses.push_back(delete_result(shown, t.id, code, message));
+      return true;
+    };
+    const meta::Topic* known = t.name ? image.topic(*t.name) : image.topic(t.id);
+    if (!t.name && known == nullptr)
+      return refuse(t.name, ErrorCode::unknown_topic_id, "There is no such topic.");
+    const std::string& name = t.name ? *t.name : known->name;
+    const bool visible = call.may_quietly(Operation::describe, Resource::topic(name));
+    if (call.may(Operation::remove, Resource::topic(name)) && visible) return false;
+    if (visible && known == nullptr)
+      return refuse(name, ErrorCode::unknown_topic_or_partition, "There is no such topic.");
+    return refuse(visible ? name : t.name, ErrorCode::topic_authorization_failed, kNotAuthorized);
+  });
+  return refused;
+}
+
 }  // namespace
 
 void handle(Call call, wire::DeleteTopicsRequest& request) {
@@ -37,10 +62,11 @@ void handle(Call call, wire::DeleteTopicsRequest& request) {
     call.reply(response);
     return;
   }
+  const DeleteResponse refused = take_undeletable(call, ask.topics);
   const SharedCall shared = share(std::move(call));
   shared->broker().controller().ask_from(
-      shared->loop(), ask, [shared, ask](Result<control::DeleteTopicsReply> r) {
-        DeleteResponse response;
+      shared->loop(), ask, [shared, ask, refused](Result<control::DeleteTopicsReply> r) {
+        DeleteResponse response = refused;
         if (r.ok()) {
           for (control::DeletedTopic& t : r->topics) {
             response.responses.push_back(
@@ -51,6 +77,9 @@ void handle(Call call, wire::DeleteTopicsRequest& request) {
             response.responses.push_back(delete_result(t.name, t.id, r.code(), r.error().message));
           }
         }
+        for (const auto& t : response.responses)
+          shared->audit("topic " + t.name.value_or(t.topic_id.to_string()),
+                        static_cast<ErrorCode>(t.error_code));
         if (shared->version() < 6) {
           for (auto& t : response.responses) {
             if (!t.name) t.name = "";

@@ -29,12 +29,14 @@ struct DeleteRecordsJob {
   wire::DeleteRecordsResponse response;
   std::shared_ptr<const View> view;
   std::vector<Awaited> awaited;
+  std::set<std::string> denied;  // topics
   int64_t deadline_ms = 0;
 };
 
 /// The partition and its new log start.
 Result<std::pair<PartitionRef, Offset>> delete_one(const DeleteRecordsJob& job, const std::string& topic,
                                                    int32_t index, int64_t offset) {
+  if (job.denied.contains(topic)) return ErrorCode::topic_authorization_failed;
   const meta::Topic* known = job.view->image->topic(topic);
   const PartitionRef* found = known == nullptr ? nullptr : job.view->partition(known->id, index);
   if (found == nullptr) return absence(known, index, job.call->broker().config().node_id);
@@ -87,7 +89,7 @@ std::vector<PartitionRef> partitions_behind(const DeleteRecordsJob& job) {
   std::vector<PartitionRef> behind;
   for (const auto& t : job.request.topics) {
     const meta::Topic* known = job.view->image->topic(t.name);
-    if (known == nullptr) continue;
+    if (known == nullptr || job.denied.contains(t.name)) continue;
     for (const auto& p : t.partitions) {
       const PartitionRef* found = job.view->partition(known->id, p.partition_index);
       const Result<partition::Offsets> offsets =
@@ -103,6 +105,9 @@ void delete_and_answer(const std::shared_ptr<DeleteRecordsJob>& job) {
   job->call->broker().environment().disk->run(
       job->call->loop(), [job] { run_delete_records(*job); },
       [job] {
+        for (const DeleteRecordsJob::Awaited& a : job->awaited)
+          job->call->audit(fmt::format("records of {} below offset {}", a.replica->name().text(), a.start.v),
+                           ErrorCode::none);
         job->call->broker().request_checkpoint();  // so that the log start survives a crash
         await_replicas(job);
       });
@@ -113,6 +118,9 @@ void delete_and_answer(const std::shared_ptr<DeleteRecordsJob>& job) {
 void handle(Call call, wire::DeleteRecordsRequest& request) {
   auto job = std::make_shared<DeleteRecordsJob>();
   job->deadline_ms = call.now().mono_ms + std::max(request.timeout_ms, 0);
+  for (const auto& t : request.topics) {
+    if (!call.may(Operation::remove, Resource::topic(t.name))) job->denied.insert(t.name);
+  }
   job->request = std::move(request);
   job->view = call.loop_state().view;
   job->call = share(std::move(call));

@@ -1,6 +1,7 @@
 // InitProducerId (22), versions 0-5. Any broker gives an idempotent producer a new id. With a transactional
 // id, the coordinator fences the earlier producers of that id.
 //   2 flexible | 3 the producer's id and epoch (KIP-360) | 4 PRODUCER_FENCED | 5 TRANSACTION_ABORTABLE
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/txn_shards.h"
@@ -18,10 +19,13 @@ void handle(Call call, wire::InitProducerIdRequest& request) {
     shared->reply(r);
   };
   if (!request.transactional_id) {
+    if (!may_get_producer_id(*shared)) return reply({ErrorCode::cluster_authorization_failed});
     return shared->broker().next_producer_id(shared->loop(), [reply](Result<ProducerId> id) {
       reply({id.code(), id.ok() ? txn::Producer{*id, ProducerEpoch(0)} : txn::Producer()});
     });
   }
+  if (!shared->may(Operation::write, Resource::transactional_id(*request.transactional_id)))
+    return reply({ErrorCode::transactional_id_authorization_failed});
   const txn::Producer producer{ProducerId(request.producer_id), ProducerEpoch(request.producer_epoch)};
   if ((producer.id == kNoProducerId) != (producer.epoch == kNoProducerEpoch))
     return reply({ErrorCode::invalid_request});

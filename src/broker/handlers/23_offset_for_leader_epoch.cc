@@ -13,6 +13,7 @@ struct EpochEndsJob {
   std::shared_ptr<const View> view;
   wire::OffsetForLeaderEpochRequest request;
   wire::OffsetForLeaderEpochResponse response;
+  std::set<std::string> denied;  // topics
 };
 
 using EpochEndAsked = wire::OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
@@ -63,6 +64,11 @@ bool run_epoch_ends(EpochEndsJob& job, bool may_block) {
     out.topic = topic.topic;
     const meta::Topic* known = job.view->image->topic(topic.topic);
     for (const EpochEndAsked& p : topic.partitions) {
+      if (job.denied.contains(topic.topic)) {
+        out.partitions.push_back({.error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed),
+                                  .partition = p.partition});
+        continue;
+      }
       std::optional<EpochEndAnswer> answer = answer_epoch_end(job, known, p, may_block);
       if (!answer) return false;
       out.partitions.push_back(std::move(*answer));
@@ -76,6 +82,11 @@ bool run_epoch_ends(EpochEndsJob& job, bool may_block) {
 void handle(Call call, wire::OffsetForLeaderEpochRequest& request) {
   auto job = std::make_shared<EpochEndsJob>();
   job->view = call.loop_state().view;
+  if (!call.may_quietly(Operation::cluster_action, Resource::cluster())) {
+    for (const auto& t : request.topics) {
+      if (!call.may(Operation::describe, Resource::topic(t.topic))) job->denied.insert(t.topic);
+    }
+  }
   job->request = std::move(request);
   job->call = share(std::move(call));
   if (run_epoch_ends(*job, false)) return job->call->reply(job->response);

@@ -1,7 +1,7 @@
 // AddPartitionsToTxn (24), versions 0-5. Either all partitions of a transaction are added, or none.
 //   2 PRODUCER_FENCED | 3 flexible | 4 for brokers only: several transactions, verification (KIP-890)
 //   5 TRANSACTION_ABORTABLE
-#include "broker/broker_requests.h"
+#include "broker/authorization.h"
 #include "broker/gather.h"
 #include "broker/handlers/handlers.h"
 #include "broker/txn_shards.h"
@@ -14,24 +14,33 @@ using AddGather = Gather<wire::AddPartitionsToTxnResponse>;
 
 constexpr int16_t kAddByBrokersFrom = 4;
 
+// Clients add partitions of __consumer_offsets with AddOffsetsToTxn, which checks the group.
+bool may_add_topic(const Call& call, const std::string& name) {
+  if (!call.checks_acls() || call.version() >= kAddByBrokersFrom) return true;
+  return call.may(Operation::write, Resource::topic(name)) && !is_internal_topic(name);
+}
+
 void add_to_transaction(const std::shared_ptr<AddGather>& gather, size_t position,
                         wire::AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& asked) {
   const SharedCall& call = gather->call();
   auto& result = gather->response.results_by_transaction[position];
   result.transactional_id = asked.transactional_id;
   txn::Partitions partitions;
-  bool all_exist = true;
+  bool all_valid = true;
+  const bool own_id = call->may(Operation::write, Resource::transactional_id(asked.transactional_id));
   for (const auto& topic : asked.topics) {
     auto& out = result.topic_results.emplace_back();
     out.name = topic.name;
+    ErrorCode denial = own_id ? ErrorCode::none : ErrorCode::transactional_id_authorization_failed;
+    if (own_id && !may_add_topic(*call, topic.name)) denial = ErrorCode::topic_authorization_failed;
     txn::TopicPartition p{topic.name};
     for (const int32_t index : topic.partitions) {
       p.partition = index;
-      const bool exists = partition_exists(*call->view().image, p);
-      out.results_by_partition.push_back(
-          {index, txn_error(*call, exists ? ErrorCode::none : ErrorCode::unknown_topic_or_partition)});
-      if (exists) partitions.insert(p);
-      all_exist = all_exist && exists;
+      const bool unknown = denial == ErrorCode::none && !partition_exists(*call->view().image, p);
+      const ErrorCode error = unknown ? ErrorCode::unknown_topic_or_partition : denial;
+      out.results_by_partition.push_back({index, txn_error(*call, error)});
+      if (error == ErrorCode::none) partitions.insert(p);
+      all_valid = all_valid && error == ErrorCode::none;
     }
   }
   const auto done = [gather, &result](const txn::Response& answer) {
@@ -46,7 +55,7 @@ void add_to_transaction(const std::shared_ptr<AddGather>& gather, size_t positio
     }
     gather->part_done();
   };
-  if (!all_exist) return done({ErrorCode::operation_not_attempted});
+  if (!own_id || !all_valid) return done({ErrorCode::operation_not_attempted});
   const txn::Producer producer{ProducerId(asked.producer_id), ProducerEpoch(asked.producer_epoch)};
   std::string& id = asked.transactional_id;
   if (asked.verify_only)
@@ -64,9 +73,7 @@ void handle(Call call, wire::AddPartitionsToTxnRequest& request) {
                                     request.v3_and_below_producer_id, request.v3_and_below_producer_epoch,
                                     false, std::move(request.v3_and_below_topics)});
   } else if (!from_broker(call)) {
-    wire::AddPartitionsToTxnResponse refusal;
-    refusal.error_code = txn_error(call, ErrorCode::cluster_authorization_failed);
-    return call.reply(refusal);
+    return deny_cluster<wire::AddPartitionsToTxnResponse>(call);
   }
   const size_t count = request.transactions.size();
   const auto gather = std::make_shared<AddGather>(share(std::move(call)), count);

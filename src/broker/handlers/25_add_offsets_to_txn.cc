@@ -13,6 +13,10 @@ void handle(Call call, wire::AddOffsetsToTxnRequest& request) {
     r.error_code = txn_error(*shared, answer.error, 2);
     shared->reply(r);
   };
+  if (!shared->may(Operation::write, Resource::transactional_id(request.transactional_id)))
+    return reply({ErrorCode::transactional_id_authorization_failed});
+  if (!shared->may(Operation::read, Resource::group(request.group_id)))
+    return reply({ErrorCode::group_authorization_failed});
   const Result<int32_t> number =
       coordinator_partition(shared->loop_state(), CoordinatorType::group, request.group_id);
   if (!number.ok()) return reply({ErrorCode::coordinator_load_in_progress});  // the client retries here

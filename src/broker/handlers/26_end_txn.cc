@@ -11,14 +11,16 @@ void handle(Call call, wire::EndTxnRequest& request) {
                      request.committed,
                      call.version() >= 5};
   const SharedCall shared = share(std::move(call));
-  ask_txn_coordinator(shared, {std::move(request.transactional_id), end},
-                      [shared](const txn::Response& answer) {
-                        wire::EndTxnResponse r;
-                        r.error_code = txn_error(*shared, answer.error, 2);
-                        r.producer_id = answer.producer.id.v;
-                        r.producer_epoch = answer.producer.epoch.v;
-                        shared->reply(r);
-                      });
+  const auto reply = [shared](const txn::Response& answer) {
+    wire::EndTxnResponse r;
+    r.error_code = txn_error(*shared, answer.error, 2);
+    r.producer_id = answer.producer.id.v;
+    r.producer_epoch = answer.producer.epoch.v;
+    shared->reply(r);
+  };
+  if (!shared->may(Operation::write, Resource::transactional_id(request.transactional_id)))
+    return reply({ErrorCode::transactional_id_authorization_failed});
+  ask_txn_coordinator(shared, {std::move(request.transactional_id), end}, reply);
 }
 
 }  // namespace millrace::broker

@@ -1,7 +1,7 @@
 // WriteTxnMarkers (27), versions 1-2. Answered when the markers are committed. A client may only abort a
 // hanging transaction (broker/operator_abort.h).
 //   2 transaction version (KIP-1228)
-#include "broker/broker_requests.h"
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/operator_abort.h"
@@ -63,6 +63,9 @@ class MarkerWrites final : public partition::CommitWaiter, public std::enable_sh
   static constexpr size_t kOperatorAbortsMax = 100;  // in one request; each asks all coordinators
 
   void admit(uint64_t tag, const meta::Topic* known, int32_t index, const log::TxnMarker& marker) {
+    if (!call_.may_quietly(Operation::cluster_action, Resource::cluster()) &&
+        !call_.may(Operation::alter, Resource::cluster()))
+      return on_commit(tag, ErrorCode::cluster_authorization_failed);
     const PartitionRef* p = known == nullptr ? nullptr : call_.view().partition(known->id, index);
     if (p == nullptr) return on_commit(tag, absence(known, index, call_.broker().config().node_id));
     if (marker.content.producer_id.v < 0) return on_commit(tag, ErrorCode::invalid_request);
@@ -72,6 +75,7 @@ class MarkerWrites final : public partition::CommitWaiter, public std::enable_sh
     check_operator_abort(
         call_.loop_state(), *p, marker.content,
         [self = shared_from_this(), tag, replica = *p](const Result<log::TxnMarker>& checked) {
+          self->call_.audit("abort of a transaction in " + replica->name().text(), checked.code());
           if (!checked.ok()) return self->on_commit(tag, checked.code());
           self->write(tag, replica, *checked);
         });

@@ -21,7 +21,14 @@ ErrorCode unverified_commit_error(ErrorCode error, int16_t version) {
 
 void handle(Call call, wire::TxnOffsetCommitRequest& request) {
   using Response = wire::TxnOffsetCommitResponse;
-  const auto unknown = take_unknown_partitions<Response>(*call.view().image, request.topics, false);
+  if (!call.may(Operation::write, Resource::transactional_id(request.transactional_id)))
+    return call.reply(
+        commit_refused<Response>(request.topics, ErrorCode::transactional_id_authorization_failed));
+  const Result<std::shared_ptr<GroupRunner>> runner =
+      find_group_runner(call, Operation::read, request.group_id);
+  if (runner.code() == ErrorCode::group_authorization_failed)
+    return call.reply(commit_refused<Response>(request.topics, runner.code()));
+  const auto unknown = take_refused_partitions<Response>(call, request.topics, false);
   if (request.topics.empty()) return call.reply(unknown);
   const SharedCall shared = share(std::move(call));
   const auto asked = std::make_shared<const wire::TxnOffsetCommitRequest>(std::move(request));
@@ -31,7 +38,6 @@ void handle(Call call, wire::TxnOffsetCommitRequest& request) {
                                              : commit_refused<Response>(asked->topics, answer.code())));
   };
   if (asked->producer_id < 0) return reply(ErrorCode::invalid_producer_id_mapping);
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*shared, asked->group_id);
   if (!runner.ok()) return reply(runner.code());
   TxnWrite write{asked->transactional_id,
                  ProducerId(asked->producer_id),

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/contains.h"
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "meta/config_view.h"
@@ -48,7 +49,10 @@ class DescribeConfigsRun {
       out.error_message = std::move(message);
       return out;
     };
-    switch (static_cast<meta::ResourceType>(asked.resource_type)) {
+    const auto type = static_cast<meta::ResourceType>(asked.resource_type);
+    const ErrorCode denial = config_denial(call_, Operation::describe_configs, {type, asked.resource_name});
+    if (denial != ErrorCode::none) return refuse(denial, kNotAuthorized);
+    switch (type) {
       case meta::ResourceType::topic:
         if (call_.view().image->topic(asked.resource_name) == nullptr) {
           return refuse(ErrorCode::unknown_topic_or_partition, "there is no topic " + asked.resource_name);

@@ -3,38 +3,73 @@
 // (KIP-339).
 //
 // The changes of one resource are all made or none; they are in force when the reply is sent.
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "control/topic_name.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
 
 namespace millrace::broker {
 namespace {
 
-template <class Response>
-void reply_alter(Call& call, const std::vector<meta::ConfigResource>& asked,
-                 const Result<control::AlterConfigsReply>& r) {
-  Response response;
-  const auto add = [&](const meta::ConfigResource& resource, ErrorCode code, const std::string& message) {
-    auto& out = response.responses.emplace_back();
-    out.resource_type = static_cast<int8_t>(resource.type);
-    out.resource_name = resource.name;
-    out.error_code = static_cast<int16_t>(wire_code(code));
-    out.error_message.reset();
-    if (code != ErrorCode::none) out.error_message = message;
-  };
-  if (r.ok()) {
-    for (const control::ResourceOutcome& o : r->resources)
-      add(o.resource, o.outcome.error, o.outcome.message);
-  } else {
-    for (const meta::ConfigResource& resource : asked) add(resource, r.code(), r.error().message);
-  }
-  call.reply(response);
+// One resource of the request. Only those without a denial are sent to the controller.
+struct AskedConfig {
+  meta::ConfigResource resource;
+  ErrorCode denial = ErrorCode::none;
+  std::string subject{};  // for the audit log: has the keys, but no values, which may be secret
+};
+
+// The broker writes a group's dead letters itself, so the client that chooses the topic must be allowed to write
+// to it.
+bool may_set_config(const Call& call, const std::string& key, const std::optional<std::string>& value) {
+  if (!call.checks_acls() || key != "errors.deadletterqueue.topic.name" || !value || value->empty())
+    return true;
+  return call.may(Operation::write, Resource::topic(*value)) && control::topic_name_fault(*value).empty();
 }
 
-meta::ConfigResource config_resource(int8_t type, const std::string& name) {
-  return {static_cast<meta::ResourceType>(type), name};
+template <class Message>
+AskedConfig authorize_config(const Call& call, const Message& r) {
+  AskedConfig asked{{static_cast<meta::ResourceType>(r.resource_type), r.resource_name}};
+  asked.denial = config_denial(call, Operation::alter_configs, asked.resource);
+  const meta::ResourceType type = asked.resource.type;
+  const char* const kind = type == meta::ResourceType::topic            ? "topic"
+                           : type == meta::ResourceType::group          ? "group"
+                           : type == meta::ResourceType::client_metrics ? "client metrics"
+                                                                        : "broker";
+  asked.subject = fmt::format("configuration of {} {}:", kind, r.resource_name);
+  for (const auto& c : r.configs) {
+    asked.subject += " " + c.name;
+    if (asked.denial == ErrorCode::none && !may_set_config(call, c.name, c.value))
+      asked.denial = ErrorCode::topic_authorization_failed;
+  }
+  return asked;
+}
+
+// The response has the order of the request.
+template <class Response, class Ask>
+void alter_and_reply(Call call, Ask ask, std::vector<AskedConfig> resources) {
+  const SharedCall shared = share(std::move(call));
+  auto reply = [shared, asked = std::move(resources),
+                dry = ask.validate_only](Result<control::AlterConfigsReply> r) {
+    Response response;
+    size_t next = 0;
+    for (const AskedConfig& a : asked) {
+      control::Outcome outcome{a.denial, kNotAuthorized};
+      if (outcome.ok())
+        outcome = r.ok() ? r->resources.at(next++).outcome : control::Outcome{r.code(), r.error().message};
+      if (!dry) shared->audit(a.subject, outcome.error);
+      auto& out = response.responses.emplace_back();
+      out.resource_type = static_cast<int8_t>(a.resource.type);
+      out.resource_name = a.resource.name;
+      out.error_code = static_cast<int16_t>(wire_code(outcome.error));
+      out.error_message.reset();
+      if (!outcome.ok()) out.error_message = std::move(outcome.message);
+    }
+    shared->reply(response);
+  };
+  shared->broker().controller().ask_from(shared->loop(), std::move(ask), std::move(reply));
 }
 
 // Logs a key that has no effect here. It is accepted all the same, as in a properties file.
@@ -52,42 +87,34 @@ void note_without_effect(const Call& call, const meta::ConfigResource& resource,
 void handle(Call call, wire::AlterConfigsRequest& request) {
   control::ReplaceConfigs ask;
   ask.validate_only = request.validate_only;
-  std::vector<meta::ConfigResource> asked;
+  std::vector<AskedConfig> asked;
   for (auto& r : request.resources) {
+    if (asked.emplace_back(authorize_config(call, r)).denial != ErrorCode::none) continue;
     control::ReplacedResource& out = ask.resources.emplace_back();
-    out.resource = config_resource(r.resource_type, r.resource_name);
+    out.resource = asked.back().resource;
     for (auto& c : r.configs) {
       note_without_effect(call, out.resource, c.name);
       out.values.push_back({std::move(c.name), std::move(c.value)});
     }
-    asked.push_back(out.resource);
   }
-  const SharedCall shared = share(std::move(call));
-  shared->broker().controller().ask_from(shared->loop(), std::move(ask),
-                                         [shared, asked](Result<control::AlterConfigsReply> r) {
-                                           reply_alter<wire::AlterConfigsResponse>(*shared, asked, r);
-                                         });
+  alter_and_reply<wire::AlterConfigsResponse>(std::move(call), std::move(ask), std::move(asked));
 }
 
 void handle(Call call, wire::IncrementalAlterConfigsRequest& request) {
   control::IncrementalAlterConfigs ask;
   ask.validate_only = request.validate_only;
-  std::vector<meta::ConfigResource> asked;
+  std::vector<AskedConfig> asked;
   for (auto& r : request.resources) {
+    if (asked.emplace_back(authorize_config(call, r)).denial != ErrorCode::none) continue;
     control::AlteredResource& out = ask.resources.emplace_back();
-    out.resource = config_resource(r.resource_type, r.resource_name);
+    out.resource = asked.back().resource;
     for (auto& c : r.configs) {
       if (c.value) note_without_effect(call, out.resource, c.name);
       out.alterations.push_back(
           {std::move(c.name), static_cast<control::AlterOp>(c.config_operation), std::move(c.value)});
     }
-    asked.push_back(out.resource);
   }
-  const SharedCall shared = share(std::move(call));
-  shared->broker().controller().ask_from(
-      shared->loop(), std::move(ask), [shared, asked](Result<control::AlterConfigsReply> r) {
-        reply_alter<wire::IncrementalAlterConfigsResponse>(*shared, asked, r);
-      });
+  alter_and_reply<wire::IncrementalAlterConfigsResponse>(std::move(call), std::move(ask), std::move(asked));
 }
 
 }  // namespace millrace::broker

@@ -15,22 +15,31 @@ void handle(Call call, wire::AlterReplicaLogDirsRequest& request) {
     wire::AlterReplicaLogDirsRequest request;
     wire::AlterReplicaLogDirsResponse response;
   };
+  const bool allowed = call.may(Operation::alter, Resource::cluster());
   auto job = std::make_shared<Job>();
   job->request = std::move(request);
   job->call = share(std::move(call));
   HandlerContext& broker = job->call->broker();
-  broker.environment().control_loop->post([&broker, job] {
+  broker.environment().control_loop->post([&broker, job, allowed] {
     for (const auto& d : job->request.dirs) {
       for (const auto& t : d.topics) {
         auto& out = job->response.results.emplace_back();
         out.topic_name = t.name;
         for (const int32_t p : t.partitions) {
-          const ErrorCode code = broker.change_directory({t.name, PartitionId(p)}, d.path);
+          const ErrorCode code = allowed ? broker.change_directory({t.name, PartitionId(p)}, d.path)
+                                         : ErrorCode::cluster_authorization_failed;
           out.partitions.push_back({p, static_cast<int16_t>(wire_code(code))});
         }
       }
     }
-    job->call->loop().post([job] { job->call->reply(job->response); });
+    job->call->loop().post([job] {
+      for (const auto& t : job->response.results) {
+        for (const auto& p : t.partitions)
+          job->call->audit(fmt::format("directory of {}-{}", t.topic_name.substr(0, 255), p.partition_index),
+                           static_cast<ErrorCode>(p.error_code));
+      }
+      job->call->reply(job->response);
+    });
   });
 }
 

@@ -8,6 +8,7 @@
 #include <map>
 #include <set>
 
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/partition_host.h"
@@ -83,6 +84,8 @@ void run_log_dirs(LogDirsJob& job) {
 }  // namespace
 
 void handle(Call call, wire::DescribeLogDirsRequest& request) {
+  if (!call.may(Operation::describe, Resource::cluster()))
+    return deny_cluster<wire::DescribeLogDirsResponse>(call);
   auto job = std::make_shared<LogDirsJob>();
   if (request.topics) {
     job->wanted.emplace();

@@ -1,4 +1,5 @@
 // CreatePartitions (37), versions 0-3: partitions can grow, never shrink.
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -7,6 +8,9 @@
 namespace millrace::broker {
 
 void handle(Call call, wire::CreatePartitionsRequest& request) {
+  const auto denied = take_denied_topics<wire::CreatePartitionsResponse::CreatePartitionsTopicResult>(
+      request.topics,
+      [&](const std::string& name) { return call.may(Operation::alter, Resource::topic(name)); });
   control::CreatePartitions ask;
   ask.validate_only = request.validate_only;
   std::vector<std::string> names;
@@ -25,8 +29,10 @@ void handle(Call call, wire::CreatePartitionsRequest& request) {
   const SharedCall shared = share(std::move(call));
   shared->broker().controller().ask_from(
       shared->loop(), std::move(ask),
-      [shared, names = std::move(names)](Result<control::CreatePartitionsReply> r) {
+      [shared, denied, dry = request.validate_only,
+       names = std::move(names)](Result<control::CreatePartitionsReply> r) {
         wire::CreatePartitionsResponse response;
+        response.results = denied;
         if (r.ok()) {
           for (control::NamedOutcome& t : r->topics) {
             auto& out = response.results.emplace_back();
@@ -38,6 +44,9 @@ void handle(Call call, wire::CreatePartitionsRequest& request) {
           for (const std::string& name : names) {
             response.results.push_back({name, static_cast<int16_t>(wire_code(r.code())), r.error().message});
           }
+        }
+        for (const auto& t : response.results) {
+          if (!dry) shared->audit("topic " + t.name, static_cast<ErrorCode>(t.error_code));
         }
         shared->reply(response);
       });

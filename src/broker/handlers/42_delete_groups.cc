@@ -11,7 +11,7 @@ namespace {
 
 void delete_one_group(const SharedCall& call, const std::string& id, bool first_attempt,
                       const std::function<void(ErrorCode)>& done) {
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*call, id);
+  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(*call, Operation::remove, id);
   if (!runner.ok()) return done(runner.code());
   wire::DeleteGroupsRequest one;
   one.groups_names.push_back(id);
@@ -21,10 +21,11 @@ void delete_one_group(const SharedCall& call, const std::string& id, bool first_
     ASSERT(results.size() == 1);
     const auto code = static_cast<ErrorCode>(results.front().error_code);
     if (code != group::kShareStateRemains || !first_attempt) return done(code);
-    ask_share_group(call, group::RemoveShareState{id}, [call, id, done](const group::ShareStateReply& reply) {
-      if (!reply.status) return done(reply.status.code());
-      delete_one_group(call, id, false, done);
-    });
+    ask_share_group(call, Operation::remove, group::RemoveShareState{id},
+                    [call, id, done](const group::ShareStateReply& reply) {
+                      if (!reply.status) return done(reply.status.code());
+                      delete_one_group(call, id, false, done);
+                    });
   });
 }
 
@@ -39,6 +40,7 @@ void handle(Call call, wire::DeleteGroupsRequest& request) {
     gather->response.results[i].group_id = request.groups_names[i];
     delete_one_group(gather->call(), request.groups_names[i], true, [gather, i](ErrorCode code) {
       gather->response.results[i].error_code = group::wire_number(code);
+      gather->call()->audit("group " + gather->response.results[i].group_id, code);
       gather->part_done();
     });
   }

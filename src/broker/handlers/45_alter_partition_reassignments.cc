@@ -1,5 +1,6 @@
 // AlterPartitionReassignments (45), versions 0-1: moves replicas to other brokers, or cancels a move.
 //   1 whether the number of replicas may change
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -9,6 +10,8 @@
 namespace millrace::broker {
 
 void handle(Call call, wire::AlterPartitionReassignmentsRequest& request) {
+  if (!call.may(Operation::alter, Resource::cluster()))
+    return deny_cluster<wire::AlterPartitionReassignmentsResponse>(call);
   control::AlterReassignments ask;
   ask.allow_replication_factor_change = call.version() == 0 || request.allow_replication_factor_change;
   for (auto& t : request.topics) {
@@ -39,6 +42,8 @@ void handle(Call call, wire::AlterPartitionReassignmentsRequest& request) {
               response.responses.push_back({p.partition.topic, {}});
             auto& out = response.responses.back().partitions.emplace_back();
             out.partition_index = p.partition.partition.v;
+            shared->audit(fmt::format("replicas of {}-{}", p.partition.topic, out.partition_index),
+                          p.outcome.error);
             out.error_code = static_cast<int16_t>(wire_code(p.outcome.error));
             out.error_message.reset();
             if (!p.outcome.ok()) out.error_message = std::move(p.outcome.message);

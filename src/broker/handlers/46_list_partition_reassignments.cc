@@ -1,4 +1,5 @@
 // ListPartitionReassignments (46), version 0: the moves in progress, of some partitions or of all.
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -9,6 +10,8 @@
 namespace millrace::broker {
 
 void handle(Call call, wire::ListPartitionReassignmentsRequest& request) {
+  if (!call.may(Operation::describe, Resource::cluster()))
+    return deny_cluster<wire::ListPartitionReassignmentsResponse>(call);
   std::optional<std::vector<control::NamedPartition>> asked;
   if (request.topics) {
     asked.emplace();

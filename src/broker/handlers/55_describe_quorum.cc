@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/partition_host.h"
@@ -36,6 +37,8 @@ QuorumResponse::PartitionData quorum_partition(const QuorumDescription& q) {
 }  // namespace
 
 void handle(Call call, wire::DescribeQuorumRequest& request) {
+  if (!call.may(Operation::describe, Resource::cluster()))
+    return deny_cluster<wire::DescribeQuorumResponse>(call);
   const SharedCall shared = share(std::move(call));
   shared->broker().describe_quorum(
       shared->loop(), [shared, topics = request.topics](const Result<QuorumDescription>& q) {

@@ -1,6 +1,5 @@
 // DescribeCluster (60), versions 0-2.
 //   1 endpoint type (controllers are not served on a client listener) | 2 fenced brokers
-#include "broker/authorized_operations.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/describe_cluster.h"
@@ -20,7 +19,7 @@ void handle(Call call, wire::DescribeClusterRequest& request) {
   }
   r.cluster_id = call.broker().cluster_id();
   r.cluster_authorized_operations =
-      operations_if(request.include_cluster_authorized_operations, kClusterOperations);
+      call.authorized_operations(Resource::cluster(), request.include_cluster_authorized_operations);
   r.controller_id = controller_for_clients(call.view(), call.broker().config().node_id).v;
   call.view().image->brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
     if (b->fenced && !request.include_fenced_brokers) return;

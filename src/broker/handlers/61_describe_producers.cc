@@ -53,13 +53,16 @@ void handle(Call call, wire::DescribeProducersRequest& request) {
   for (const auto& topic : request.topics) {
     auto& out = job->response.topics.emplace_back();
     out.name = topic.name;
+    const bool allowed = call.may(Operation::read, Resource::topic(topic.name));
     const meta::Topic* known = call.view().image->topic(topic.name);
     for (const int32_t index : topic.partition_indexes) {
       if (!seen.emplace(topic.name, index).second) continue;
       auto& answer = out.partitions.emplace_back();
       answer.partition_index = index;
       const PartitionRef* found = known == nullptr ? nullptr : call.view().partition(known->id, index);
-      if (found == nullptr) {
+      if (!allowed) {
+        refuse_producers(answer, ErrorCode::topic_authorization_failed, "");
+      } else if (found == nullptr) {
         const ErrorCode why = absence(known, index, call.broker().config().node_id);
         refuse_producers(answer, why,
                          why == ErrorCode::unknown_topic_or_partition ? "there is no such partition" : "");

@@ -18,6 +18,11 @@ void handle(Call call, wire::DescribeTransactionsRequest& request) {
   for (size_t i = 0; i < ids.size(); ++i) {
     auto& out = gather->response.transaction_states[i];
     out.transactional_id = ids[i];
+    if (!gather->call()->may(Operation::describe, Resource::transactional_id(ids[i]))) {
+      out.error_code = static_cast<int16_t>(ErrorCode::transactional_id_authorization_failed);
+      gather->part_done();
+      continue;
+    }
     ask_txn_coordinator(gather->call(), {ids[i], txn::Describe()},
                         [gather, &out](const txn::Response& answer) {
                           out.error_code = txn_error(*gather->call(), answer.error);
@@ -29,6 +34,8 @@ void handle(Call call, wire::DescribeTransactionsRequest& request) {
                           out.producer_id = t.producer.id.v;
                           out.producer_epoch = t.producer.epoch.v;
                           for (const txn::TopicPartition& p : t.partitions) {
+                            if (!gather->call()->may_quietly(Operation::describe, Resource::topic(p.topic)))
+                              continue;
                             if (out.topics.empty() || out.topics.back().topic != p.topic)
                               out.topics.emplace_back().topic = p.topic;
                             out.topics.back().partitions.push_back(p.partition);

@@ -53,14 +53,19 @@ void handle(Call call, wire::ListTransactionsRequest& request) {
   const auto filter = std::make_shared<TransactionFilter>();
   r.error_code = txn_error(
       *shared, read_transaction_filter(request, shared->now(), *filter, r.unknown_state_filters).code());
+  if (!request.topic_filter.empty() &&
+      !shared->may(Operation::describe, Resource::topic(request.topic_filter)))
+    r.error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
   if (r.error_code != 0 || runners.empty()) return gather->finish();
   const txn::List list{
       [filter](const std::string& id, const txn::Transaction& t) { return filter->accepts(id, t); }};
   for (const RunnerRef& runner : runners) {
     const int32_t number = runner->partition().name().partition.v;
     list_transactions(shared, runner, list, [gather, filter, number, &r](const txn::Response& answer) {
-      for (const auto& [id, t] : answer.transactions)
-        r.transaction_states.push_back({id, t.producer.id.v, std::string(txn::state_name(t.state))});
+      for (const auto& [id, t] : answer.transactions) {
+        if (gather->call()->may_quietly(Operation::describe, Resource::transactional_id(id)))
+          r.transaction_states.push_back({id, t.producer.id.v, std::string(txn::state_name(t.state))});
+      }
       if (answer.error == ErrorCode::none) {
         if (!filter->included.topic.empty()) r.coordinators.push_back(number);
       } else if (answer.error != ErrorCode::not_coordinator) {  // another broker lists them

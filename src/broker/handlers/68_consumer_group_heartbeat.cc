@@ -1,5 +1,6 @@
 // ConsumerGroupHeartbeat (68), versions 0-1 (KIP-848). The rules are in group/.
 //   1 regular expressions; the client chooses its member id
+#include "broker/authorization.h"
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "control/features.h"
@@ -15,6 +16,10 @@ void handle(Call call, wire::ConsumerGroupHeartbeatRequest& request) {
   };
   if (!control::is_enabled(*call.view().image, "group.version"))
     return call.reply(refuse(ErrorCode::unsupported_version));
+  if (!call.may(Operation::read, Resource::group(request.group_id)))
+    return call.reply(refuse(ErrorCode::group_authorization_failed));
+  if (request.subscribed_topic_names && !may_describe_topics(call, *request.subscribed_topic_names))
+    return call.reply(refuse(ErrorCode::topic_authorization_failed));
   const std::string group = request.group_id;
   forward_to_group(std::move(call), group, std::move(request), refuse);
 }

@@ -4,12 +4,15 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "broker/authorization.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/list_config_resources.h"
 
 namespace millrace::broker {
 
 void handle(Call call, wire::ListConfigResourcesRequest& request) {
+  if (!call.may(Operation::describe_configs, Resource::cluster()))
+    return deny_cluster<wire::ListConfigResourcesResponse>(call);
   constexpr auto kTopic = static_cast<int8_t>(meta::ResourceType::topic);
   constexpr auto kBroker = static_cast<int8_t>(meta::ResourceType::broker);
   constexpr auto kGroup = static_cast<int8_t>(meta::ResourceType::group);

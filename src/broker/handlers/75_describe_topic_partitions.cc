@@ -2,7 +2,6 @@
 // all.
 #include <algorithm>
 
-#include "broker/authorized_operations.h"
 #include "broker/handlers/handlers.h"
 #include "broker/internal_topics.h"
 #include "wire/messages/describe_topic_partitions.h"
@@ -18,7 +17,9 @@ void handle(Call call, wire::DescribeTopicPartitionsRequest& request) {
   const meta::Image& image = *call.view().image;
   std::vector<std::string> names;
   if (request.topics.empty()) {
-    image.topics().for_each([&](const std::string& name, const meta::TopicRef&) { names.push_back(name); });
+    image.topics().for_each([&](const std::string& name, const meta::TopicRef&) {
+      if (call.may_quietly(Operation::describe, Resource::topic(name))) names.push_back(name);
+    });
   } else {
     for (auto& t : request.topics) names.push_back(std::move(t.name));
     std::sort(names.begin(), names.end());
@@ -35,7 +36,11 @@ void handle(Call call, wire::DescribeTopicPartitionsRequest& request) {
     }
     auto& t = r.topics.emplace_back();
     t.name = name;
-    t.topic_authorized_operations = kTopicOperations;
+    if (!call.may(Operation::describe, Resource::topic(name))) {
+      t.error_code = static_cast<int16_t>(ErrorCode::topic_authorization_failed);
+      continue;
+    }
+    t.topic_authorized_operations = call.authorized_operations(Resource::topic(name));
     t.is_internal = is_internal_topic(name);
     const meta::Topic* topic = image.topic(name);
     if (topic == nullptr) {

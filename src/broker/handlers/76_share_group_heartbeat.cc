@@ -1,4 +1,5 @@
 // ShareGroupHeartbeat (76) and ShareGroupDescribe (77), version 1 (KIP-932).
+#include "broker/authorization.h"
 #include "broker/describe_groups.h"
 #include "broker/handlers/handlers.h"
 #include "broker/share_work.h"
@@ -14,8 +15,11 @@ void handle(Call call, wire::ShareGroupHeartbeatRequest& request) {
   };
   if (!control::is_enabled(*call.view().image, "share.version"))
     return call.reply(refusal(ErrorCode::unsupported_version));
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, request.group_id);
+  const Result<std::shared_ptr<GroupRunner>> runner =
+      find_group_runner(call, Operation::read, request.group_id);
   if (!runner) return call.reply(refusal(runner.code()));
+  if (request.subscribed_topic_names && !may_describe_topics(call, *request.subscribed_topic_names))
+    return call.reply(refusal(ErrorCode::topic_authorization_failed));
   const SharedCall shared = share(std::move(call));
   ask_runner(shared, *runner, std::move(request), [shared, runner, refusal](Result<group::Response> answer) {
     if (!answer) return shared->reply(refusal(answer.code()));

@@ -5,6 +5,7 @@
 // each acquired batch, and is ignored.
 #include <algorithm>
 
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/leader_hints.h"
@@ -22,6 +23,9 @@ template <class Message>
 ErrorCode read_share_request(const Call& call, Message& message, ShareRequest& request) {
   if (!control::is_enabled(*call.view().image, "share.version")) return ErrorCode::unsupported_version;
   request.group = std::move(message.group_id).value_or("");
+  if (!call.may(Operation::read, Resource::group(request.group)))
+    return ErrorCode::group_authorization_failed;
+  request.client = copy_identity(call);
   request.member = std::move(message.member_id).value_or("");
   request.epoch = message.share_session_epoch;
   request.connection = {call.loop_state().index, call.connection().id};

@@ -1,6 +1,7 @@
 // AddRaftVoter (80), versions 0-1, and RemoveRaftVoter (81), version 0: change the voters of the metadata
 // quorum (KIP-853). A node must follow the metadata log, and have caught up, before it can vote.
 //   80: 1 whether the answer waits until the change is committed (here it always does)
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "raft/raft.h"
@@ -12,12 +13,14 @@ namespace {
 
 template <class Response, class Request>
 void change_voters(Call call, const Request& request, raft::ChangeKind kind) {
+  if (!call.may(Operation::alter, Resource::cluster())) return deny_cluster<Response>(call);
   const SharedCall shared = share(std::move(call));
-  const auto answer = [shared](ErrorCode code, const std::string& message) {
+  const auto answer = [shared, id = request.voter_id](ErrorCode code, const std::string& message) {
     Response response;
     response.error_code = static_cast<int16_t>(wire_code(code));
     response.error_message.reset();
     if (code != ErrorCode::none) response.error_message = message;
+    shared->audit(fmt::format("voter {}", id), code);
     shared->reply(response);
   };
   if (request.cluster_id && *request.cluster_id != shared->broker().cluster_id()) {

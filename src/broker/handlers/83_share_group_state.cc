@@ -4,7 +4,7 @@
 //   1 number of complete records (KIP-1226). The coordinator counts them itself and ignores the writer's.
 //
 // Clients may only ask for summaries. Even a read changes the state: its leader epoch fences the real leader.
-#include "broker/broker_requests.h"
+#include "broker/authorization.h"
 #include "broker/gather.h"
 #include "broker/handlers/handlers.h"
 #include "broker/share_coordinators.h"
@@ -22,7 +22,8 @@ void serve_states(Call call, const Request& request, share::StateOperation opera
   for (const auto& t : request.topics) count += t.partitions.size();
   if (count * (request.group_id.size() + sizeof(share::StateRequest)) > kStateKeyBytesMax)
     return call.close_connection();
-  const bool permitted = operation == share::StateOperation::summarize || from_broker(call);
+  const bool permitted = call.may(Operation::cluster_action, Resource::cluster()) &&
+                         (operation == share::StateOperation::summarize || from_broker(call));
   const auto gather = std::make_shared<Gather<typename Request::Response>>(share(std::move(call)), count);
   gather->response.results.reserve(request.topics.size());
   for (const auto& t : request.topics) {

@@ -2,6 +2,7 @@
 // If the coordinator finds that internal topics of the application are missing, the heartbeat's response waits until the controller has created them. If that fails, the response's status gives the reason.
 #include <fmt/format.h>
 
+#include "broker/authorization.h"
 #include "broker/controller_channel.h"
 #include "broker/describe_groups.h"
 #include "broker/handler_context.h"
@@ -39,9 +40,20 @@ std::string creation_failure(const Result<control::CreateTopicsReply>& created) 
   return {};
 }
 
+void explain_missing_topics(wire::StreamsGroupHeartbeatResponse& response, const std::string& reason) {
+  for (auto& status : *response.status) {
+    if (status.status_code == static_cast<int8_t>(group::StreamsStatus::missing_internal_topics))
+      status.status_detail += reason;
+  }
+}
+
 void create_topics_and_reply(const SharedCall& call, group::StreamsHeartbeatReply& reply) {
   control::CreateTopics request;
   for (const auto& t : reply.topics_to_create) {
+    if (!may_create_topic(*call, t.name)) {
+      explain_missing_topics(reply.response, " The client is not authorized to CREATE " + t.name + ".");
+      return call->reply(reply.response);
+    }
     control::NewTopic& topic = request.topics.emplace_back();
     topic.name = t.name;
     topic.partitions = t.partitions;
@@ -49,14 +61,15 @@ void create_topics_and_reply(const SharedCall& call, group::StreamsHeartbeatRepl
     for (const auto& c : t.topic_configs) topic.configs.push_back({c.key, c.value});
   }
   auto response = std::make_shared<wire::StreamsGroupHeartbeatResponse>(std::move(reply.response));
-  call->broker().controller().ask_from(
-      call->loop(), std::move(request), [call, response](Result<control::CreateTopicsReply> created) {
-        for (auto& status : *response->status) {
-          if (status.status_code == static_cast<int8_t>(group::StreamsStatus::missing_internal_topics))
-            status.status_detail += creation_failure(created);
-        }
-        call->reply(*response);
-      });
+  call->broker().controller().ask_from(call->loop(), std::move(request),
+                                       [call, response](Result<control::CreateTopicsReply> created) {
+                                         explain_missing_topics(*response, creation_failure(created));
+                                         if (created.ok()) {
+                                           for (const control::CreatedTopic& t : created->topics)
+                                             call->audit("topic " + t.name, t.outcome.error);
+                                         }
+                                         call->reply(*response);
+                                       });
 }
 
 void refuse_streams_heartbeat(Call& call, const Error& error) {
@@ -73,8 +86,11 @@ void handle(Call call, wire::StreamsGroupHeartbeatRequest& request) {
         call, Error(ErrorCode::unsupported_version, "The feature streams.version is 0."));
   if (const Status names = check_names_to_create(request); !names.ok())
     return refuse_streams_heartbeat(call, names.error());
-  const Result<std::shared_ptr<GroupRunner>> runner = find_group_runner(call, request.group_id);
+  const Result<std::shared_ptr<GroupRunner>> runner =
+      find_group_runner(call, Operation::read, request.group_id);
   if (!runner.ok()) return refuse_streams_heartbeat(call, runner.error());
+  if (request.topology && !may_describe_topology(call, request.topology->subtopologies))
+    return refuse_streams_heartbeat(call, Error(ErrorCode::topic_authorization_failed));
   const SharedCall shared = share(std::move(call));
   ask_runner(shared, *runner, std::move(request), [shared](Result<group::Response> answer) {
     if (!answer.ok()) return refuse_streams_heartbeat(*shared, answer.error());

@@ -65,10 +65,16 @@ class ShareOffsetsRun : public std::enable_shared_from_this<ShareOffsetsRun> {
       group::list_named_partitions(with_state, image, topics);
     }
     for (const auto& t : topics) {
+      if (!asked.topics && !call_.may_quietly(Operation::describe, Resource::topic(t.topic_name))) continue;
+      const bool allowed = call_.may(Operation::describe, Resource::topic(t.topic_name));
       auto& topic = group_.topics.emplace_back();
       topic.topic_name = t.topic_name;
-      topic.topic_id = t.topic_id;
-      for (const int32_t number : t.partitions) topic.partitions.emplace_back().partition_index = number;
+      if (allowed) topic.topic_id = t.topic_id;
+      for (const int32_t number : t.partitions) {
+        topic.partitions.emplace_back().partition_index = number;
+        if (!allowed)
+          topic.partitions.back().error_code = group::wire_number(ErrorCode::topic_authorization_failed);
+      }
     }
   }
 
@@ -135,7 +141,7 @@ void handle(Call call, wire::DescribeShareGroupOffsetsRequest& request) {
   gather->response.groups.resize(count);
   if (count == 0) gather->finish();
   for (size_t i = 0; i < count; ++i) {
-    ask_share_group(gather->call(), group::ListShareState{request.groups[i].group_id},
+    ask_share_group(gather->call(), Operation::describe, group::ListShareState{request.groups[i].group_id},
                     [gather, i, asked = request.groups[i]](const group::ShareStateReply& listed) {
                       std::make_shared<ShareOffsetsRun>(gather, i)->start(asked, listed);
                     });

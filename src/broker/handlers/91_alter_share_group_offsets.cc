@@ -9,7 +9,8 @@ namespace millrace::broker {
 namespace {
 
 template <class Response>
-void reply_share_offsets(Call& call, const Status& status, Response& response) {
+void reply_share_offsets(Call& call, const std::string& id, const Status& status, Response& response) {
+  call.audit("offsets of group " + id, status.code());
   if (!status) {
     response.responses.clear();
     group::set_error(response, status.error());
@@ -26,11 +27,14 @@ void handle(Call call, wire::AlterShareGroupOffsetsRequest& request) {
   for (const auto& t : request.topics) {
     auto& topic = response.responses.emplace_back();
     topic.topic_name = t.topic_name;
-    if (const meta::Topic* known = image.topic(t.topic_name)) topic.topic_id = known->id;
+    const bool allowed = call.may(Operation::read, Resource::topic(t.topic_name));
+    if (const meta::Topic* known = allowed ? image.topic(t.topic_name) : nullptr) topic.topic_id = known->id;
     for (const auto& p : t.partitions) {
       auto& result = topic.partitions.emplace_back();
       result.partition_index = p.partition_index;
-      if (image.partition(topic.topic_id, PartitionId(p.partition_index)) == nullptr) {
+      if (!allowed) {
+        result.error_code = group::wire_number(ErrorCode::topic_authorization_failed);
+      } else if (image.partition(topic.topic_id, PartitionId(p.partition_index)) == nullptr) {
         result.error_code = group::wire_number(ErrorCode::unknown_topic_or_partition);
       } else if (p.start_offset < -1) {
         result.error_code = group::wire_number(ErrorCode::invalid_request);
@@ -40,9 +44,10 @@ void handle(Call call, wire::AlterShareGroupOffsetsRequest& request) {
     }
   }
   const SharedCall shared = share(std::move(call));
-  ask_share_group(shared, std::move(reset), [shared, response](const group::ShareStateReply& reply) mutable {
-    reply_share_offsets(*shared, reply.status, response);
-  });
+  ask_share_group(shared, Operation::read, std::move(reset),
+                  [shared, response, id = request.group_id](const group::ShareStateReply& reply) mutable {
+                    reply_share_offsets(*shared, id, reply.status, response);
+                  });
 }
 
 void handle(Call call, wire::DeleteShareGroupOffsetsRequest& request) {
@@ -51,18 +56,23 @@ void handle(Call call, wire::DeleteShareGroupOffsetsRequest& request) {
   for (const auto& t : request.topics) {
     auto& topic = response.responses.emplace_back();
     topic.topic_name = t.topic_name;
+    if (!call.may(Operation::read, Resource::topic(t.topic_name))) {
+      topic.error_code = group::wire_number(ErrorCode::topic_authorization_failed);
+      continue;
+    }
     if (const meta::Topic* known = call.view().image->topic(t.topic_name)) topic.topic_id = known->id;
     removal.topics->insert(topic.topic_id);
   }
   const SharedCall shared = share(std::move(call));
-  ask_share_group(shared, std::move(removal),
-                  [shared, response](const group::ShareStateReply& reply) mutable {
+  ask_share_group(shared, Operation::remove, std::move(removal),
+                  [shared, response, id = request.group_id](const group::ShareStateReply& reply) mutable {
                     for (auto& topic : response.responses) {
-                      if (reply.work.partitions.contains({topic.topic_id, 0})) continue;
+                      if (topic.error_code != 0 || reply.work.partitions.contains({topic.topic_id, 0}))
+                        continue;
                       group::set_error(topic, Error(ErrorCode::unknown_topic_or_partition,
                                                     "The group has no offsets for this topic."));
                     }
-                    reply_share_offsets(*shared, reply.status, response);
+                    reply_share_offsets(*shared, id, reply.status, response);
                   });
 }
 
