@@ -27,8 +27,8 @@ class Commands {
   virtual int run() = 0;
 };
 
-/// Adds topic, produce, consume, group, transaction, config, cluster, partition, dump, verify, disk, perf and completion
-/// to `app`. `app` must outlive the result, and the result must outlive parsing. The program's own commands
+/// Adds the commands to `app`.
+/// `app` must outlive the result, and the result must outlive parsing. The program's own commands
 /// may be added before or after: completion reads `app` when it runs.
 std::unique_ptr<Commands> add_commands(CLI::App& app);
 

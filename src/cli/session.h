@@ -18,22 +18,40 @@
 #include "net/asio_loop.h"
 #include "net/tcp_network.h"
 
+namespace millrace::client {
+struct ClientProperties;
+}
+
 namespace millrace::cli {
 
 struct ConnectionOptions {
-  std::string bootstrap = "localhost:9092";
+  std::string bootstrap{};  // empty: the addresses in `command_config`, else localhost:9092
   int64_t timeout_ms = 30'000;
+  std::string command_config{};  // path of a client properties file; empty: no TLS and no login
 };
+
+/// The content of `command_config`, with the bootstrap list and the client id that apply.
+/// Errors: invalid_argument, and those of io::read_local_file().
+Result<client::ClientProperties> read_client_properties(const ConnectionOptions& options);
+
+/// The error of a response, or of a part of it, that has an error code and a message.
+template <class Part>
+Status status_of_result(const Part& part) {
+  if (part.error_code == 0) return {};
+  return Error(error_from_wire(part.error_code), part.error_message.value_or(""));
+}
 
 class Session {
  public:
-  /// Does not connect yet. Errors: invalid_argument (the bootstrap list).
+  /// Does not connect yet. Errors: invalid_argument, and those of read_client_properties().
   static Result<std::unique_ptr<Session>> open(const ConnectionOptions& options);
   ~Session();
 
   client::Client& client() { return *client_; }
   /// Another client of the same cluster, with its own connections. Use and destroy it on the loop.
   std::unique_ptr<client::Client> new_client();
+  /// Null if connections are in plain text.
+  const std::shared_ptr<net::TlsContext>& tls() const { return tls_; }
   Interrupts& interrupts() { return interrupts_; }
   int64_t timeout_ms() const { return timeout_ms_; }
   int64_t wall_ms() const { return clock_.now().wall_ms; }
@@ -93,6 +111,18 @@ class Session {
       client_->call<Request>(target, std::move(*shared), options, error_of, std::move(done));
     });
   }
+  /// Sends a request that changes the cluster's metadata. Returns the response's list `results`, or the first
+  /// error in that list.
+  template <class Request, class Results>
+  Result<Results> change(Request request, Results Request::Response::* results) {
+    const auto error_of = [results](const typename Request::Response& r) {
+      return (r.*results).empty() ? ErrorCode::none : error_from_wire((r.*results)[0].error_code);
+    };
+    TRY_ASSIGN(auto response, call<Request>(client::Target::any(), std::move(request), error_of));
+    if ((response.*results).empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
+    for (const auto& result : response.*results) TRY(status_of_result(result));
+    return std::move(response.*results);
+  }
   /// Refreshes the metadata of `topics`, or of all topics (nullopt), and returns the client's view.
   Result<client::ClusterView> metadata(std::optional<std::vector<std::string>> topics);
   /// Metadata of one topic. Errors: unknown_topic_or_partition.
@@ -105,11 +135,12 @@ class Session {
  private:
   static constexpr int64_t kInterruptCheckMs = 50;
 
-  Session(client::ClientOptions options, int64_t timeout_ms);
+  Session(client::ClientOptions options, std::shared_ptr<net::TlsContext> context, int64_t timeout_ms);
 
   Interrupts interrupts_;
   io::PosixClock clock_;
   net::LoopThread loop_;
+  const std::shared_ptr<net::TlsContext> tls_;
   net::TcpNetwork network_;
   std::unique_ptr<client::Client> client_;
   const int64_t timeout_ms_;

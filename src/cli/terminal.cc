@@ -54,7 +54,13 @@ std::string advice(const Error& error) {
     case ErrorCode::topic_authorization_failed:
     case ErrorCode::group_authorization_failed:
     case ErrorCode::cluster_authorization_failed:
-      return "the broker's ACLs do not allow it";
+    case ErrorCode::transactional_id_authorization_failed:
+      return "the ACLs do not allow it for this user; an administrator sees them with \"millrace acl list\"";
+    case ErrorCode::sasl_authentication_failed:
+    case ErrorCode::unsupported_sasl_mechanism:
+    case ErrorCode::illegal_sasl_state:
+      return "check security.protocol and the sasl.* keys in the file of --command-config or "
+             "MILLRACE_COMMAND_CONFIG";
     case ErrorCode::offset_out_of_range:
       return "\"millrace topic describe\" shows the valid offsets";
     case ErrorCode::not_enough_replicas:

@@ -1,0 +1,35 @@
+// `millrace acl`: adds, lists and removes access control entries.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/context.h"
+
+namespace millrace::cli {
+
+/// Stands for every combination of a user, a resource and an operation. For `list` and `remove`, a part that
+/// is not given matches everything.
+struct AclCommand {
+  enum class Action : uint8_t { add, list, remove };
+  Action action = Action::list;
+  std::vector<std::string> users;
+  std::string host;
+  std::vector<std::string> topics;
+  std::vector<std::string> groups;
+  std::vector<std::string> transactional_ids;
+  std::vector<std::string> tokens;
+  std::vector<std::string> token_owners;
+  bool cluster = false;
+  bool prefix = false;
+  std::vector<std::string> operations;
+  bool producer = false;
+  bool consumer = false;
+  bool deny = false;
+  bool dry_run = false;
+  bool yes = false;
+};
+
+Status execute(const AclCommand& options, const Context& context);
+
+}  // namespace millrace::cli

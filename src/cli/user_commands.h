@@ -1,0 +1,27 @@
+// `millrace user`: users who log in with a password (KIP-554). The password itself is never sent to a broker.
+#pragma once
+
+#include <string>
+
+#include "cli/context.h"
+
+namespace millrace::cli {
+
+/// `user create` and `user password`.
+struct UserPassword {
+  bool create = false;
+  std::string name;
+  std::string password_file;  // "-": standard input; empty: a random password
+  std::string client_dir;     // gets client properties, if set
+};
+struct UserDelete {
+  std::string name;
+  bool yes = false;
+};
+struct UserList {};
+
+Status execute(const UserPassword& options, const Context& context);
+Status execute(const UserDelete& options, const Context& context);
+Status execute(const UserList& options, const Context& context);
+
+}  // namespace millrace::cli

@@ -1,0 +1,75 @@
+#include "client/client_properties.h"
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+
+#include "base/properties.h"
+#include "security/split.h"
+
+namespace millrace::client {
+namespace {
+
+using PropertyValues = std::map<std::string, std::string, std::less<>>;
+
+constexpr std::pair<std::string_view, std::string_view> kJavaNames[] = {
+    {"metadata.broker.list", "bootstrap.servers"},
+    {"ssl.ca.pem", "ssl.truststore.certificates"},
+    {"ssl.certificate.pem", "ssl.keystore.certificate.chain"},
+    {"ssl.key.pem", "ssl.keystore.key"},
+};
+
+Result<PropertyValues> resolved_values(std::string_view text, const security::SecretSources& sources) {
+  TRY_ASSIGN(std::vector<Property> properties, parse_properties(text));
+  PropertyValues values;
+  for (Property& p : properties) {
+    p.value.erase(p.value.find_last_not_of(" \t") + 1);
+    for (const auto& [librdkafka, java] : kJavaNames) {
+      if (p.key == librdkafka) p.key = java;
+    }
+    std::string_view path = p.value;
+    if (p.key == "sasl.oauthbearer.token.endpoint.url" && security::take_prefix(path, "file:"))
+      p = {"sasl.oauthbearer.token", "${file:" + std::string(path) + "}"};
+    TRY_ASSIGN(values[p.key], security::resolve_secrets(p.value, sources));
+  }
+  return values;
+}
+
+}  // namespace
+
+Result<ClientProperties> parse_client_properties(std::string_view text,
+                                                 const security::SecretSources& sources) {
+  TRY_ASSIGN(const PropertyValues values, resolved_values(text, sources));
+  const auto value_of = [&values](std::string_view key) {
+    const auto found = values.find(key);
+    return found == values.end() ? std::nullopt : std::optional(found->second);
+  };
+  const auto text_of = [&value_of](std::string_view key) { return value_of(key).value_or(""); };
+
+  std::string protocol = text_of("security.protocol");
+  for (char& c : protocol) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  // Other clients fall back to plain text if the protocol is missing. A file with such keys did not mean that.
+  const bool secured = std::any_of(values.begin(), values.end(), [](const auto& entry) {
+    return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.");
+  });
+  if (protocol.empty() && !secured) protocol = "PLAINTEXT";
+  std::string_view transport = protocol;
+  const bool sasl = security::take_prefix(transport, "SASL_");
+  if (transport != "PLAINTEXT" && transport != "SSL") {
+    return Error(ErrorCode::invalid_config,
+                 "set security.protocol to SASL_SSL, SSL, SASL_PLAINTEXT or PLAINTEXT");
+  }
+
+  ClientProperties out;
+  out.bootstrap = text_of("bootstrap.servers");
+  out.client_id = text_of("client.id");
+  if (transport == "SSL") {
+    TRY_ASSIGN(out.tls, security::tls_config_of(value_of));
+  }
+  if (sasl) {
+    TRY_ASSIGN(out.login, security::parse_login_config(text_of));
+  }
+  return out;
+}
+
+}  // namespace millrace::client

@@ -1,0 +1,28 @@
+// A client's properties file: where the cluster is and how to log in. Accepts the key names of the Java
+// client and of librdkafka, and ignores keys about other subjects, so that an application's file can be used.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "security/client_login.h"
+#include "security/secret_references.h"
+#include "security/tls_config.h"
+
+namespace millrace::client {
+
+struct ClientProperties {
+  std::string bootstrap;                       // empty if not set
+  std::string client_id;                       // empty if not set
+  std::optional<security::TlsConfig> tls;      // set for SSL and SASL_SSL
+  std::optional<security::LoginConfig> login;  // set for SASL_PLAINTEXT and SASL_SSL
+};
+
+/// `sources` resolves references such as ${env:NAME}, and reads the token that a `file:` URL in
+/// sasl.oauthbearer.token.endpoint.url names. Errors: invalid_config, and those of parse_properties().
+/// Messages contain no secret.
+Result<ClientProperties> parse_client_properties(std::string_view text,
+                                                 const security::SecretSources& sources);
+
+}  // namespace millrace::client
