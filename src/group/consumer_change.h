@@ -4,6 +4,7 @@
 #pragma once
 
 #include "group/consumer_records.h"
+#include "group/output.h"
 #include "group/shard_context.h"
 
 namespace millrace::group {
