@@ -1,10 +1,10 @@
 // The credentials with which a client logs in by SASL. Brokers use them for connections to other nodes, too.
 #pragma once
 
-#include <deque>
+#include <array>
+#include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "base/result.h"
@@ -39,7 +39,9 @@ class ClientLogin {
   Bytes salted_password(ByteView salt, int32_t iterations) const;
 
  private:
+  /// Written once, before `ready` is set. The password is constant, so its salt seldom changes.
   struct Salted {
+    std::atomic<bool> ready{false};
     Bytes salt;
     int32_t iterations = 0;
     Bytes password;
@@ -47,8 +49,8 @@ class ClientLogin {
 
   const LoginConfig config_;
   const RandomBytes random_;
-  mutable std::mutex mutex_;
-  mutable std::deque<Salted> cache_;
+  mutable std::array<Salted, 32> cache_;
+  mutable std::atomic<size_t> cache_used_{0};
 };
 
 }  // namespace millrace::security
