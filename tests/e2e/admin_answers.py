@@ -20,6 +20,7 @@ import zipfile
 from cluster import Node
 from harness import (API_VERSIONS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS, Broker, Checks, Connection, Reader, array, batch,
                      eventually, free_ports, i8, i16, i32, i64, text)
+from messages import tags, uvarint
 
 DELETE_RECORDS, UPDATE_FEATURES, LIST_CONFIG_RESOURCES = 21, 57, 74
 TOPIC, BROKER, LOGGER = 2, 4, 8
@@ -35,23 +36,9 @@ UNSERVED = {"SaslHandshake", "SaslAuthenticate", "CreateDelegationToken", "Renew
 
 # --- flexible versions, which the harness does without ---
 
-def uvarint(r):
-    value = shift = 0
-    while True:
-        byte = r.take(1)[0]
-        value |= (byte & 0x7F) << shift
-        shift += 7
-        if byte < 0x80:
-            return value
-
-
 def compact_text(r):
     size = uvarint(r) - 1
     return None if size < 0 else r.take(size).decode()
-
-
-def tags(r):
-    return {uvarint(r): r.take(uvarint(r)) for _ in range(uvarint(r))}
 
 
 def flexible_request(c, api, version, body, answer_header=True):
