@@ -55,7 +55,7 @@ class Codecs {
   Result<Bytes> decompress(Codec codec, ByteView in, size_t inflated_max);
 
   /// Inflates portable records (see above) and passes them to `reader` through a buffer of 1 MiB that is kept
-  /// between calls. The buffer grows only for a record or a snappy block that does not fit, and shrinks
+  /// between calls. The buffer grows only for a snappy block or unconsumed bytes that do not fit, and shrinks
   /// afterwards. Errors: those of decompress() and of `reader`; corrupt if the records are not portable.
   Status read_portable(Codec codec, ByteView in, size_t inflated_max, InflatedReader& reader);
 

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
+#include "record/long_record.h"
 #include "record/opened_batch.h"
 
 namespace millrace::record {
@@ -14,6 +15,8 @@ namespace millrace::record {
 namespace {
 
 constexpr size_t kSmallestRecord = 7;  // bytes
+// With this many bytes of an incomplete record, the rest is not waited for but checked piece by piece.
+constexpr size_t kLongRecordFrom = size_t{256} << 10;
 
 constexpr int16_t kZstdProduceVersionMin = 7;
 
@@ -97,6 +100,10 @@ class RecordWalk final : public InflatedReader {
 
   Result<size_t> take(ByteView bytes, bool last) override {
     ByteView rest = bytes;
+    if (long_) {
+      TRY(take_long(rest, last));
+      if (long_) return bytes.size() - rest.size();
+    }
     Record record;
     while (count_ < batch_.record_count()) {
       const std::optional<size_t> size = read_record(rest, record);
@@ -104,9 +111,12 @@ class RecordWalk final : public InflatedReader {
         if (rest.empty()) return Error(ErrorCode::corrupt, "fewer records than the header counts");
         return Error(ErrorCode::corrupt, "malformed record");
       }
-      if (*size == 0) return bytes.size() - rest.size();
+      if (*size == 0) {
+        if (rest.size() >= kLongRecordFrom) TRY(take_long(rest, last));
+        return bytes.size() - rest.size();
+      }
       rest = rest.subspan(*size);
-      look_at(record);
+      look_at(record, record.headers.empty() || has_text_names(record.headers));
       ++count_;
     }
     if (!rest.empty()) return Error(ErrorCode::corrupt, "bytes after the last record");
@@ -135,7 +145,17 @@ class RecordWalk final : public InflatedReader {
   int64_t max_timestamp() const { return max_timestamp_; }
 
  private:
-  void look_at(const Record& record) {
+  Status take_long(ByteView& rest, bool last) {
+    if (!long_) long_ = std::make_unique<LongRecord>();
+    if (!long_->take(rest) || (last && !long_->complete()))
+      return Error(ErrorCode::corrupt, "malformed record");
+    if (!long_->complete()) return {};
+    look_at(long_->outline(), long_->has_text_names());
+    ++count_;
+    long_.reset();
+    return {};
+  }
+  [[gnu::always_inline]] void look_at(const Record& record, bool text_names) {
     const int64_t timestamp = OpenedBatch::record_timestamp(batch_, record);
     max_timestamp_ = std::max(max_timestamp_, timestamp);
     consecutive_ = consecutive_ && record.offset_delta == count_;
@@ -148,7 +168,7 @@ class RecordWalk final : public InflatedReader {
     } else if (record.attributes < 0) {  // kafka-python reads them as a varint
       unreadable_ = true;
       report("unknown record attributes");
-    } else if (!record.headers.empty() && !has_text_names(record.headers)) {  // kafka-python fails at others
+    } else if (!text_names) {  // kafka-python fails at others
       unreadable_ = true;
       report("the name of a header is not UTF-8");
     }
@@ -166,7 +186,8 @@ class RecordWalk final : public InflatedReader {
   const ValidationRules& rules_;
   const TimestampBounds bounds_;
   std::vector<RecordError>* const errors_;
-  int32_t count_ = 0;  // records read
+  std::unique_ptr<LongRecord> long_;  // the record that is being checked piece by piece
+  int32_t count_ = 0;                 // records read
   bool consecutive_ = true;
   int64_t max_timestamp_ = kNoTimestamp;
   bool bad_timestamp_ = false;
