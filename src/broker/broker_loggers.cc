@@ -92,6 +92,7 @@ Split split(const Call& call, Request& request) {
 Status alter_loggers_first(Call&& call, MutableByteView body,
                            const std::function<Status(Call&&, MutableByteView)>& run) {
   wire::Reader reader(body);
+  reader.limit_memory();
   Request request;
   TRY(decode(reader, call.version(), request));
   if (std::none_of(request.resources.begin(), request.resources.end(), is_logger))

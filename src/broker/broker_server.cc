@@ -44,11 +44,11 @@ size_t BrokerServer::index_of(const io::Loop& loop) const {
 
 void BrokerServer::make_broker(BrokerConfig config) {
   broker_ = std::make_unique<Broker>(env_, std::move(config));
-  dispatcher_ = std::make_unique<Dispatcher>(*broker_);
+  dispatcher_ = std::make_unique<Dispatcher>(
+      *broker_, ConnectionCapacity{options_.connections_max, options_.internal_connections_max});
   for (size_t i = 0; i < env_.loops.size(); ++i) {
     connections_.push_back(std::make_unique<link::ConnectionSet>(*env_.loops[i], i, *env_.clock, *dispatcher_,
-                                                                 options_.limits, options_.connections_max,
-                                                                 options_.trace));
+                                                                 options_.limits, SIZE_MAX, options_.trace));
   }
   internal_service_ = std::make_unique<InternalService>(*broker_);
   internal_connections_ = std::make_unique<link::ConnectionSet>(

@@ -24,8 +24,8 @@ class BrokerServer {
  public:
   struct Options {
     link::ConnectionLimits limits{};
-    size_t connections_max = 0;                     // on each data loop
-    size_t internal_connections_max = 0;            // on the control loop
+    size_t connections_max = 0;           // of clients, on all loops together
+    size_t internal_connections_max = 0;  // of nodes: on the control loop, and again on the data loops
     link::RequestMemory* request_memory = nullptr;  // limits the memory of client requests
     std::function<io::Loop&()> next_loop;           // the data loop of the next new connection
     Trace trace{};                                  // logger for the connections

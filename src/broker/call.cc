@@ -1,6 +1,7 @@
 #include "broker/call.h"
 
 #include "broker/handler_context.h"
+#include "broker/throttling.h"
 
 namespace millrace::broker {
 
@@ -18,6 +19,15 @@ Now Call::now() const {
 
 bool Call::connected() const {
   return sink_.armed() || responder_.connected();
+}
+
+void Call::throttle(int64_t wait_ms) {
+  connection_->throttled_until_ms = std::max(connection_->throttled_until_ms, now().mono_ms + wait_ms);
+  responder_.mute();
+}
+
+int32_t Call::throttle_left_ms() const {
+  return static_cast<int32_t>(std::max<int64_t>(connection_->throttled_until_ms - now().mono_ms, 0));
 }
 
 void Call::no_reply() {
@@ -39,7 +49,8 @@ void Call::reply_encoded(ByteView body) {
   wire::Writer writer;
   wire::encode_response_header(writer, api_->key, version(), header_.correlation_id);
   writer.write_raw(body);
-  finish(writer.take_framed(), 0);
+  adopt_throttle(*this, body);
+  finish(writer.take_framed());
 }
 
 void Call::finish_forwarded(Bytes body) {
@@ -47,10 +58,10 @@ void Call::finish_forwarded(Bytes body) {
   sink_.take(std::move(body));
 }
 
-void Call::finish(Payload framed, int64_t mute_ms) {
+void Call::finish(Payload framed) {
   ASSERT(loop().is_here());
   record_latency();
-  responder_.reply(std::move(framed), mute_ms);
+  responder_.reply(std::move(framed));
 }
 
 void Call::record_latency() {

@@ -70,6 +70,9 @@ class Call {
   const wire::ApiInfo& api() const { return *api_; }
   /// Empty when the client gave none.
   std::string client_id() const { return header_.client_id.value_or(""); }
+  std::string_view client_id_view() const {
+    return header_.client_id ? std::string_view(*header_.client_id) : std::string_view();
+  }
   link::ConnectionContext& connection() const { return *connection_; }
   const std::shared_ptr<link::ConnectionContext>& shared_connection() const { return connection_; }
   int64_t start_ns() const { return start_ns_; }
@@ -82,6 +85,10 @@ class Call {
   bool connected() const;
   /// Reports that `bytes` bytes of a Produce or Fetch request stay in memory until the reply.
   void keep(size_t bytes) { responder_.keep(bytes); }
+  /// Whether the cluster has any quota (broker/throttling.h).
+  bool has_quotas() const { return view().image->quotas() != nullptr; }
+  /// Mutes the connection for at least `wait_ms` from now. Responses report what is left of that time.
+  void throttle(int64_t wait_ms);
 
   // Authorization (broker/authorization.cc). For a forwarded request, connection() has the principal, the
   // address and the listener of the client.
@@ -102,8 +109,9 @@ class Call {
   void audit(std::string_view subject, ErrorCode result) const;
 
   template <class Response>
-  void reply(const Response& response, int64_t mute_ms = 0) {
+  void reply(const Response& response) {
     wire::Writer writer;
+    if (connection_->throttled_until_ms != 0) writer.set_throttle_time(throttle_left_ms());
     if (sink_.armed()) {
       encode(writer, version(), response);
       finish_forwarded(writer.take_bytes());
@@ -111,7 +119,7 @@ class Call {
     }
     wire::encode_response_header(writer, api_->key, version(), header_.correlation_id);
     encode(writer, version(), response);
-    finish(writer.take_framed(), mute_ms);
+    finish(writer.take_framed());
   }
   /// Replies with a body that another node encoded.
   void reply_encoded(ByteView body);
@@ -122,7 +130,8 @@ class Call {
  private:
   bool authorize(Operation operation, const Resource& resource) const;
   security::Operations permitted(const Resource& resource) const;
-  void finish(Payload framed, int64_t mute_ms);
+  int32_t throttle_left_ms() const;
+  void finish(Payload framed);
   void finish_forwarded(Bytes body);
   void record_latency();
 

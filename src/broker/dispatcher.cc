@@ -10,6 +10,7 @@
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/share_sessions.h"
+#include "broker/throttling.h"
 #include "broker/unserved.h"
 #include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/add_partitions_to_txn.h"
@@ -44,6 +45,7 @@
 #include "wire/messages/end_txn.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/find_coordinator.h"
+#include "wire/messages/get_telemetry_subscriptions.h"
 #include "wire/messages/heartbeat.h"
 #include "wire/messages/incremental_alter_configs.h"
 #include "wire/messages/init_producer_id.h"
@@ -61,6 +63,7 @@
 #include "wire/messages/offset_fetch.h"
 #include "wire/messages/offset_for_leader_epoch.h"
 #include "wire/messages/produce.h"
+#include "wire/messages/push_telemetry.h"
 #include "wire/messages/read_share_group_state.h"
 #include "wire/messages/read_share_group_state_summary.h"
 #include "wire/messages/remove_raft_voter.h"
@@ -88,6 +91,7 @@ using Invoke = Status (*)(Call call, MutableByteView body);
 template <class Request>
 Status invoke(Call call, MutableByteView body) {
   wire::Reader reader(body);
+  reader.limit_memory();
   Request request;
   TRY(decode(reader, call.version(), request));
   handle(std::move(call), request);
@@ -146,6 +150,8 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::OffsetDeleteRequest>(),
     route<wire::DescribeClusterRequest>(),
     route<wire::DescribeProducersRequest>(),
+    route<wire::GetTelemetrySubscriptionsRequest>(),
+    route<wire::PushTelemetryRequest>(),
     route<wire::ListConfigResourcesRequest>(),
     route<wire::DescribeTopicPartitionsRequest>(),
     route<wire::StreamsGroupHeartbeatRequest>(),
@@ -241,6 +247,12 @@ bool is_handled(int16_t api_key) {
   return find_handler(api_key) != nullptr;
 }
 
+Dispatcher::Dispatcher(Broker& broker, ConnectionCapacity capacity)
+    : broker_(broker),
+      capacity_(capacity),
+      connections_(broker.config().internal ? broker.config().internal->name : "",
+                   *broker.environment().metrics) {}
+
 void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& context, link::Request request) {
   LoopState& state = broker_.loop_state(context->loop_index);
   const int16_t key = request.header.request_api_key;
@@ -295,8 +307,11 @@ void Dispatcher::on_request(const std::shared_ptr<link::ConnectionContext>& cont
     return refuse(*api, "is outside the served versions");
   }
   const MutableByteView body = request.body;
+  RequestMeter meter(state);
   const auto call = [&] {
-    return Call(state, context, *api, std::move(request.header), std::move(request.responder), start_ns);
+    Call made(state, context, *api, std::move(request.header), std::move(request.responder), start_ns);
+    if (made.has_quotas()) meter.begin(made, request.frame_bytes);
+    return made;
   };
   Status done;
   if (api->key == wire::ApiKey::incremental_alter_configs) {
@@ -343,14 +358,16 @@ void run_locally(LoopState& state, wire::RequestHeader header,
                 body);  // an error drops the sink, which reports it
 }
 
-size_t Dispatcher::connections_wanted(size_t loop_index) const {
-  const int64_t all =
-      broker_.config().setting_int(*broker_.loop_state(loop_index).view->image, "max.connections");
-  return std::max<size_t>(static_cast<size_t>(all) / broker_.environment().loops.size(), 1);
+Result<int64_t> Dispatcher::admit(const link::ConnectionContext& context) {
+  const meta::Image& image = *broker_.loop_state(context.loop_index).view->image;
+  return connections_.admit(context.listener, context.peer.host,
+                            admission_rules(broker_.config(), image, capacity_, context),
+                            broker_.environment().clock->now().mono_ms);
 }
 
 void Dispatcher::on_connection_closed(const link::ConnectionContext& context) {
   LoopState& state = broker_.loop_state(context.loop_index);
+  connections_.release(context.listener, context.peer.host);
   state.refused_batches.forget(context.id);
   if (state.share_sessions) state.share_sessions->on_connection_closed(context.id);
 }

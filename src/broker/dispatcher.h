@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "broker/admission.h"
 #include "broker/call.h"
 #include "broker/loop_state.h"
 #include "ledger/quorum_messages.h"
@@ -15,14 +16,15 @@ class Broker;
 
 class Dispatcher final : public link::Service {
  public:
-  explicit Dispatcher(Broker& broker) : broker_(broker) {}
+  explicit Dispatcher(Broker& broker, ConnectionCapacity capacity = {});
   void on_request(const std::shared_ptr<link::ConnectionContext>& context, link::Request request) override;
   void on_connection_closed(const link::ConnectionContext& context) override;
-  /// The loop's share of max.connections.
-  size_t connections_wanted(size_t loop_index) const override;
+  Result<int64_t> admit(const link::ConnectionContext& context) override;
 
  private:
   Broker& broker_;
+  const ConnectionCapacity capacity_;
+  security::ConnectionCounts connections_;
 };
 
 /// The largest request that is forwarded to the controller; one that changes 100,000 partitions has a few

@@ -3,12 +3,14 @@
 #include <utility>
 
 #include "broker/automatic_topics.h"
+#include "broker/client_metrics.h"
 #include "broker/housekeeping.h"
 #include "broker/partition_host.h"
 #include "broker/producer_ids.h"
 #include "broker/quorum.h"
 #include "broker/replica_moves.h"
 #include "broker/replication.h"
+#include "broker/throttling.h"
 #include "broker/view_publisher.h"
 #include "log/file_names.h"
 #include "partition/replication_throttle.h"
@@ -41,6 +43,10 @@ HandlerContext::HandlerContext(const BrokerEnvironment& env, const BrokerConfig&
       last_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
       replicas_cold_reads_(std::make_shared<ColdReadBudget>(kColdReadBytesMax)),
       leader_throttle_(std::make_shared<partition::ReplicationThrottle>()),
+      quota_usage_(make_quota_usage(env, config, views.image())),
+      client_metrics_(std::make_shared<ClientMetrics>(
+          *env.clock, static_cast<size_t>(config.setting_int(views.image(), "telemetry.max.series")),
+          *env.metrics)),
       fetch_session_slots_(config.setting_int(views.image(), "max.incremental.fetch.session.cache.slots")) {}
 
 const std::string& HandlerContext::cluster_id() const {

@@ -15,6 +15,9 @@
 namespace millrace::partition {
 class ReplicationThrottle;
 }
+namespace millrace::security {
+class QuotaUsage;
+}
 namespace millrace::raft {
 enum class ChangeKind : uint8_t;
 }
@@ -22,6 +25,7 @@ enum class ChangeKind : uint8_t;
 namespace millrace::broker {
 
 class AutomaticTopics;
+class ClientMetrics;
 class ControllerChannel;
 class Housekeeping;
 class PartitionHost;
@@ -47,6 +51,10 @@ class HandlerContext {
   LoopState& loop_state(size_t loop_index) const;
   /// This broker's session with the controller, and which replicas fetch from it.
   partition::Lease& lease() { return lease_; }
+
+  // Clients.
+  security::QuotaUsage& quota_usage() { return *quota_usage_; }
+  ClientMetrics& client_metrics() { return *client_metrics_; }
 
   // Fetches.
   /// Limits the memory that fetches use for cold reads (records that are not in the page cache). Replicas
@@ -108,6 +116,8 @@ class HandlerContext {
   const std::shared_ptr<ColdReadBudget> last_cold_reads_;
   const std::shared_ptr<ColdReadBudget> replicas_cold_reads_;
   const std::shared_ptr<partition::ReplicationThrottle> leader_throttle_;
+  const std::shared_ptr<security::QuotaUsage> quota_usage_;
+  const std::shared_ptr<ClientMetrics> client_metrics_;
   const int64_t fetch_session_slots_;
 };
 

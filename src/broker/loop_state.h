@@ -22,6 +22,7 @@ namespace millrace::broker {
 
 class AppendQueue;
 class BrokerRequests;
+class ClientSubscriptions;
 class HandlerContext;
 class MarkerSender;
 class ShareSessions;
@@ -100,6 +101,7 @@ struct LoopState {
   std::shared_ptr<MarkerSender> markers{};            // null until the first marker is sent
   std::shared_ptr<ShareStateChannel> share_states{};  // these two are null until a share group uses the loop
   std::shared_ptr<ShareSessions> share_sessions{};
+  std::shared_ptr<ClientSubscriptions> client_subscriptions{};  // null until a client asks for its own
   std::shared_ptr<TxnProduces> txn_produces{};  // null until the first transactional produce request
 };
 

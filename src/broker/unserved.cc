@@ -11,9 +11,7 @@
 #include "wire/messages/describe_delegation_token.h"
 #include "wire/messages/describe_user_scram_credentials.h"
 #include "wire/messages/expire_delegation_token.h"
-#include "wire/messages/get_telemetry_subscriptions.h"
 #include "wire/messages/init_producer_id.h"
-#include "wire/messages/push_telemetry.h"
 #include "wire/messages/renew_delegation_token.h"
 #include "wire/messages/sasl_authenticate.h"
 #include "wire/messages/sasl_handshake.h"
@@ -61,6 +59,7 @@ struct Answer {
 template <class Request, auto kRefuse>
 std::optional<Bytes> encode_answer(int16_t version, MutableByteView body) {
   wire::Reader reader(body);
+  reader.limit_memory();
   Request request;
   typename Request::Response response;
   if (!decode(reader, version, request).ok() || !kRefuse(request, response).ok()) return std::nullopt;
@@ -85,8 +84,6 @@ constexpr auto kAnswers = std::to_array<Answer>({
     whole<wire::DescribeDelegationTokenRequest>(),
     whole<wire::DescribeUserScramCredentialsRequest>(),
     whole<wire::ExpireDelegationTokenRequest>(),
-    whole<wire::GetTelemetrySubscriptionsRequest>(),
-    whole<wire::PushTelemetryRequest>(),
     whole<wire::RenewDelegationTokenRequest>(),
     whole<wire::UpdateRaftVoterRequest>(),
     // Served, but not in their latest versions.

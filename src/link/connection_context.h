@@ -11,7 +11,8 @@
 
 namespace millrace::security {
 class Authorizer;
-}
+class ClientQuotas;
+}  // namespace millrace::security
 
 namespace millrace::link {
 
@@ -25,6 +26,8 @@ struct ConnectionContext {
   /// Set by TLS or SASL before the service gets any request but ApiVersions. Its text never changes afterwards.
   security::Principal principal;
   std::shared_ptr<security::Authorizer> authorizer;  // null until ACLs are first checked for this connection
+  std::shared_ptr<const security::ClientQuotas> quotas;  // null until the cluster has quotas
+  int64_t throttled_until_ms = 0;  // on the monotonic clock; 0 if the connection was never throttled
   // From ApiVersions v3+ (KIP-511). Empty before that request, and always with older clients.
   std::string software_name;
   std::string software_version;

@@ -27,24 +27,27 @@ ConnectionSet::ConnectionSet(io::Loop& loop, size_t loop_index, const io::Clock&
 
 void ConnectionSet::add(const std::string& listener, std::unique_ptr<io::Stream> stream,
                         RequestMemory* memory) {
-  const size_t most = std::min(connections_max_, service_.connections_wanted(loop_index_));
-  if (closing_ || connections_.size() >= most) {
-    uint64_t held_back = 0;
-    if (!closing_ && complaints_.admit(kFull, now_ms(), held_back)) {
-      trace_.warn("connection from {}:{} refused: {} connections are open (max.connections)",
-                  stream->peer().host, stream->peer().port, connections_.size());
-    }
-    stream->close(false);
-    return;
-  }
+  if (closing_) return stream->close(false);
   auto context = std::make_shared<ConnectionContext>();
   context->id = next_id_++;
   context->loop = &loop_;
   context->loop_index = loop_index_;
   context->listener = listener;
+  context->peer = stream->peer();
+  context->local = stream->local();
+  const Result<int64_t> delay_ms = connections_.size() < connections_max_
+                                       ? service_.admit(*context)
+                                       : Error(ErrorCode::limit_exceeded, "max.connections");
+  if (!delay_ms.ok()) {
+    complain(*context, delay_ms.error().message + " is reached", kFull);
+    return stream->close(false);
+  }
   auto connection = std::make_shared<ServerConnection>(*this, context, std::move(stream), memory);
   connections_.emplace(context->id, connection);
-  connection->start();
+  if (*delay_ms == 0) return connection->start();
+  loop_.call_after(*delay_ms, [weak = connection->weak_from_this()] {
+    if (const auto delayed = weak.lock()) delayed->start();
+  });
 }
 
 void ConnectionSet::sweep() {

@@ -10,6 +10,9 @@
 // request larger than the whole limit is admitted like any other, so each loop can exceed the limit by one
 // request at most. An eighth of the limit is reserved for small requests: heartbeats, commits and joins do
 // not wait behind large uploads. Connections of other nodes in the cluster are never stopped.
+//
+// Unsent responses are counted apart, against a limit of the same size. At that limit, only connections that
+// have more than kSmallMax unsent bytes themselves stop reading.
 #pragma once
 
 #include <algorithm>
@@ -35,7 +38,10 @@ class RequestMemory {
   static constexpr size_t kIgnoredMax = 1024;
 
   explicit RequestMemory(size_t bytes_max)
-      : small_(bytes_max / 8), large_(bytes_max - bytes_max / 8), bytes_max_(bytes_max) {}
+      : small_(bytes_max / 8),
+        large_(bytes_max - bytes_max / 8),
+        responses_(bytes_max),
+        bytes_max_(bytes_max) {}
   RequestMemory(const RequestMemory&) = delete;
   RequestMemory& operator=(const RequestMemory&) = delete;
 
@@ -47,6 +53,11 @@ class RequestMemory {
     Share(RequestMemory* memory, size_t request_bytes, size_t kept)
         : part_(memory == nullptr ? nullptr : &memory->part_of(request_bytes)) {
       resize(kept);
+    }
+    static Share of_responses(RequestMemory& memory) {
+      Share share;
+      share.part_ = &memory.responses_;
+      return share;
     }
     Share(Share&& other) noexcept : part_(other.part_), bytes_(std::exchange(other.bytes_, 0)) {}
     Share& operator=(Share&& other) noexcept {
@@ -76,6 +87,9 @@ class RequestMemory {
     const Part& part = request_bytes <= kSmallMax ? small_ : large_;
     return part.held.load(std::memory_order_relaxed) < part.bytes_max;
   }
+  bool has_room_for_responses() const {
+    return responses_.held.load(std::memory_order_relaxed) < responses_.bytes_max;
+  }
   size_t held() const {
     return small_.held.load(std::memory_order_relaxed) + large_.held.load(std::memory_order_relaxed);
   }
@@ -97,6 +111,7 @@ class RequestMemory {
 
   Part small_;
   Part large_;
+  Part responses_;
   const size_t bytes_max_;
   std::atomic<size_t> waiting_{0};
   std::atomic<uint64_t> stops_{0};

@@ -60,12 +60,15 @@ bool leaves_nothing(wire::ApiKey api) {
 
 }  // namespace
 
-void Responder::reply(Payload framed, int64_t mute_ms) {
+void Responder::reply(Payload framed) {
   ASSERT(armed_);
   armed_ = false;
   keep(0);
-  if (auto c = connection_.lock())
-    c->fill(slot_, {.ready = true, .mute_ms = mute_ms, .response = std::move(framed)});
+  if (auto c = connection_.lock()) c->fill(slot_, {.ready = true, .response = std::move(framed)});
+}
+
+void Responder::mute() {
+  if (auto c = connection_.lock(); c && !c->muted_) c->update_mute();
 }
 
 void Responder::no_reply() {
@@ -90,8 +93,7 @@ void Responder::release() {
 ServerConnection::ServerConnection(ConnectionSet& set, std::shared_ptr<ConnectionContext> context,
                                    std::unique_ptr<io::Stream> stream, RequestMemory* memory)
     : set_(set), context_(std::move(context)), stream_(std::move(stream)), memory_(memory) {
-  context_->peer = stream_->peer();
-  context_->local = stream_->local();
+  if (memory_ != nullptr) unsent_ = RequestMemory::Share::of_responses(*memory_);
   last_active_ms_ = set_.now_ms();
 }
 
@@ -106,7 +108,8 @@ void ServerConnection::start() {
 size_t ServerConnection::on_bytes(MutableByteView bytes) {
   // The set may drop the connection while it processes a request.
   const std::shared_ptr<ServerConnection> self = shared_from_this();
-  last_active_ms_ = set_.now_ms();
+  // The middle of a request is no activity: a client cannot keep its connection by sending single bytes.
+  if (bytes.size() >= wanted_) last_active_ms_ = set_.now_ms();
   size_t used = 0;
   wanted_ = 0;
   while (!closing_ && reading_ && bytes.size() - used >= kSizePrefix) {
@@ -222,25 +225,27 @@ void ServerConnection::schedule_flush() {
 void ServerConnection::flush() {
   flush_scheduled_ = false;
   if (closing_) return;
-  int64_t mute_ms = 0;
-  if (send_ready(mute_ms)) {
+  if (send_ready()) {
     closing_ = true;
     stream_->close(true);
     return;
   }
-  if (mute_ms > 0 && !muted_) {
-    muted_ = true;
-    context_->loop->call_after(mute_ms, [weak = weak_from_this()] {
-      if (auto c = weak.lock()) {
-        c->muted_ = false;
-        c->update_reading();
-      }
+  update_reading();
+}
+
+// The time may have been extended when the timer runs.
+void ServerConnection::update_mute() {
+  last_active_ms_ = set_.now_ms();
+  muted_ = context_->throttled_until_ms > last_active_ms_;
+  if (muted_) {
+    context_->loop->call_after(context_->throttled_until_ms - last_active_ms_, [weak = weak_from_this()] {
+      if (auto c = weak.lock()) c->update_mute();
     });
   }
   update_reading();
 }
 
-bool ServerConnection::send_ready(int64_t& mute_ms) {
+bool ServerConnection::send_ready() {
   Payload out;
   bool last = false;
   while (!slots_.empty() && slots_.front().ready && !last) {
@@ -253,7 +258,6 @@ bool ServerConnection::send_ready(int64_t& mute_ms) {
     } else if (!s.silent) {
       out.append(std::move(s.response));
     }
-    mute_ms = std::max(mute_ms, s.mute_ms);
     last = s.last;
   }
   last_active_ms_ = set_.now_ms();
@@ -265,12 +269,18 @@ void ServerConnection::on_drained() {
   update_reading();
 }
 
+bool ServerConnection::has_room_for_responses() {
+  const size_t bytes = stream_->unsent_bytes() + ready_bytes_;
+  const bool counted = bytes > RequestMemory::kSmallMax && memory_ != nullptr;
+  unsent_.resize(counted ? bytes : 0);
+  return bytes < set_.limits().unsent_bytes_max && (!counted || memory_->has_room_for_responses());
+}
+
 void ServerConnection::update_reading() {
   if (closing_ || closed_) return;
   const ConnectionLimits& limits = set_.limits();
-  const bool want = !muted_ && awaited_bytes_ == 0 && slots_.size() < limits.in_flight_max &&
-                    large_waiting_ < kLargeInFlightMax &&
-                    stream_->unsent_bytes() + ready_bytes_ < limits.unsent_bytes_max;
+  const bool want = has_room_for_responses() && !muted_ && awaited_bytes_ == 0 &&
+                    slots_.size() < limits.in_flight_max && large_waiting_ < kLargeInFlightMax;
   if (want == reading_) return;
   reading_ = want;
   if (want) {
@@ -284,8 +294,7 @@ void ServerConnection::close(bool flush_first) {
   if (closing_ || closed_) return;
   closing_ = true;
   // Send the responses of this tick first: a closed stream accepts no more data.
-  int64_t unused_mute_ms = 0;
-  if (flush_first) (void)send_ready(unused_mute_ms);
+  if (flush_first) (void)send_ready();
   stream_->close(flush_first);
 }
 

@@ -47,7 +47,7 @@ class ServerConnection final : public io::StreamHandler,
   /// Closes at once (`flush` false) or after the queued responses are sent.
   void close(bool flush);
   int64_t last_active_ms() const { return last_active_ms_; }
-  bool idle() const { return slots_.empty(); }
+  bool idle() const { return slots_.empty() && !muted_; }
   /// Called while the connection waits for memory. True: it reads again, or is closing. False: there is still
   /// no memory.
   bool find_memory();
@@ -62,7 +62,6 @@ class ServerConnection final : public io::StreamHandler,
     bool silent = false;  // no response frame
     bool last = false;    // close the connection after this response
     bool large = false;   // not answered yet, and the response may be large
-    int64_t mute_ms = 0;
     Payload response;
   };
 
@@ -76,7 +75,9 @@ class ServerConnection final : public io::StreamHandler,
   void schedule_flush();
   void flush();
   /// Sends the responses that are next in order. True: the connection must be closed after the last of them.
-  bool send_ready(int64_t& mute_ms);
+  bool send_ready();
+  void update_mute();
+  bool has_room_for_responses();
   void update_reading();
 
   ConnectionSet& set_;
@@ -84,6 +85,7 @@ class ServerConnection final : public io::StreamHandler,
   std::unique_ptr<io::Stream> stream_;
   RequestMemory* const memory_;
   RequestMemory::Share arriving_;  // memory reserved for the large request that is being received
+  RequestMemory::Share unsent_;    // responses that the client has not taken yet
   int64_t arriving_since_ms_ = 0;
   size_t awaited_bytes_ = 0;  // size of the request that waits for memory
   std::deque<Slot> slots_;

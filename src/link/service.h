@@ -47,9 +47,10 @@ class Responder {
   /// Counts `bytes` of the request as kept in memory until the answer. Only Produce and Fetch handlers need
   /// this: by default their requests count as 0 bytes (leaves_nothing() in server_connection.cc).
   void keep(size_t bytes) { kept_.resize(bytes); }
-  /// `framed` is the whole response: size, header and body. With `mute_ms` the connection is not read for
-  /// that time after the response is sent (KIP-219).
-  void reply(Payload framed, int64_t mute_ms = 0);
+  /// `framed` is the whole response: size, header and body.
+  void reply(Payload framed);
+  /// Stops reading the connection until its ConnectionContext::throttled_until_ms (KIP-219).
+  void mute();
   /// The request gets no response (Produce with acks=0).
   void no_reply();
   /// Sends the responses to earlier requests, then closes the connection.
@@ -77,11 +78,9 @@ class Service {
   /// Called on the connection's loop, in the order of arrival.
   virtual void on_request(const std::shared_ptr<ConnectionContext>& context, Request request) = 0;
   virtual void on_connection_closed(const ConnectionContext& context) = 0;
-  /// The most connections that the service accepts on one loop, as currently configured. Called on that loop.
-  virtual size_t connections_wanted(size_t loop_index) const {
-    (void)loop_index;
-    return SIZE_MAX;
-  }
+  /// Decides on a new connection, on its loop. Returns the milliseconds until it may be read, or the reason to
+  /// close it. on_connection_closed() is called only for connections that were admitted.
+  virtual Result<int64_t> admit(const ConnectionContext& /*context*/) { return int64_t{0}; }
 };
 
 }  // namespace millrace::link

@@ -3,9 +3,15 @@
 // defaults, except for the defaults of min.insync.replicas (depends on the number of replicas here) and
 // log.dir.
 #include "meta/options.h"
+#include "security/connection_counts.h"
 
 namespace millrace::meta {
 namespace {
+
+std::string check_address_limits(std::string_view value) {
+  const auto limits = security::parse_address_limits(value);
+  return limits.ok() ? "" : limits.error().message;
+}
 
 constexpr OptionSynonym kLogDirs[] = {{"log.dir"}};
 constexpr OptionSynonym kNodeId[] = {{"broker.id"}};
@@ -124,6 +130,18 @@ const OptionDef kBrokerOptions[] = {
      .default_value = "",
      .doc = "The fixed voters of the metadata quorum as id@host:port. A single broker may leave it empty.",
      .importance = Importance::high},
+    {.name = "controller.quota.window.num",
+     .type = ConfigType::int32,
+     .default_value = "11",
+     .doc = "For how many windows an idle client can save up controller_mutation_rate.",
+     .min = 1,
+     .max = 100000},
+    {.name = "controller.quota.window.size.seconds",
+     .type = ConfigType::int32,
+     .default_value = "1",
+     .doc = "Length of each window of controller.quota.window.num.",
+     .min = 1,
+     .max = 100000},
     {.name = "default.replication.factor",
      .type = ConfigType::int32,
      .default_value = "1",
@@ -756,6 +774,12 @@ const OptionDef kBrokerOptions[] = {
      .doc = "Threads that serve connections; 0 for one per core.",
      .min = 0,
      .max = 1024},
+    {.name = "max.connection.creation.rate",
+     .type = ConfigType::int32,
+     .default_value = "2147483647",
+     .doc = "New client connections per second; further ones are delayed, then refused.",
+     .min = 0,
+     .mode = OptionMode::cluster_wide},
     {.name = "max.connections",
      .type = ConfigType::int32,
      .default_value = "2147483647",
@@ -767,8 +791,13 @@ const OptionDef kBrokerOptions[] = {
      .default_value = "2147483647",
      .doc = "Client connections accepted from one address at a time.",
      .min = 0,
-     .mode = OptionMode::cluster_wide,
-     .used = false},
+     .mode = OptionMode::cluster_wide},
+    {.name = "max.connections.per.ip.overrides",
+     .type = ConfigType::string,
+     .default_value = "",
+     .doc = "Replaces max.connections.per.ip for some IP addresses, for example 10.0.0.7:500,[::1]:20.",
+     .check = check_address_limits,
+     .mode = OptionMode::cluster_wide},
     {.name = "max.incremental.fetch.session.cache.slots",
      .type = ConfigType::int32,
      .default_value = "1000",
@@ -876,6 +905,18 @@ const OptionDef kBrokerOptions[] = {
             "this limit.",
      .min = 1,
      .importance = Importance::high},
+    {.name = "quota.window.num",
+     .type = ConfigType::int32,
+     .default_value = "11",
+     .doc = "For how many windows an idle client can save up its byte rates and request time.",
+     .min = 1,
+     .max = 100000},
+    {.name = "quota.window.size.seconds",
+     .type = ConfigType::int32,
+     .default_value = "1",
+     .doc = "Length of each window of quota.window.num.",
+     .min = 1,
+     .max = 100000},
     {.name = "replica.alter.log.dirs.io.max.bytes.per.second",
      .type = ConfigType::int64,
      .default_value = "9223372036854775807",
@@ -980,6 +1021,16 @@ const OptionDef kBrokerOptions[] = {
      .type = ConfigType::string,
      .doc = "Principals that may do everything, separated by semicolons. Must include those of the cluster's "
             "nodes."},
+    {.name = "telemetry.max.bytes",
+     .type = ConfigType::int32,
+     .default_value = "1048576",
+     .doc = "Largest set of metrics that a client may push at once (KIP-714).",
+     .min = 1},
+    {.name = "telemetry.max.series",
+     .type = ConfigType::int32,
+     .default_value = "20000",
+     .doc = "How many time series of clients (KIP-714) this broker shows on /metrics.",
+     .min = 0},
     {.name = "transaction.max.timeout.ms",
      .type = ConfigType::int32,
      .default_value = "900000",

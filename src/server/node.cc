@@ -257,9 +257,10 @@ void Node::make_server() {
       .idle_ms_max = config_.number("connections.max.idle.ms"),
   };
   // Data files take precedence over connections: a file that cannot be opened counts as a disk failure.
+  // Clients get no more than descriptors_for_files() leaves, so the reserve stays free for other nodes.
   const uint64_t descriptors = host_.descriptor_limit() / neighbourhood_.nodes;
   const uint64_t sockets = descriptors - std::min(descriptors, kDescriptorReserve + kFilesMin);
-  options.connections_max = std::max<size_t>(sockets / loops_->size(), 1);
+  options.connections_max = std::max<size_t>(std::min(sockets, descriptors / 2), 1);
   options.internal_connections_max = kInternalConnectionsMax;
   options.request_memory = &request_memory_;
   options.next_loop = [this]() -> io::Loop& { return loops_->next(); };

@@ -244,7 +244,7 @@ class StructCodec {
   }
 
   void read_elements(const Field& f, const std::string& into) {
-    text_.line(into + ".reserve(Reader::first_reserve(count));");
+    text_.line(into + ".reserve(r.first_reserve(count, sizeof(" + into + "[0])));");
     if (f.kind == Kind::structure) {
       text_.line("for (size_t i = 0; i < count && r.ok(); ++i) read_fields(r, version, " + into +
                  ".emplace_back());");
@@ -336,6 +336,8 @@ class StructCodec {
   void write_one(const Field& f, const std::string& from) {
     if (f.kind == Kind::structure) {
       text_.line("write_fields(w, version, " + from + ");");
+    } else if (f.cpp_name == "throttle_time_ms") {
+      text_.line("w.write_throttle_time(" + from + ");");
     } else if (const std::string fixed = fixed_suffix(f.kind); !fixed.empty()) {
       text_.line("w.write_" + fixed + "(" + from + ");");
     } else {

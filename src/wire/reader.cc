@@ -53,6 +53,28 @@ ByteView Reader::read_view(size_t n) {
   return v;
 }
 
+bool Reader::spend(size_t bytes) {
+  if (bytes > memory_left_) {
+    fail("too many small elements for a request of this size");
+    return false;
+  }
+  if (memory_left_ != SIZE_MAX) memory_left_ -= bytes;
+  return true;
+}
+
+ByteView Reader::read_copied(int64_t n) {
+  constexpr size_t kShortString = 15;  // lies inside the std::string
+  const auto size = static_cast<size_t>(n);
+  return size <= kShortString || spend(size + 1) ? read_view(size) : ByteView();
+}
+
+size_t Reader::first_reserve(size_t count, size_t element_bytes) {
+  if (memory_left_ == SIZE_MAX) return std::min<size_t>(count, 1024);
+  elements_ += count;
+  if (elements_ > kElementsMax) fail("too many elements for one request");
+  return ok() && spend(count * element_bytes) ? count : 0;
+}
+
 // A compact string has a varint length, but Kafka limits it to the int16 range, too.
 int64_t Reader::string_length(bool flexible) {
   const int64_t n = length(flexible, false);
@@ -81,13 +103,13 @@ std::string Reader::read_string(bool flexible) {
     fail("null string where none is allowed");
     return {};
   }
-  return std::string(as_text(read_view(static_cast<size_t>(n))));
+  return std::string(as_text(read_copied(n)));
 }
 
 std::optional<std::string> Reader::read_nullable_string(bool flexible) {
   const int64_t n = string_length(flexible);
   if (n < 0) return std::nullopt;
-  return std::string(as_text(read_view(static_cast<size_t>(n))));
+  return std::string(as_text(read_copied(n)));
 }
 
 Bytes Reader::read_bytes(bool flexible) {
@@ -96,13 +118,13 @@ Bytes Reader::read_bytes(bool flexible) {
     fail("null bytes where none are allowed");
     return {};
   }
-  return to_bytes(read_view(static_cast<size_t>(n)));
+  return to_bytes(read_copied(n));
 }
 
 std::optional<Bytes> Reader::read_nullable_bytes(bool flexible) {
   const int64_t n = length(flexible, true);
   if (n < 0) return std::nullopt;
-  return to_bytes(read_view(static_cast<size_t>(n)));
+  return to_bytes(read_copied(n));
 }
 
 Records Reader::read_records(bool flexible, bool nullable) {

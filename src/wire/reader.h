@@ -27,6 +27,14 @@ class Reader {
   explicit Reader(Bytes& bytes) : Reader(bytes.data(), bytes.size(), true) {}
   explicit Reader(Bytes&&) = delete;
 
+  /// For requests; call it before the first read. Decoding fails if the arrays and strings would take more than
+  /// kMemoryFactor times the bytes of the input (but kMemoryMin is always allowed), or if all arrays together
+  /// have more than kElementsMax elements. The latter also limits responses that have an entry for each.
+  void limit_memory() { memory_left_ = std::max(kMemoryMin, kMemoryFactor * remaining()); }
+  static constexpr size_t kMemoryFactor = 8;
+  static constexpr size_t kMemoryMin = size_t{1} << 20;
+  static constexpr size_t kElementsMax = 1'000'000;
+
   bool ok() const { return failure_ == nullptr; }
   /// The first error: corrupt, with the reason and the position.
   Status status() const;
@@ -65,7 +73,7 @@ class Reader {
   /// As read_count(); nullopt if the array is null.
   std::optional<size_t> read_nullable_count(bool flexible, size_t element_min);
   /// How many elements to reserve before the first is read: limits the memory that a false count can cost.
-  static size_t first_reserve(size_t count) { return std::min<size_t>(count, 1024); }
+  size_t first_reserve(size_t count, size_t element_bytes);
 
   // Tagged fields: a count, then tag, size and value of each, in ascending order of tags. end_tag() fails if
   // the value was not read completely.
@@ -98,12 +106,18 @@ class Reader {
   /// Reads a length and checks it against remaining(). Returns -1 for null.
   int64_t length(bool flexible, bool wide);
   int64_t string_length(bool flexible);
+  /// Counts an allocation. False: it is above the limit, and the reader has failed.
+  bool spend(size_t bytes);
+  /// Like read_view(), for bytes that the caller copies.
+  ByteView read_copied(int64_t n);
 
   const uint8_t* p_;
   const uint8_t* end_;
   const uint8_t* begin_;
   const char* failure_ = nullptr;
   size_t failure_position_ = 0;
+  size_t memory_left_ = SIZE_MAX;  // SIZE_MAX: no limit
+  size_t elements_ = 0;
   bool writable_;
 };
 

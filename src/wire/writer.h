@@ -47,6 +47,10 @@ class Writer {
     used_ += v.size();
   }
 
+  /// The least value for the field ThrottleTimeMs. The broker sets it for any type of response (KIP-219).
+  void set_throttle_time(int32_t ms) { throttle_time_ms_ = ms; }
+  void write_throttle_time(int32_t ms) { fixed(ms > throttle_time_ms_ ? ms : throttle_time_ms_); }
+
   // Lengths are encoded as described in reader.h. A string longer than 32767 bytes is truncated, because
   // readers would refuse it.
   void write_string(std::string_view v, bool flexible);
@@ -93,6 +97,7 @@ class Writer {
   size_t used_;
   Bytes head_;  // the first flushed buffer, kept writable for the frame size
   Payload chunks_;
+  int32_t throttle_time_ms_ = INT32_MIN;
   bool flushed_ = false;
 };
 

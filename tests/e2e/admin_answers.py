@@ -219,7 +219,6 @@ def check_broker_settings(checks, c):
 
 
 def check_connections(checks, c, broker):
-    # The share of a loop is one at least.
     checks.equal("max.connections is changed while clients are there", alter_one(c, BROKER, "1", "max.connections", "1"), 0)
     held = []
 

@@ -30,6 +30,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/leader_hints.h"
 #include "broker/region_payload.h"
+#include "broker/throttling.h"
 #include "partition/replication_throttle.h"
 #include "replica/read_replica.h"
 #include "wire/messages/fetch.h"
@@ -655,6 +656,7 @@ class FetchRun final : public partition::DataWaiter,
     }
     call_.loop_state().metrics.bytes_out->add(total_);
     response_.session_id = session_ ? session_->id : 0;
+    if (call_.has_quotas()) charge_fetch(call_, total_);
     call_.reply(response_);
   }
 
@@ -750,6 +752,10 @@ void handle(Call call, wire::FetchRequest& request) {
   const int32_t replica = call.version() >= 15 ? request.replica_state.replica_id : request.replica_id;
   if (replica < 0) drop_repeated(request);
   FetchReply refusal;
+  if (call.has_quotas()) {
+    if (request.session_epoch <= 0 && throttle_new_fetcher(call)) return call.reply(refusal);
+    request.max_bytes = fetch_bytes_within_quota(call, request.max_bytes);
+  }
   FetchSessions::Opened opened;
   if (replica >= 0 && (!from_broker(call) || call.version() < 17)) {
     refusal.error_code = static_cast<int16_t>(ErrorCode::cluster_authorization_failed);

@@ -7,6 +7,7 @@
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/partition_host.h"
+#include "broker/throttling.h"
 #include "wire/messages/create_topics.h"
 
 namespace millrace::broker {
@@ -54,7 +55,7 @@ CreateResponse::CreatableTopicResult created_topic(const Call& call, control::Cr
 }  // namespace
 
 void handle(Call call, wire::CreateTopicsRequest& request) {
-  const auto denied = take_denied_topics<CreateResponse::CreatableTopicResult>(
+  auto denied = take_denied_topics<CreateResponse::CreatableTopicResult>(
       request.topics, [&](const std::string& name) { return may_create_topic(call, name); });
   // If this is the only broker, a topic that it cannot place is refused before anything is recorded.
   const Status room =
@@ -71,6 +72,13 @@ void handle(Call call, wire::CreateTopicsRequest& request) {
     call.reply(response);
     return;
   }
+  take_throttled_topics(call, request.topics, denied, [&](const auto& t) -> int64_t {
+    const meta::Image& image = *call.view().image;
+    if (request.validate_only || image.topic(t.name) != nullptr) return 0;
+    if (!t.assignments.empty()) return std::ssize(t.assignments);
+    return t.num_partitions == -1 ? call.broker().config().setting_int(image, "num.partitions")
+                                  : t.num_partitions;
+  });
   control::CreateTopics ask;
   ask.validate_only = request.validate_only;
   std::vector<std::string> names;

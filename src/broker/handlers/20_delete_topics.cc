@@ -4,6 +4,7 @@
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/throttling.h"
 #include "wire/messages/delete_topics.h"
 
 namespace millrace::broker {
@@ -62,7 +63,11 @@ void handle(Call call, wire::DeleteTopicsRequest& request) {
     call.reply(response);
     return;
   }
-  const DeleteResponse refused = take_undeletable(call, ask.topics);
+  DeleteResponse refused = take_undeletable(call, ask.topics);
+  take_throttled_topics(call, ask.topics, refused.responses, [&](const control::TopicHandle& t) {
+    const meta::Topic* known = t.name ? call.view().image->topic(*t.name) : call.view().image->topic(t.id);
+    return known == nullptr ? 0 : std::ssize(known->partitions);
+  });
   const SharedCall shared = share(std::move(call));
   shared->broker().controller().ask_from(
       shared->loop(), ask, [shared, ask, refused](Result<control::DeleteTopicsReply> r) {

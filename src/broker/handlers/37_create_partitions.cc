@@ -3,14 +3,19 @@
 #include "broker/controller_channel.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/throttling.h"
 #include "wire/messages/create_partitions.h"
 
 namespace millrace::broker {
 
 void handle(Call call, wire::CreatePartitionsRequest& request) {
-  const auto denied = take_denied_topics<wire::CreatePartitionsResponse::CreatePartitionsTopicResult>(
+  auto denied = take_denied_topics<wire::CreatePartitionsResponse::CreatePartitionsTopicResult>(
       request.topics,
       [&](const std::string& name) { return call.may(Operation::alter, Resource::topic(name)); });
+  take_throttled_topics(call, request.topics, denied, [&](const auto& t) {
+    const meta::Topic* known = call.view().image->topic(t.name);
+    return request.validate_only || known == nullptr ? 0 : t.count - std::ssize(known->partitions);
+  });
   control::CreatePartitions ask;
   ask.validate_only = request.validate_only;
   std::vector<std::string> names;

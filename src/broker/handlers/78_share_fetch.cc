@@ -10,6 +10,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/leader_hints.h"
 #include "broker/share_request.h"
+#include "broker/throttling.h"
 #include "control/features.h"
 #include "group/limits.h"
 #include "wire/messages/share_acknowledge.h"
@@ -50,6 +51,7 @@ template <class Message>
 void reply_share(Call& call, ShareResponse response) {
   const meta::Image& image = *call.view().image;
   Message message;
+  size_t record_bytes = 0;
   message.error_code = static_cast<int16_t>(wire_code(response.error));
   message.acquisition_lock_timeout_ms = response.lock_ms;
   for (auto& [at, result] : response.partitions) {
@@ -64,6 +66,7 @@ void reply_share(Call& call, ShareResponse response) {
       for (const share::Acquired& a : result.delivery.acquired)
         p.acquired_records.push_back({a.first.v, a.last.v, a.deliveries});
       call.loop_state().metrics.bytes_out->add(result.delivery.records.size());
+      record_bytes += result.delivery.records.size();
       p.records = wire::Records(std::move(result.delivery.records));
     }
     p.current_leader = {kNoBroker.v, kNoLeaderEpoch.v};
@@ -71,6 +74,7 @@ void reply_share(Call& call, ShareResponse response) {
     hint_leader(image, call.broker().config().node_id, call.connection().listener, image.topic(at.topic_id),
                 at.partition, p, message);
   }
+  charge_fetch(call, record_bytes);
   call.reply(message);
 }
 
@@ -104,6 +108,7 @@ void handle(Call call, wire::ShareFetchRequest& message) {
     for (const int32_t number : t.partitions) request.forgotten.push_back({t.topic_id, number});
   }
   request.demand = {.records = message.max_records, .exact = message.share_acquire_mode == 1};
+  message.max_bytes = fetch_bytes_within_quota(call, message.max_bytes);
   request.bytes_max =
       std::min(static_cast<size_t>(std::max(message.max_bytes, 0)), call.broker().config().fetch_bytes_max);
   request.bytes_min = std::min(static_cast<size_t>(std::max(message.min_bytes, 0)), request.bytes_max);

@@ -26,6 +26,60 @@ TEST_CASE("a full set refuses connections and says so", "[link]") {
   CHECK(r.set().size() == 2);
 }
 
+TEST_CASE("the service can delay or refuse a new connection", "[link]") {
+  Rig r;
+  r.service.admission = int64_t{200};
+  const auto delayed = r.connect();
+  r.feed(delayed, request(1, "a"));
+  r.loop.advance(199);
+  CHECK(r.service.asked.empty());
+  r.loop.advance(1);
+  r.feed(delayed, request(2, "b"));
+  CHECK(r.service.asked.size() == 2);
+  r.service.admission = Error(ErrorCode::limit_exceeded, "a limit");
+  CHECK(r.connect()->closed());
+  CHECK(r.service.closed.empty());
+}
+
+TEST_CASE("a request that arrives byte by byte counts as idle; a muted connection does not", "[link]") {
+  Rig r;
+  r.limits.idle_ms_max = 20'000;
+  const auto slow = r.connect();
+  const auto muted = r.connect();
+  r.feed(muted, request(1, "a"));
+  r.on_loop([&] {
+    r.set().sweep();
+    r.service.mute(0, r.set().now_ms() + 60'000);
+    r.service.answer(0);
+  });
+  r.feed(slow, {0, 0, 1, 0});
+  for (int i = 0; i < 4; ++i) {
+    r.feed(slow, {0});
+    r.loop.advance(5'000);
+  }
+  CHECK(slow->closed());
+  CHECK_FALSE(muted->closed());
+}
+
+TEST_CASE("unsent responses at their limit stop only the clients that do not read", "[link]") {
+  RequestMemory memory(150'000);
+  Rig r;
+  r.service.echo = true;
+  const auto a = r.connect(&memory);
+  const auto b = r.connect(&memory);
+  const auto reading = r.connect(&memory);
+  for (const auto& peer : {a, b}) {
+    peer->stall();
+    r.feed(peer, request(1, std::string(100'000, 'x')));
+  }
+  r.feed(reading, request(1, "small"));
+  CHECK_FALSE(a->paused());
+  CHECK(b->paused());
+  CHECK_FALSE(reading->paused());
+  r.on_loop([&] { b->take_all(); });
+  CHECK_FALSE(b->paused());
+}
+
 TEST_CASE("complaints are rationed and counted", "[link]") {
   Rig r;
   r.connections_max = 0;

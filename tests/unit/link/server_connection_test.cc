@@ -227,7 +227,11 @@ TEST_CASE("a muted connection is not read until its time is over", "[link]") {
   Rig r;
   const auto peer = r.connect();
   r.feed(peer, request(1, "a"));
-  r.on_loop([&] { r.service.answer(0, 300); });
+  r.on_loop([&] {
+    r.service.mute(0, r.set().now_ms() + 100);
+    r.service.mute(0, r.set().now_ms() + 300);
+    r.service.answer(0);
+  });
   CHECK(peer->sent == response(1, "a"));  // the reply itself leaves at once (KIP-219)
   CHECK(peer->paused());
   r.feed(peer, request(2, "b"));
@@ -242,7 +246,7 @@ TEST_CASE("a connection that closes while muted leaves its timer nothing to do",
   Rig r;
   const auto peer = r.connect();
   r.feed(peer, request(1, "a"));
-  r.on_loop([&] { r.service.answer(0, 300); });
+  r.on_loop([&] { r.service.mute(0, r.set().now_ms() + 300); });
   r.on_loop([&] { peer->hang_up(); });
   CHECK(r.set().size() == 0);
   r.loop.advance(1'000);

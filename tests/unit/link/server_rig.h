@@ -62,14 +62,17 @@ class KeepingService final : public Service {
     std::string body;
     size_t frame_bytes = 0;
     Responder responder;
+    std::shared_ptr<ConnectionContext> context;
   };
   std::deque<Asked> asked;
   std::vector<uint64_t> closed;  // connection ids
   bool echo = false;             // answer at once with the request's own body
   std::function<void(Asked&)> on_asked;
+  Result<int64_t> admission = int64_t{0};
 
-  void on_request(const std::shared_ptr<ConnectionContext>&, Request r) override {
+  void on_request(const std::shared_ptr<ConnectionContext>& context, Request r) override {
     Asked a;
+    a.context = context;
     a.correlation_id = r.header.correlation_id;
     a.client_id = r.header.client_id.value_or("");
     a.body = std::string(as_text(r.body));
@@ -81,9 +84,15 @@ class KeepingService final : public Service {
   }
   void on_connection_closed(const ConnectionContext& context) override { closed.push_back(context.id); }
 
-  void answer(size_t index, int64_t mute_ms = 0) {
+  Result<int64_t> admit(const ConnectionContext&) override { return admission; }
+
+  void mute(size_t index, int64_t until_ms) {
+    asked.at(index).context->throttled_until_ms = until_ms;
+    asked.at(index).responder.mute();
+  }
+  void answer(size_t index) {
     Asked& a = asked.at(index);
-    a.responder.reply(Payload(response(a.correlation_id, a.body)), mute_ms);
+    a.responder.reply(Payload(response(a.correlation_id, a.body)));
   }
 };
 

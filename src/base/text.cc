@@ -1,0 +1,37 @@
+#include "base/text.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "base/crc32c.h"
+#include "base/utf8.h"
+
+namespace millrace {
+
+std::string_view trim(std::string_view text) {
+  constexpr std::string_view kSpace = " \t\r\n\f\v";
+  const size_t first = text.find_first_not_of(kSpace);
+  if (first == std::string_view::npos) return {};
+  return text.substr(first, text.find_last_not_of(kSpace) - first + 1);
+}
+
+std::vector<std::string_view> split_list(std::string_view text) {
+  std::vector<std::string_view> items;
+  while (!text.empty()) {
+    const std::string_view item = text.substr(0, text.find(','));
+    if (!trim(item).empty()) items.push_back(trim(item));
+    text.remove_prefix(std::min(item.size() + 1, text.size()));
+  }
+  return items;
+}
+
+std::string bounded_text(std::string_view text) {
+  constexpr size_t kUnchangedMax = 256;
+  if (text.size() <= kUnchangedMax && is_utf8(as_bytes(text))) return std::string(text);
+  std::string first(text.substr(0, kUnchangedMax / 2));
+  std::replace_if(first.begin(), first.end(), [](char c) { return c < ' ' || c > '~'; }, '?');
+  return fmt::format("{}~{:08x}", first, crc32c(as_bytes(text)));
+}
+
+}  // namespace millrace

@@ -1,0 +1,122 @@
+#include "broker/client_metrics.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cmath>
+
+#include "base/text.h"
+#include "broker/client_subscriptions.h"
+#include "broker/otlp.h"
+
+namespace millrace::broker {
+namespace {
+
+// A client's series are shown for three push intervals, and at least long enough for one scrape.
+constexpr int64_t kShownIntervals = 3;
+constexpr int64_t kShownMsMin = 60'000;
+
+/// Adds the point's name and attributes to `labels`; an attribute replaces no label. Empty if too large.
+Labels labels_of_point(std::map<std::string, std::string> labels, const OtlpPoint& point) {
+  if (point.name.size() > ClientMetrics::kLabelBytesMax) return {};
+  labels.emplace("name", bounded_text(point.name));
+  for (const auto& [key, value] : point.attributes) {
+    if (key.empty() || std::isalpha(static_cast<unsigned char>(key.front())) == 0 || value.empty()) continue;
+    std::string label(key);
+    std::replace_if(label.begin(), label.end(), [](unsigned char c) { return std::isalnum(c) == 0; }, '_');
+    labels.emplace(std::move(label), value);
+  }
+  size_t bytes = 0;
+  for (const auto& [key, value] : labels) bytes += key.size() + value.size();
+  return bytes > ClientMetrics::kLabelBytesMax ? Labels() : Labels(labels.begin(), labels.end());
+}
+
+}  // namespace
+
+ClientMetrics::ClientMetrics(const io::Clock& clock, size_t series_max, MetricsRegistry& metrics)
+    : clock_(clock),
+      series_max_(series_max),
+      dropped_(metrics.counter("millrace_client_points_dropped_total",
+                               "Data points of clients that are not shown because of a limit.")) {
+  metrics.gauge("millrace_client_metric", "Gauges that clients have pushed (KIP-714), in their own units.",
+                [this](MetricsRegistry::Samples& out) { list(false, out); });
+  metrics.computed_counter("millrace_client_cumulative_total",
+                           "Counters that clients have pushed (KIP-714), in their own units.",
+                           [this](MetricsRegistry::Samples& out) { list(true, out); });
+}
+
+ErrorCode ClientMetrics::accept(const Push& push, const ClientSubscription& subscription) {
+  if (subscription.prefixes.empty()) return ErrorCode::none;
+  if (const ErrorCode error = check_turn(push, subscription.id()); error != ErrorCode::none) return error;
+  const std::map<std::string, std::string> identity = {{"user", bounded_text(push.user)},
+                                                       {"client_id", bounded_text(push.client_id)},
+                                                       {"client_instance_id", push.instance.to_string()}};
+  Series series;
+  size_t points = 0;
+  const bool valid = read_otlp(push.otlp, [&](const OtlpPoint& point) {
+    if (!std::isfinite(point.value) || !subscription.includes(point.name)) return;
+    Labels labels = ++points > kSeriesPerClientMax ? Labels() : labels_of_point(identity, point);
+    if (labels.empty()) return dropped_.add();
+    series[std::move(labels)] = {point.value, point.counter};
+  });
+  if (!valid) return ErrorCode::invalid_record;
+  store(push, subscription, std::move(series));
+  return ErrorCode::none;
+}
+
+ErrorCode ClientMetrics::check_turn(const Push& push, int32_t subscription_id) {
+  const std::lock_guard lock(mutex_);
+  expire();
+  const auto known = clients_.find({push.user, push.instance});
+  if (known == clients_.end()) return ErrorCode::none;
+  const Client& client = known->second;
+  if (client.terminated) return ErrorCode::invalid_request;
+  const bool early = client.subscription_id == subscription_id && clock_.now().mono_ms < client.next_push_ms;
+  return early && !push.terminating ? ErrorCode::throttling_quota_exceeded : ErrorCode::none;
+}
+
+void ClientMetrics::store(const Push& push, const ClientSubscription& subscription, Series series) {
+  const Key key(push.user, push.instance);
+  const int64_t now_ms = clock_.now().mono_ms;
+  const int64_t shown_ms = push.terminating ? 0 : kShownIntervals * subscription.interval_ms;
+  const std::lock_guard lock(mutex_);
+  if (clients_.size() == kClientsMax && !clients_.contains(key)) return dropped_.add(series.size());
+  Client& client = clients_[key];
+  if (client.series) series_count_ -= client.series->size();
+  while (series_count_ + series.size() > series_max_) {
+    series.erase(std::prev(series.end()));
+    dropped_.add();
+  }
+  series_count_ += series.size();
+  client = {.series = std::make_shared<const Series>(std::move(series)),
+            .subscription_id = subscription.id(),
+            .terminated = push.terminating,
+            .next_push_ms = now_ms + subscription.interval_ms / 2,  // clients add jitter
+            .expires_ms = now_ms + std::max(shown_ms, kShownMsMin)};
+}
+
+void ClientMetrics::list(bool counters, MetricsRegistry::Samples& out) {
+  std::vector<std::shared_ptr<const Series>> all;
+  {
+    const std::lock_guard lock(mutex_);
+    expire();
+    for (const auto& [key, client] : clients_) all.push_back(client.series);
+  }
+  for (const auto& series : all) {
+    for (const auto& [labels, value] : *series) {
+      if (value.counter == counters) out.emplace_back(labels, value.number);
+    }
+  }
+}
+
+void ClientMetrics::expire() {
+  const int64_t now_ms = clock_.now().mono_ms;
+  if (now_ms < next_expiry_ms_) return;
+  next_expiry_ms_ = now_ms + 1000;
+  std::erase_if(clients_, [&](const auto& entry) {
+    const bool expired = entry.second.expires_ms <= now_ms;
+    if (expired) series_count_ -= entry.second.series->size();
+    return expired;
+  });
+}
+
+}  // namespace millrace::broker

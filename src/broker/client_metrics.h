@@ -1,0 +1,70 @@
+// The latest metrics that each client has pushed to this broker (KIP-714), shown with the broker's own. Clients
+// choose the names and labels, so their number and size are limited. Thread-safe.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/metrics.h"
+#include "base/uuid.h"
+#include "io/clock.h"
+
+namespace millrace::broker {
+
+struct ClientSubscription;
+
+class ClientMetrics {
+ public:
+  static constexpr size_t kClientsMax = 5'000;
+  static constexpr size_t kSeriesPerClientMax = 2'000;
+  static constexpr size_t kLabelBytesMax = 1024;  // all names and values of one series
+
+  struct Push {
+    std::string user;
+    std::string client_id;
+    Uuid instance;
+    bool terminating = false;  // the client's last push
+    ByteView otlp;
+  };
+
+  /// Keeps at most `series_max` series. `metrics` must not be exposed after this object is destroyed.
+  ClientMetrics(const io::Clock& clock, size_t series_max, MetricsRegistry& metrics);
+
+  /// Replaces the client's series; those beyond a limit are dropped and counted. Errors:
+  /// throttling_quota_exceeded (long before the interval is over), invalid_request (after the last push),
+  /// invalid_record (not OTLP).
+  ErrorCode accept(const Push& push, const ClientSubscription& subscription);
+
+ private:
+  struct Value {
+    double number = 0;
+    bool counter = false;
+  };
+  using Series = std::map<Labels, Value>;
+  using Key = std::pair<std::string, Uuid>;  // with the user, who cannot replace the metrics of another
+  struct Client {
+    std::shared_ptr<const Series> series;
+    int32_t subscription_id = 0;
+    bool terminated = false;
+    int64_t next_push_ms = 0;
+    int64_t expires_ms = 0;
+  };
+
+  ErrorCode check_turn(const Push& push, int32_t subscription_id);
+  void store(const Push& push, const ClientSubscription& subscription, Series series);
+  void list(bool counters, MetricsRegistry::Samples& out);
+  void expire();
+
+  const io::Clock& clock_;
+  const size_t series_max_;
+  Counter& dropped_;
+  std::mutex mutex_;
+  std::map<Key, Client> clients_;
+  size_t series_count_ = 0;
+  int64_t next_expiry_ms_ = 0;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,116 @@
+#include "security/connection_counts.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/assert.h"
+#include "base/text.h"
+#include "security/ip_address.h"
+
+namespace millrace::security {
+namespace {
+
+constexpr const char* kOpenLimit = "max.connections";
+constexpr const char* kOpenLimitOfAddress = "max.connections.per.ip";
+constexpr const char* kRateLimit = "max.connection.creation.rate";
+constexpr const char* kRateLimitOfAddress = "connection_creation_rate";
+
+Rate connection_rate(double per_second) {
+  return {.per_second = per_second, .burst_ms = 1000, .debt_ms_max = 2 * ConnectionCounts::kDelayMsMax};
+}
+
+}  // namespace
+
+Result<std::map<std::string, int64_t>> parse_address_limits(std::string_view text) {
+  std::map<std::string, int64_t> limits;
+  for (const std::string_view item : split_list(text)) {
+    const size_t colon = item.rfind(':');
+    const std::optional<std::string> address = canonical_address(trim(item.substr(0, colon)));
+    const std::string_view digits = trim(item.substr(colon + 1));
+    uint32_t count = 0;
+    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), count);
+    if (!address || error != std::errc() || end != digits.data() + digits.size())
+      return Error(ErrorCode::invalid_config, fmt::format("'{:.100}' is not IP_ADDRESS:COUNT", item));
+    limits[*address] = count;
+  }
+  return limits;
+}
+
+ConnectionCounts::ConnectionCounts(std::string node_listener, MetricsRegistry& metrics)
+    : node_listener_(std::move(node_listener)) {
+  for (const char* limit : {kOpenLimit, kOpenLimitOfAddress, kRateLimit, kRateLimitOfAddress})
+    refused_[limit] = 0;
+  const auto reader = [this](const char* label, const Counts* counts) {
+    return [this, label, counts](MetricsRegistry::Samples& out) {
+      const std::lock_guard lock(mutex_);
+      for (const auto& [name, count] : *counts)
+        out.emplace_back(Labels{{label, name}}, static_cast<double>(count));
+    };
+  };
+  metrics.gauge("millrace_connections", "Open connections.", reader("listener", &by_listener_));
+  metrics.computed_counter("millrace_connections_accepted_total", "Connections that were admitted.",
+                           reader("listener", &accepted_));
+  metrics.computed_counter("millrace_connections_refused_total", "New connections that a limit has closed.",
+                           reader("reason", &refused_));
+}
+
+Result<int64_t> ConnectionCounts::admit(const std::string& listener, const std::string& address,
+                                        const AdmissionRules& rules, int64_t now_mono_ms) {
+  const std::lock_guard lock(mutex_);
+  if (by_listener_[listener] >= rules.listener.open_max) return refuse(kOpenLimit);
+  int64_t delay_ms = 0;
+  if (listener != node_listener_) {
+    TRY_ASSIGN(delay_ms, admit_client(listener, address, rules, now_mono_ms));
+  }
+  ++by_listener_[listener];
+  ++accepted_[listener];
+  return delay_ms;
+}
+
+Result<int64_t> ConnectionCounts::admit_client(const std::string& listener, const std::string& address,
+                                               const AdmissionRules& rules, int64_t now_mono_ms) {
+  const auto open = by_address_.find(address);
+  if ((open == by_address_.end() ? 0 : open->second) >= rules.address.open_max)
+    return refuse(kOpenLimitOfAddress);
+  if (clients_ >= rules.broker.open_max) return refuse(kOpenLimit);
+  const struct {
+    std::string bucket;
+    std::optional<double> per_second;
+    int64_t delay_ms_max;
+    const char* name;
+  } rates[] = {{address, rules.address.per_second, kAddressDelayMsMax, kRateLimitOfAddress},
+               {listener + "/", rules.listener.per_second, kDelayMsMax, kRateLimit},
+               {"/", rules.broker.per_second, kDelayMsMax, kRateLimit}};
+  // A refused connection takes no token: an address above its own rate does not use up that of the broker.
+  for (const auto& r : rates) {
+    if (r.per_second &&
+        buckets_.wait_ms(r.bucket, 1, connection_rate(*r.per_second), now_mono_ms) > r.delay_ms_max)
+      return refuse(r.name);
+  }
+  int64_t delay_ms = 0;
+  for (const auto& r : rates) {
+    if (r.per_second)
+      delay_ms = std::max(delay_ms, buckets_.take(r.bucket, 1, connection_rate(*r.per_second), now_mono_ms));
+  }
+  ++clients_;
+  ++by_address_[address];
+  return delay_ms;
+}
+
+void ConnectionCounts::release(const std::string& listener, const std::string& address) {
+  const std::lock_guard lock(mutex_);
+  ASSERT(by_listener_[listener] > 0);
+  --by_listener_[listener];
+  if (listener == node_listener_) return;
+  --clients_;
+  if (--by_address_[address] == 0) by_address_.erase(address);
+}
+
+Error ConnectionCounts::refuse(const char* limit) {
+  ++refused_[limit];
+  return Error(ErrorCode::limit_exceeded, limit);
+}
+
+}  // namespace millrace::security
