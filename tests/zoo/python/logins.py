@@ -1,7 +1,6 @@
 """The login programs of confluent-kafka, kafka-python, kcat and millrace; see README.md. The first argument names the client."""
 
 import concurrent.futures
-import logging
 import os
 import pathlib
 import subprocess
@@ -74,7 +73,7 @@ def kcat(file, topic):
 
 def millrace(file, topic):
     binary, both = os.environ["MILLRACE_BIN"], [topic, "--command-config", file]
-    commands(file, [binary, "produce", *both], [binary, "consume", *both, "--from-beginning", "--exit-at-end"])
+    commands(file, [binary, "produce", *both], [binary, "consume", *both, "--from", "beginning", "--exit-at-end"])
 
 
 def outcome(file):

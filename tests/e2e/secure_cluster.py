@@ -1,0 +1,196 @@
+#!/usr/bin/env python3
+"""Runs the commands of docs/secure-cluster.md word by word, and checks secure-init, user, acl, quota and the logins of the
+command line on the resulting cluster. The page has fixed ports, so the program runs in a network namespace of its own."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+
+from certificates import openssl
+from harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, Connection, eventually
+
+checks = Checks()
+PORTS = (19092, 19192, 19292, 19392)
+ADMIN = "demo/client/millrace.properties"
+
+
+def read(path):
+    return pathlib.Path(path).read_text()
+
+
+def millrace(words, login=ADMIN, given=""):
+    """(exit code, output)"""
+    done = subprocess.run([BINARY, *words.split()], input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                          timeout=120, env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": login, "PASSWORD": "two words"})
+    return done.returncode, done.stdout
+
+
+def expect(words, code=0, pattern="", **how):
+    found = millrace(words, **how)
+    checks.that(f"{words}: {code} {pattern}", found[0] == code and re.search(pattern, found[1]), found)
+
+
+def rows(words, *fields):
+    return [" ".join(str(row[field]) for field in fields) for row in json.loads(millrace(words + " --json")[1])]
+
+
+def admin_with(*lines):
+    pathlib.Path("changed").write_text(read(ADMIN) + "\n".join(lines))
+    return "changed"
+
+
+def follow(shell, command, shown):
+    """A reader is slower than this program, and repeats a command if the cluster is not ready yet."""
+    def as_shown():
+        print(f"{{ {command}\n}} < /dev/null > output 2>&1; echo $?", file=shell.stdin, flush=True)
+        failed = shell.stdout.readline() != "0\n"
+        return failed == shown.startswith("millrace:") and shown in read("output")
+    if not checks.that(command, eventually(as_shown, 60, 0.2), read("output")):
+        raise RuntimeError("\n".join(read(log)[-1500:] for log in pathlib.Path().glob("?.log")))
+
+
+def files(first_output):
+    def contents():
+        return {str(p): p.read_bytes() for p in pathlib.Path("far").glob("*/*")}
+
+    password = re.search(r"not shown again\): (\w+)", first_output)[1]
+    checks.equal("only the clients' files have the password; no log and no data directory",
+                 subprocess.run(["grep", "-rlf-", "."], input=password, capture_output=True, text=True).stdout.count("\n"), 3)
+    first = "secure-init far --node-dir /etc/millrace --node 7@a.example,192.0.2.1 --node [2001:db8::1]:9000"
+    expect(first)
+    before = contents()
+    checks.that("files are private", all(os.stat(p).st_mode & 0o777 == 0o600 for p in before))
+    checks.that("the certificate passes strict checks", openssl("verify", "-x509_strict", "-CAfile", "far/ca/ca.pem",
+                "-verify_hostname", "a.example", "-verify_ip", "192.0.2.1", "far/node-7/node.pem"))
+    expect(first, 0, "^Nothing to do")
+    expect("secure-init far --node c.example --node 7@b.example", 2, "node 7 already exists")
+    expect("secure-init far --node a.example:9093", 2, "node 7 already exists")
+    expect("secure-init far --node 0.0.0.0", 2, "not a DNS name")
+    expect("secure-init nowhere --renew", 4)
+    checks.that("these runs changed nothing", contents() == before)
+    os.chmod("far/node-7/node.pem", 0o640)
+    expect("secure-init far --node c.example --node a.example,other.example")
+    checks.equal("another name changes one certificate", sorted(p for p in before if before[p] != contents()[p]),
+                 ["far/ca/cluster.properties", "far/node-7/node.pem"])
+    checks.equal("which keeps its mode", os.stat("far/node-7/node.pem").st_mode & 0o777, 0o640)
+    checks.that("a later node gets the settings of the first run",
+                "=7@a.example:9093,8@[2001:db8::1]:9001\nlog.dirs=/var/lib/millrace\n" in read("far/node-9/millrace.properties"))
+    os.remove("far/ca/cluster.properties")
+    expect("secure-init far --node d.example", 2, "far/ca is not empty")
+
+
+def nodes():
+    def admitted(keystore):
+        tls = ssl.create_default_context(cafile="demo/ca/ca.pem")
+        if keystore:
+            tls.load_cert_chain(keystore)
+        with contextlib.suppress(OSError, EOFError), Connection(PORTS[0] + 1, host="localhost", tls=tls) as c:
+            return c.request(API_VERSIONS, 0).i16() == 0
+        return False
+
+    for n, port in enumerate(PORTS, 1):
+        checks.becomes(f"node {n} has the renewed certificate",
+                       lambda: ssl.get_server_certificate(("localhost", port)) in read(f"demo/node-{n}/node.pem"), True)
+        checks.becomes(f"node {n} forwards as admin", lambda: millrace(f"quota unset --user x request_percentage -b localhost:{port}"), (0, ""))
+        expect(f"acl add --user shop --cluster --operation all -b localhost:{port}", 5, "CLUSTER_AUTHORIZATION_FAILED",
+               login="shop/millrace.properties")
+    checks.equal("the port for nodes admits only this cluster's nodes",
+                 [admitted(k) for k in ("demo/node-2/node.pem", "far/node-7/node.pem", None)], [True, False, False])
+    checks.becomes("all replicas are in sync", lambda: millrace("partition list --under-replicated --json"), (0, "[]\n"))
+
+
+def logins():
+    for style in ("java", "librdkafka"):
+        expect("topic list", 0, "shop-orders", login=f"shop/{style}.properties")
+    expect("topic list", 5, "SASL_AUTHENTICATION_FAILED", login=admin_with("sasl.password=wrong"))
+    expect("topic list", 2, "set security.protocol", login=admin_with("security.protocol="))
+    expect("topic list", 4, "absent", login="absent")
+    expect("topic list", 3, "a login", login=admin_with("security.protocol=SSL"))
+    expect(f"topic list -b localhost:{PORTS[0]}", 3, "uses TLS", login="")
+    expect(f"topic list -b localhost:{PORTS[0]}", 3, "certificate verify failed", login="far/client/millrace.properties")
+    expect(f"topic list -b 127.0.0.1:{PORTS[0]}", 3, "mismatch")
+    with Broker(os.getcwd()).start() as plain:
+        expect(f"topic list -b 127.0.0.1:{plain.port}", 3, "use TLS")
+    expect("perf both --topic load --create-partitions 1 --requests 6 --records 500 --value-size 1000 --verify")
+    expect("perf consume --topic load --from-beginning --until-end")
+    expect("perf connections --count 2 --seconds 0")
+
+
+def users():
+    ann = admin_with("sasl.username=ann", "sasl.password=${env:PASSWORD}", "sasl.mechanism=SCRAM-SHA-256")
+    expect("user create ann", 0, "ann +[0-9a-f]{48}")
+    checks.becomes("user list", lambda: rows("user list", "user").count("ann"), 2)
+    expect("user create ann", 5, "exists")
+    expect("user create bob --client-dir shop", 2, "not empty")
+    expect("user password bob", 4, "no user bob")
+    expect("user password ann --password-file -", 2, "cannot read a password")
+    expect("user password ann --password-file -", 0, "^$", given="two words\n")
+    checks.becomes("the password works", lambda: millrace("topic list --json", ann), (0, "[]\n"))
+    expect("user delete ann")
+    checks.becomes("a deleted user is refused", lambda: millrace("topic list", ann)[0], 5)
+
+
+def acls():
+    def listed(words):
+        return rows("acl " + words, "permission", "operation", "name")
+
+    expect("acl add --user ann --topic a --prefix --operation read,describe-configs")
+    expect("acl add --user ann --topic ab --operation write --dry-run", 0, "WRITE")
+    expect("acl add --user User:ann --topic ab --operation All --deny --host 192.0.2.1")
+    allowed = ["ALLOW READ a", "ALLOW DESCRIBE_CONFIGS a"]
+    checks.becomes("acl list shows what applies", lambda: listed("list --topic ab"), [*allowed, "DENY ALL ab"])
+    expect("acl add --user ann --group g --operation write", 2, "only ALL, READ")
+    expect("acl add --user ann --topic a* --consumer", 2, "--prefix")
+    expect("acl remove", 2)
+    expect("acl remove --topic a", 4, "no ACL matches")
+    for words in ("remove --user ann --dry-run", "remove --user ann"):
+        checks.equal(words, listed(words), allowed)
+    checks.becomes("the denial stays", lambda: listed("list --user ann"), ["DENY ALL ab"])
+
+
+def quotas():
+    expect("quota set --user-default --client-id app request_percentage=12.5 consumer_byte_rate=1000")
+    expect("quota unset --user-default --client-id app consumer_byte_rate")
+    checks.becomes("quota list", lambda: rows("quota list --user-default", "user", "client_id", "value"), ["<default> app 12.5"])
+    expect("quota list", 0, "shop .* 10000000\n")
+    expect("quota set --ip-default producer_byte_rate=1", 5, "no quota")
+    expect("quota set --user ann producer_byte_rate=1M", 2, "number")
+
+
+def main():
+    if sys.argv[1:] != ["--inside"]:
+        os.execvp("unshare", ["unshare", "-n" if os.geteuid() == 0 else "-rn", sys.executable, __file__, "--inside"])
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    first, *steps, last = [(command, re.sub("(?m)^    ", "", shown)) for command, shown in
+                           re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/secure-cluster.md"))]
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        os.symlink(BINARY, "millrace")
+        shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True,
+                                 env={**OWN_ENVIRONMENT, "PATH": f"{folder}:{os.environ['PATH']}"})
+        signal.signal(signal.SIGALRM, signal.default_int_handler)  # for a command that never ends
+        signal.alarm(300)
+        try:
+            follow(shell, *first)
+            first_output = read("output")
+            for step in steps:
+                follow(shell, *step)
+            files(first_output)
+            for part in (nodes, logins, users, acls, quotas):
+                with checks.group(part.__name__):
+                    part()
+            follow(shell, *last)
+        finally:
+            os.killpg(shell.pid, signal.SIGKILL)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
