@@ -13,12 +13,12 @@ constexpr int64_t kFirstBytesTimeoutMs = 5'000;
 BrokerServer::BrokerServer(BrokerEnvironment environment, Options options)
     : env_(std::move(environment)), options_(std::move(options)), early_(env_.loops.size()) {}
 
-Status BrokerServer::listen(const std::string& listener, const io::Endpoint& at) {
+Status BrokerServer::listen(const std::string& listener, const io::Endpoint& at, io::Network& network) {
   TRY_ASSIGN(std::unique_ptr<io::Listener> made,
-             env_.network->listen(at, options_.next_loop,
-                                  [this, listener](io::Loop& loop, std::unique_ptr<io::Stream> stream) {
-                                    accept_client(listener, loop, std::move(stream));
-                                  }));
+             network.listen(at, options_.next_loop,
+                            [this, listener](io::Loop& loop, std::unique_ptr<io::Stream> stream) {
+                              accept_client(listener, loop, std::move(stream));
+                            }));
   listeners_.push_back(std::move(made));
   return {};
 }
@@ -56,7 +56,8 @@ void BrokerServer::make_broker(BrokerConfig config) {
       options_.internal_connections_max, options_.trace);
 }
 
-Status BrokerServer::listen_internal(const std::string& listener, const io::Endpoint& at) {
+Status BrokerServer::listen_internal(const std::string& listener, const io::Endpoint& at,
+                                     io::Network& network) {
   const auto choose = [this](ByteView first) -> io::Loop& {
     return begins_private(first) ? *env_.control_loop : options_.next_loop();
   };
@@ -66,7 +67,7 @@ Status BrokerServer::listen_internal(const std::string& listener, const io::Endp
     set.add(listener, std::move(stream), nullptr);
   };
   TRY_ASSIGN(std::unique_ptr<io::Listener> made,
-             env_.network->listen_by_first_bytes(at, kFirstBytes, kFirstBytesTimeoutMs, choose, accepted));
+             network.listen_by_first_bytes(at, kFirstBytes, kFirstBytesTimeoutMs, choose, accepted));
   listeners_.push_back(std::move(made));
   return {};
 }

@@ -37,12 +37,12 @@ class BrokerServer {
 
   /// Accepts clients; their connections wait until serve(). May be called before make_broker(), so that the
   /// bound ports can go into the broker's configuration. Errors: those of io::Network::listen().
-  Status listen(const std::string& listener, const io::Endpoint& at);
+  Status listen(const std::string& listener, const io::Endpoint& at, io::Network& network);
   /// Creates the broker and does not start it. Call it once.
   void make_broker(BrokerConfig config);
   /// Accepts other nodes and serves them without waiting for serve(), because the broker's start needs the
   /// metadata quorum. Call it after make_broker().
-  Status listen_internal(const std::string& listener, const io::Endpoint& at);
+  Status listen_internal(const std::string& listener, const io::Endpoint& at, io::Network& network);
   /// Serves the clients, also those that are connected already. Call it once, when the broker has started.
   void serve();
   bool serving() const { return serving_; }

@@ -73,6 +73,15 @@ Outcome check_key(const ConfigResource& resource, const std::string& key, size_t
   if (resource.type == ResourceType::topic) return {};
   if (key.empty() || key.size() > bytes_max)
     return refuse_config(ErrorCode::invalid_request, "The name of a config is empty or too long");
+  if (meta::is_secret_key(key)) {
+    return refuse_config(ErrorCode::invalid_request,
+                         fmt::format("Cannot update these configs dynamically: [{}]. Secrets are not stored "
+                                     "in the metadata log; change the broker's configuration file",
+                                     key));
+  }
+  if (resource.name.empty() && key.starts_with("listener.name.") && key.find(".ssl.") != std::string::npos)
+    return refuse_config(ErrorCode::invalid_request,
+                         fmt::format("{} cannot be set for all brokers at once", key));
   if (only_files_name(*option)) {
     return refuse_config(ErrorCode::invalid_request,
                          fmt::format("Cannot update these configs dynamically: [{}]", key));

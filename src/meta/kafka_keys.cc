@@ -171,27 +171,12 @@ constexpr std::string_view kKnownKeys[] = {
     "socket.connection.setup.timeout.ms",
     "ssl.allow.dn.changes",
     "ssl.allow.san.changes",
-    "ssl.cipher.suites",
-    "ssl.client.auth",
-    "ssl.enabled.protocols",
-    "ssl.endpoint.identification.algorithm",
     "ssl.engine.factory.class",
-    "ssl.key.password",
     "ssl.keymanager.algorithm",
-    "ssl.keystore.certificate.chain",
-    "ssl.keystore.key",
-    "ssl.keystore.location",
-    "ssl.keystore.password",
-    "ssl.keystore.type",
-    "ssl.principal.mapping.rules",
     "ssl.protocol",
     "ssl.provider",
     "ssl.secure.random.implementation",
     "ssl.trustmanager.algorithm",
-    "ssl.truststore.certificates",
-    "ssl.truststore.location",
-    "ssl.truststore.password",
-    "ssl.truststore.type",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
     "transaction.partition.verification.enable",
     "transaction.remove.expired.transaction.cleanup.interval.ms",
@@ -241,17 +226,26 @@ constexpr std::string_view kSecretKeys[] = {
     "sasl.jaas.config",
     "sasl.oauthbearer.assertion.private.key.passphrase",
     "sasl.oauthbearer.client.credentials.client.secret",
-    "ssl.key.password",
-    "ssl.keystore.certificate.chain",
-    "ssl.keystore.key",
-    "ssl.keystore.password",
-    "ssl.truststore.certificates",
-    "ssl.truststore.password",
 };
 
 bool is_among(std::span<const std::string_view> sorted, std::string_view name) {
   return std::binary_search(sorted.begin(), sorted.end(), name);
 }
+
+/// The key of the table that `listener.name.<listener>.[<mechanism>.]<key>` overrides; nullptr for other names.
+const OptionDef* overridden_by_listener(std::string_view name) {
+  constexpr std::string_view kPrefix = "listener.name.";
+  if (!name.starts_with(kPrefix)) return nullptr;
+  name.remove_prefix(kPrefix.size());
+  const size_t dot = name.find('.');
+  if (dot == std::string_view::npos) return nullptr;
+  const size_t sasl = name.find(".sasl.");
+  return find_broker_option(name.substr((sasl != std::string_view::npos ? sasl : dot) + 1));
+}
+
+// The keys that AlterConfigs can set for one listener (KIP-226).
+constexpr std::string_view kListenerStoreKeys[] = {"ssl.keystore.location", "ssl.keystore.type",
+                                                   "ssl.truststore.location", "ssl.truststore.type"};
 
 }  // namespace
 
@@ -267,7 +261,24 @@ bool is_kafka_alterable_key(std::string_view name) {
   return is_among(kAlterableKeys, name);
 }
 
+bool is_secret_key(std::string_view name) {
+  const OptionDef* option = find_broker_option(name);
+  if (option == nullptr) option = overridden_by_listener(name);
+  if (option == nullptr) return is_among(kSecretKeys, name);
+  // Kafka hides certificates like passwords, but they are public.
+  return option->sensitive && option->name.find(".certificate") == std::string_view::npos;
+}
+
 OptionDef unlisted_broker_option(std::string_view name) {
+  if (const OptionDef* general = overridden_by_listener(name)) {
+    const bool lower_case = std::ranges::none_of(name, [](char c) { return c >= 'A' && c <= 'Z'; });
+    const bool alterable = lower_case && is_among(kListenerStoreKeys, general->name);
+    return {.name = name,
+            .type = general->type,
+            .doc = general->doc,
+            .mode = alterable ? OptionMode::cluster_wide : OptionMode::read_only,
+            .sensitive = general->sensitive};
+  }
   const bool known = is_kafka_known_key(name);
   OptionDef option{.name = name, .type = known ? ConfigType::string : ConfigType::unknown};
   option.sensitive = !known || is_among(kSecretKeys, name);

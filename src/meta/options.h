@@ -97,6 +97,9 @@ bool is_kafka_known_key(std::string_view name);
 /// Whether a Kafka broker lets AlterConfigs change this key. False for keys that hold a secret.
 bool is_kafka_alterable_key(std::string_view name);
 
+/// Whether the value of this broker key is a password or a private key. `name` may have a listener's prefix.
+bool is_secret_key(std::string_view name);
+
 /// Describes a broker key that is not in the table, for DescribeConfigs. The value of an unknown key is
 /// treated as a secret. `name` is not copied.
 OptionDef unlisted_broker_option(std::string_view name);

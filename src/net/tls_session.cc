@@ -73,29 +73,28 @@ struct TlsSession::Transport {
 
 TlsSession::TlsSession(std::shared_ptr<TlsContext> context, int socket, BufferPool& pool,
                        const std::string& host)
-    : context_(std::move(context)),
-      setup_(context_->setup()),
-      socket_(socket),
-      pool_(&pool),
-      ssl_(SSL_new(setup_->openssl.get())) {
-  ASSERT(ssl_ != nullptr);
-  BIO* bio = Transport::make(*this);
-  SSL_set_bio(ssl_, bio, bio);
-  if (context_->role_ == TlsRole::server) {
-    SSL_set_accept_state(ssl_);
-    return;
-  }
+    : context_(std::move(context)), socket_(socket), pool_(&pool) {
+  if (context_->role_ == TlsRole::server) return;
+  start();
   SSL_set_connect_state(ssl_);
   if (Address address; !Address::parse(host, 0, address)) SSL_set_tlsext_host_name(ssl_, host.c_str());
   if (!setup_->config.verify_host) return;
   SSL_set_hostflags(ssl_, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   // To OpenSSL an empty name means any host, and a leading dot any subdomain.
   if (host.empty() || host[0] == '.' || SSL_set1_host(ssl_, host.c_str()) != 1)
-    fail("the host name cannot be verified");
+    (void)fail("the host name cannot be verified");  // kept in failure_
 }
 
 TlsSession::~TlsSession() {
   SSL_free(ssl_);
+}
+
+void TlsSession::start() {
+  setup_ = context_->setup();
+  ssl_ = SSL_new(setup_->openssl.get());
+  ASSERT(ssl_ != nullptr);
+  BIO* bio = Transport::make(*this);
+  SSL_set_bio(ssl_, bio, bio);
 }
 
 Result<bool> TlsSession::handshake() {
@@ -106,6 +105,11 @@ Result<bool> TlsSession::handshake() {
   }
   if (in_.size() == 0) fill(kRecordBytes);
   TRY(failure_);
+  if (ssl_ == nullptr) {
+    if (in_.size() == 0) return false;
+    start();
+    SSL_set_accept_state(ssl_);
+  }
   ERR_clear_error();
   const int result = SSL_do_handshake(ssl_);
   if (result != 1 && SSL_get_error(ssl_, result) != SSL_ERROR_WANT_READ) return fail(openssl_failure());
@@ -146,7 +150,7 @@ Result<size_t> TlsSession::receive(MutableByteView out) {
     } else if (const int why = SSL_get_error(ssl_, 0); why == SSL_ERROR_ZERO_RETURN) {
       ended_ = true;
     } else if (why != SSL_ERROR_WANT_READ) {
-      fail(openssl_failure());
+      (void)fail(openssl_failure());  // kept in failure_
     }
   }
   // The bytes before an error are delivered first.

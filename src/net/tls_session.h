@@ -69,6 +69,7 @@ class TlsSession {
     size_t size() const { return end - begin; }
   };
 
+  void start();
   /// Reads up to `bytes_max` from the socket into the empty `in_`. Returns whether any bytes came.
   bool fill(size_t bytes_max);
   void consume(Ciphertext& from, size_t count);
@@ -78,10 +79,10 @@ class TlsSession {
   Error fail(const std::string& why);
 
   const std::shared_ptr<TlsContext> context_;
-  const std::shared_ptr<const TlsSetup> setup_;
+  std::shared_ptr<const TlsSetup> setup_;
   const int socket_;
   BufferPool* pool_;
-  ssl_st* const ssl_;
+  ssl_st* ssl_ = nullptr;  // a server makes it when the client's first bytes arrive
   Ciphertext in_;
   Ciphertext out_;
   std::string certified_name_;

@@ -96,12 +96,12 @@ std::vector<std::string> ServerConfig::list(std::string_view key) const {
 
 std::optional<std::string> ServerConfig::listener_value(std::string_view listener,
                                                         std::string_view key) const {
-  std::string prefixed = fmt::format("listener.name.{}.{}", listener, key);
-  for (char& c : prefixed) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  if (const auto at = given_.find(prefixed); at != given_.end()) return at->second;
-  return effective(key).text;
+  return listener_setting(listener, key).text;
+}
+
+const ConfigValue& ServerConfig::listener_setting(std::string_view listener, std::string_view key) const {
+  const auto at = listener_values_.find(listener_key(listener, key));
+  return at != listener_values_.end() ? at->second : effective(key);
 }
 
 std::string nearest_key(std::string_view key) {

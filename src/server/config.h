@@ -1,6 +1,6 @@
 // The configuration of one node: defaults < properties file < environment < command line, checked against the
-// option table of meta. The configuration is built from strings passed in; only the two functions at the end
-// read the file system or the environment.
+// option table of meta. The configuration is built from strings passed in; loading reads only the files that
+// values refer to (security/secret_references.h).
 //
 // Environment: KAFKA_LOG_DIRS sets log.dirs; MILLRACE_LOG_DIRS sets it too and overrides KAFKA_LOG_DIRS. One
 // underscore stands for a dot, two for an underscore, three for a dash, as in Kafka's own container image.
@@ -57,6 +57,8 @@ struct ConfigInputs {
   std::vector<std::pair<std::string, std::string>> environment;
   /// "key=value", a later one wins.
   std::vector<std::string> settings;
+  /// Whether `settings` are visible in the process list. They must then contain no secret.
+  bool settings_are_visible = false;
 };
 
 class ServerConfig {
@@ -75,6 +77,8 @@ class ServerConfig {
   std::vector<Listener> listeners;
   /// The listeners named in controller.listener.names.
   std::vector<Listener> controller_listeners;
+  /// A warning for each listener that is open to the network without authentication.
+  std::vector<std::string> exposures;
   std::vector<QuorumVoter> voters;              // controller.quorum.voters
   std::vector<HostPort> bootstrap_controllers;  // controller.quorum.bootstrap.servers
   /// From log.dirs or log.dir, in the order given, without duplicates; the first also holds the metadata log.
@@ -107,6 +111,8 @@ class ServerConfig {
   const std::map<std::string, std::string, std::less<>>& given() const { return given_; }
   /// `listener.name.<listener>.<key>` if given, else the effective value of `key`.
   std::optional<std::string> listener_value(std::string_view listener, std::string_view key) const;
+  /// The same with the value's source.
+  const ConfigValue& listener_setting(std::string_view listener, std::string_view key) const;
 
   const std::vector<ConfigNote>& notes() const { return notes_; }
 
@@ -114,6 +120,7 @@ class ServerConfig {
   friend class ConfigLoader;
 
   std::map<std::string, ConfigValue, std::less<>> values_;
+  std::map<std::string, ConfigValue, std::less<>> listener_values_;  // by listener_key()
   std::map<std::string, std::string, std::less<>> given_;
   std::vector<ConfigNote> notes_;
 };

@@ -5,8 +5,11 @@
 #include <algorithm>
 
 #include "base/properties.h"
+#include "io/local_file.h"
 #include "meta/options.h"
+#include "security/secret_references.h"
 #include "server/config.h"
+#include "server/listener_security.h"
 
 namespace millrace::server {
 namespace {
@@ -66,6 +69,7 @@ TraceLevel trace_level(std::string_view name) {
 class ConfigLoader {
  public:
   Result<ServerConfig> load(const ConfigInputs& inputs) {
+    inputs_ = &inputs;
     for (const meta::OptionDef& option : meta::broker_options()) {
       ConfigValue value;
       if (option.default_value) value.text = std::string(*option.default_value);
@@ -75,6 +79,8 @@ class ConfigLoader {
     read_environment(inputs);
     read_settings(inputs);
     if (errors_.empty()) derive();
+    for (std::string& message : security_.faults) fault(std::move(message));
+    for (std::string& message : security_.warnings) note(TraceLevel::warn, std::move(message));
     if (!errors_.empty())
       return Error(ErrorCode::invalid_config, fmt::format("{}", fmt::join(errors_, "\n")));
     if (!ignored_.empty()) {
@@ -148,8 +154,37 @@ class ConfigLoader {
 
   // -- one key
 
+  /// The value with its references to files and variables replaced.
+  Result<std::string> resolve(std::string_view key, std::string_view raw, ConfigSource source) {
+    const bool secret = meta::is_secret_key(key);
+    const auto file = [&](const std::string& path) {
+      if (secret) check_secret_file(path, source, security_);
+      return io::read_local_file(path);
+    };
+    const auto variable = [&](const std::string& wanted) -> std::optional<std::string> {
+      for (const auto& [name, text] : inputs_->environment) {
+        if (name == wanted) return text;
+      }
+      return std::nullopt;
+    };
+    TRY_ASSIGN(std::string value, security::resolve_secrets(raw, {file, variable}));
+    // A JAAS configuration without options only names a login module.
+    const bool harmless = raw.empty() || (key.ends_with("sasl.jaas.config") && raw.find('=') == raw.npos);
+    if (!secret || harmless || value != raw) return value;
+    if (source == ConfigSource::file && io::is_world_readable(inputs_->file_name))
+      note(TraceLevel::warn, fmt::format("{} holds {}, and every user can read it", inputs_->file_name, key));
+    if (source == ConfigSource::command_line && inputs_->settings_are_visible) {
+      return Error(
+          ErrorCode::invalid_config,
+          "every user can read a secret in the process list; put it into a file and write ${file:PATH}");
+    }
+    return value;
+  }
+
   void take(std::string_view key, std::string_view raw, ConfigSource source, std::string origin) {
-    const std::string value(trim(raw));
+    const Result<std::string> resolved = resolve(key, trim(raw), source);
+    if (!resolved.ok()) return fault(fmt::format("{}: {}: {}", origin, key, resolved.error().message));
+    const std::string& value = *resolved;
     if (const meta::OptionDef* option = meta::find_broker_option(key)) {
       if (const Status status = meta::check_option_value(*option, value); !status.ok()) {
         fault(fmt::format("{}: {}", origin, status.error().message));
@@ -166,7 +201,7 @@ class ConfigLoader {
       return;
     }
     if (key.starts_with("listener.name.")) {
-      take_listener_key(key, value, origin);
+      take_listener_key(key, value, source, origin);
       return;
     }
     refuse(key, source, origin);
@@ -179,7 +214,8 @@ class ConfigLoader {
 
   /// listener.name.<listener>.[<mechanism>.]<key>: checks only <key>. Whether <listener> exists is checked in
   /// derive().
-  void take_listener_key(std::string_view key, const std::string& value, const std::string& origin) {
+  void take_listener_key(std::string_view key, const std::string& value, ConfigSource source,
+                         const std::string& origin) {
     std::string_view rest = key.substr(14);
     const size_t dot = rest.find('.');
     if (dot == 0 || dot == std::string_view::npos) {
@@ -188,6 +224,7 @@ class ConfigLoader {
     }
     const std::string listener = upper(rest.substr(0, dot));
     rest.remove_prefix(dot + 1);
+    const std::string canonical = listener_key(listener, rest);
     for (const std::string_view mechanism : kMechanismPrefixes) {
       if (rest.starts_with(mechanism)) rest.remove_prefix(mechanism.size());
     }
@@ -206,7 +243,8 @@ class ConfigLoader {
       return;
     }
     listener_keys_.emplace_back(listener, origin);
-    config_.given_.insert_or_assign(std::string(key), value);
+    config_.given_.insert_or_assign(canonical, value);
+    config_.listener_values_.insert_or_assign(canonical, ConfigValue{value, source, origin});
   }
 
   void refuse(std::string_view key, ConfigSource source, std::string_view origin) {
@@ -223,6 +261,11 @@ class ConfigLoader {
       note(TraceLevel::warn, fmt::format("{} is ignored: unknown key {}", origin, key));
       return;
     }
+    // Not repeated in the message: it may be a line of a private key.
+    if (near.empty() && key.find('.') == key.npos &&
+        key.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != key.npos)
+      return fault(fmt::format(
+          "{}: unknown key; if this line continues a value, end the previous line with \\", origin));
     fault(fmt::format("{}: unknown key {}{}", origin, key,
                       near.empty() ? "" : fmt::format("; did you mean {}?", near)));
   }
@@ -346,16 +389,12 @@ class ConfigLoader {
                  fmt::format("listeners: {} has no protocol; add {}:PLAINTEXT to {}", a.name, a.name, kMap));
         continue;
       }
-      if (listener.protocol != SecurityProtocol::plaintext) {
-        fault_at("listeners", fmt::format("listeners: {} uses {}, which is not supported yet; use PLAINTEXT",
-                                          a.name, security_protocol_name(listener.protocol)));
-        continue;
-      }
       (controller ? config_.controller_listeners : config_.listeners).push_back(std::move(listener));
     }
     if (!errors_.empty()) return;
     advertise();
     judge_listeners();
+    secure_listeners(config_, security_);
   }
 
   void advertise() {
@@ -430,13 +469,6 @@ class ConfigLoader {
              fmt::format("{}: no listener is called {}; the key has no effect", origin, name));
       }
     }
-    for (const Listener& l : config_.listeners) {
-      if (is_loopback(l.address.host)) continue;
-      note(TraceLevel::warn,
-           fmt::format(
-               "listener {} ({}) accepts every client that can reach it: no authentication, no encryption",
-               l.name, l.address.to_string()));
-    }
   }
 
   void derive_directories() {
@@ -459,7 +491,9 @@ class ConfigLoader {
       fault_at("metadata.log.dir", "metadata.log.dir: the metadata log must be in the first of log.dirs");
   }
 
+  const ConfigInputs* inputs_ = nullptr;
   ServerConfig config_;
+  SecurityFindings security_;
   std::vector<std::string> errors_;
   std::vector<std::string> ignored_;
   std::vector<std::pair<std::string, std::string>> listener_keys_;  // listener, origin

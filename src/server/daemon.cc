@@ -28,6 +28,7 @@ Result<ServerConfig> load(const DaemonOptions& options) {
   }
   inputs.environment = process_environment();
   inputs.settings = options.settings;
+  inputs.settings_are_visible = true;
   return load_config(inputs);
 }
 

@@ -84,6 +84,7 @@ class GatedStream final : public io::Stream, public io::StreamHandler {
   }
   io::Endpoint peer() const override { return inner_ ? inner_->peer() : peer_; }
   io::Endpoint local() const override { return inner_ ? inner_->local() : local_; }
+  std::string certified_name() const override { return inner_ ? inner_->certified_name() : ""; }
 
   // -- from the connection
   size_t on_bytes(MutableByteView bytes) override {

@@ -129,12 +129,21 @@ Result<std::map<std::string, SecurityProtocol, std::less<>>> parse_protocol_map(
   return map;
 }
 
+std::string listener_key(std::string_view listener, std::string_view key) {
+  std::string prefixed = fmt::format("listener.name.{}.{}", listener, key);
+  for (char& c : prefixed) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return prefixed;
+}
+
 bool is_wildcard(std::string_view host) {
   return host.empty() || host == "0.0.0.0" || host == "::";
 }
 
 bool is_loopback(std::string_view host) {
-  return host == "localhost" || host == "::1" || host.starts_with("127.");
+  return host == "localhost" || host == "::1" ||
+         (host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string_view::npos);
 }
 
 }  // namespace millrace::server

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "security/tls_config.h"
 
 namespace millrace::server {
 
@@ -42,7 +43,11 @@ struct Listener {
   /// The address that clients get in Metadata; an empty host stands for this machine's name, port 0 for the
   /// port really bound.
   HostPort advertised;
+  std::optional<security::TlsConfig> tls{};  // for SSL and SASL_SSL
 };
+
+/// "listener.name.<listener>.<key>" in lower case: the key that overrides `key` for one listener.
+std::string listener_key(std::string_view listener, std::string_view key);
 
 inline constexpr size_t kListenersMax = 64;
 

@@ -67,15 +67,20 @@ auto listen_patiently(const Listen& listen) {
 /// `listen` opens `l`.
 template <class Listen>
 Status open_listener(const Listener& l, const Listen& listen) {
-  if (l.protocol != SecurityProtocol::plaintext) {
-    return Error(ErrorCode::invalid_config, l.name + ": " + std::string(security_protocol_name(l.protocol)) +
-                                                " is not supported yet: use PLAINTEXT");
-  }
   const Status opened =
       listen_patiently([&] { return listen(l.name, io::Endpoint{l.address.host, l.address.port}); });
   if (opened.ok()) return {};
   return Error(opened.code(),
                "listener " + l.name + "://" + l.address.to_string() + ": " + opened.error().message);
+}
+
+std::string json_string(std::string_view text) {
+  std::string quoted = "\"";
+  for (const char c : text) {
+    if (c == '"' || c == '\\') quoted += '\\';
+    quoted += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
+  }
+  return quoted + '"';
 }
 
 }  // namespace
@@ -114,7 +119,11 @@ Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storag
   tcp.socket.receive_buffer_bytes = buffer_bytes("socket.receive.buffer.bytes");
   tcp.backlog = static_cast<int>(config_.number("socket.listen.backlog.size"));
   network_ = std::make_unique<net::TcpNetwork>(*control_, tcp, disk_.get(), trace_.named("net"));
-  if (neighbourhood_.gated) gate_ = std::make_unique<GatedNetwork>(*network_, neighbourhood_.reach);
+  // TLS handshakes must not delay the metadata quorum on the control loop.
+  tcp.handshake_loop = [this]() -> net::LoopThread& { return loops_->at(loops_->size() - 1); };
+  networks_ = std::make_unique<ListenerNetworks>(
+      config_, *control_, tcp, *disk_, trace_.named("net"),
+      neighbourhood_.gated ? std::optional(neighbourhood_.reach) : std::nullopt);
 }
 
 Node::~Node() = default;
@@ -147,6 +156,7 @@ Status Node::start(const std::function<bool()>& give_up) {
     server_->drop_connections();
     return status;
   }
+  watch_certificates();
   server_->serve();
   announce();
   return {};
@@ -156,6 +166,7 @@ Status Node::start(const std::function<bool()>& give_up) {
 // broker is created when all ports are known, because it reports them.
 Status Node::run_start(const std::function<bool()>& give_up) {
   make_server();
+  TRY(networks_->loaded());
   TRY(bind_listeners());
   TRY(listen_admin());
   server_->make_broker(broker_config());
@@ -168,8 +179,9 @@ Status Node::run_start(const std::function<bool()>& give_up) {
 // fails the start at once. Connections that arrive meanwhile wait until the node serves.
 Status Node::bind_listeners() {
   for (const Listener& l : config_.listeners) {
-    TRY(open_listener(
-        l, [this](const std::string& name, const io::Endpoint& at) { return server_->listen(name, at); }));
+    TRY(open_listener(l, [&](const std::string& name, const io::Endpoint& at) {
+      return server_->listen(name, at, networks_->of(l));
+    }));
   }
   return {};
 }
@@ -238,7 +250,9 @@ void Node::make_server() {
   for (size_t i = 0; i < loops_->size(); ++i) environment.loops.push_back(&loops_->at(i));
   environment.control_loop = control_.get();
   environment.disk = disk_.get();
-  environment.network = &network();
+  environment.network = config_.controller_listeners.empty()
+                            ? network_.get()
+                            : &networks_->of(config_.controller_listeners.front());
   environment.clock = &clock_;
   environment.random = &random_;
   environment.host = &host_;
@@ -282,8 +296,8 @@ Status Node::wait_for_broker(const std::function<bool()>& give_up) {
 // Other nodes may connect before this node serves clients: together they form the quorum.
 Status Node::listen_internal() {
   for (const Listener& l : config_.controller_listeners) {
-    TRY(open_listener(l, [this](const std::string& name, const io::Endpoint& at) {
-      return server_->listen_internal(name, at);
+    TRY(open_listener(l, [&](const std::string& name, const io::Endpoint& at) {
+      return server_->listen_internal(name, at, networks_->of(l));
     }));
   }
   return {};
@@ -334,14 +348,13 @@ void Node::stop_admin() {
 }
 
 HttpReply Node::health() const {
-  const auto told = [](int code, std::string_view status, const std::string& reason) {
-    std::string quoted;
-    for (const char c : reason) {
-      if (c == '"' || c == '\\') quoted += '\\';
-      quoted += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
-    }
-    return HttpReply{code, "application/json",
-                     "{\"status\":\"" + std::string(status) + "\",\"reason\":\"" + quoted + "\"}\n"};
+  const auto told = [this](int code, std::string_view status, const std::string& reason) {
+    std::string body = "{\"status\":" + json_string(status);
+    if (!reason.empty()) body += ",\"reason\":" + json_string(reason);
+    std::vector<std::string> listed = warnings();
+    for (std::string& warning : listed) warning = json_string(warning);
+    if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
+    return HttpReply{code, "application/json", body + "}\n"};
   };
   // One failed data directory is enough for 503: the partitions in it cannot be served.
   if (ending_) return {503, "application/json", "{\"status\":\"stopping\"}\n"};
@@ -354,7 +367,7 @@ HttpReply Node::health() const {
   // Status 200: the broker works, and a restart would not help.
   const std::string refused = server_->broker().refused_writes();
   if (!refused.empty()) return told(200, "refusing_writes", refused);
-  return {200, "application/json", "{\"status\":\"ok\"}\n"};
+  return told(200, "ok", "");
 }
 
 void Node::announce() const {
@@ -389,6 +402,11 @@ std::optional<io::Endpoint> Node::admin_at() const {
 }
 
 void Node::register_process_metrics() {
+  networks_->register_metrics(metrics_);
+  metrics_.gauge("millrace_unauthenticated_listeners", "Listeners off loopback that accept anonymous peers.",
+                 [this](MetricsRegistry::Samples& s) {
+                   s.push_back({{}, static_cast<double>(config_.exposures.size())});
+                 });
   metrics_.gauge("millrace_info", "Version and identity.", [this](MetricsRegistry::Samples& s) {
     s.push_back({{{"version", std::string(kVersion)}, {"node_id", std::to_string(config_.node_id.v)}}, 1});
   });
@@ -429,9 +447,24 @@ void Node::register_process_metrics() {
       });
 }
 
-io::Network& Node::network() {
-  if (gate_) return *gate_;
-  return *network_;
+void Node::watch_certificates() {
+  networks_->watch(loops_->at(0), [this] {
+    const meta::Image& image = *server_->broker().loop_state(0).view->image;
+    const meta::ConfigValues* own =
+        image.config({meta::ResourceType::broker, std::to_string(config_.node_id.v)});
+    return own != nullptr ? *own : meta::ConfigValues();
+  });
+  for (const std::string& warning : networks_->warnings(clock_.now().wall_ms)) trace_.warn("{}", warning);
+}
+
+std::vector<std::string> Node::warnings() const {
+  std::vector<std::string> all = networks_->warnings(clock_.now().wall_ms);
+  all.insert(all.end(), config_.exposures.begin(), config_.exposures.end());
+  return all;
+}
+
+void Node::set_reach(Reach reach) {
+  networks_->for_each_gate([reach](GatedNetwork& gate) { gate.set(reach); });
 }
 
 std::vector<io::Loop*> Node::all_loops() {
@@ -441,10 +474,9 @@ std::vector<io::Loop*> Node::all_loops() {
 }
 
 void Node::kill() {
-  ASSERT(gate_ != nullptr);
   killed_ = true;
   // Cut the network first: then no client can get an acknowledgement for data that did not reach the disk.
-  gate_->cut();
+  networks_->for_each_gate([](GatedNetwork& gate) { gate.cut(); });
   disk_->sever();
 }
 

@@ -23,7 +23,7 @@
 #include "net/tcp_network.h"
 #include "server/admin_http.h"
 #include "server/config.h"
-#include "server/gated_network.h"
+#include "server/listener_networks.h"
 
 namespace millrace::server {
 
@@ -51,13 +51,15 @@ class Node {
   Status start(const std::function<bool()>& give_up = nullptr);
   /// Blocks until everything is closed. OK means a clean stop. Call it once, after start().
   Status stop();
+  /// Reloads the certificates with the ssl.* keys of `config`. Blocks. Between start() and stop().
+  Status reload_tls(const ServerConfig& config) { return networks_->reload(config); }
 
   // For a gated node only; from any thread, after start() has begun and before stop() has.
   /// As kill -9 would: from this call on the node sends nothing and changes nothing on disk. What it has
   /// written stays as it is, without a sync and without the clean-stop marker. Call stop() afterwards to free
   /// the resources; it then does not hand over leadership.
   void kill();
-  void set_reach(Reach reach) { gate_->set(reach); }
+  void set_reach(Reach reach);
   /// Stops the loops between two events, as SIGSTOP would; connections stay open. Blocks until all loops have
   /// stopped.
   void pause();
@@ -87,7 +89,8 @@ class Node {
   void register_process_metrics();
   broker::BrokerConfig broker_config() const;
   meta::ConfigValues settings_in_force(const broker::BrokerConfig& config) const;
-  io::Network& network();
+  void watch_certificates();
+  std::vector<std::string> warnings() const;
   std::vector<io::Loop*> all_loops();
 
   struct Standstill;
@@ -105,8 +108,8 @@ class Node {
   std::unique_ptr<io::PosixDisk> disk_;
   std::unique_ptr<net::LoopGroup> loops_;
   std::unique_ptr<net::LoopThread> control_;
-  std::unique_ptr<net::TcpNetwork> network_;
-  std::unique_ptr<GatedNetwork> gate_;            // around network_, if the node is gated
+  std::unique_ptr<net::TcpNetwork> network_;  // of the admin listener
+  std::unique_ptr<ListenerNetworks> networks_;
   std::unique_ptr<broker::BrokerServer> server_;  // listeners as in config_.listeners, then the internal ones
   std::unique_ptr<AdminHttp> admin_;
   std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created

@@ -113,9 +113,10 @@ void SimNode::make_process() {
 
 void SimNode::listen() {
   broker::BrokerServer& server = *process_->server;
-  const Status clients = server.listen(std::string(kClientListener), {host_name(plan_.id), kClientPort});
+  const Status clients =
+      server.listen(std::string(kClientListener), {host_name(plan_.id), kClientPort}, *host_);
   const Status nodes =
-      server.listen_internal(std::string(kInternalListener), {host_name(plan_.id), kInternalPort});
+      server.listen_internal(std::string(kInternalListener), {host_name(plan_.id), kInternalPort}, *host_);
   ASSERT(clients.ok() && nodes.ok());
 }
 

@@ -25,7 +25,7 @@ import subprocess
 import sys
 
 import harness
-from harness import BINARY, FIND_COORDINATOR, METADATA, OWN_ENVIRONMENT, Broker, Connection, array, eventually, free_ports, i8, i16, i32, text
+from harness import BINARY, FIND_COORDINATOR, METADATA, OWN_ENVIRONMENT, Broker, array, eventually, free_ports, i8, i16, i32, text
 
 DESCRIBE_QUORUM = 55
 INSIDE = "CLUSTER_UNDER_TEST_INSIDE"  # set in the process that has namespaces of its own
@@ -242,17 +242,16 @@ class Node(Questions, Broker):
                 "group.initial.rebalance.delay.ms=100", "default.replication.factor=3", "offsets.topic.num.partitions=4",
                 *self.cluster.settings, *self.own]
 
-    def connect(self, timeout=10):
-        return Connection(self.port, timeout, self.host)
-
     def spawn(self, environment=None, more=()):
         """Starts the process and does not wait; `start` waits until it answers."""
-        command = [*self.cluster.network.prefix(self.number), BINARY, "server"]
-        for setting in [*self.settings, *more]:
-            command += ["--set", setting]
+        options, variables = harness.passed_on([*self.settings, *more])
+        if self.host != "127.0.0.1":
+            # Off loopback, nodes may be anonymous to each other only if their listeners are named as in Kafka's image.
+            variables["KAFKA_ADVERTISED_LISTENERS"] = dict(s.split("=", 1) for s in [*self.settings, *more])["listeners"]
+        command = [*self.cluster.network.prefix(self.number), BINARY, "server", *options]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                            env={**OWN_ENVIRONMENT, **(environment or {})})
+                                            env={**variables, **(environment or {})})
         return self
 
     @property

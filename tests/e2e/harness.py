@@ -105,10 +105,23 @@ def free_ports(count):
     return ports
 
 
+def passed_on(settings):
+    """(arguments, environment) that give `settings` to a server. It refuses secrets on its command line."""
+    arguments, environment = [], dict(OWN_ENVIRONMENT)
+    for setting in settings:
+        key, _, value = setting.partition("=")
+        if key.endswith((".password", ".key", ".secret", ".jaas.config")):
+            environment["MILLRACE_" + key.upper().replace("_", "__").replace("-", "___").replace(".", "_")] = value
+        else:
+            arguments += ["--set", setting]
+    return arguments, environment
+
+
 class Broker:
     """One broker process on its own ports; the directory outlives it."""
 
     host = "127.0.0.1"
+    tls = None  # the ssl.SSLContext with which connect() connects
 
     def __init__(self, folder, name="broker", directory=None, settings=()):
         self.folder = pathlib.Path(folder)
@@ -121,13 +134,11 @@ class Broker:
         atexit.register(self.__exit__)  # also after a check that failed on the way
 
     def spawn(self, arguments=None, environment=None, more=()):
-        command = [BINARY, "server"]
-        for setting in [*self.settings, *more] if arguments is None else []:
-            command += ["--set", setting]
-        command += arguments or []
+        options, variables = passed_on([*self.settings, *more] if arguments is None else [])
+        command = [BINARY, "server", *options, *(arguments or [])]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                            env={**OWN_ENVIRONMENT, **(environment or {})})
+                                            env={**variables, **(environment or {})})
         return self
 
     def start(self, **how):
@@ -139,7 +150,7 @@ class Broker:
         return self
 
     def connect(self, timeout=10):
-        return Connection(self.port, timeout, self.host)
+        return Connection(self.port, timeout, self.host, self.tls)
 
     def answers(self):
         try:
@@ -349,9 +360,11 @@ def values_of(b):
 # --- a connection ---
 
 class Connection:
-    def __init__(self, port, timeout=10, host="127.0.0.1"):
+    def __init__(self, port, timeout=10, host="127.0.0.1", tls=None):
         self.socket = socket.create_connection((host, port), timeout=timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.correlation = 0
 
     def __enter__(self):
