@@ -46,7 +46,7 @@ Status charge_mutation(Call& call, int64_t partitions);
 template <class Topics, class Results, class PartitionsOf>
 void take_throttled_topics(Call& call, Topics& topics, Results& results, const PartitionsOf& partitions_of) {
   if (!call.has_quotas()) return;
-  std::erase_if(topics, [&](const auto& topic) {
+  std::erase_if(topics, [&](const typename Topics::value_type& topic) {
     const Status charged = charge_mutation(call, partitions_of(topic));
     if (charged.ok()) return false;
     auto& result = results.emplace_back();
