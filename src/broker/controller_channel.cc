@@ -1,5 +1,7 @@
 #include "broker/controller_channel.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "broker/quorum.h"
@@ -8,6 +10,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kAskTimeoutMs = 10'000;
+constexpr int64_t kLevelQueryTimeoutMs = 3'000;
 constexpr int64_t kNoWait = 0;
 constexpr int64_t kWaitForEver = INT64_MAX;
 
@@ -16,6 +19,44 @@ constexpr int64_t kWaitForEver = INT64_MAX;
 ControllerChannel::ControllerChannel(io::Loop& loop, BrokerId self, Peers& peers, MetadataLedger& metadata,
                                      const Quorum& quorum)
     : loop_(loop), self_(self), peers_(peers), ledger_(metadata), quorum_(quorum) {}
+
+void ControllerChannel::update_features(control::UpdateFeatures request,
+                                        std::function<void(Result<control::UpdateFeaturesReply>)> done) {
+  int16_t level = 0;
+  for (const control::FeatureUpdate& update : request.updates) {
+    if (update.name == meta::kFormatFeature) level = update.level;
+  }
+  std::vector<BrokerId> nodes;
+  if (ledger_.leading() && level > ledger_.controller()->image().format_level()) {
+    for (const raft::PeerStatus& peer : ledger_.runner().peers()) {
+      if (peer.node != self_ && ledger_.controller()->image().broker(peer.node) == nullptr)
+        nodes.push_back(peer.node);
+    }
+  }
+  check_nodes_support(level, std::move(nodes),
+                      [this, request = std::move(request), done = std::move(done)](Status supported) {
+                        if (!supported.ok()) return done(supported.error());
+                        ledger_.submit(request, done);
+                      });
+}
+
+void ControllerChannel::check_nodes_support(int16_t level, std::vector<BrokerId> nodes,
+                                            std::function<void(Status)> done) {
+  if (nodes.empty()) return done({});
+  const BrokerId node = nodes.back();
+  nodes.pop_back();
+  const auto on_answer = [this, level, node, nodes, done](Result<MutableByteView> bytes) {
+    const Result<ledger::HelloReply> hello =
+        bytes.ok() ? ledger::decode_hello_reply(*bytes) : Result<ledger::HelloReply>(bytes.error());
+    if (hello.ok() && hello->format_level_max >= level) return check_nodes_support(level, nodes, done);
+    done(Error(
+        ErrorCode::invalid_update_version,
+        fmt::format("Node {} does not {} {} {}.", node.v,
+                    hello.ok() ? "support" : "answer whether it supports", meta::kFormatFeature, level)));
+  };
+  peers_.ask(node, ledger::kHelloApi, ledger::encode(ledger::HelloRequest{self_, {}}), kLevelQueryTimeoutMs,
+             on_answer);
+}
 
 void ControllerChannel::ask_remote(const control::BrokerRequest& request, int64_t seen_timeout_ms,
                                    std::function<void(Result<control::BrokerReply>)> done) {

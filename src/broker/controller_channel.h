@@ -48,6 +48,10 @@ class ControllerChannel {
     }
     ledger_.submit(std::move(request), std::move(done));
   }
+  /// As ask(). If the request raises millrace.version, the nodes without the broker role are first asked for
+  /// the levels that they support, because they do not register with the controller.
+  void update_features(control::UpdateFeatures request,
+                       std::function<void(Result<control::UpdateFeaturesReply>)> done);
   /// Passes `read(controller)` to `done` on `home`; not_controller if another node is the controller. From
   /// any loop.
   template <class Read, class Done>
@@ -72,6 +76,8 @@ class ControllerChannel {
   void on_broker_request(control::BrokerRequest request, std::function<void(control::BrokerAnswer)> done);
 
  private:
+  /// Asks `nodes` one after the other. Error: invalid_update_version (one is too old or does not answer).
+  void check_nodes_support(int16_t level, std::vector<BrokerId> nodes, std::function<void(Status)> done);
   /// Sends the request to the controller's node. After the answer, waits up to `seen_timeout_ms` until this
   /// node's metadata has caught up with that answer.
   void ask_remote(const control::BrokerRequest& request, int64_t seen_timeout_ms,

@@ -2,6 +2,7 @@
 
 #include <array>
 
+#include "base/contains.h"
 #include "broker/append_queue.h"
 #include "broker/authorization.h"
 #include "broker/broker.h"
@@ -15,14 +16,17 @@
 #include "wire/messages/add_offsets_to_txn.h"
 #include "wire/messages/add_partitions_to_txn.h"
 #include "wire/messages/add_raft_voter.h"
+#include "wire/messages/alter_client_quotas.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/alter_replica_log_dirs.h"
 #include "wire/messages/alter_share_group_offsets.h"
+#include "wire/messages/alter_user_scram_credentials.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/consumer_group_describe.h"
 #include "wire/messages/consumer_group_heartbeat.h"
 #include "wire/messages/create_acls.h"
+#include "wire/messages/create_delegation_token.h"
 #include "wire/messages/create_partitions.h"
 #include "wire/messages/create_topics.h"
 #include "wire/messages/delete_acls.h"
@@ -32,8 +36,10 @@
 #include "wire/messages/delete_share_group_state.h"
 #include "wire/messages/delete_topics.h"
 #include "wire/messages/describe_acls.h"
+#include "wire/messages/describe_client_quotas.h"
 #include "wire/messages/describe_cluster.h"
 #include "wire/messages/describe_configs.h"
+#include "wire/messages/describe_delegation_token.h"
 #include "wire/messages/describe_groups.h"
 #include "wire/messages/describe_log_dirs.h"
 #include "wire/messages/describe_producers.h"
@@ -41,8 +47,10 @@
 #include "wire/messages/describe_share_group_offsets.h"
 #include "wire/messages/describe_topic_partitions.h"
 #include "wire/messages/describe_transactions.h"
+#include "wire/messages/describe_user_scram_credentials.h"
 #include "wire/messages/elect_leaders.h"
 #include "wire/messages/end_txn.h"
+#include "wire/messages/expire_delegation_token.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/get_telemetry_subscriptions.h"
@@ -67,6 +75,7 @@
 #include "wire/messages/read_share_group_state.h"
 #include "wire/messages/read_share_group_state_summary.h"
 #include "wire/messages/remove_raft_voter.h"
+#include "wire/messages/renew_delegation_token.h"
 #include "wire/messages/share_acknowledge.h"
 #include "wire/messages/share_fetch.h"
 #include "wire/messages/share_group_describe.h"
@@ -140,6 +149,14 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::DescribeAclsRequest>(),
     route<wire::CreateAclsRequest>(),
     route<wire::DeleteAclsRequest>(),
+    route<wire::CreateDelegationTokenRequest>(),
+    route<wire::RenewDelegationTokenRequest>(),
+    route<wire::ExpireDelegationTokenRequest>(),
+    route<wire::DescribeDelegationTokenRequest>(),
+    route<wire::DescribeClientQuotasRequest>(),
+    route<wire::AlterClientQuotasRequest>(),
+    route<wire::DescribeUserScramCredentialsRequest>(),
+    route<wire::AlterUserScramCredentialsRequest>(),
     route<wire::DescribeConfigsRequest>(),
     route<wire::AlterConfigsRequest>(),
     route<wire::AlterReplicaLogDirsRequest>(),
@@ -195,9 +212,22 @@ constexpr auto kForController = std::to_array<wire::ApiKey>({
     wire::ApiKey::remove_raft_voter,
 });
 
+// These requests are forwarded only from meta::kFormatSecurity on. Below that level the controller may run a
+// release that does not know them, so the local handler refuses them.
+constexpr auto kSecurityChanges = std::to_array<wire::ApiKey>({
+    wire::ApiKey::create_acls,
+    wire::ApiKey::delete_acls,
+    wire::ApiKey::create_delegation_token,
+    wire::ApiKey::renew_delegation_token,
+    wire::ApiKey::expire_delegation_token,
+    wire::ApiKey::alter_client_quotas,
+    wire::ApiKey::alter_user_scram_credentials,
+});
+
 constexpr std::array<bool, kApiSlots> make_for_controller() {
   std::array<bool, kApiSlots> table{};
   for (const wire::ApiKey key : kForController) table[static_cast<size_t>(key)] = true;
+  for (const wire::ApiKey key : kSecurityChanges) table[static_cast<size_t>(key)] = true;
   return table;
 }
 
@@ -220,6 +250,8 @@ Status run_at_controller(Forwarding& forwarding, Call&& call, MutableByteView bo
   const auto key = static_cast<int16_t>(call.api().key);
   const Invoke handler = find_handler(key);
   if (!call.broker().config().has_peers()) return handler(std::move(call), body);
+  if (contains(kSecurityChanges, call.api().key) && call.view().image->format_level() < meta::kFormatSecurity)
+    return handler(std::move(call), body);
   if (body.size() > kForwardBytesMax)
     return Error(ErrorCode::limit_exceeded, "is too large to be passed on to the controller");
   ledger::ForwardRequest passed;

@@ -51,6 +51,7 @@ void MetadataLedger::start(Start start) {
 }
 
 Status MetadataLedger::append(std::span<const meta::Record> records, bool atomic) {
+  for (const meta::Record& r : records) TRY(meta::check_writable(r, controller_->image().format_level()));
   while (!records.empty()) {
     const size_t count = atomic ? records.size() : std::min(records.size(), kRecordsPerEntry);
     const std::span<const meta::Record> entry = records.first(count);
@@ -68,6 +69,14 @@ Status MetadataLedger::append(std::span<const meta::Record> records, bool atomic
   return {};
 }
 
+// Runs before each decision, so that no request can create another user first.
+void MetadataLedger::store_first_users() {
+  if (start_.first_users.empty() || controller_->image().has_had_users()) return;
+  // This fails, and is tried again, while the format level is too low or the disk is full.
+  if (append(start_.first_users, true).ok())
+    env_.trace.info("storing the users of bootstrap.users.file in the metadata");
+}
+
 void MetadataLedger::arm_tick(int64_t at_mono_ms) {
   const int64_t wait_ms = std::clamp<int64_t>(at_mono_ms - env_.clock->now().mono_ms, kTickMinMs, kTickMaxMs);
   if (tick_timer_ != 0) env_.loop->cancel(tick_timer_);
@@ -82,6 +91,7 @@ void MetadataLedger::arm_tick(int64_t at_mono_ms) {
 // A failed append does no harm: the next tick decides the same.
 void MetadataLedger::tick() {
   if (!leading_ || stopped_) return;
+  store_first_users();
   const control::Decision<control::Ticked> decision = controller_->tick(env_.clock->now());
   for (const BrokerId b : decision.reply.fenced)
     env_.trace.warn("broker {} has not been heard of: it is fenced", b.v);
@@ -125,13 +135,15 @@ void MetadataLedger::release_up_to(std::deque<Held>& held, LogIndex index) {
   }
 }
 
+// After an entry that cannot be applied, the node leaves the quorum: it must not apply later entries or lead.
 void MetadataLedger::on_commit(const std::vector<raft::Entry>& entries) {
+  if (failed()) return;
   for (const raft::Entry& e : entries) {
     if (e.kind == raft::EntryKind::payload) {
       const Result<std::vector<meta::Record>> records = meta::decode_entry(e.payload.view());
-      if (!records.ok()) return fail(records.error());
+      if (!records.ok()) return abandon(records.error());
       if (const Status applied = committed_.apply(*records, &delta_); !applied.ok())
-        return fail(applied.error());
+        return abandon(applied.error());
       bytes_since_snapshot_ += e.payload.size();
     }
     committed_.set_applied(e.index, e.term);
@@ -142,7 +154,7 @@ void MetadataLedger::on_commit(const std::vector<raft::Entry>& entries) {
 
 void MetadataLedger::on_snapshot(const raft::SnapshotMeta& meta, const Slice& state) {
   Result<meta::Image> image = meta::decode_snapshot(state.view());
-  if (!image.ok()) return fail(image.error());
+  if (!image.ok()) return abandon(image.error());
   add_everything(committed_, delta_);
   committed_ = std::move(*image);
   committed_.set_applied(meta.index, meta.term);
@@ -160,8 +172,8 @@ void MetadataLedger::keep_snapshot() {
 
 // A new leader begins with the committed state: its first own entry has committed everything before it.
 void MetadataLedger::on_leadership(bool leading) {
-  leading_ = leading;
-  if (!leading) {
+  leading_ = leading && !failed();
+  if (!leading_) {
     if (tick_timer_ != 0) env_.loop->cancel(std::exchange(tick_timer_, 0));
     controller_.reset();
     for (std::deque<Held>* all : {&held_, &held_committed_}) {
@@ -173,11 +185,16 @@ void MetadataLedger::on_leadership(bool leading) {
   controller_ = std::make_unique<control::Controller>(start_.quorum.self, start_.settings, committed_);
   appended_ = committed_.applied_index();
   if (committed_.cluster_id().is_zero()) {
-    submit(control::FoundCluster{start_.cluster_id, {}}, [this](Result<control::FoundClusterReply> r) {
+    const control::FoundCluster found{start_.cluster_id,
+                                      {{std::string(meta::kFormatFeature), meta::kFormatLatest}}};
+    submit(found, [this](Result<control::FoundClusterReply> r) {
       if (r.ok() && r->outcome.ok()) return;
       env_.trace.error("the cluster could not be recorded: {}",
                        r.ok() ? r->outcome.message : r.error().message);
     });
+  } else if (committed_.format_level() < meta::kFormatLatest) {
+    env_.trace.info("{} is {}; when all nodes are upgraded, `millrace cluster finalize` raises it to {}",
+                    meta::kFormatFeature, committed_.format_level(), meta::kFormatLatest);
   }
   publish();
   tick();
@@ -219,7 +236,11 @@ void MetadataLedger::release() {
 }
 
 void MetadataLedger::fail(const Error& why) {
-  env_.trace.error("the metadata log failed: {}; restart the broker when the cause is mended", why.message);
+  if (why.code == ErrorCode::unsupported_version) {
+    env_.trace.error("this node is too old for its cluster: {}", why.message);
+  } else {
+    env_.trace.error("the metadata log failed: {}; restart the broker when the cause is mended", why.message);
+  }
   failure_ = why.message;
   on_leadership(false);
   start_.on_failure(why);

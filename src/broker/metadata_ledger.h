@@ -36,6 +36,7 @@ class MetadataLedger {
     /// metadata.log.max.record.bytes.between.snapshots).
     size_t snapshot_every_bytes = size_t{20} << 20;
     std::shared_ptr<const meta::ConfigValues> settings;
+    std::vector<meta::Record> first_users;  // see broker/credentials.h
     OnCommitted on_committed;
     /// Called when a leader is known (it may be this node) or lost. This node may not yet have all entries
     /// that the leader has committed.
@@ -75,7 +76,7 @@ class MetadataLedger {
   /// Sends one request to the controller. `done(Result<Reply>)` is called once, on the loop, when the state
   /// that the reply is based on is committed. With Until::published, that state must also be published on
   /// this node. Errors: not_controller, kafka_storage_error (the metadata log failed, or its disk is full;
-  /// nothing was recorded).
+  /// nothing was recorded), those of meta::check_writable().
   template <class Request, class Done>
   void submit(Request request, Done done, Until until = Until::published) {
     using Reply = decltype(decide(request).reply);
@@ -85,6 +86,7 @@ class MetadataLedger {
                            : Error(ErrorCode::kafka_storage_error, "the metadata log failed: " + failure_)));
       return;
     }
+    store_first_users();
     auto decision = decide(request);
     if (Status appended = append(decision.records, decision.atomic); !appended.ok()) {
       done(Result<Reply>(std::move(appended).error()));
@@ -117,6 +119,7 @@ class MetadataLedger {
   /// controller's state, so that the next request sees them. If `atomic` is false, some entries may have been
   /// proposed in spite of an error.
   Status append(std::span<const meta::Record> records, bool atomic);
+  void store_first_users();
   void arm_tick(int64_t at_mono_ms);
   void tick();
   /// Keeps a reply until everything that the controller has applied is committed or published.

@@ -41,6 +41,7 @@ void Quorum::start(Events events) {
   start.snapshot_every_bytes = config_.metadata_log.snapshot_every_bytes;
   start.cluster_id = founding.cluster_id;
   start.settings = config_.settings;
+  start.first_users.assign(config_.first_users.begin(), config_.first_users.end());
   start.on_committed = std::move(events.on_committed);
   start.on_leader = [this, then = std::move(events.on_leader)](BrokerId leader) {
     note_leader(leader);
@@ -163,7 +164,9 @@ void Quorum::on_raft_message(raft::Message message) {
 }
 
 ledger::HelloReply Quorum::on_hello() const {
-  return seat_.hello(leader_);
+  ledger::HelloReply reply = seat_.hello(leader_);
+  reply.format_level_max = meta::kFormatLatest;
+  return reply;
 }
 
 ledger::JoinReply Quorum::on_join(const ledger::JoinRequest& request) {

@@ -4,15 +4,7 @@
 #include <array>
 
 #include "base/error.h"
-#include "wire/messages/alter_client_quotas.h"
-#include "wire/messages/alter_user_scram_credentials.h"
-#include "wire/messages/create_delegation_token.h"
-#include "wire/messages/describe_client_quotas.h"
-#include "wire/messages/describe_delegation_token.h"
-#include "wire/messages/describe_user_scram_credentials.h"
-#include "wire/messages/expire_delegation_token.h"
 #include "wire/messages/init_producer_id.h"
-#include "wire/messages/renew_delegation_token.h"
 #include "wire/messages/sasl_authenticate.h"
 #include "wire/messages/sasl_handshake.h"
 #include "wire/messages/update_raft_voter.h"
@@ -29,25 +21,6 @@ constexpr auto kNoSasl = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
 template <class Request, int16_t kError>
 Status refuse(const Request&, typename Request::Response& response) {
   response.error_code = kError;
-  return {};
-}
-
-// These responses have an error for each item of the request.
-Status refuse_quotas(const wire::AlterClientQuotasRequest& request,
-                     wire::AlterClientQuotasResponse& response) {
-  for (const auto& asked : request.entries) {
-    auto& entry = response.entries.emplace_back();
-    entry.error_code = kUnsupported;
-    entry.error_message.reset();
-    for (const auto& e : asked.entity) entry.entity.push_back({e.entity_type, e.entity_name});
-  }
-  return {};
-}
-
-Status refuse_credentials(const wire::AlterUserScramCredentialsRequest& request,
-                          wire::AlterUserScramCredentialsResponse& response) {
-  for (const auto& d : request.deletions) response.results.push_back({d.name, kUnsupported, std::nullopt});
-  for (const auto& u : request.upsertions) response.results.push_back({u.name, kUnsupported, std::nullopt});
   return {};
 }
 
@@ -76,15 +49,6 @@ constexpr Answer whole() {
 constexpr auto kAnswers = std::to_array<Answer>({
     whole<wire::SaslHandshakeRequest, kNoSasl>(),
     whole<wire::SaslAuthenticateRequest, kNoSasl>(),
-    {wire::ApiKey::alter_client_quotas, &encode_answer<wire::AlterClientQuotasRequest, &refuse_quotas>},
-    {wire::ApiKey::alter_user_scram_credentials,
-     &encode_answer<wire::AlterUserScramCredentialsRequest, &refuse_credentials>},
-    whole<wire::CreateDelegationTokenRequest>(),
-    whole<wire::DescribeClientQuotasRequest>(),
-    whole<wire::DescribeDelegationTokenRequest>(),
-    whole<wire::DescribeUserScramCredentialsRequest>(),
-    whole<wire::ExpireDelegationTokenRequest>(),
-    whole<wire::RenewDelegationTokenRequest>(),
     whole<wire::UpdateRaftVoterRequest>(),
     // Served, but not in their latest versions.
     whole<wire::InitProducerIdRequest>(),

@@ -25,7 +25,17 @@ std::string joined(const std::vector<std::string>& items) {
   return fmt::format("{}", fmt::join(items, ","));
 }
 
-Outcome check_resource(const meta::Image& image, const ConfigResource& resource) {
+// A subscription to the metrics of clients (KIP-714).
+Outcome check_subscription(const meta::Image& image, const ConfigResource& resource, const Limits& limits) {
+  if (resource.name.empty() || resource.name.size() > limits.text_bytes)
+    return refuse_config(ErrorCode::invalid_request, "The name of the subscription is empty or too long.");
+  if (image.config(resource) == nullptr &&
+      image.configured(resource.type).size() >= limits.metrics_subscriptions)
+    return refuse_config(ErrorCode::policy_violation, "There are too many subscriptions.");
+  return {};
+}
+
+Outcome check_resource(const meta::Image& image, const ConfigResource& resource, const Limits& limits) {
   if (resource.type == ResourceType::topic) {
     if (image.topic(resource.name) != nullptr) return {};
     return refuse_config(ErrorCode::unknown_topic_or_partition, "This server does not host this topic.");
@@ -44,6 +54,7 @@ Outcome check_resource(const meta::Image& image, const ConfigResource& resource)
     return {};
   }
   if (resource.type == ResourceType::group) return check_group_resource(image, resource.name);
+  if (resource.type == ResourceType::client_metrics) return check_subscription(image, resource, limits);
   return refuse_config(ErrorCode::invalid_request,
                        fmt::format("Unsupported resource type {}", static_cast<int>(resource.type)));
 }
@@ -54,7 +65,9 @@ std::optional<meta::OptionDef> find_key(const ConfigResource& resource, std::str
   const bool broker = resource.type == ResourceType::broker;
   const meta::OptionDef* option = broker                                 ? meta::find_broker_option(key)
                                   : resource.type == ResourceType::group ? meta::find_group_option(key)
-                                                                         : meta::find_topic_option(key);
+                                  : resource.type == ResourceType::client_metrics
+                                      ? meta::find_client_metrics_option(key)
+                                      : meta::find_topic_option(key);
   if (option != nullptr) return *option;
   if (!broker) return std::nullopt;
   return meta::unlisted_broker_option(key);
@@ -68,6 +81,8 @@ bool only_files_name(const meta::OptionDef& option) {
 Outcome check_key(const ConfigResource& resource, const std::string& key, size_t bytes_max) {
   if (resource.type == ResourceType::group) return check_group_key(key);
   const std::optional<meta::OptionDef> option = find_key(resource, key);
+  if (resource.type == ResourceType::client_metrics)
+    return option ? Outcome{} : refuse_config(ErrorCode::invalid_request, "A subscription has no key " + key);
   if (!option)
     return refuse_config(ErrorCode::invalid_config, fmt::format("Unknown topic config name: {}", key));
   if (resource.type == ResourceType::topic) return {};
@@ -101,6 +116,7 @@ std::string base_value(const meta::ConfigView& view, const meta::ConfigValues* o
     const auto at = overrides->find(option.name);
     if (at != overrides->end()) return at->second;
   }
+  if (resource.type == ResourceType::client_metrics) return std::string(*option.default_value);
   const meta::EffectiveConfig e = resource.type == ResourceType::topic   ? view.topic(resource.name, option)
                                   : resource.type == ResourceType::group ? view.group(resource.name, option)
                                                                          : view.broker(option);
@@ -236,7 +252,7 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
       if (named[r.resource] > 1) {
         return refuse_config(ErrorCode::invalid_request, "Each resource must appear at most once.");
       }
-      if (Outcome fine = check_resource(draft.image(), r.resource); !fine.ok()) return fine;
+      if (Outcome fine = check_resource(draft.image(), r.resource, limits_); !fine.ok()) return fine;
       Changes changes;
       if (Outcome fine = collect(r, draft.image(), changes); !fine.ok()) return fine;
       if (too_many(draft.image().config(r.resource), changes, limits_.configs_per_resource)) {

@@ -4,7 +4,8 @@
 // handle() and tick() change only in-memory state (sessions). The owner (the runner of the metadata log)
 // appends the records, calls apply() for each in order and set_applied() after each entry, sends the reply
 // once they are committed, and discards the controller if the append fails. Requests are handled one after
-// the other; each sees the changes of the earlier ones.
+// the other; each sees the changes of the earlier ones. The owner refuses a request if meta::check_writable()
+// refuses one of its records.
 #pragma once
 
 #include <functional>
@@ -22,6 +23,7 @@
 #include "control/partition_index.h"
 #include "control/partition_requests.h"
 #include "control/requests.h"
+#include "control/security_requests.h"
 #include "meta/image.h"
 
 namespace millrace::control {
@@ -43,6 +45,15 @@ struct Limits {
   size_t listed_partitions_per_broker = 1'000'000;  // damaged or unsynced, at registration
   size_t text_bytes = 255;                          // names of listeners, hosts, racks, features
   size_t elections_per_tick = 1'000;
+  size_t metrics_subscriptions = 100;
+  size_t acls_total = 1'000'000;
+  size_t acl_bytes_per_deletion = 8 << 20;           // keeps the log entry small enough for one message
+  size_t acl_comparisons_per_deletion = 10'000'000;  // filters times ACLs; limits the time of a request
+  size_t users_total = 100'000;
+  size_t quota_entities_total = 100'000;
+  size_t name_bytes = 4'096;  // of a user or a quota entity, and of all principals of a token together
+  size_t tokens_total = 50'000;
+  size_t tokens_per_requester = 5'000;  // needed because every user may create tokens
 };
 
 /// The reply to a request, and the records that carry it out (none if nothing changes).
@@ -114,6 +125,15 @@ class Controller {
   /// Errors: invalid_update_version, invalid_request.
   Decision<UpdateFeaturesReply> handle(const UpdateFeatures& request, Now now);
 
+  // --- ACLs, users, quotas and delegation tokens ---
+
+  Decision<Outcomes> handle(const CreateAcls& request, Now now);
+  Decision<std::vector<DeletedAcls>> handle(const DeleteAcls& request, Now now);
+  Decision<Outcomes> handle(const AlterCredentials& request, Now now);
+  Decision<Outcomes> handle(const AlterQuotas& request, Now now);
+  Decision<TokenReply> handle(const CreateToken& request, Now now);
+  Decision<TokenReply> handle(const ChangeTokenExpiry& request, Now now);
+
   // --- partitions ---
 
   /// Errors per partition: unknown_topic_id, unknown_topic_or_partition, not_controller (epochs that this
@@ -124,7 +144,7 @@ class Controller {
   Decision<ElectLeadersReply> handle(const ElectLeaders& request, Now now);
   Decision<AlterReassignmentsReply> handle(const AlterReassignments& request, Now now);
 
-  /// Runs the timed work that is due: expires sessions, elects leaders, and restores preferred leaders.
+  /// Runs the timed work that is due: expires sessions and tokens, elects leaders, restores preferred leaders.
   Decision<Ticked> tick(Now now);
 
   /// The only function that changes replicated state. Error: corrupt (the record contradicts the current
@@ -156,6 +176,7 @@ class Controller {
   Outcome check_registration(const RegisterBroker& request, Now now);
   void expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out);
   void elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked& out);
+  void remove_expired_tokens(Draft& draft, Now now);
 
   void leave(Draft& draft, TopicRules& rules, const std::vector<BrokerId>& brokers) const;
   void fence(Draft& draft, TopicRules& rules, BrokerId broker);
@@ -192,6 +213,7 @@ class Controller {
   bool rebalance_pending_ = false;
   int64_t next_rebalance_mono_ms_ = 0;
   int64_t next_unclean_mono_ms_ = 0;
+  int64_t next_token_check_mono_ms_ = 0;
 };
 
 }  // namespace millrace::control

@@ -132,6 +132,7 @@ Decision<Ticked> Controller::tick(Now now) {
   TopicRules rules(view(image_));
   expire_sessions(draft, rules, now, decision.reply);
   elect_in_time(draft, rules, now, decision.reply);
+  remove_expired_tokens(draft, now);
   ticked_ = true;
   decision.records = draft.take();
   return decision;

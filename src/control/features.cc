@@ -23,6 +23,13 @@ bool within(const meta::FeatureRange& range, int16_t level) {
   return level >= range.min_level && level <= range.max_level;
 }
 
+// A broker that does not list millrace.version is older than this feature, and supports its first level only.
+FeatureRanges with_format_feature(FeatureRanges ranges) {
+  ranges.try_emplace(std::string(meta::kFormatFeature),
+                     meta::FeatureRange{meta::kFormatFirst, meta::kFormatFirst});
+  return ranges;
+}
+
 Outcome check_update(const meta::Image& image, const FeatureRanges& supported, const FeatureUpdate& update) {
   const auto bad = [&update](std::string why) {
     return Outcome{
@@ -50,14 +57,15 @@ Outcome check_update(const meta::Image& image, const FeatureRanges& supported, c
   if (update.type != FeatureUpgrade::upgrade && update.level > now) {
     return bad("Can't upgrade the version of this feature with a downgrade type.");
   }
-  if (update.name == kMetadataVersion && update.level < now) {
-    return bad(
-        "metadata.version cannot be lowered: the log may hold records that an older version does not know.");
+  if ((update.name == kMetadataVersion || update.name == meta::kFormatFeature) && update.level < now) {
+    return bad(update.name +
+               " cannot be lowered: the log may hold records that an older version does not know.");
   }
   std::string who;
   image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
-    const auto range = b->features.find(update.name);
-    if (who.empty() && range != b->features.end() && !within(range->second, update.level)) {
+    const FeatureRanges ranges = with_format_feature(b->features);
+    const auto range = ranges.find(update.name);
+    if (who.empty() && range != ranges.end() && !within(range->second, update.level)) {
       who = fmt::format("Broker {} supports levels {} to {}.", id.v, range->second.min_level,
                         range->second.max_level);
     }
@@ -73,9 +81,10 @@ const FeatureRanges& supported_features() {
       {"group.version", {0, 1}},                     // KIP-848
       {"kraft.version", {1, 1}},                     // voters can be added and removed
       {std::string(kMetadataVersion), {30, 30}},     // Kafka 4.3; tools derive the release from it
-      {"share.version", {0, 2}},                     // KIP-932; dead letter topics (2) also work at 1
-      {"streams.version", {0, 1}},                   // KIP-1071
-      {"transaction.version", {0, 2}},               // KIP-890
+      {std::string(meta::kFormatFeature), {meta::kFormatFirst, meta::kFormatLatest}},
+      {"share.version", {0, 2}},        // KIP-932; dead letter topics (2) also work at 1
+      {"streams.version", {0, 1}},      // KIP-1071
+      {"transaction.version", {0, 2}},  // KIP-890
   };
   return kSupported;
 }
@@ -91,7 +100,7 @@ int16_t feature_level(const meta::Image& image, const FeatureRanges& supported, 
 
 std::string misfit_of_features(const meta::Image& image, const FeatureRanges& supported,
                                const FeatureRanges& ranges) {
-  for (const auto& [name, range] : ranges) {
+  for (const auto& [name, range] : with_format_feature(ranges)) {
     if (name.empty() || range.min_level < 0 || range.max_level < range.min_level) {
       return fmt::format("The levels of feature {} are not a range", name);
     }

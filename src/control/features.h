@@ -24,7 +24,7 @@ inline bool is_enabled(const meta::Image& image, const std::string& name) {
 }
 
 /// Why a broker that supports `ranges` cannot be in the cluster; empty if it can. Features without a range
-/// are not checked.
+/// are not checked, except millrace.version.
 std::string misfit_of_features(const meta::Image& image, const FeatureRanges& supported,
                                const FeatureRanges& ranges);
 

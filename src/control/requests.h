@@ -22,6 +22,9 @@ struct Outcome {
   std::string message;
 
   bool ok() const { return error == ErrorCode::none; }
+  static Outcome of(const Status& status) {
+    return status.ok() ? Outcome{} : Outcome{status.code(), status.error().message};
+  }
 };
 
 struct NamedValue {

@@ -35,6 +35,7 @@ class MetadataCheck {
                                    [this](const log::WalkedBatch& batch) { entry(batch); }));
       if (!walk.damaged.empty()) applying_ = false;  // reported by the check of the log's bytes
     }
+    TRY(too_new_);
     check_quorum_state();
     return std::move(verdict_);
   }
@@ -75,7 +76,11 @@ class MetadataCheck {
     const Result<std::vector<meta::Record>> records = meta::decode_entry(*r.value);
     Status applied = records.ok() ? verdict_.image.apply(*records) : Status(records.error());
     if (applied.ok()) return;
-    wrong(batch, applied.error().message);
+    if (applied.code() == ErrorCode::unsupported_version) {
+      too_new_ = applied;
+    } else {
+      wrong(batch, applied.error().message);
+    }
     applying_ = false;  // later records may depend on it
   }
 
@@ -101,6 +106,7 @@ class MetadataCheck {
   const std::string& directory_;
   std::string path_;
   Offset next_{0};
+  Status too_new_;  // an error if a newer release has written an entry
   bool applying_ = true;
   MetadataVerdict verdict_;
 };

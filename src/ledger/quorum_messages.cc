@@ -170,6 +170,7 @@ Bytes encode(const HelloReply& m) {
   out.set_proposed_cluster(protobuf_uuid(m.proposed_cluster));
   if (m.founding) put_founding(*m.founding, *out.mutable_founding());
   out.set_leader(m.leader.v);
+  out.set_format_level_max(m.format_level_max);
   for (const NodeAddress& a : m.addresses) put_address(a, *out.add_addresses());
   return protobuf_bytes(out);
 }
@@ -184,6 +185,7 @@ Result<HelloReply> decode_hello_reply(ByteView bytes) {
   TRY(get_uuid(in.proposed_cluster(), m.proposed_cluster));
   if (in.has_founding()) TRY(get_founding(in.founding(), m.founding.emplace()));
   m.leader = BrokerId(in.leader());
+  m.format_level_max = in.format_level_max();
   if (in.addresses_size() > kAddressesMax) return not_quorum("too many addresses");
   for (const pb::NodeAddress& a : in.addresses()) TRY(get_address(a, m.addresses.emplace_back()));
   return m;

@@ -86,6 +86,7 @@ struct HelloReply {
   std::optional<Founding> founding;  // the sender's quorum; absent if its directory is empty
   BrokerId leader = kNoBroker;
   std::vector<NodeAddress> addresses;
+  int32_t format_level_max = 0;  // the highest level of millrace.version that the sender supports
 };
 
 struct JoinRequest {

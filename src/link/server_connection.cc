@@ -38,6 +38,11 @@ bool may_answer_much(wire::ApiKey api) {
     case wire::ApiKey::list_groups:
     case wire::ApiKey::share_group_describe:
     case wire::ApiKey::describe_share_group_offsets:
+    case wire::ApiKey::describe_acls:
+    case wire::ApiKey::delete_acls:
+    case wire::ApiKey::describe_client_quotas:
+    case wire::ApiKey::describe_delegation_token:
+    case wire::ApiKey::describe_user_scram_credentials:
     case wire::ApiKey::describe_configs:
     case wire::ApiKey::describe_log_dirs:
     case wire::ApiKey::describe_producers:

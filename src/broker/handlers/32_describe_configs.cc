@@ -1,6 +1,6 @@
 // DescribeConfigs (32), versions 1-4: the configuration of topics (2), brokers (4; the empty name means the
-// cluster-wide default), the loggers of this broker (8) and groups (32; also groups that do not exist).
-// Without a list of keys, or with an empty one, all keys are returned.
+// cluster-wide default), the loggers of this broker (8), client metrics subscriptions (16) and groups (32;
+// also groups that do not exist). Without a list of keys, or with an empty one, all keys are returned.
 //   1 synonyms, source | 3 documentation, type | 4 flexible
 #include <set>
 #include <string>
@@ -90,7 +90,11 @@ class DescribeConfigsRun {
         add_loggers(out, asked);
         return out;
       case meta::ResourceType::client_metrics:
-        return out;  // nothing can be set there
+        if (asked.resource_name.empty())
+          return refuse(ErrorCode::invalid_request, "the name of the subscription is empty");
+        for (const meta::OptionDef& o : meta::client_metrics_options())
+          add(out, asked, o, [&] { return view_.client_metrics(asked.resource_name, o); }, false);
+        return out;
       case meta::ResourceType::group:
         if (asked.resource_name.empty())
           return refuse(ErrorCode::invalid_request, "the name of the group is empty");

@@ -1,11 +1,30 @@
 // UpdateFeatures (57), versions 0-2: the levels of the cluster's features (KIP-584), all or nothing.
 //   0 whether a downgrade is allowed | 1 upgrade type, validate only | 2 no results per feature
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
-#include "broker/handlers/handlers.h"
+#include "broker/handlers/security_change.h"
 #include "wire/messages/update_features.h"
 
 namespace millrace::broker {
+namespace {
+
+void reply_features(Call& call, const control::UpdateFeatures& asked,
+                    const Result<control::UpdateFeaturesReply>& r) {
+  wire::UpdateFeaturesResponse response;
+  const control::Outcome whole = r.ok() ? r->outcome : control::Outcome::of(r.error());
+  put_outcome(whole, response);
+  if (r.ok() && call.version() < 2) {
+    for (const control::NamedOutcome& f : r->features) {
+      response.results.emplace_back().feature = f.name;
+      put_outcome(f.outcome, response.results.back());
+    }
+  }
+  if (!asked.validate_only) {
+    for (const control::FeatureUpdate& u : asked.updates)
+      audit_change(call, "feature " + u.name + "=" + std::to_string(u.level), whole.error);
+  }
+  call.reply(response);
+}
+
+}  // namespace
 
 void handle(Call call, wire::UpdateFeaturesRequest& request) {
   control::UpdateFeatures ask;
@@ -21,25 +40,14 @@ void handle(Call call, wire::UpdateFeaturesRequest& request) {
       update.type = static_cast<control::FeatureUpgrade>(u.upgrade_type);
     }
   }
+  if (const Status allowed = check_cluster_permission(call, Operation::alter); !allowed.ok())
+    return reply_features(call, ask, allowed.error());
   const SharedCall shared = share(std::move(call));
-  shared->broker().controller().ask_from(
-      shared->loop(), std::move(ask), [shared](Result<control::UpdateFeaturesReply> r) {
-        wire::UpdateFeaturesResponse response;
-        const control::Outcome whole = r.ok() ? r->outcome : control::Outcome{r.code(), r.error().message};
-        response.error_code = static_cast<int16_t>(wire_code(whole.error));
-        response.error_message.reset();
-        if (!whole.ok()) response.error_message = whole.message;
-        if (r.ok() && shared->version() < 2) {
-          for (control::NamedOutcome& f : r->features) {
-            auto& out = response.results.emplace_back();
-            out.feature = std::move(f.name);
-            out.error_code = static_cast<int16_t>(wire_code(f.outcome.error));
-            out.error_message.reset();
-            if (!f.outcome.ok()) out.error_message = std::move(f.outcome.message);
-          }
-        }
-        shared->reply(response);
-      });
+  shared->broker().environment().control_loop->post([shared, ask] {
+    shared->broker().controller().update_features(ask, [shared, ask](Result<control::UpdateFeaturesReply> r) {
+      shared->loop().post([shared, ask, r] { reply_features(*shared, ask, r); });
+    });
+  });
 }
 
 }  // namespace millrace::broker

@@ -1,8 +1,6 @@
 // ListConfigResources (74), versions 0-1: the resources that have, or can have, configuration.
 //   0 client metrics only
 //   1 topics (2), brokers (4), broker loggers (8), client metrics (16), groups that have settings (32)
-#include <algorithm>
-
 #include "base/contains.h"
 #include "broker/authorization.h"
 #include "broker/handlers/handlers.h"
@@ -17,14 +15,15 @@ void handle(Call call, wire::ListConfigResourcesRequest& request) {
   constexpr auto kBroker = static_cast<int8_t>(meta::ResourceType::broker);
   constexpr auto kGroup = static_cast<int8_t>(meta::ResourceType::group);
   constexpr auto kLogger = static_cast<int8_t>(meta::ResourceType::broker_logger);
+  constexpr auto kClientMetrics = static_cast<int8_t>(meta::ResourceType::client_metrics);
   wire::ListConfigResourcesResponse r;
   const auto wants = [&](int8_t type) {
-    if (call.version() == 0) return false;  // asks for client metrics, of which there are none
+    if (call.version() == 0) return type == kClientMetrics;
     const auto& types = request.resource_types;
     return types.empty() || contains(types, type);
   };
   for (const int8_t type : request.resource_types) {
-    if (type != kTopic && type != kBroker && type != kLogger && type != 16 && type != kGroup) {
+    if (type != kTopic && type != kBroker && type != kLogger && type != kClientMetrics && type != kGroup) {
       r.error_code = static_cast<int16_t>(ErrorCode::unsupported_version);
       call.reply(r);
       return;
@@ -40,13 +39,10 @@ void handle(Call call, wire::ListConfigResourcesRequest& request) {
       r.config_resources.push_back({std::to_string(id.v), kBroker});
     });
   }
-  if (wants(kGroup)) {
-    std::vector<std::string> groups;
-    call.view().image->configs().for_each([&](const meta::ConfigResource& resource, const auto&) {
-      if (resource.type == meta::ResourceType::group) groups.push_back(resource.name);
-    });
-    std::sort(groups.begin(), groups.end());
-    for (std::string& group : groups) r.config_resources.push_back({std::move(group), kGroup});
+  for (const int8_t type : {kGroup, kClientMetrics}) {
+    if (!wants(type)) continue;
+    for (std::string& name : call.view().image->configured(static_cast<meta::ResourceType>(type)))
+      r.config_resources.push_back({std::move(name), type});
   }
   if (wants(kLogger)) {
     call.view().image->brokers().for_each([&](BrokerId id, const meta::BrokerRef&) {

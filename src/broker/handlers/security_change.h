@@ -1,0 +1,50 @@
+// What the handlers for ACLs, users, delegation tokens, quotas and features share.
+#pragma once
+
+#include "broker/controller_channel.h"
+#include "broker/handler_context.h"
+#include "broker/handlers/handlers.h"
+
+namespace millrace::broker {
+
+/// Error: cluster_authorization_failed.
+inline Status check_cluster_permission(const Call& call, Operation operation) {
+  if (call.may(operation, Resource::cluster())) return {};
+  return Error(
+      ErrorCode::cluster_authorization_failed,
+      "This request needs the permission " + std::string(security::name_of(operation)) + " on the cluster.");
+}
+
+/// Sets the error code and the error message of a response or of one of its items.
+template <class Item>
+void put_outcome(const control::Outcome& outcome, Item& item) {
+  item.error_code = static_cast<int16_t>(wire_code(outcome.error));
+  item.error_message = outcome.ok() ? std::nullopt : std::optional(outcome.message);
+}
+
+/// The outcome of one item, or the error of the whole request.
+inline control::Outcome outcome_at(const Result<control::Outcomes>& reply, size_t item) {
+  return reply.ok() ? (*reply)[item] : control::Outcome::of(reply.error());
+}
+
+/// As Call::audit(), but skips a denial, which Call::may() has logged.
+inline void audit_change(const Call& call, std::string_view subject, ErrorCode result) {
+  if (result != ErrorCode::cluster_authorization_failed &&
+      result != ErrorCode::delegation_token_authorization_failed)
+    call.audit(subject, result);
+}
+
+/// Passes `request` to the controller, and replies with `respond(call, Result<Reply>)`. If `admitted` is an
+/// error or the cluster's format level is too low, `respond` gets that error at once.
+template <class Request, class Respond>
+void change_security(Call& call, Status admitted, Request request, Respond respond) {
+  if (admitted.ok())
+    admitted = meta::check_format_level(call.view().image->format_level(), meta::kFormatSecurity);
+  if (!admitted.ok()) return call.reply(respond(call, admitted.error()));
+  const SharedCall shared = share(std::move(call));
+  shared->broker().controller().ask_from(
+      shared->loop(), std::move(request),
+      [shared, respond = std::move(respond)](const auto& reply) { shared->reply(respond(*shared, reply)); });
+}
+
+}  // namespace millrace::broker
