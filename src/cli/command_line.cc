@@ -14,6 +14,7 @@
 #include "cli/consume_command.h"
 #include "cli/disk_commands.h"
 #include "cli/dump_command.h"
+#include "cli/feature_commands.h"
 #include "cli/group_commands.h"
 #include "cli/manual.h"
 #include "cli/partition_commands.h"
@@ -475,6 +476,16 @@ void add_cluster(CommandTable& table) {
         *cluster, "rebalance", "Spread replicas and preferred leaders evenly, moving as few as needed", o);
     c->add_flag("--dry-run", o.dry_run, "Only show the plan");
     add_at_once(c, o.at_once);
+  }
+  auto& cluster_features = table.make_options<ClusterFeatures>();
+  table.broker_command(*cluster, "features", "Show feature levels, and the brokers that are not upgraded yet",
+                       cluster_features);
+  {
+    auto& o = table.make_options<ClusterFinalize>();
+    CLI::App* c = table.broker_command(
+        *cluster, "finalize", "End an upgrade: allow the formats of this release; there is no way back", o);
+    add_dry_run(c, o.dry_run);
+    add_yes(c, o.yes);
   }
   auto& cluster_replace = table.make_options<ClusterReplace>();
   add_node(table.waiting_command(*cluster, "replace",

@@ -1,0 +1,19 @@
+// `millrace cluster features` and `millrace cluster finalize` (docs/upgrades.md).
+#pragma once
+
+#include "cli/context.h"
+
+namespace millrace::cli {
+
+struct ClusterFeatures {};
+struct ClusterFinalize {
+  bool dry_run = false;
+  bool yes = false;
+};
+
+/// Shows the level of each feature (KIP-584), the highest supported level, and the brokers that lack it.
+ExitCode run(const ClusterFeatures& options, const Context& context);
+/// Raises millrace.version to the highest level of this release.
+ExitCode run(const ClusterFinalize& options, const Context& context);
+
+}  // namespace millrace::cli
