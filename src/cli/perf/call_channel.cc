@@ -1,17 +1,14 @@
 #include "cli/perf/call_channel.h"
 
-#include <sys/socket.h>
-
 #include <array>
-#include <cerrno>
 #include <cstring>
 
 #include "base/endian.h"
 
 namespace millrace::cli::perf {
 
-CallChannel::CallChannel(int socket, std::unique_ptr<Calls> calls, size_t in_flight, bool closed_loop,
-                         Tally& tally)
+CallChannel::CallChannel(const SocketPtr& socket, std::unique_ptr<Calls> calls, size_t in_flight,
+                         bool closed_loop, Tally& tally)
     : Channel(socket), calls_(std::move(calls)), closed_loop_(closed_loop), tally_(tally), slots_(in_flight) {
   ASSERT(in_flight > 0);
   for (Slot& s : slots_) s.frame = calls_->make_frame();
@@ -60,15 +57,7 @@ Status CallChannel::flush() {
       pieces[count++] = {.iov_base = frame.data() + skip, .iov_len = frame.size() - skip};
       wanted += frame.size() - skip;
     }
-    msghdr message{};
-    message.msg_iov = pieces.data();
-    message.msg_iovlen = count;
-    const ssize_t n = ::sendmsg(this->socket(), &message, MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (n < 0 && errno == EINTR) continue;
-    if (n < 0 && errno != EAGAIN) {
-      return Error(ErrorCode::closed, std::string("send: ") + std::strerror(errno));
-    }
-    auto left = n < 0 ? size_t{0} : static_cast<size_t>(n);
+    TRY_ASSIGN(size_t left, socket().send(std::span<const iovec>(pieces.data(), count)));
     const bool full = left < wanted;
     while (left > 0) {
       const size_t rest =
@@ -97,7 +86,7 @@ Status CallChannel::receive() {
       if (end_ == buffer_.size()) buffer_.resize(2 * buffer_.size());
     }
     const size_t room = buffer_.size() - end_;
-    const Result<size_t> got = receive_some(MutableByteView(buffer_).subspan(end_));
+    const Result<size_t> got = socket().receive(MutableByteView(buffer_).subspan(end_));
     if (!got.ok()) return got.error();
     if (*got == 0) return {};
     end_ += *got;

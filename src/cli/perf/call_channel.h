@@ -35,7 +35,8 @@ class Calls {
 
 class CallChannel final : public Channel {
  public:
-  CallChannel(int socket, std::unique_ptr<Calls> calls, size_t in_flight, bool closed_loop, Tally& tally);
+  CallChannel(const SocketPtr& socket, std::unique_ptr<Calls> calls, size_t in_flight, bool closed_loop,
+              Tally& tally);
 
   /// Closed loop: starts the first request of every slot.
   void begin();

@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "base/result.h"
 #include "cli/perf/histogram.h"
-#include "io/network.h"
+#include "cli/perf/socket.h"
 
 namespace millrace::cli::perf {
 
@@ -33,20 +33,14 @@ struct Tally {
 /// Monotonic nanoseconds.
 int64_t now_ns();
 
-/// Connects a socket. `congestion`: the congestion control algorithm, empty for the machine's default.
-/// Errors: closed, timed_out, invalid_argument (the machine has no such algorithm), io_error.
-Result<int> connect_socket(const io::Endpoint& endpoint, const std::string& congestion, int timeout_ms);
-/// The name of the socket's congestion control algorithm.
-std::string congestion_of(int socket);
-
 class Channel {
  public:
-  explicit Channel(int socket) : socket_(socket) {}
-  virtual ~Channel();
+  explicit Channel(const SocketPtr& socket) : socket_(socket) {}
+  virtual ~Channel() = default;
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  int socket() const { return socket_; }
+  Socket& socket() const { return *socket_; }
   /// Called when the socket can be read, or written if `writable`. Errors end the run: closed, corrupt,
   /// io_error.
   virtual Status on_ready(bool readable, bool writable) = 0;
@@ -59,15 +53,8 @@ class Channel {
   /// Whether no request is in flight.
   virtual bool quiet() const = 0;
 
- protected:
-  /// Returns the number of bytes sent; 0 if the socket's buffer is full.
-  Result<size_t> send_some(ByteView bytes);
-  /// Returns the number of bytes received; 0 if there are none now. `discard`: the kernel drops the bytes
-  /// instead of copying them. Errors: closed (by the peer), io_error.
-  Result<size_t> receive_some(MutableByteView room, bool discard = false);
-
  private:
-  const int socket_;
+  const SocketPtr socket_;
 };
 
 }  // namespace millrace::cli::perf

@@ -17,7 +17,7 @@ Error malformed(const std::string& what) {
 
 }  // namespace
 
-FetchChannel::FetchChannel(int socket, Options options, Tally& tally)
+FetchChannel::FetchChannel(const SocketPtr& socket, Options options, Tally& tally)
     : Channel(socket), options_(std::move(options)), tally_(tally) {
   ASSERT(options_.ends.empty() || options_.ends.size() == options_.positions.size());
   for (size_t i = 0; i < options_.positions.size(); ++i) {
@@ -53,7 +53,7 @@ void FetchChannel::ask() {
 
 Status FetchChannel::flush() {
   if (sent_ < request_.size()) {
-    const Result<size_t> n = send_some(ByteView(request_).subspan(sent_));
+    const Result<size_t> n = socket().send(ByteView(request_).subspan(sent_));
     if (!n.ok()) return n.error();
     sent_ += *n;
   }
@@ -81,7 +81,7 @@ Status FetchChannel::receive() {
     if (state_ == State::skip && kept() == 0 && skip_left_ >= kDiscardMin) {
       if (buffer_.size() < kDiscardBytes) buffer_.resize(kDiscardBytes);
       const size_t most = std::min<uint64_t>(skip_left_, kDiscardBytes);
-      const Result<size_t> got = receive_some(MutableByteView(buffer_).first(most), true);
+      const Result<size_t> got = socket().receive(MutableByteView(buffer_).first(most), true);
       if (!got.ok()) return got.error();
       if (*got == 0) return {};
       skip_left_ -= *got;
@@ -93,7 +93,7 @@ Status FetchChannel::receive() {
     make_room(std::max(kBufferBytes, kept() + kHeadBytesMax));
     // Reads little beyond the bytes that are dropped: the kernel can drop them at less cost.
     const size_t room = std::min(buffer_.size() - end_, kBufferBytes);
-    const Result<size_t> got = receive_some(MutableByteView(buffer_).subspan(end_, room));
+    const Result<size_t> got = socket().receive(MutableByteView(buffer_).subspan(end_, room));
     if (!got.ok()) return got.error();
     if (*got == 0) return {};
     end_ += *got;

@@ -29,7 +29,7 @@ class FetchChannel final : public Channel {
     bool stamped = false;
   };
 
-  FetchChannel(int socket, Options options, Tally& tally);
+  FetchChannel(const SocketPtr& socket, Options options, Tally& tally);
 
   /// Sends the first request.
   void begin() { ask(); }

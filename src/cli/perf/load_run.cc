@@ -41,7 +41,7 @@ Status LoadRun::watch(size_t index) {
   e.events = events;
   e.data.u64 = index;
   const int how = w.events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
-  if (::epoll_ctl(epoll_, how, w.channel->socket(), &e) != 0) {
+  if (::epoll_ctl(epoll_, how, w.channel->socket().descriptor(), &e) != 0) {
     return Error(ErrorCode::io_error, std::string("epoll: ") + std::strerror(errno));
   }
   w.events = events;
@@ -101,6 +101,7 @@ Status LoadRun::wait_and_serve(int64_t until_ns) {
     const auto index = static_cast<size_t>(e.data.u64);
     Channel& channel = *watched_[index].channel;
     TRY(channel.on_ready((e.events & (EPOLLIN | EPOLLERR | EPOLLHUP)) != 0, (e.events & EPOLLOUT) != 0));
+    while (channel.socket().has_input()) TRY(channel.on_ready(true, false));
     TRY(watch(index));
   }
   return {};

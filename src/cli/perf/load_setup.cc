@@ -6,6 +6,7 @@
 #include "cli/arguments.h"
 #include "cli/config_commands.h"
 #include "cli/perf/call_kinds.h"
+#include "cli/perf/login.h"
 #include "cli/perf/share_consumer.h"
 #include "cli/perf/transactional_producer.h"
 #include "client/offsets.h"
@@ -131,11 +132,10 @@ Result<std::map<int32_t, Leader>> find_leaders(const PerfLoad& options, Session&
   return leaders;
 }
 
-Result<int> connect_to(const PerfLoad& options, Session& session, const io::Endpoint& endpoint,
-                       LoadScene& scene) {
-  TRY_ASSIGN(const int socket,
-             connect_socket(endpoint, options.congestion, static_cast<int>(session.timeout_ms())));
-  scene.congestion = congestion_of(socket);
+Result<SocketPtr> connect_to(const PerfLoad& options, Session& session, const io::Endpoint& endpoint,
+                             LoadScene& scene) {
+  TRY_ASSIGN(const SocketPtr socket, connect_and_log_in(session, endpoint, options.congestion));
+  scene.congestion = socket->congestion();
   return socket;
 }
 
@@ -222,7 +222,7 @@ Status add_producers(const PerfLoad& options, Session& session, const std::map<i
       calls.producer_id = producer.producer_id;
       calls.producer_epoch = producer.producer_epoch;
     }
-    TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
+    TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, leader.endpoint, scene));
     run.add(std::make_unique<CallChannel>(socket, std::make_unique<ProduceCalls>(std::move(calls)),
                                           options.in_flight, options.run.rate <= 0, run.calls_tally()));
   }
@@ -259,10 +259,10 @@ Status add_transactional_producers(const PerfLoad& options, Session& session,
     each.header.producer_epoch = ProducerEpoch(identity.producer_epoch);
     TRY_ASSIGN(const io::Endpoint endpoint,
                endpoint_of(session, target, wire::ApiKey::end_txn, TransactionalProducer::kEndTxnVersion));
-    TRY_ASSIGN(const int coordinator, connect_to(options, session, endpoint, scene));
+    TRY_ASSIGN(const SocketPtr coordinator, connect_to(options, session, endpoint, scene));
     auto producer = std::make_unique<TransactionalProducer>(coordinator, each, run.calls_tally());
     for (const auto& [id, leader] : leaders) {
-      TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
+      TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, leader.endpoint, scene));
       producer->add_leader(socket, leader.partitions);
     }
     run.add(std::move(producer));
@@ -294,7 +294,7 @@ Status add_consumers(const PerfLoad& options, Session& session, const client::To
           fetch.positions.push_back({.partition = tp.partition, .offset = begin.at(tp).offset});
           if (options.fetch.until_end) fetch.ends.push_back(end.at(tp).offset);
         }
-        TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
+        TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, leader.endpoint, scene));
         run.add(std::make_unique<FetchChannel>(socket, std::move(fetch), run.fetches_tally()));
       }
     }
@@ -349,14 +349,14 @@ Status add_share_consumers(const PerfLoad& options, Session& session, const clie
   TRY_ASSIGN(const io::Endpoint endpoint, endpoint_of(session, client::Target::coordinator(options.group),
                                                       wire::ApiKey::share_fetch, ShareConsumer::kVersion));
   for (const ShareMembership& member : members) {
-    TRY_ASSIGN(const int coordinator, connect_to(options, session, endpoint, scene));
+    TRY_ASSIGN(const SocketPtr coordinator, connect_to(options, session, endpoint, scene));
     auto consumer = std::make_unique<ShareConsumer>(coordinator, member, topic.id, options.fetch.limits,
                                                     run.fetches_tally());
     for (const auto& [id, leader] : leaders) {
       std::vector<int32_t> assigned = leader.partitions;
       std::erase_if(assigned, [&member](int32_t p) { return !member.partitions.contains(p); });
       if (assigned.empty()) continue;
-      TRY_ASSIGN(const int socket, connect_to(options, session, leader.endpoint, scene));
+      TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, leader.endpoint, scene));
       consumer->add_leader(socket, assigned);
     }
     run.add(std::move(consumer));
@@ -388,7 +388,7 @@ Status add_committers(const PerfLoad& options, Session& session, LoadRun& run, L
     TRY(await_coordinator(session, group, options.topic));
     TRY_ASSIGN(const io::Endpoint endpoint, endpoint_of(session, client::Target::coordinator(group),
                                                         wire::ApiKey::offset_commit, kCommitVersion));
-    TRY_ASSIGN(const int socket, connect_to(options, session, endpoint, scene));
+    TRY_ASSIGN(const SocketPtr socket, connect_to(options, session, endpoint, scene));
     run.add(std::make_unique<CallChannel>(socket, std::make_unique<CommitCalls>(group, options.topic, 0),
                                           options.in_flight, options.run.rate <= 0, run.calls_tally()));
   }

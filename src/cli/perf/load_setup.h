@@ -19,7 +19,7 @@ struct LoadScene {
 };
 
 /// Creates the topic if that is requested, and connects every channel of `run`. Errors: those of the client,
-/// and connect_socket()'s.
+/// and connect_and_log_in()'s.
 Result<LoadScene> set_up(const PerfLoad& options, Session& session, LoadRun& run);
 
 }  // namespace millrace::cli::perf

@@ -6,6 +6,7 @@
 
 #include "cli/perf/call_kinds.h"
 #include "cli/perf/load_setup.h"
+#include "cli/perf/login.h"
 #include "cli/perf/report.h"
 
 namespace millrace::cli::perf {
@@ -80,7 +81,7 @@ ExitCode run(const PerfConnections& options, const Context& context) {
   std::vector<std::unique_ptr<CallChannel>> held;
   Tally tally;
   for (size_t i = 0; i < options.count; ++i) {
-    const auto socket = connect_socket(endpoint, "", static_cast<int>(context.connection.timeout_ms));
+    const auto socket = connect_and_log_in(**session, endpoint, "");
     if (!socket.ok()) return fail_about(fmt::format("connection {}", i), socket.error());
     held.push_back(std::make_unique<CallChannel>(*socket, std::make_unique<VersionCalls>(), 1, true, tally));
     // Each connection sends one request, so that the broker treats it as a client.

@@ -34,13 +34,13 @@ Status RequestChannel::on_ready(bool readable, bool /*writable*/) {
 Status RequestChannel::flush() {
   if (due_ns_ != INT64_MAX && due_ns_ <= now_ns()) due_ns_ = INT64_MAX;
   if (!wants_write()) return {};
-  TRY_ASSIGN(const size_t accepted, send_some(ByteView(request_).subspan(sent_)));
+  TRY_ASSIGN(const size_t accepted, socket().send(ByteView(request_).subspan(sent_)));
   sent_ += accepted;
   return {};
 }
 
 Status RequestChannel::receive() {
-  TRY_ASSIGN(const size_t got, receive_some(MutableByteView(response_).subspan(received_)));
+  TRY_ASSIGN(const size_t got, socket().receive(MutableByteView(response_).subspan(received_)));
   received_ += got;
   if (received_ < sizeof(int32_t)) return {};
   const auto size = load_be<int32_t>(response_.data());

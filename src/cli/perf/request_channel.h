@@ -15,7 +15,7 @@ namespace millrace::cli::perf {
 
 class RequestChannel final : public Channel {
  public:
-  explicit RequestChannel(int socket) : Channel(socket) {}
+  explicit RequestChannel(const SocketPtr& socket) : Channel(socket) {}
 
   /// Queues the request; flush() sends it once `delay_ms` has passed. The channel must be quiet.
   /// `on_response` may queue the next request; if it returns an error, the run ends.
@@ -71,8 +71,7 @@ class LoadClient {
   const std::vector<std::unique_ptr<RequestChannel>>& channels() const { return channels_; }
 
  protected:
-  /// Takes ownership of the socket.
-  RequestChannel& add_channel(int socket) {
+  RequestChannel& add_channel(const SocketPtr& socket) {
     return *channels_.emplace_back(std::make_unique<RequestChannel>(socket));
   }
   bool stopped() const { return stopped_; }

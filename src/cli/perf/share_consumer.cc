@@ -40,7 +40,7 @@ Status ShareMembership::update(const wire::ShareGroupHeartbeatResponse& response
   return {};
 }
 
-ShareConsumer::ShareConsumer(int coordinator_socket, ShareMembership member, Uuid topic_id,
+ShareConsumer::ShareConsumer(const SocketPtr& coordinator_socket, ShareMembership member, Uuid topic_id,
                              FetchLimits limits, Tally& tally)
     : coordinator_(add_channel(coordinator_socket)),
       member_(std::move(member)),
@@ -48,7 +48,7 @@ ShareConsumer::ShareConsumer(int coordinator_socket, ShareMembership member, Uui
       limits_(limits),
       tally_(tally) {}
 
-void ShareConsumer::add_leader(int socket, const std::vector<int32_t>& partitions) {
+void ShareConsumer::add_leader(const SocketPtr& socket, const std::vector<int32_t>& partitions) {
   ShareSession& session = sessions_.emplace_back();
   session.channel = &add_channel(socket);
   for (const int32_t partition : partitions) session.pending.try_emplace(partition);

@@ -42,11 +42,11 @@ class ShareConsumer final : public LoadClient {
   /// Of ShareGroupHeartbeat, ShareFetch and ShareAcknowledge.
   static constexpr int16_t kVersion = 1;
 
-  /// Takes ownership of the socket, as add_leader() does. The member must have joined the group.
-  ShareConsumer(int coordinator_socket, ShareMembership member, Uuid topic_id, FetchLimits limits,
-                Tally& tally);
+  /// The member must have joined the group.
+  ShareConsumer(const SocketPtr& coordinator_socket, ShareMembership member, Uuid topic_id,
+                FetchLimits limits, Tally& tally);
   /// `partitions`: those of the member's assignment that the broker leads.
-  void add_leader(int socket, const std::vector<int32_t>& partitions);
+  void add_leader(const SocketPtr& socket, const std::vector<int32_t>& partitions);
   void begin() override;
 
  private:

@@ -15,7 +15,8 @@ bool is_temporary(ErrorCode code) {
 
 }  // namespace
 
-TransactionalProducer::TransactionalProducer(int coordinator_socket, Options options, Tally& tally)
+TransactionalProducer::TransactionalProducer(const SocketPtr& coordinator_socket, Options options,
+                                             Tally& tally)
     : options_(std::move(options)),
       tally_(tally),
       coordinator_(add_channel(coordinator_socket)),
@@ -25,7 +26,7 @@ TransactionalProducer::TransactionalProducer(int coordinator_socket, Options opt
   header_.base_sequence = 0;  // every transaction has a new epoch, and one batch per partition
 }
 
-void TransactionalProducer::add_leader(int socket, const std::vector<int32_t>& partitions) {
+void TransactionalProducer::add_leader(const SocketPtr& socket, const std::vector<int32_t>& partitions) {
   RequestChannel& channel = add_channel(socket);
   for (const int32_t partition : partitions) leaders_[partition] = &channel;
 }

@@ -37,10 +37,9 @@ class TransactionalProducer final : public LoadClient {
     int32_t timeout_ms = 0;  // of Produce
   };
 
-  /// Takes ownership of the socket, as add_leader() does.
-  TransactionalProducer(int coordinator_socket, Options options, Tally& tally);
+  TransactionalProducer(const SocketPtr& coordinator_socket, Options options, Tally& tally);
   /// Every partition of the topic needs a leader before begin().
-  void add_leader(int socket, const std::vector<int32_t>& partitions);
+  void add_leader(const SocketPtr& socket, const std::vector<int32_t>& partitions);
   void begin() override;
 
  private:

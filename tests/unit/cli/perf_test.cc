@@ -159,12 +159,12 @@ TEST_CASE("the first error of an answer is found, and a truncated answer is one"
 }
 
 struct Pair {
-  int ours = -1;
+  SocketPtr ours;
   int theirs = -1;
   Pair() {
     int both[2];
     REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, both) == 0);
-    ours = both[0];
+    ours = std::make_shared<Socket>(both[0]);
     theirs = both[1];
   }
   ~Pair() { ::close(theirs); }  // ours is the channel's
