@@ -20,7 +20,8 @@ struct MetadataVerdict {
 };
 
 /// `directory`: __cluster_metadata-0. Batch bytes, indexes and snapshots are checked by
-/// log::verify_partition, not here. Errors: not_found, io_error.
+/// log::verify_partition, not here. Errors: not_found, io_error, unsupported_version (a newer release has
+/// written the log).
 Result<MetadataVerdict> verify_metadata_log(io::Disk& disk, const std::string& directory);
 
 }  // namespace millrace::ledger

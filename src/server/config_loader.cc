@@ -395,6 +395,8 @@ class ConfigLoader {
     advertise();
     judge_listeners();
     secure_listeners(config_, security_);
+    if (const ConfigValue& users = config_.value("bootstrap.users.file"); users.text)
+      check_secret_file(*users.text, users.source, security_);
   }
 
   void advertise() {

@@ -10,6 +10,8 @@
 #include <thread>
 #include <utility>
 
+#include "broker/credentials.h"
+#include "io/local_file.h"
 #include "millrace/version.h"
 
 namespace millrace::server {
@@ -169,7 +171,8 @@ Status Node::run_start(const std::function<bool()>& give_up) {
   TRY(networks_->loaded());
   TRY(bind_listeners());
   TRY(listen_admin());
-  server_->make_broker(broker_config());
+  TRY_ASSIGN(broker::BrokerConfig of_broker, broker_config());
+  server_->make_broker(std::move(of_broker));
   register_process_metrics();
   has_broker_ = true;
   return wait_for_broker(give_up);
@@ -186,7 +189,7 @@ Status Node::bind_listeners() {
   return {};
 }
 
-broker::BrokerConfig Node::broker_config() const {
+Result<broker::BrokerConfig> Node::broker_config() {
   broker::BrokerConfig c;
   c.node_id = config_.node_id;
   c.cluster_id = config_.cluster_id.value_or("");
@@ -214,6 +217,11 @@ broker::BrokerConfig Node::broker_config() const {
   c.is_broker = config_.is_broker;
   c.is_controller = config_.is_controller;
   c.rack = config_.rack;
+  if (const std::optional<std::string>& path = config_.value("bootstrap.users.file").text) {
+    TRY_ASSIGN(const std::string text, io::read_local_file(*path));
+    TRY_ASSIGN(c.first_users, broker::parse_first_users(text, random_));
+  }
+  c.token_secret = config_.value("delegation.token.secret.key").text.value_or("");
   c.authorizer = config_.authorizer;
   c.fetch_bytes_max = static_cast<size_t>(config_.number("fetch.max.bytes"));
   c.shared_sync.file_bytes = static_cast<uint64_t>(config_.number("log.journal.bytes"));

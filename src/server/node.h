@@ -87,7 +87,7 @@ class Node {
   Status run_start(const std::function<bool()>& give_up);
   void announce() const;
   void register_process_metrics();
-  broker::BrokerConfig broker_config() const;
+  Result<broker::BrokerConfig> broker_config();
   meta::ConfigValues settings_in_force(const broker::BrokerConfig& config) const;
   void watch_certificates();
   std::vector<std::string> warnings() const;
