@@ -182,12 +182,14 @@ if [ -n "$release" ]; then
   run disk-care tests/e2e/disk_care.py
   run listening tests/e2e/listening.py
   run cluster tests/e2e/cluster.py
+  run secure-cluster tests/e2e/secure_cluster.py
   run groups tests/e2e/groups.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py
   if [ -z "$quick" ]; then
     if [ -n "$zoo" ]; then
       run client-zoo scripts/client_zoo
+      run zoo-logins tests/e2e/zoo_logins.py
       run messages scripts/check_messages --msgc build/release/msgc --jar build/zoo/java/clients-4/kafka-clients-*.jar
       run messages-self scripts/check_messages --msgc build/release/msgc --self-test \
         --jar build/zoo/java/clients-4/kafka-clients-*.jar

@@ -166,7 +166,10 @@ def quotas():
 
 def main():
     if sys.argv[1:] != ["--inside"]:
-        os.execvp("unshare", ["unshare", "-n" if os.geteuid() == 0 else "-rn", sys.executable, __file__, "--inside"])
+        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
+        if subprocess.run([*unshare, "true"]).returncode != 0:
+            return print("SKIPPED secure-cluster: network namespaces are not allowed")
+        os.execvp("unshare", [*unshare, sys.executable, __file__, "--inside"])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     first, *steps, last = [(command, re.sub("(?m)^    ", "", shown)) for command, shown in
                            re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/secure-cluster.md"))]

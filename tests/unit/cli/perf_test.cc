@@ -167,7 +167,7 @@ struct Pair {
     ours = std::make_shared<Socket>(both[0]);
     theirs = both[1];
   }
-  ~Pair() { ::close(theirs); }  // ours is the channel's
+  ~Pair() { ::close(theirs); }
 };
 
 Bytes fetch_answer(int32_t correlation, int32_t session, const std::vector<Bytes>& records) {

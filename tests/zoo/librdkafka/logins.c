@@ -43,7 +43,8 @@ static rd_kafka_t* open_client(rd_kafka_type_t type, const char* file) {
   if ((in = fopen(line, "r"))) {
     require(fgets(value, sizeof value, in), line);
     const int64_t until_ms = (time(NULL) + 600) * 1000;
-    require(!rd_kafka_oauthbearer_set_token(client, value, until_ms, "zoo", NULL, 0, error, sizeof error), error);
+    require(!rd_kafka_oauthbearer_set_token(client, value, until_ms, "zoo", NULL, 0, error, sizeof error),
+            error);
     fclose(in);
   }
   return client;

@@ -18,6 +18,8 @@ public final class Logins {
     try (var reader = Files.newBufferedReader(Path.of(file))) {
       settings.load(reader);
     }
+    System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls",
+        settings.getProperty("sasl.oauthbearer.token.endpoint.url", ""));
     String topic = file.split("\\.")[0];
     try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
       producer.send(new ProducerRecord<>(topic, file)).get();
