@@ -6,6 +6,7 @@
 #include <bit>
 
 #include "base/assert.h"
+#include "base/utf8.h"
 
 namespace millrace {
 namespace {
@@ -20,12 +21,17 @@ double bucket_seconds(size_t i) {
   return static_cast<double>(uint64_t{1} << i) * 1e-6;
 }
 
+// Clients choose some label values, and Prometheus refuses a whole page if one of them is not UTF-8. The bytes
+// of such a value that are not ASCII are therefore written as %XX, as are control characters in any value.
 std::string escape_label(std::string_view text) {
+  const bool valid = is_utf8(as_bytes(text));
   std::string out;
   for (const char c : text) {
     if (c == '\\' || c == '"') out.push_back('\\');
     if (c == '\n') {
       out += "\\n";
+    } else if (const auto byte = static_cast<uint8_t>(c); byte < 0x20 || (byte >= 0x80 && !valid)) {
+      out += fmt::format("%{:02X}", byte);
     } else {
       out.push_back(c);
     }
@@ -102,7 +108,17 @@ void MetricsRegistry::computed_counter(std::string name, std::string help,
   family(std::move(name), std::move(help), "counter").readers.push_back(std::move(read));
 }
 
+void MetricsRegistry::single_gauge(std::string name, std::string help, std::function<double()> read) {
+  gauge(std::move(name), std::move(help),
+        [value = std::move(read)](Samples& s) { s.push_back({{}, value()}); });
+}
+
+void MetricsRegistry::before_expose(std::function<void()> prepare) {
+  preparations_.push_back(std::move(prepare));
+}
+
 std::string MetricsRegistry::expose() const {
+  for (const auto& prepare : preparations_) prepare();
   std::string out;
   for (const auto& [name, f] : families_) {
     out += fmt::format("# HELP {} {}\n# TYPE {} {}\n", name, f.help, name, f.type);
@@ -118,6 +134,7 @@ std::string MetricsRegistry::expose() const {
         for (size_t i = 0; i < sums.size(); ++i) sums[i] += h->buckets_[i].load(std::memory_order_relaxed);
         sum_ns += h->sum_ns_.load(std::memory_order_relaxed);
       }
+      if (sums == decltype(sums){}) continue;
       uint64_t cumulative = 0;
       for (size_t i = 0; i < Histogram::kBuckets; ++i) {
         cumulative += sums[i];

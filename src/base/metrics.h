@@ -24,6 +24,8 @@ class Counter {
  public:
   void add(uint64_t n = 1) { value_.fetch_add(n, std::memory_order_relaxed); }
   uint64_t value() const { return value_.load(std::memory_order_relaxed); }
+  /// Returns the value and sets it to 0.
+  uint64_t take() { return value_.exchange(0, std::memory_order_relaxed); }
 
  private:
   std::atomic<uint64_t> value_{0};
@@ -54,8 +56,12 @@ class MetricsRegistry {
   void gauge(std::string name, std::string help, std::function<void(Samples&)> read);
   /// As gauge(), for a value that only grows: exposed as a counter.
   void computed_counter(std::string name, std::string help, std::function<void(Samples&)> read);
+  /// A gauge without labels.
+  void single_gauge(std::string name, std::string help, std::function<double()> read);
+  /// expose() calls `prepare` before it reads any gauge, so that several gauges can share one computation.
+  void before_expose(std::function<void()> prepare);
 
-  /// Prometheus text format 0.0.4, families and label sets sorted.
+  /// Prometheus text format 0.0.4, families and label sets sorted. Empty histograms have no series.
   std::string expose() const;
 
  private:
@@ -69,6 +75,7 @@ class MetricsRegistry {
   Family& family(std::string name, std::string help, std::string_view type);
 
   std::map<std::string, Family> families_;
+  std::vector<std::function<void()>> preparations_;
   std::deque<Counter> counters_;
   std::deque<Histogram> histograms_;
 };

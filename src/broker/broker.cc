@@ -82,7 +82,9 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
                                               *automatic_topics_, *producer_ids_, *replication_, *moves_,
                                               *housekeeping_, *membership_->lease());
 
-  register_partition_metrics(*env_.metrics, config_, *views_);
+  register_partition_metrics(env_, config_, *views_);
+  register_cluster_metrics(*env_.metrics, config_, *views_);
+  register_quorum_metrics(*env_.metrics, *quorum_, *ledger_);
   register_storage_metrics(*env_.metrics, config_, *host_);
   for (io::Loop* loop : env_.loops)
     views_->add_loop(*loop, *context_).metrics = register_loop_metrics(*env_.metrics);

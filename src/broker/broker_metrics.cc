@@ -4,99 +4,58 @@
 #include "broker/disk_watch.h"
 #include "broker/loop_state.h"
 #include "broker/partition_host.h"
+#include "broker/quorum.h"
 #include "broker/view_publisher.h"
 #include "wire/api_table.h"
 
 namespace millrace::broker {
-namespace {
 
-constexpr size_t kTopicSeriesMax = 2'000;  // metrics by topic: beyond it only their sum
-
-size_t offline_partitions(const View& view, BrokerId self) {
-  size_t offline = 0;
-  view.image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
-    int32_t number = 0;
-    for (const meta::Partition& state : topic->partitions) {
-      const PartitionRef* p = view.partition(topic->id, number++);
-      if (state.leader == self && (p == nullptr || !(*p)->offsets().ok())) ++offline;
-    }
-  });
-  return offline;
-}
-
-}  // namespace
-
-void register_partition_metrics(MetricsRegistry& m, const BrokerConfig& config, const ViewPublisher& views) {
+void register_cluster_metrics(MetricsRegistry& m, const BrokerConfig& config, const ViewPublisher& views) {
   using Samples = MetricsRegistry::Samples;
-  m.gauge("millrace_topics", "Topics of the cluster.",
-          [&](Samples& s) { s.push_back({{}, static_cast<double>(views.image().topics().size())}); });
-  m.gauge("millrace_partitions", "Partitions that this broker hosts.", [&](Samples& s) {
-    size_t count = 0;
-    views.newest().hosted.for_each([&](const Uuid&, const std::shared_ptr<const HostedTopic>& t) {
-      for (const PartitionRef& p : t->partitions) count += p ? size_t{1} : size_t{0};
+  m.single_gauge("millrace_topics", "Topics of the cluster.",
+                 [&] { return static_cast<double>(views.image().topics().size()); });
+  m.gauge("millrace_cluster_brokers", "Registered brokers. A fenced broker is stopped or unreachable.",
+          [&](Samples& s) {
+            s.push_back({{{"state", "active"}}, 0});
+            s.push_back({{{"state", "fenced"}}, 0});
+            views.image().brokers().for_each(
+                [&](BrokerId, const meta::BrokerRef& b) { ++s[b->fenced ? 1 : 0].second; });
+          });
+  const auto partitions = [&](const char* name, const char* help, bool (*counts)(const meta::Partition&)) {
+    m.single_gauge(name, help, [&views, counts] {
+      size_t count = 0;
+      views.image().topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
+        for (const meta::Partition& p : topic->partitions) count += counts(p);
+      });
+      return static_cast<double>(count);
     });
-    s.push_back({{}, static_cast<double>(count)});
-  });
-  m.gauge("millrace_offline_partitions", "Partitions that this broker should lead and does not serve.",
-          [&](Samples& s) {
-            s.push_back({{}, static_cast<double>(offline_partitions(views.newest(), config.node_id))});
-          });
-  m.gauge("millrace_damaged_ranges",
-          "Places in closed segments that are known to be damaged, of partitions that have any.",
-          [&](Samples& s) {
-            for (const PartitionRef& p : views.newest().hosted_partitions()) {
-              const size_t count = p->scrub().damaged_ranges();
-              if (count == 0) continue;
-              s.push_back({{{"partition", std::to_string(p->name().partition.v)}, {"topic", p->name().topic}},
-                           static_cast<double>(count)});
-            }
-          });
-  using Usage = partition::Partition::Usage;
-  const auto over_partitions = [&](Samples& s, const std::function<double(const Usage&)>& value) {
-    double sum = 0;
-    for (const PartitionRef& p : views.newest().hosted_partitions()) sum += value(p->usage());
-    s.push_back({{}, sum});
   };
-  m.gauge("millrace_under_replicated_partitions", "Partitions led here whose ISR lacks a replica.",
-          [over_partitions](Samples& s) {
-            over_partitions(s, [](const Usage& u) { return u.under_replicated ? 1.0 : 0.0; });
-          });
-  m.gauge("millrace_under_min_isr_partitions", "Partitions led here that refuse acks=all.",
-          [over_partitions](Samples& s) {
-            over_partitions(s, [](const Usage& u) { return u.under_min_isr ? 1.0 : 0.0; });
-          });
-  m.gauge("millrace_isr_shrinks", "Times that an ISR shrank while it was led here.",
-          [over_partitions](Samples& s) {
-            over_partitions(s, [](const Usage& u) { return static_cast<double>(u.isr_shrinks); });
-          });
-  m.gauge("millrace_isr_expands", "Times that an ISR grew while it was led here.",
-          [over_partitions](Samples& s) {
-            over_partitions(s, [](const Usage& u) { return static_cast<double>(u.isr_expands); });
-          });
-  m.gauge("millrace_replica_lag_records", "Committed records that followers here do not have yet.",
-          [over_partitions](Samples& s) {
-            over_partitions(s, [](const Usage& u) { return static_cast<double>(u.replica_lag); });
-          });
-  m.gauge("millrace_log_bytes", "Bytes of the logs, by topic; of all topics (\"*\") if there are many.",
-          [&](Samples& s) {
-            const bool by_topic = views.image().topics().size() <= kTopicSeriesMax;
-            uint64_t total = 0;
-            views.image().topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
-              const HostedTopic* hosted = views.newest().hosted_topic(topic->id);
-              if (hosted == nullptr) return;
-              uint64_t bytes = 0;
-              for (const PartitionRef& p : hosted->partitions) {
-                if (p) bytes += p->usage().bytes;
-              }
-              total += bytes;
-              if (by_topic) s.push_back({{{"topic", name}}, static_cast<double>(bytes)});
-            });
-            if (!by_topic) s.push_back({{{"topic", "*"}}, static_cast<double>(total)});
-          });
+  partitions("millrace_cluster_partitions", "Partitions of the cluster.",
+             [](const meta::Partition&) { return true; });
+  partitions("millrace_cluster_leaderless_partitions", "Partitions without a leader.",
+             [](const meta::Partition& p) { return p.leader == kNoBroker; });
+  partitions("millrace_cluster_imbalanced_partitions",
+             "Partitions that their preferred replica does not lead.",
+             [](const meta::Partition& p) { return p.leader != p.replicas.front(); });
+  partitions(
+      "millrace_cluster_reassigning_partitions", "Partitions whose replicas are being moved.",
+      [](const meta::Partition& p) { return !p.adding_replicas.empty() || !p.removing_replicas.empty(); });
   m.gauge("millrace_durability_fsync",
           "1 if topics are fsynced before acks=all is answered, unless they say otherwise.", [&](Samples& s) {
             s.push_back({{}, config.setting(views.image(), "log.durability") == "fsync" ? 1.0 : 0.0});
           });
+}
+
+void register_quorum_metrics(MetricsRegistry& m, const Quorum& quorum, const MetadataLedger& metadata) {
+  m.single_gauge("millrace_active_controller", "1 if this node is the active controller.",
+                 [&] { return metadata.leading() ? 1.0 : 0.0; });
+  m.single_gauge("millrace_metadata_leader", "The node id of the metadata log's leader; -1 if none is known.",
+                 [&] { return static_cast<double>(quorum.leader().v); });
+  m.single_gauge("millrace_metadata_applied_index",
+                 "The last entry of the metadata log that is in effect here.",
+                 [&] { return static_cast<double>(metadata.published().v); });
+  m.single_gauge("millrace_metadata_failed", "1 if this node cannot use its metadata log any more.",
+                 [&] { return metadata.failed() ? 1.0 : 0.0; });
 }
 
 void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, PartitionHost& host) {
@@ -122,6 +81,7 @@ LoopMetrics register_loop_metrics(MetricsRegistry& m) {
   LoopMetrics s;
   s.bytes_in = &m.counter("millrace_produced_bytes_total", "Record batch bytes accepted from producers.");
   s.bytes_out = &m.counter("millrace_fetched_bytes_total", "Record batch bytes sent to consumers.");
+  s.replicated_bytes = &m.counter("millrace_replicated_bytes_total", "Record batch bytes sent to followers.");
   s.records_in = &m.counter("millrace_produced_records_total", "Records accepted from producers.");
   s.batches_in = &m.counter("millrace_produced_batches_total", "Record batches accepted from producers.");
   s.produce_rejected =
@@ -141,6 +101,34 @@ LoopMetrics register_loop_metrics(MetricsRegistry& m) {
                              "Time from the request's parsing to its reply, waits included.", labels);
   }
   return s;
+}
+
+PartitionChangeMetrics::PartitionChangeMetrics(MetricsRegistry& m)
+    : shrinks_(m.counter("millrace_isr_shrinks_total",
+                         "Times that the ISR of a partition led here lost replicas.")),
+      expands_(m.counter("millrace_isr_expands_total",
+                         "Times that the ISR of a partition led here gained replicas.")),
+      elections_(m.counter("millrace_cluster_elections_total", "Times that a partition got a new leader.")),
+      unclean_elections_(m.counter("millrace_cluster_unclean_elections_total",
+                                   "Elections of a leader that may lack committed records.")) {}
+
+void PartitionChangeMetrics::count(const meta::Image& before, const meta::Image& after,
+                                   const meta::Delta& delta, BrokerId self) {
+  const auto has_other = [](const std::vector<BrokerId>& isr, const std::vector<BrokerId>& than) {
+    return std::any_of(isr.begin(), isr.end(), [&](BrokerId id) { return !contains(than, id); });
+  };
+  for (const auto& [topic, numbers] : delta.partitions) {
+    for (const PartitionId number : numbers) {
+      const meta::Partition* was = before.partition(topic, number);
+      const meta::Partition* is = after.partition(topic, number);
+      if (was == nullptr || is == nullptr) continue;
+      if (is->leader != was->leader && is->leader != kNoBroker) elections_.add();
+      if (is->leader_recovering && !was->leader_recovering) unclean_elections_.add();
+      if (is->leader != self) continue;
+      if (has_other(was->isr, is->isr)) shrinks_.add();
+      if (has_other(is->isr, was->isr)) expands_.add();
+    }
+  }
 }
 
 }  // namespace millrace::broker

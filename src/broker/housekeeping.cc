@@ -78,6 +78,7 @@ void Housekeeping::step() {
   applier_.retry_unopened();
   note_full_directories();
   resume_moves();
+  group_metrics_.step(at);
   if (host_.take_closed_compacted()) cleaner_.look_now();
   if (at >= checkpoint_due_ms_ || checkpoint_wanted_) {
     checkpoint_due_ms_ = at + config_.setting_int(views_.image(), kCheckpointInterval);

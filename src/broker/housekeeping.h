@@ -10,6 +10,7 @@
 #include "broker/broker_config.h"
 #include "broker/cleaner.h"
 #include "broker/disk_watch.h"
+#include "broker/group_metrics.h"
 #include "broker/scrubber.h"
 #include "broker/write_refusals.h"
 
@@ -66,6 +67,7 @@ class Housekeeping {
   Scrubber scrubber_;
   DiskWatch disk_watch_;
   WriteRefusals write_refusals_;
+  GroupMetrics group_metrics_{env_, config_, views_};
   int64_t retention_due_ms_ = 0;   // monotonic
   int64_t checkpoint_due_ms_ = 0;  // monotonic
   bool checkpoint_wanted_ = false;

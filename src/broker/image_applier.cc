@@ -404,6 +404,9 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   for (const Uuid& id : change->gone) next->hosted.erase(id);
   note_departures(*change, *next);
   note_addresses(*change);
+  // Changes from before the registration are history, which the node replays at its start.
+  if (membership_.is_registered(views_.image()))
+    change_metrics_.count(views_.image(), *next->image, change->delta, config_.node_id);
   partitions_gone_ = partitions_gone_ || !change->gone.empty();
   // Before the view is published: coordinators must know every topic in a commit.
   update_coordinators(env_, config_, views_, change->delta, membership_.is_registered(*next->image), *next);

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/broker_config.h"
+#include "broker/broker_metrics.h"
 #include "broker/view.h"
 
 namespace millrace::broker {
@@ -95,6 +96,7 @@ class ImageApplier {
   Replication& replication_;
   const ReplicaMoves& moves_;
   const Events events_;
+  PartitionChangeMetrics change_metrics_{*env_.metrics};
   std::deque<std::shared_ptr<Change>> changes_;
   bool changing_ = false;
   std::set<Uuid> withheld_;  // topics whose roles wait for the registration

@@ -39,7 +39,8 @@ struct ApiMetrics {
 struct LoopMetrics {
   std::array<ApiMetrics, kApiSlots> apis;
   Counter* bytes_in = nullptr;   // produced record bytes accepted
-  Counter* bytes_out = nullptr;  // fetched record bytes
+  Counter* bytes_out = nullptr;  // record bytes sent to consumers
+  Counter* replicated_bytes = nullptr;
   Counter* records_in = nullptr;
   Counter* batches_in = nullptr;
   Counter* produce_rejected = nullptr;
@@ -95,6 +96,7 @@ struct LoopState {
   /// Each follower's latest waiting fetch, by broker id.
   std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};
   ViewWaits view_waits{};
+  std::vector<std::function<void(std::string_view)>> metrics_waits{};  // see broker/reports.cc
   std::shared_ptr<AppendQueue> appends{};
   RefusedBatches refused_batches{};
   std::shared_ptr<BrokerRequests> requests{};         // null until requests_of() is called

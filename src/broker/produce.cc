@@ -192,6 +192,8 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
   metrics.bytes_in->add(batch.bytes);
   metrics.batches_in->add();
   metrics.records_in->add(batch.records);
+  partition->traffic().produced_bytes.add(batch.bytes);
+  partition->traffic().produced_records.add(batch.records);
   r.base_offset = appended->base_offset.v;
   // Only a topic with LogAppendTime reports the time.
   if (r.log_append_time_ms >= 0) r.log_append_time_ms = appended->log_append_time_ms;

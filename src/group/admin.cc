@@ -48,22 +48,28 @@ void GroupShard::handle(Token token, const DescribeGroupsRequest& request, const
   out.reply(token, std::move(response));
 }
 
+void GroupShard::for_each_group(
+    const std::function<void(const std::string&, GroupType, const GroupSummary&)>& visit) const {
+  for (auto id = context_.next_group(std::nullopt); id; id = context_.next_group(id)) {
+    const GroupProtocol& owner = *context_.owner(*id);
+    visit(*id, owner.type(), owner.summary(*id));
+  }
+}
+
 void GroupShard::handle(Token token, const ListGroupsRequest& request, const ClientContext& client, Now now,
                         Output& out) {
   (void)client;
   (void)now;
   ListGroupsResponse response;
-  for (auto id = context_.next_group(std::nullopt); id; id = context_.next_group(id)) {
-    const GroupProtocol& owner = *context_.owner(*id);
-    if (!passes(request.types_filter, type_name(owner.type()))) continue;
-    GroupSummary summary = owner.summary(*id);
-    if (!passes(request.states_filter, summary.state)) continue;
+  for_each_group([&](const std::string& id, GroupType type, const GroupSummary& summary) {
+    if (!passes(request.types_filter, type_name(type)) || !passes(request.states_filter, summary.state))
+      return;
     auto& listed = response.groups.emplace_back();
-    listed.group_id = *id;
+    listed.group_id = id;
     listed.group_state = std::string(summary.state);
-    listed.group_type = std::string(type_name(owner.type()));
-    listed.protocol_type = std::move(summary.protocol_type);
-  }
+    listed.group_type = std::string(type_name(type));
+    listed.protocol_type = summary.protocol_type;
+  });
   out.reply(token, std::move(response));
 }
 

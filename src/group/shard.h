@@ -14,6 +14,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -89,6 +90,8 @@ class GroupShard {
   int64_t next_deadline_mono_ms() const;
 
   // For inspection.
+  void for_each_group(
+      const std::function<void(const std::string& id, GroupType, const GroupSummary&)>& visit) const;
   const GroupCounters& counters() const { return context_.counters; }
   const GroupStore& store() const { return context_.store; }
   const ClassicProtocol& classic() const;

@@ -185,6 +185,7 @@ void LoopThread::begin_turn() {
 
 void LoopThread::end_turn(int64_t now_ns) {
   const int64_t took = now_ns - turn_began_ns_.load(std::memory_order_relaxed);
+  busy_ns_.store(busy_ns() + took, std::memory_order_relaxed);
   if (now_ns - window_began_ns_.load(std::memory_order_relaxed) >= kLongestWindowNs) {
     longest_before_ns_.store(longest_ns_.load(std::memory_order_relaxed), std::memory_order_relaxed);
     longest_ns_.store(took, std::memory_order_relaxed);

@@ -56,6 +56,8 @@ class LoopThread final : public io::Loop {
   /// The duration of the longest tick ("turn") in the last one to two minutes, including the unfinished
   /// current one. New events may have had to wait that long. From any thread.
   int64_t longest_turn_ns() const;
+  /// The sum of all finished ticks. From any thread.
+  int64_t busy_ns() const { return busy_ns_.load(std::memory_order_relaxed); }
 
   // For use inside `net` only.
   asio::io_context& context() { return *context_; }
@@ -108,6 +110,7 @@ class LoopThread final : public io::Loop {
   std::atomic<int64_t> longest_ns_{0};         // since window_began_ns_
   std::atomic<int64_t> longest_before_ns_{0};  // in the previous window
   std::atomic<int64_t> window_began_ns_{0};
+  std::atomic<int64_t> busy_ns_{0};
 
   std::atomic<bool> running_{false};
   std::atomic<std::thread::id> home_{};

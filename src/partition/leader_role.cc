@@ -126,16 +126,6 @@ void LeaderRole::on_isr_answer(const replica::IsrAnswer& answer, Now now) {
 void LeaderRole::note_isr_locked() {
   std::vector<BrokerId> isr = local_.leader()->isr();
   if (isr == told_isr_) return;
-  for (const BrokerId id : told_isr_)
-    if (!contains(isr, id)) {
-      ++isr_shrinks_;
-      break;
-    }
-  for (const BrokerId id : isr)
-    if (!contains(told_isr_, id)) {
-      ++isr_expands_;
-      break;
-    }
   std::string text;
   for (const BrokerId id : isr) text += (text.empty() ? "" : ", ") + std::to_string(id.v);
   local_.env().trace.info("{}: in sync are now {}", log_.name().text(), text);

@@ -59,9 +59,6 @@ class LeaderRole {
   /// The smallest log start offset in the ISR, as reported by the followers' fetches. Errors: the reason why
   /// this broker does not lead.
   Result<Offset> log_start_of_isr() const;
-  /// The numbers of ISR changes that the controller has confirmed while this broker led.
-  uint64_t isr_shrinks_locked() const { return isr_shrinks_; }
-  uint64_t isr_expands_locked() const { return isr_expands_; }
 
  private:
   void note_isr_locked();
@@ -73,8 +70,6 @@ class LeaderRole {
   FollowerRole& following_;
   bool doubted_ = false;            // Partition::in_doubt() was true at the last tick()
   std::vector<BrokerId> told_isr_;  // the ISR when the counts below were last updated
-  uint64_t isr_shrinks_ = 0;
-  uint64_t isr_expands_ = 0;
 };
 
 }  // namespace millrace::partition

@@ -332,11 +332,10 @@ Partition::Usage Partition::usage() const {
   u.data_watches = local_.watches().size();
   u.cleaned_end = log_ ? log_->compactor().cleaned_end() : log_.outline().cleaned_end;
   u.damages = reads_.damages_locked();
-  u.isr_shrinks = leading_.isr_shrinks_locked();
-  u.isr_expands = leading_.isr_expands_locked();
   if (local_.leader()) {
     u.role = Role::leader;
     u.under_replicated = local_.leader()->isr().size() < local_.replicas();
+    u.at_min_isr = local_.leader()->just_enough_in_sync();
     u.under_min_isr = !local_.leader()->enough_in_sync();
   } else if (local_.follower()) {
     u.role = Role::follower;

@@ -16,6 +16,7 @@
 #include <span>
 #include <string>
 
+#include "base/metrics.h"
 #include "partition/append_gate.h"
 #include "partition/follower_role.h"
 #include "partition/group_commit.h"
@@ -194,11 +195,17 @@ class Partition final : public std::enable_shared_from_this<Partition> {
     Role role = Role::none;
     bool under_replicated = false;  // leading, and the ISR is smaller than the assignment
     bool under_min_isr = false;     // leading, and the ISR is too small for acks=all
-    uint64_t isr_shrinks = 0;       // confirmed by the controller while this broker led
-    uint64_t isr_expands = 0;
-    int64_t replica_lag = 0;  // as a follower: the leader's high watermark minus the log end
+    bool at_min_isr = false;        // leading, and the ISR is just large enough for acks=all
+    int64_t replica_lag = 0;        // as a follower: the leader's high watermark minus the log end
   };
   Usage usage() const;
+  /// Request handlers add to these counters, and each export of the metrics resets them.
+  struct Traffic {
+    Counter produced_bytes;
+    Counter produced_records;
+    Counter fetched_bytes;  // by consumers
+  };
+  Traffic& traffic() { return traffic_; }
 
  private:
   Partition(Environment&& environment, PartitionName name, Uuid topic_id, std::string directory,
@@ -217,6 +224,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   FollowerRole following_{local_, log_, commit_, gate_};
   LeaderRole leading_{local_, log_, commit_, rest_, following_};
   PartitionCompaction compaction_{local_, log_, commit_};
+  Traffic traffic_;
 };
 
 }  // namespace millrace::partition

@@ -144,6 +144,7 @@ class Leader {
 
   /// Whether acks=all may be accepted now.
   bool enough_in_sync() const { return isr_.size() >= settings_.min_insync; }
+  bool just_enough_in_sync() const { return isr_.size() == settings_.min_insync; }
   /// Whether the high watermark has reached the start of this leader epoch. Before that, records committed by
   /// earlier leaders may lie above it: ListOffsets(latest) answers OFFSET_NOT_AVAILABLE, and nothing that
   /// depends on the last stable offset is served.

@@ -100,7 +100,8 @@ Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storag
     : config_(std::move(config)),
       neighbourhood_(neighbourhood),
       on_storage_lost_(std::move(on_storage_lost)),
-      trace_levels_(sink, config_.log_level),
+      recent_log_(sink),
+      trace_levels_(&recent_log_, config_.log_level),
       trace_(&trace_levels_, "server", TraceLevel::debug),
       request_memory_(request_bytes_max(config_, neighbourhood_.nodes)) {
   const size_t loop_count = config_.loops != 0 ? config_.loops : host_.cores();
@@ -267,6 +268,7 @@ void Node::make_server() {
   environment.metrics = &metrics_;
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
+  environment.recent_log = [this] { return recent_log_.text(); };
   environment.on_all_directories_failed = [this] {
     trace_.error("every data directory failed: the node stops; restart it after they are repaired");
     if (on_storage_lost_) on_storage_lost_();
@@ -415,6 +417,11 @@ void Node::register_process_metrics() {
                  [this](MetricsRegistry::Samples& s) {
                    s.push_back({{}, static_cast<double>(config_.exposures.size())});
                  });
+  recent_log_.register_metrics(metrics_);
+  metrics_.single_gauge("process_start_time_seconds", "When the node started, in Unix time.",
+                        [at = static_cast<double>(clock_.now().wall_ms) / 1000] { return at; });
+  metrics_.single_gauge("process_max_fds", "The limit of open descriptors.",
+                        [this] { return static_cast<double>(host_.descriptor_limit()); });
   metrics_.gauge("millrace_info", "Version and identity.", [this](MetricsRegistry::Samples& s) {
     s.push_back({{{"version", std::string(kVersion)}, {"node_id", std::to_string(config_.node_id.v)}}, 1});
   });
@@ -443,16 +450,20 @@ void Node::register_process_metrics() {
       [this](MetricsRegistry::Samples& s) {
         s.push_back({{}, static_cast<double>(request_memory_.stops())});
       });
-  metrics_.gauge(
-      "millrace_loop_longest_turn_seconds",
-      "Longest time for which an event loop was blocked, within the last one to two minutes.",
-      [this](MetricsRegistry::Samples& s) {
-        const auto add = [&s](const net::LoopThread& loop) {
-          s.push_back({{{"loop", loop.name()}}, static_cast<double>(loop.longest_turn_ns()) * 1e-9});
-        };
-        add(*control_);
-        for (size_t i = 0; i < loops_->size(); ++i) add(loops_->at(i));
-      });
+  const auto by_loop = [this](int64_t (net::LoopThread::*ns)() const) {
+    return [this, ns](MetricsRegistry::Samples& s) {
+      const auto add = [&](const net::LoopThread& loop) {
+        s.push_back({{{"loop", loop.name()}}, static_cast<double>((loop.*ns)()) * 1e-9});
+      };
+      add(*control_);
+      for (size_t i = 0; i < loops_->size(); ++i) add(loops_->at(i));
+    };
+  };
+  metrics_.gauge("millrace_loop_longest_turn_seconds",
+                 "Longest time for which an event loop was blocked, within the last one to two minutes.",
+                 by_loop(&net::LoopThread::longest_turn_ns));
+  metrics_.computed_counter("millrace_loop_busy_seconds_total", "Time in which an event loop did not sleep.",
+                            by_loop(&net::LoopThread::busy_ns));
 }
 
 void Node::watch_certificates() {

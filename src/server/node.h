@@ -24,6 +24,7 @@
 #include "server/admin_http.h"
 #include "server/config.h"
 #include "server/listener_networks.h"
+#include "server/recent_log.h"
 
 namespace millrace::server {
 
@@ -98,6 +99,7 @@ class Node {
   const ServerConfig config_;
   const Neighbourhood neighbourhood_;
   const std::function<void()> on_storage_lost_;
+  RecentLog recent_log_;
   TraceLevels trace_levels_;
   Trace trace_;
   io::PosixClock clock_;

@@ -644,6 +644,7 @@ class FetchRun final : public partition::DataWaiter,
       if (session_) remember(e);
       if (e.throttled) call_.broker().leader_throttle().take(e.found.bytes, call_.now().mono_ms);
       if (e.error == ErrorCode::none) {
+        if (replica_ < 0 && e.found.bytes > 0) e.partition->traffic().fetched_bytes.add(e.found.bytes);
         attach(e, p);
       } else {
         call_.loop_state().metrics.fetch_rejected->add();
@@ -654,7 +655,8 @@ class FetchRun final : public partition::DataWaiter,
                     response_);
       }
     }
-    call_.loop_state().metrics.bytes_out->add(total_);
+    const LoopMetrics& metrics = call_.loop_state().metrics;
+    (replica_ < 0 ? metrics.bytes_out : metrics.replicated_bytes)->add(total_);
     response_.session_id = session_ ? session_->id : 0;
     if (call_.has_quotas()) charge_fetch(call_, total_);
     call_.reply(response_);

@@ -6,10 +6,12 @@
 #include <string>
 #include <utility>
 
+#include "base/broker_report.h"
 #include "base/contains.h"
 #include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/reports.h"
 #include "meta/config_view.h"
 #include "wire/messages/describe_configs.h"
 
@@ -167,6 +169,8 @@ class DescribeConfigsRun {
 }  // namespace
 
 void handle(Call call, wire::DescribeConfigsRequest& request) {
+  if (request.resources.size() == 1 && request.resources[0].resource_type == kReportResource)
+    return answer_report(std::move(call), request.resources[0].resource_name);
   const ConfigsResponse response = DescribeConfigsRun(call, request).run();
   call.reply(response);
 }

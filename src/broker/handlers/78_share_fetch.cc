@@ -67,6 +67,8 @@ void reply_share(Call& call, ShareResponse response) {
         p.acquired_records.push_back({a.first.v, a.last.v, a.deliveries});
       call.loop_state().metrics.bytes_out->add(result.delivery.records.size());
       record_bytes += result.delivery.records.size();
+      if (const PartitionRef* source = call.view().partition(at.topic_id, at.partition))
+        (*source)->traffic().fetched_bytes.add(result.delivery.records.size());
       p.records = wire::Records(std::move(result.delivery.records));
     }
     p.current_leader = {kNoBroker.v, kNoLeaderEpoch.v};

@@ -1,0 +1,18 @@
+// Reports are Millrace's extension of DescribeConfigs: a resource of the type kReportResource returns text
+// about the broker that answers, one line in the value of each entry. The command-line tool can therefore read
+// metrics with the same address, TLS, login and ACLs as for any other request.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+namespace millrace {
+
+/// Kafka's own resource types are powers of two.
+inline constexpr int8_t kReportResource = 77;
+
+// Resource names.
+inline constexpr std::string_view kMetricsReport = "metrics";  // the text of /metrics
+inline constexpr std::string_view kLogReport = "log";          // the latest lines of the program log
+
+}  // namespace millrace
