@@ -5,4 +5,4 @@ target_link_libraries(millrace_cli_perf PRIVATE millrace_client millrace_net nlo
 
 millrace_room(cli EXCLUDE "/cli/perf/" SOURCES $<TARGET_OBJECTS:millrace_cli_perf>
   DEPS base io wire link record log meta raft ledger client check net
-  PRIVATE_LIBS CLI11::CLI11 OpenSSL::Crypto nlohmann_json::nlohmann_json fmt::fmt)
+  PRIVATE_LIBS CLI11::CLI11 ZLIB::ZLIB OpenSSL::Crypto nlohmann_json::nlohmann_json fmt::fmt)

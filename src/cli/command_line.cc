@@ -17,6 +17,7 @@
 #include "cli/feature_commands.h"
 #include "cli/group_commands.h"
 #include "cli/manual.h"
+#include "cli/monitoring_commands.h"
 #include "cli/partition_commands.h"
 #include "cli/perf/perf_commands.h"
 #include "cli/produce_command.h"
@@ -196,6 +197,13 @@ void add_node(CLI::App* c, int32_t& node) {
       ->check(CLI::NonNegativeNumber);
 }
 
+void add_pause(CLI::App* c, const std::string& name, double& seconds, const std::string& what) {
+  c->add_option(name, seconds, what)
+      ->type_name("SECONDS")
+      ->check(CLI::Range(0.1, 3600.0))
+      ->capture_default_str();
+}
+
 void add_yes(CLI::App* c, bool& yes) {
   c->add_flag("--yes", yes, "Confirm the operation (required if standard input is a terminal)");
 }
@@ -355,6 +363,13 @@ void add_group(CommandTable& table) {
       ->add_option("groups", group_describe.groups, "Groups")
       ->required()
       ->type_name("NAME...");
+  {
+    auto& explain = table.make_options<GroupExplain>();
+    CLI::App* c = table.broker_command(*group, "explain", "Show why a group is behind", explain);
+    c->add_option("group", explain.group, "Group")->required()->type_name("NAME");
+    add_pause(c, "--seconds", explain.seconds,
+              "How long to watch; at least twice the members' commit interval");
+  }
   {
     auto& group_delete = table.make_options<GroupDelete>();
     CLI::App* c = table.broker_command(*group, "delete", "Delete groups and their offsets", group_delete);
@@ -657,6 +672,36 @@ void add_dump(CommandTable& table) {
   table.add_output(c);
 }
 
+void add_monitoring(CommandTable& table) {
+  auto& top = table.make_options<Top>();
+  CLI::App* c =
+      table.broker_command(table.app(), "top", "Show the load of brokers, topics, groups and APIs", top);
+  add_pause(c, "--interval", top.interval_s, "Time between updates");
+  c->add_option("-n,--count", top.count,
+                "Number of updates (default: until Ctrl-C on a terminal, otherwise 1)")
+      ->type_name("N")
+      ->check(CLI::PositiveNumber);
+  c->add_option("--rows", top.rows, "Topics, groups and APIs to show")
+      ->type_name("N")
+      ->check(CLI::PositiveNumber)
+      ->capture_default_str();
+
+  auto& level = table.make_options<LogLevel>();
+  c = table.broker_command(table.app(), "log-level", "Show log levels, or change one until the next restart",
+                           level);
+  c->add_option("level", level.level, "debug, info, warn or error; \"default\": the level of the root logger")
+      ->type_name("LEVEL");
+  c->add_option("--logger", level.logger, "Only this component")->type_name("NAME");
+  c->add_option("--broker", level.broker, "Only this broker")->type_name("ID")->check(CLI::NonNegativeNumber);
+
+  auto& bundle = table.make_options<DebugBundle>();
+  c = table.broker_command(table.app(), "debug-bundle", "Collect state, metrics and logs for a bug report",
+                           bundle);
+  c->add_option("file", bundle.file, "The .tar.gz file to create (default: named after the time)")
+      ->type_name("FILE");
+  add_pause(c, "--seconds", bundle.seconds, "Time between the two readings of the metrics");
+}
+
 void add_verify_disk(CommandTable& table, CLI::App& verify) {
   auto& o = table.make_options<VerifyDisk>();
   CLI::App* c = table.command(verify, "disk", "Check all files in the data directories of a stopped broker",
@@ -935,6 +980,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_acl(*table);
   add_quota(*table);
   add_dump(*table);
+  add_monitoring(*table);
   add_verify(*table);
   add_disk(*table);
   add_perf(*table);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "cli/arguments.h"
+#include "cli/cluster_state.h"
 #include "cli/table.h"
 #include "meta/options.h"
 #include "wire/messages/describe_configs.h"
@@ -16,6 +17,7 @@ namespace {
 // Resource types and operations in the protocol.
 constexpr int8_t kTopicResource = 2;
 constexpr int8_t kBrokerResource = 4;
+constexpr int8_t kLoggerResource = 8;
 constexpr int8_t kGroupResource = 32;
 constexpr int8_t kSetOperation = 0;
 constexpr int8_t kDeleteOperation = 1;
@@ -61,30 +63,65 @@ Result<WireResource> wire_resource(const ConfigResource& r) {
   if (!r.group.empty()) return WireResource{kGroupResource, r.group, client::Target::any()};
   if (r.broker_default) return WireResource{kBrokerResource, "", client::Target::any()};
   // Only the broker itself can answer with its static configuration.
-  return WireResource{kBrokerResource, std::to_string(r.broker), client::Target::broker(r.broker)};
+  return WireResource{r.loggers ? kLoggerResource : kBrokerResource, std::to_string(r.broker),
+                      client::Target::broker(r.broker)};
+}
+
+Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_resource(
+    Session& session, const ConfigResource& resource, const std::vector<std::string>& keys) {
+  TRY_ASSIGN(const WireResource where, wire_resource(resource));
+  wire::DescribeConfigsRequest request;
+  auto& r = request.resources.emplace_back();
+  r.resource_type = where.type;
+  r.resource_name = where.name;
+  r.configuration_keys.reset();
+  if (!keys.empty()) r.configuration_keys = keys;
+  TRY_ASSIGN(const auto response,
+             session.call<wire::DescribeConfigsRequest>(where.target, std::move(request)));
+  if (response.results.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
+  const auto& result = response.results[0];
+  if (result.error_code != 0)
+    return Error(error_from_wire(result.error_code), result.error_message.value_or(""));
+  return result;
+}
+
+Status change_log_levels(const LogLevel& options, const Context& context) {
+  std::string level = options.level;
+  for (char& c : level) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto brokers, read_brokers(*session));
+  Table table({{"broker", "BROKER"}, {"logger", "LOGGER"}, {"level", "LEVEL"}});
+  for (const auto& [id, broker] : brokers) {
+    if (options.broker >= 0 ? id != options.broker : !broker.alive) continue;
+    const ConfigResource resource{.topic = "", .broker = id, .loggers = true};
+    if (level == "DEFAULT") {
+      TRY(alter_configs(*session, resource, {}, {options.logger}, false));
+    } else if (!level.empty()) {
+      TRY(alter_configs(*session, resource, {options.logger + "=" + level}, {}, false));
+    }
+    TRY_ASSIGN(const auto loggers, describe_resource(*session, resource, {}));
+    const bool all = level.empty() && options.logger == "root";
+    for (const auto& c : loggers.configs) {
+      if (all || c.name == options.logger) table.add({int64_t{id}, c.name, c.value.value_or("")});
+    }
+  }
+  if (table.size() == 0) return Error(ErrorCode::not_found, "there is no such broker or logger");
+  return print(table.render(context.output));
 }
 
 }  // namespace
 
+ExitCode run(const LogLevel& options, const Context& context) {
+  const Status done = change_log_levels(options, context);
+  return done.ok() ? ExitCode::ok : fail(done.error());
+}
+
 ExitCode run(const ConfigGet& options, const Context& context) {
-  Result<WireResource> resource = wire_resource(options.resource);
-  if (!resource.ok()) return fail(resource.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  wire::DescribeConfigsRequest request;
-  auto& r = request.resources.emplace_back();
-  r.resource_type = resource->type;
-  r.resource_name = resource->name;
-  r.configuration_keys.reset();
-  if (!options.keys.empty()) r.configuration_keys = options.keys;
-  const auto response = (*session)->call<wire::DescribeConfigsRequest>(resource->target, std::move(request));
-  if (!response.ok()) return fail(response.error());
-  if (response->results.empty()) return fail(Error(ErrorCode::corrupt, "the broker's response is empty"));
-  const auto& result = response->results[0];
-  if (result.error_code != 0) {
-    return fail(Error(error_from_wire(result.error_code), result.error_message.value_or("")));
-  }
-  auto configs = result.configs;
+  const auto described = describe_resource(**session, options.resource, options.keys);
+  if (!described.ok()) return fail(described.error());
+  auto configs = described->configs;
   std::sort(configs.begin(), configs.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
   Table table({{"key", "KEY"},
                {"value", "VALUE"},

@@ -1,4 +1,5 @@
 // `millrace config`: the configuration of a topic, of a group, of one broker, or of all brokers.
+// `millrace log-level`: the levels of the brokers' loggers (KIP-412).
 #pragma once
 
 #include <string>
@@ -13,6 +14,7 @@ struct ConfigResource {
   int32_t broker = -1;
   bool broker_default = false;
   std::string group{};
+  bool loggers = false;  // with `broker`: its log levels
 };
 struct ConfigGet {
   ConfigResource resource;
@@ -29,7 +31,13 @@ struct ConfigUnset {
   std::vector<std::string> keys;
   bool dry_run = false;
 };
+struct LogLevel {
+  std::string level;  // empty: change nothing; "default": use the level of the root logger
+  std::string logger = "root";
+  int32_t broker = -1;  // -1: all brokers that are alive
+};
 
+ExitCode run(const LogLevel& options, const Context& context);
 ExitCode run(const ConfigGet& options, const Context& context);
 ExitCode run(const ConfigSet& options, const Context& context);
 ExitCode run(const ConfigUnset& options, const Context& context);

@@ -18,19 +18,12 @@ namespace millrace::cli {
 namespace {
 
 using client::TopicPartition;
-using Ends = std::map<TopicPartition, client::OffsetAt>;
-
-Result<Ends> offsets_at(Session& session, const std::map<TopicPartition, int64_t>& timestamps) {
-  return session.wait<Ends>([&session, timestamps](client::Done<Ends> done) {
-    client::list_offsets(session.client(), timestamps, false, session.timeout_ms(), std::move(done));
-  });
-}
 
 /// Leaves out partitions of deleted topics: their committed offsets exist for a while longer.
-Result<Ends> offsets_of_existing(Session& session, std::map<TopicPartition, int64_t> timestamps) {
+Result<PartitionOffsets> offsets_of_existing(Session& session, std::map<TopicPartition, int64_t> timestamps) {
   std::set<std::string> names;
   for (const auto& [where, t] : timestamps) names.insert(where.topic);
-  if (names.empty()) return Ends{};
+  if (names.empty()) return PartitionOffsets{};
   TRY_ASSIGN(const client::ClusterView view,
              session.metadata(std::vector<std::string>(names.begin(), names.end())));
   std::erase_if(timestamps, [&](const auto& entry) {
@@ -119,9 +112,7 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
       if (c != committed.end() && c->second.offset >= 0) offset = c->second.offset;
       if (e != ends->end() && e->second.error == ErrorCode::none) end = e->second.offset;
       if (std::holds_alternative<int64_t>(offset) && std::holds_alternative<int64_t>(end)) {
-        const int64_t behind = described->lags.contains(where)
-                                   ? described->lags.at(where)
-                                   : std::max<int64_t>(0, std::get<int64_t>(end) - std::get<int64_t>(offset));
+        const int64_t behind = described->lag(where, std::get<int64_t>(end));
         lag = behind;
         total_lag += behind;
       } else {
@@ -252,9 +243,9 @@ Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const Gr
     latest[where] = client::kLatest;
     asked[where] = timestamp;
   }
-  TRY_ASSIGN(const Ends starts, offsets_at(session, earliest));
-  TRY_ASSIGN(const Ends ends, offsets_at(session, latest));
-  Ends found;
+  TRY_ASSIGN(const PartitionOffsets starts, offsets_at(session, earliest));
+  TRY_ASSIGN(const PartitionOffsets ends, offsets_at(session, latest));
+  PartitionOffsets found;
   if (!options.to_timestamp.empty()) {
     TRY_ASSIGN(found, offsets_at(session, asked));
   }

@@ -138,4 +138,16 @@ Result<GroupOffsets> committed_of(Session& session, const std::string& group) {
   });
 }
 
+Result<PartitionOffsets> offsets_at(Session& session,
+                                    const std::map<client::TopicPartition, int64_t>& timestamps,
+                                    bool read_committed) {
+  return session.wait<PartitionOffsets>([&](client::Done<PartitionOffsets> done) {
+    client::list_offsets(session.client(), timestamps, read_committed, session.timeout_ms(), std::move(done));
+  });
+}
+
+int64_t GroupDescription::lag(const client::TopicPartition& where, int64_t end) const {
+  return lags.contains(where) ? lags.at(where) : std::max<int64_t>(0, end - offsets.at(where).offset);
+}
+
 }  // namespace millrace::cli
