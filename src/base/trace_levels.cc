@@ -7,9 +7,9 @@
 namespace millrace {
 namespace {
 
-constexpr std::array<std::string_view, 14> kNames{"root",        "audit",    "broker", "cleaner",   "group",
-                                                  "log",         "metadata", "net",    "partition", "peers",
-                                                  "replication", "scrub",    "server", "storage"};
+constexpr std::array<std::string_view, 16> kNames{
+    "root",      "audit", "broker",      "cleaner", "group",  "log",   "metadata", "net",
+    "partition", "peers", "replication", "scrub",   "server", "share", "storage",  "transaction"};
 constexpr uint8_t kInherited = UINT8_MAX;
 
 size_t index_of(std::string_view logger) {

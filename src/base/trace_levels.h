@@ -36,7 +36,7 @@ class TraceLevels final : public TraceSink {
   Status set(std::string_view logger, std::optional<std::string_view> level);
 
  private:
-  static constexpr size_t kLoggers = 14;
+  static constexpr size_t kLoggers = 16;
 
   uint8_t in_force(size_t logger) const;
 
