@@ -106,7 +106,8 @@ std::map<int32_t, std::set<std::string>> throttled_consumers(Session& session, c
     for (const auto& [labels, seconds] :
          MetricsPage(*text).series("millrace_quota_client_throttle_seconds")) {
       MetricsPage::LabelValues of = labels;
-      if (of["quota"] == "fetch" || of["quota"] == "request") out[r.leader].insert(of["client_id"]);
+      if (of["quota"] == "consumer_byte_rate" || of["quota"] == "request_percentage")
+        out[r.leader].insert(of["client_id"]);
     }
   }
   return out;
