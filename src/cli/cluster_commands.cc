@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/cluster_state.h"
 #include "cli/json.h"
 #include "cli/table.h"
 #include "wire/messages/describe_log_dirs.h"
@@ -62,8 +63,8 @@ ExitCode run(const ClusterInfo&, const Context& context) {
 ExitCode run(const ClusterDirs&, const Context& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  const auto view = (*session)->metadata(std::vector<std::string>());
-  if (!view.ok()) return fail(view.error());
+  const auto brokers = read_brokers(**session);
+  if (!brokers.ok()) return fail(brokers.error());
   Table table({{"broker_id", "BROKER"},
                {"directory", "DIRECTORY"},
                {"state", "STATE"},
@@ -71,7 +72,8 @@ ExitCode run(const ClusterDirs&, const Context& context) {
                {"total_bytes", "TOTAL"},
                {"partitions", "PARTITIONS"},
                {"partition_bytes", "PARTITION_BYTES"}});
-  for (const auto& [id, b] : view->brokers()) {
+  for (const auto& [id, b] : *brokers) {
+    if (!b.alive) continue;
     wire::DescribeLogDirsRequest request;
     request.topics = std::nullopt;  // all
     const auto answer = (*session)->call(client::Target::broker(id), std::move(request));
