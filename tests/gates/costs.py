@@ -135,9 +135,9 @@ def counted(folder, wanted, figures):
         broker.stop()
 
 
-def callgrind(folder, wanted, figures):
+def callgrind(folder, wanted, figures, settings=(), set_up=lambda broker: None):
     """One broker under callgrind; a dump after each run has the instructions since the one before."""
-    with Broker(folder, "callgrind") as broker:
+    with Broker(folder, "callgrind", settings=settings) as broker:
         out = folder / "callgrind.out"
         command = ["valgrind", "-q", "--tool=callgrind", f"--callgrind-out-file={out}", "--combine-dumps=no",
                    "--fair-sched=yes", harness.BINARY, "server"]
@@ -159,6 +159,7 @@ def callgrind(folder, wanted, figures):
             if not eventually(lambda: file.exists() and "totals:" in file.read_text()[-4000:], 30):
                 raise RuntimeError(f"callgrind wrote no {file.name}")
             return int(re.search(r"^(?:totals|summary): (\d+)", file.read_text(), re.M).group(1))
+        set_up(broker)
         prepare(broker)
         dumped()
         for name in CALLGRIND_REQUESTS:

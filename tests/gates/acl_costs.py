@@ -1,0 +1,39 @@
+#!/usr/bin/env python3
+"""What remembered authorization decisions add to a request: the instructions of costs.py without an authorizer, and with one
+and 10,000 ACLs. Needs a release build. Offset commits are left out, because their count varies by more than the limit."""
+import pathlib
+import tempfile
+
+import costs  # first: it adds tests/e2e to the path
+from authorization_rows import ALL, TOPIC, Need, acl, create_acls
+from harness import Checks
+
+LIMIT = 0.02
+REQUESTS = [name for name in costs.CALLGRIND_REQUESTS if name != "offset-commit"]
+
+
+def add_acls(broker):
+    own = [acl(Need(TOPIC, name, ALL), "User:ANONYMOUS") for name in ("one", "hundred")]
+    with broker.connect(120) as c:
+        create_acls(c, own + [acl(Need(TOPIC, f"topic-{n}", ALL), f"User:{n}") for n in range(10_000 - len(own))])
+
+
+def instructions(*how):
+    figures = {}
+    with tempfile.TemporaryDirectory() as name:
+        costs.callgrind(pathlib.Path(name), REQUESTS, figures, *how)
+    return figures
+
+
+def main():
+    checks = Checks()
+    plain = instructions()
+    checked = instructions(["authorizer.class.name=standard", "allow.everyone.if.no.acl.found=true"], add_acls)
+    for key, before in plain.items():
+        more = checked[key] / before - 1
+        checks.that(f"{key}: {before:.0f}, with ACLs {checked[key]:.0f} ({more:+.2%})", more < LIMIT)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
