@@ -101,7 +101,7 @@ Broker::~Broker() {
 // The metadata log, and the parts that send requests to the controller.
 void Broker::build_metadata_parts() {
   peers_ = std::make_unique<Peers>(
-      Peers::Environment{env_.control_loop, env_.network, env_.clock, env_.trace.named("peers")},
+      Peers::Environment{env_.control_loop, env_.network, env_.clock, env_.trace.named("peers"), env_.login},
       config_.node_id);
   ledger_ =
       std::make_unique<MetadataLedger>(MetadataLedger::Environment{env_.control_loop, env_.disk, env_.clock,
@@ -130,6 +130,7 @@ void Broker::build_replication() {
   e.loop = env_.control_loop;
   e.data_loops = env_.loops;
   e.network = env_.network;
+  e.login = env_.login;
   e.disk = env_.disk;
   e.clock = env_.clock;
   e.trace = env_.trace.named("replication");

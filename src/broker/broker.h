@@ -59,6 +59,7 @@ class Broker {
 
   // For broker/dispatcher.h and broker/internal_service.h, which pass incoming requests to these parts.
   LoopState& loop_state(size_t loop_index);
+  const ViewPublisher& views() const { return *views_; }
   Quorum& quorum() { return *quorum_; }
   ControllerChannel& controller() { return *controller_; }
   Forwarding& forwarding() { return *forwarding_; }

@@ -23,6 +23,10 @@
 #include "partition/shared_sync.h"
 #include "security/authorizer.h"
 
+namespace millrace::security {
+class ClientLogin;
+}
+
 namespace millrace::broker {
 
 struct BrokerEnvironment {
@@ -30,6 +34,7 @@ struct BrokerEnvironment {
   io::Loop* control_loop = nullptr;
   io::Disk* disk = nullptr;
   io::Network* network = nullptr;
+  std::shared_ptr<const security::ClientLogin> login{};  // for connections to other nodes; null: no SASL
   const io::Clock* clock = nullptr;
   io::Random* random = nullptr;
   const io::Host* host = nullptr;

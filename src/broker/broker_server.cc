@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+#include "broker/login_credentials.h"
+#include "broker/loop_state.h"
+#include "broker/view_publisher.h"
+
 namespace millrace::broker {
 namespace {
 
@@ -49,11 +53,23 @@ void BrokerServer::make_broker(BrokerConfig config) {
   for (size_t i = 0; i < env_.loops.size(); ++i) {
     connections_.push_back(std::make_unique<link::ConnectionSet>(*env_.loops[i], i, *env_.clock, *dispatcher_,
                                                                  options_.limits, SIZE_MAX, options_.trace));
+    require_logins(*connections_.back(),
+                   [this, i]() -> const meta::Image& { return *broker_->loop_state(i).view->image; });
   }
   internal_service_ = std::make_unique<InternalService>(*broker_);
   internal_connections_ = std::make_unique<link::ConnectionSet>(
       *env_.control_loop, env_.loops.size(), *env_.clock, *internal_service_, options_.limits,
       options_.internal_connections_max, options_.trace);
+  require_logins(*internal_connections_, [this]() -> const meta::Image& { return broker_->views().image(); });
+}
+
+void BrokerServer::require_logins(link::ConnectionSet& set,
+                                  const std::function<const meta::Image&()>& image) {
+  for (const link::SaslListener& listener : options_.sasl) {
+    auto credentials = std::make_unique<LoginCredentials>(broker_->config(), listener.name, image);
+    set.require_login(std::make_shared<link::LoginGate>(listener, std::move(credentials), *env_.clock,
+                                                        *env_.random, *env_.metrics, env_.trace));
+  }
 }
 
 Status BrokerServer::listen_internal(const std::string& listener, const io::Endpoint& at,

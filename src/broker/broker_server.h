@@ -17,6 +17,7 @@
 #include "broker/dispatcher.h"
 #include "broker/internal_service.h"
 #include "link/connection_set.h"
+#include "link/login_gate.h"
 
 namespace millrace::broker {
 
@@ -29,6 +30,7 @@ class BrokerServer {
     link::RequestMemory* request_memory = nullptr;  // limits the memory of client requests
     std::function<io::Loop&()> next_loop;           // the data loop of the next new connection
     Trace trace{};                                  // logger for the connections
+    std::vector<link::SaslListener> sasl{};         // the listeners that require a login
   };
 
   BrokerServer(BrokerEnvironment environment, Options options);
@@ -66,6 +68,7 @@ class BrokerServer {
   using Held = std::pair<std::string, std::unique_ptr<io::Stream>>;  // with the name of its listener
 
   void accept_client(const std::string& listener, io::Loop& loop, std::unique_ptr<io::Stream> stream);
+  void require_logins(link::ConnectionSet& set, const std::function<const meta::Image&()>& image);
   size_t index_of(const io::Loop& loop) const;
 
   const BrokerEnvironment env_;

@@ -76,6 +76,8 @@
 #include "wire/messages/read_share_group_state_summary.h"
 #include "wire/messages/remove_raft_voter.h"
 #include "wire/messages/renew_delegation_token.h"
+#include "wire/messages/sasl_authenticate.h"
+#include "wire/messages/sasl_handshake.h"
 #include "wire/messages/share_acknowledge.h"
 #include "wire/messages/share_fetch.h"
 #include "wire/messages/share_group_describe.h"
@@ -133,6 +135,8 @@ constexpr auto kRoutes = std::to_array<Route>({
     route<wire::ConsumerGroupHeartbeatRequest>(),
     route<wire::DescribeGroupsRequest>(),
     route<wire::ListGroupsRequest>(),
+    route<wire::SaslHandshakeRequest>(),
+    route<wire::SaslAuthenticateRequest>(),
     route<wire::ApiVersionsRequest>(),
     route<wire::CreateTopicsRequest>(),
     route<wire::DeleteTopicsRequest>(),

@@ -27,8 +27,10 @@ void answer(link::Responder& responder, const wire::RequestHeader& header, const
 }  // namespace
 
 bool begins_private(ByteView first_bytes) {
-  return first_bytes.size() >= kFirstBytes &&
-         wire::is_private_api(static_cast<wire::ApiKey>(load_be<int16_t>(&first_bytes[4])));
+  if (first_bytes.size() < kFirstBytes) return false;
+  const auto api = static_cast<wire::ApiKey>(load_be<int16_t>(&first_bytes[4]));
+  // See link::BrokerLink::Options::private_apis.
+  return wire::is_private_api(api) || api == wire::ApiKey::sasl_handshake;
 }
 
 InternalService::InternalService(Broker& broker) : broker_(broker), audit_(broker.environment().trace) {}

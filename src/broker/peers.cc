@@ -75,6 +75,8 @@ const std::shared_ptr<Peers::Peer>& Peers::peer_at(BrokerId node, const io::Endp
     o.backoff_ms = kBackoffMs;
     o.backoff_max_ms = kBackoffMaxMs;
     o.reconnects = true;
+    o.login = env_.login;
+    o.private_apis = true;
     peer->link = std::make_shared<link::BrokerLink>(*env_.loop, *env_.network, *env_.clock, at, std::move(o));
     peer->link->on_news([this, of = peer.get()](link::PeerNews news) {
       if (of->node != kNoBroker && news_) news_(of->node, news);

@@ -27,6 +27,7 @@ class Peers {
     io::Network* network = nullptr;
     const io::Clock* clock = nullptr;
     Trace trace;
+    std::shared_ptr<const security::ClientLogin> login{};
   };
   using Answer = std::function<void(Result<MutableByteView>)>;
 

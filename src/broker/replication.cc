@@ -39,7 +39,8 @@ std::shared_ptr<partition::ReplicaFetcher> Replication::fetcher_of(BrokerId lead
                                                  env_.loop->post([this, alive, node, news] {
                                                    if (*alive && !closed_) env_.on_news(node, news);
                                                  });
-                                               }},
+                                               },
+                                               env_.login},
         leader, *at, env_.settings());
     fetcher->set_broker_epoch(broker_epoch_);
   }

@@ -23,6 +23,7 @@ class Replication {
     io::Loop* loop = nullptr;
     std::vector<io::Loop*> data_loops;
     io::Network* network = nullptr;
+    std::shared_ptr<const security::ClientLogin> login{};
     io::Disk* disk = nullptr;
     const io::Clock* clock = nullptr;
     Trace trace;

@@ -5,8 +5,6 @@
 
 #include "base/error.h"
 #include "wire/messages/init_producer_id.h"
-#include "wire/messages/sasl_authenticate.h"
-#include "wire/messages/sasl_handshake.h"
 #include "wire/messages/update_raft_voter.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -15,12 +13,11 @@ namespace millrace::broker {
 namespace {
 
 constexpr auto kUnsupported = static_cast<int16_t>(ErrorCode::unsupported_version);
-constexpr auto kNoSasl = static_cast<int16_t>(ErrorCode::illegal_sasl_state);
 
 // One error for the whole request.
-template <class Request, int16_t kError>
+template <class Request>
 Status refuse(const Request&, typename Request::Response& response) {
-  response.error_code = kError;
+  response.error_code = kUnsupported;
   return {};
 }
 
@@ -41,14 +38,12 @@ std::optional<Bytes> encode_answer(int16_t version, MutableByteView body) {
   return writer.take_bytes();
 }
 
-template <class Request, int16_t kError = kUnsupported>
+template <class Request>
 constexpr Answer whole() {
-  return {Request::kApiKey, &encode_answer<Request, &refuse<Request, kError>>};
+  return {Request::kApiKey, &encode_answer<Request, &refuse<Request>>};
 }
 
 constexpr auto kAnswers = std::to_array<Answer>({
-    whole<wire::SaslHandshakeRequest, kNoSasl>(),
-    whole<wire::SaslAuthenticateRequest, kNoSasl>(),
     whole<wire::UpdateRaftVoterRequest>(),
     // Served, but not in their latest versions.
     whole<wire::InitProducerIdRequest>(),

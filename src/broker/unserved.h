@@ -10,8 +10,7 @@
 
 namespace millrace::broker {
 
-/// The body of a response with UNSUPPORTED_VERSION, or with the error that Kafka gives to SASL requests on a
-/// listener without SASL. Nullopt if the response of this version has no field for the error, or if the
+/// The body of a response with UNSUPPORTED_VERSION. Nullopt if the response of this version has no field for the error, or if the
 /// version is not known here.
 std::optional<Bytes> answer_unserved(const wire::ApiInfo& api, int16_t version, MutableByteView body);
 

@@ -1,6 +1,7 @@
 #include "client/client.h"
 
 #include "client/addresses.h"
+#include "link/client_session.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/metadata.h"
 
@@ -44,6 +45,7 @@ std::shared_ptr<link::BrokerLink> Client::link_to(int32_t broker, Purpose purpos
     o.client_id = options_.client_id;
     o.connect_timeout_ms = options_.connect_timeout_ms;
     o.frame_bytes_max = options_.frame_bytes_max;
+    o.login = options_.login;
     o.negotiation = {options_.software_version, options_.request_timeout_ms};
     link = std::make_shared<link::BrokerLink>(loop_, network_, clock_, endpoint, std::move(o));
   }
@@ -147,6 +149,7 @@ void Client::reach_broker(int32_t id, Purpose purpose, int64_t deadline_ms, Link
   }
   auto link = link_to(id, purpose, broker->endpoint);
   link->when_ready([link, id, done = std::move(done)](Status ready) {
+    if (link::is_login_error(ready.code())) return done(std::move(ready).error());
     if (!ready.ok()) {
       return done(Error(ErrorCode::closed, "broker " + std::to_string(id) + " advertises " + link->name() +
                                                ", which does not answer: " + ready.error().message));
@@ -184,6 +187,7 @@ void Client::try_candidates(std::shared_ptr<std::vector<std::shared_ptr<link::Br
       ever_reached_ = true;
       return done(link);
     }
+    if (link::is_login_error(ready.code())) return done(std::move(ready).error());
     if (!complaints.empty()) complaints += "; ";
     complaints += ready.error().message;
     try_candidates(std::move(candidates), next + 1, std::move(complaints), std::move(done));

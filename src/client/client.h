@@ -40,6 +40,7 @@ struct ClientOptions {
   int64_t retry_backoff_ms_max = 1'000;
   int64_t unknown_topic_grace_ms = 1'000;  // a new topic may not be known on all brokers yet
   size_t frame_bytes_max = size_t{256} << 20;
+  std::shared_ptr<const security::ClientLogin> login{};  // null: no SASL
 };
 
 /// Each purpose has its own connection. Responses come in order, so a long poll or a JoinGroup would delay

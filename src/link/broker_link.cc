@@ -3,12 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "link/client_session.h"
+
 namespace millrace::link {
 namespace {
 
 // Every broker since Kafka 2.4 supports version 3. Later versions add nothing that is needed here, and with
 // older brokers a lower first version saves a round trip.
 constexpr int16_t kFirstApiVersionsVersion = 3;
+constexpr int64_t kLoginRequestTimeoutMs = 10'000;
 
 }  // namespace
 
@@ -46,12 +49,11 @@ void BrokerLink::connected(Result<std::unique_ptr<io::Stream>> stream) {
   }
   connection_ = ClientConnection::create(loop_, std::move(stream).value(), options_.client_id,
                                          options_.frame_bytes_max);
-  if (options_.reconnects) watch();
-  if (options_.negotiation) {
-    negotiate(kFirstApiVersionsVersion);
-  } else {
-    finish({});
-  }
+  if (options_.negotiation) return negotiate(kFirstApiVersionsVersion);
+  if (options_.login && !options_.private_apis)
+    connection_->send_bytes(wire::ApiKey::api_versions, 0, {}, kLoginRequestTimeoutMs,
+                            [](Result<MutableByteView>) {});
+  log_in();
 }
 
 void BrokerLink::negotiate(int16_t version) {
@@ -83,8 +85,27 @@ void BrokerLink::negotiate(int16_t version) {
           return;
         }
         self->ranges_ = ApiRanges(*response);
-        self->finish({});
+        self->log_in();
       });
+}
+
+void BrokerLink::log_in() {
+  if (!options_.login) return finish({});
+  ClientSession::Options session{.login = options_.login,
+                                 .timeout_ms = kLoginRequestTimeoutMs,
+                                 .exclusive = options_.negotiation.has_value()};
+  if (options_.negotiation) {
+    const Result<int16_t> version = ranges_.choose(wire::ApiKey::sasl_authenticate, 0, 1, name());
+    if (!version.ok()) return finish(version.error());
+    session.authenticate_version = *version;
+  }
+  ClientSession::start(connection_, std::move(session), [weak = weak_from_this()](const Status& outcome) {
+    const auto self = weak.lock();
+    if (!self) return;
+    if (outcome.ok()) return self->finish({});
+    self->close();  // so that this counts as a failed attempt, which is followed by a pause
+    self->finish(Error(outcome.code(), "cannot log in to " + self->name() + ": " + outcome.error().message));
+  });
 }
 
 void BrokerLink::finish(const Status& outcome, bool refused) {
@@ -92,6 +113,7 @@ void BrokerLink::finish(const Status& outcome, bool refused) {
   connecting_ = false;
   if (outcome.ok()) {
     backoff_ms_ = 0;
+    if (options_.reconnects) watch();
     tell(PeerNews::reached);
   } else {
     end_connection(refused);

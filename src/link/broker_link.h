@@ -18,6 +18,10 @@
 #include "link/api_ranges.h"
 #include "link/client_connection.h"
 
+namespace millrace::security {
+class ClientLogin;
+}
+
 namespace millrace::link {
 
 /// The state of a connection to another node. Refused: the node's machine is up, but its process is not
@@ -45,13 +49,18 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
     /// Requests the broker's API versions first. For clients, which may use any Kafka broker; the brokers of
     /// one cluster use fixed versions among themselves.
     std::optional<Negotiation> negotiation{};
+    /// Logs in by SASL before the link is ready. Null: no login.
+    std::shared_ptr<const security::ClientLogin> login{};
+    /// The connection is for the private APIs of nodes. Only such a connection begins with SaslHandshake, by
+    /// which the other node recognizes it; all others send ApiVersions before they log in.
+    bool private_apis = false;
   };
 
   BrokerLink(io::Loop& loop, io::Network& network, const io::Clock& clock, io::Endpoint endpoint,
              Options options);
 
   /// Calls `done` when the connection is ready for requests, which may be immediately. Errors: closed
-  /// (refused or lost), timed_out, not_found (no such host), corrupt, unsupported_version; the message names
+  /// (refused or lost), timed_out, not_found (no such host), corrupt, unsupported_version, those of is_login_error(); the message names
   /// the address. Connects even during the pause after a failed attempt: see may_connect().
   void when_ready(std::function<void(Status)> done);
   bool ready() const { return !connecting_ && connection_ != nullptr && connection_->open(); }
@@ -79,6 +88,7 @@ class BrokerLink final : public std::enable_shared_from_this<BrokerLink> {
   void connect();
   void connected(Result<std::unique_ptr<io::Stream>> stream);
   void negotiate(int16_t version);
+  void log_in();
   void finish(const Status& outcome, bool refused = false);
   void end_connection(bool refused);
   void watch();

@@ -28,9 +28,13 @@ ClientConnection::ClientConnection(io::Loop& loop, std::unique_ptr<io::Stream> s
 
 ClientConnection::~ClientConnection() {
   stream_->set_handler(nullptr);
-  for (const Waiting& w : waiting_) {
-    if (w.timer != 0) loop_.cancel(w.timer);
-  }
+  cancel_timers();
+}
+
+void ClientConnection::cancel_timers() {
+  for (const Waiting& w : waiting_) loop_.cancel(w.timer);
+  for (const Waiting& w : held_waiting_) loop_.cancel(w.timer);
+  if (renewal_ != 0) loop_.cancel(std::exchange(renewal_, 0));
 }
 
 wire::RequestHeader ClientConnection::header(wire::ApiKey api, int16_t version) {
@@ -57,8 +61,23 @@ void ClientConnection::send_frame(wire::ApiKey api, int16_t version, Payload fra
   w.timer = loop_.call_after(timeout_ms, [weak = weak_from_this()] {
     if (auto c = weak.lock()) c->fail(Error(ErrorCode::timed_out, "no response in time"));
   });
+  if (holding_ && api != wire::ApiKey::sasl_handshake && api != wire::ApiKey::sasl_authenticate) {
+    held_waiting_.push_back(std::move(w));
+    return held_.append(std::move(frame));
+  }
   waiting_.push_back(std::move(w));
   stream_->send(std::move(frame));
+}
+
+void ClientConnection::transmit(Payload frame) {
+  if (holding_) return held_.append(std::move(frame));
+  stream_->send(std::move(frame));
+}
+
+void ClientConnection::release_requests() {
+  holding_ = false;
+  for (Waiting& w : std::exchange(held_waiting_, {})) waiting_.push_back(std::move(w));
+  if (!closed_ && !held_.empty()) stream_->send(std::exchange(held_, {}));
 }
 
 void ClientConnection::send_bytes(wire::ApiKey api, int16_t version, ByteView body, int64_t timeout_ms,
@@ -74,7 +93,7 @@ void ClientConnection::send_bytes_only(wire::ApiKey api, int16_t version, ByteVi
   wire::Writer writer;
   wire::encode_request_header(writer, header(api, version));
   writer.write_raw(body);
-  stream_->send(writer.take_framed());
+  transmit(writer.take_framed());
 }
 
 size_t ClientConnection::on_bytes(MutableByteView bytes) {
@@ -127,11 +146,9 @@ void ClientConnection::fail(const Error& why) {
   closed_ = true;
   stream_->set_handler(nullptr);
   stream_->close(false);
-  std::deque<Waiting> waiting = std::exchange(waiting_, {});
-  for (Waiting& w : waiting) {
-    if (w.timer != 0) loop_.cancel(w.timer);
-    w.done(Error(why.code, why.message));
-  }
+  release_requests();
+  cancel_timers();
+  for (Waiting& w : std::exchange(waiting_, {})) w.done(Error(why.code, why.message));
   if (lost_) lost_();
 }
 

@@ -56,7 +56,7 @@ class ClientConnection final : public io::StreamHandler,
     wire::Writer writer;
     wire::encode_request_header(writer, header(Request::kApiKey, version));
     encode(writer, version, request);
-    stream_->send(writer.take_framed());
+    transmit(writer.take_framed());
   }
 
   bool open() const { return !closed_; }
@@ -64,14 +64,15 @@ class ClientConnection final : public io::StreamHandler,
   void close();
   /// `f` is called once when the connection is lost or closed.
   void on_lost(std::function<void()> f) { lost_ = std::move(f); }
-  size_t outstanding() const { return waiting_.size(); }
-  size_t unsent_bytes() const { return stream_->unsent_bytes(); }
+  size_t outstanding() const { return waiting_.size() + held_waiting_.size(); }
+  size_t unsent_bytes() const { return stream_->unsent_bytes() + held_.size(); }
 
   size_t on_bytes(MutableByteView bytes) override;
   void on_closed(const Status& why) override;
   size_t wanted() const override { return wanted_; }
 
  private:
+  friend class ClientSession;
   using BodyDone = std::function<void(Result<MutableByteView>)>;
   struct Waiting {
     int32_t correlation_id = 0;
@@ -85,6 +86,11 @@ class ClientConnection final : public io::StreamHandler,
                    size_t frame_bytes_max);
   wire::RequestHeader header(wire::ApiKey api, int16_t version);
   void send_frame(wire::ApiKey api, int16_t version, Payload frame, int64_t timeout_ms, BodyDone done);
+  void transmit(Payload frame);
+  /// Between these calls only SASL requests are sent; the others wait, and their timeouts run.
+  void hold_requests() { holding_ = true; }
+  void release_requests();
+  void cancel_timers();
   void fail(const Error& why);
 
   io::Loop& loop_;
@@ -92,6 +98,10 @@ class ClientConnection final : public io::StreamHandler,
   const std::string client_id_;
   const size_t frame_bytes_max_;
   std::deque<Waiting> waiting_;
+  Payload held_;
+  std::vector<Waiting> held_waiting_;
+  bool holding_ = false;
+  io::TimerId renewal_ = 0;  // of the SASL session
   std::function<void()> lost_;
   int32_t next_correlation_id_ = 1;
   size_t wanted_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "link/login_gate.h"
+
 namespace millrace::link {
 namespace {
 
@@ -44,9 +46,13 @@ void ConnectionSet::add(const std::string& listener, std::unique_ptr<io::Stream>
   }
   auto connection = std::make_shared<ServerConnection>(*this, context, std::move(stream), memory);
   connections_.emplace(context->id, connection);
-  if (*delay_ms == 0) return connection->start();
-  loop_.call_after(*delay_ms, [weak = connection->weak_from_this()] {
-    if (const auto delayed = weak.lock()) delayed->start();
+  LoginGate* gate = nullptr;
+  for (const auto& candidate : gates_) {
+    if (candidate->listener().name == listener) gate = candidate.get();
+  }
+  if (*delay_ms == 0) return connection->start(gate);
+  loop_.call_after(*delay_ms, [gate, weak = connection->weak_from_this()] {
+    if (const auto delayed = weak.lock()) delayed->start(gate);
   });
 }
 

@@ -21,6 +21,8 @@ class ConnectionSet {
   ConnectionSet(io::Loop& loop, size_t loop_index, const io::Clock& clock, Service& service,
                 ConnectionLimits limits, size_t connections_max, Trace trace);
 
+  /// Connections of the gate's listener must log in by SASL. Call it before any connection is added.
+  void require_login(std::shared_ptr<LoginGate> gate) { gates_.push_back(std::move(gate)); }
   /// Adds an accepted stream of `listener`, or closes it if the set is full or the service wants no more
   /// connections. `memory` counts the bytes of the connection's requests, and reading pauses at its limit; it
   /// is null for connections of other nodes. On the loop.
@@ -59,6 +61,7 @@ class ConnectionSet {
   const size_t connections_max_;
   Trace trace_;
   TraceLimits complaints_{5, 10'000};
+  std::vector<std::shared_ptr<LoginGate>> gates_;
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections_;
   std::vector<Waiting> waiting_;  // for memory
   uint64_t next_id_ = 1;

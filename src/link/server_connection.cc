@@ -4,6 +4,7 @@
 
 #include "base/endian.h"
 #include "link/connection_set.h"
+#include "link/server_login.h"
 #include "wire/reader.h"
 
 namespace millrace::link {
@@ -83,12 +84,12 @@ void Responder::no_reply() {
   if (auto c = connection_.lock()) c->fill(slot_, {.ready = true, .silent = true, .response = {}});
 }
 
-void Responder::close_connection() {
+void Responder::close_connection(Payload framed) {
   ASSERT(armed_);
   armed_ = false;
   keep(0);
   if (auto c = connection_.lock())
-    c->fill(slot_, {.ready = true, .silent = true, .last = true, .response = {}});
+    c->fill(slot_, {.ready = true, .silent = framed.empty(), .last = true, .response = std::move(framed)});
 }
 
 void Responder::release() {
@@ -106,7 +107,15 @@ ServerConnection::~ServerConnection() {
   stream_->set_handler(nullptr);
 }
 
-void ServerConnection::start() {
+void ServerConnection::start(LoginGate* gate) {
+  if (gate != nullptr && !gate->make_room()) {
+    stream_->close(false);
+    return on_closed({});
+  }
+  if (gate != nullptr) {
+    login_ = std::make_shared<ServerLogin>(*gate, *this, *context_);
+    login_->start();
+  }
   stream_->set_handler(this);
 }
 
@@ -120,8 +129,10 @@ size_t ServerConnection::on_bytes(MutableByteView bytes) {
   while (!closing_ && reading_ && bytes.size() - used >= kSizePrefix) {
     const MutableByteView rest = bytes.subspan(used);
     const auto size = load_be<int32_t>(rest.data());
-    if (size < static_cast<int32_t>(kSmallestHeader) ||
-        static_cast<size_t>(size) > set_.limits().frame_bytes_max) {
+    const bool token = login_ && login_->expects_token();
+    if (size < static_cast<int32_t>(token ? 0 : kSmallestHeader) ||
+        static_cast<size_t>(size) > set_.limits().frame_bytes_max ||
+        (login_ && static_cast<size_t>(size) > login_->frame_bytes_max())) {
       refuse("a frame of " + std::to_string(size) + " bytes", rest);
       return bytes.size();
     }
@@ -131,7 +142,11 @@ size_t ServerConnection::on_bytes(MutableByteView bytes) {
       wanted_ = frame_bytes;
       break;
     }
-    if (!accept_frame(rest.first(frame_bytes))) return bytes.size();
+    if (token) {
+      accept_token(rest.first(frame_bytes));
+    } else if (!accept_frame(rest.first(frame_bytes))) {
+      return bytes.size();
+    }
     used += frame_bytes;
     update_reading();
   }
@@ -193,8 +208,14 @@ bool ServerConnection::accept_frame(MutableByteView frame) {
   const size_t kept = leaves_nothing(api) || frame.size() <= RequestMemory::kIgnoredMax ? 0 : frame.size();
   request.responder =
       Responder(weak_from_this(), first_slot_ + slots_.size() - 1, {memory_, frame.size(), kept});
-  set_.service().on_request(context_, std::move(request));
+  if (!login_ || login_->admits(request)) set_.service().on_request(context_, std::move(request));
   return !closing_;
+}
+
+void ServerConnection::accept_token(ByteView frame) {
+  slots_.emplace_back();
+  login_->on_token(frame.subspan(kSizePrefix),
+                   Responder(weak_from_this(), first_slot_ + slots_.size() - 1, std::move(arriving_)));
 }
 
 void ServerConnection::refuse(std::string_view why, ByteView evidence, uint64_t kind) {
@@ -285,7 +306,8 @@ void ServerConnection::update_reading() {
   if (closing_ || closed_) return;
   const ConnectionLimits& limits = set_.limits();
   const bool want = has_room_for_responses() && !muted_ && awaited_bytes_ == 0 &&
-                    slots_.size() < limits.in_flight_max && large_waiting_ < kLargeInFlightMax;
+                    slots_.size() < limits.in_flight_max && large_waiting_ < kLargeInFlightMax &&
+                    (!login_ || login_->wants_input());
   if (want == reading_) return;
   reading_ = want;
   if (want) {
@@ -308,6 +330,7 @@ void ServerConnection::on_closed(const Status&) {
   const std::shared_ptr<ServerConnection> self = shared_from_this();
   closed_ = true;
   closing_ = true;
+  if (login_) login_->stop();
   set_.forget(*this);
 }
 

@@ -27,6 +27,8 @@ struct ConnectionLimits {
 };
 
 class ConnectionSet;
+class LoginGate;
+class ServerLogin;
 
 class ServerConnection final : public io::StreamHandler,
                                public std::enable_shared_from_this<ServerConnection> {
@@ -36,8 +38,8 @@ class ServerConnection final : public io::StreamHandler,
                    std::unique_ptr<io::Stream> stream, RequestMemory* memory);
   ~ServerConnection() override;
 
-  /// Begins to read. Call it once, after the set owns the connection.
-  void start();
+  /// Begins to read. Call it once, after the set owns the connection. `gate` is null on a listener without SASL.
+  void start(LoginGate* gate);
 
   size_t on_bytes(MutableByteView bytes) override;
   void on_closed(const Status& why) override;
@@ -70,6 +72,7 @@ class ServerConnection final : public io::StreamHandler,
   void begin_arrival(size_t frame_bytes);
   /// False: the connection is closing; stop parsing.
   bool accept_frame(MutableByteView frame);
+  void accept_token(ByteView frame);
   void refuse(std::string_view why, ByteView evidence, uint64_t kind = 0);
   void fill(uint64_t slot, Slot answer);
   void schedule_flush();
@@ -83,6 +86,7 @@ class ServerConnection final : public io::StreamHandler,
   ConnectionSet& set_;
   std::shared_ptr<ConnectionContext> context_;
   std::unique_ptr<io::Stream> stream_;
+  std::shared_ptr<ServerLogin> login_;  // null without SASL
   RequestMemory* const memory_;
   RequestMemory::Share arriving_;  // memory reserved for the large request that is being received
   RequestMemory::Share unsent_;    // responses that the client has not taken yet

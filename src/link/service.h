@@ -53,8 +53,8 @@ class Responder {
   void mute();
   /// The request gets no response (Produce with acks=0).
   void no_reply();
-  /// Sends the responses to earlier requests, then closes the connection.
-  void close_connection();
+  /// Sends the responses to earlier requests and `framed`, if any, then closes the connection.
+  void close_connection(Payload framed = {});
 
  private:
   void release();

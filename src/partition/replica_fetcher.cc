@@ -19,6 +19,7 @@ ReplicaFetcher::ReplicaFetcher(Environment environment, BrokerId leader, io::End
     : env_(std::move(environment)), leader_(leader), at_(std::move(at)), settings_(settings) {
   link::BrokerLink::Options o;
   o.client_id = "replica-" + std::to_string(env_.self.v);
+  o.login = env_.login;
   o.connect_timeout_ms = kConnectTimeoutMs;
   o.frame_bytes_max = static_cast<size_t>(settings_.response_bytes_max) + kResponseSlack;
   o.backoff_ms = kConnectBackoffMs;

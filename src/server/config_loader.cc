@@ -10,6 +10,7 @@
 #include "security/secret_references.h"
 #include "server/config.h"
 #include "server/listener_security.h"
+#include "server/sasl_settings.h"
 
 namespace millrace::server {
 namespace {
@@ -395,6 +396,7 @@ class ConfigLoader {
     advertise();
     judge_listeners();
     secure_listeners(config_, security_);
+    check_sasl_settings(config_, security_);
     if (const ConfigValue& users = config_.value("bootstrap.users.file"); users.text)
       check_secret_file(*users.text, users.source, security_);
   }

@@ -168,7 +168,9 @@ Status Node::start(const std::function<bool()>& give_up) {
 // The admin listener opens before the broker starts, so that /health shows what the start waits for. The
 // broker is created when all ports are known, because it reports them.
 Status Node::run_start(const std::function<bool()>& give_up) {
+  const Status logins = logins_.start(config_, loops_->size(), random_, metrics_, trace_);
   make_server();
+  TRY(logins);
   TRY(networks_->loaded());
   TRY(bind_listeners());
   TRY(listen_admin());
@@ -262,6 +264,7 @@ void Node::make_server() {
   environment.network = config_.controller_listeners.empty()
                             ? network_.get()
                             : &networks_->of(config_.controller_listeners.front());
+  environment.login = logins_.node_login();
   environment.clock = &clock_;
   environment.random = &random_;
   environment.host = &host_;
@@ -286,6 +289,7 @@ void Node::make_server() {
   const uint64_t sockets = descriptors - std::min(descriptors, kDescriptorReserve + kFilesMin);
   options.connections_max = std::max<size_t>(std::min(sockets, descriptors / 2), 1);
   options.internal_connections_max = kInternalConnectionsMax;
+  options.sasl = logins_.listeners();
   options.request_memory = &request_memory_;
   options.next_loop = [this]() -> io::Loop& { return loops_->next(); };
   options.trace = trace_.named("net");

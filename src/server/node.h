@@ -24,6 +24,7 @@
 #include "server/admin_http.h"
 #include "server/config.h"
 #include "server/listener_networks.h"
+#include "server/node_logins.h"
 #include "server/recent_log.h"
 
 namespace millrace::server {
@@ -112,6 +113,7 @@ class Node {
   std::unique_ptr<net::LoopThread> control_;
   std::unique_ptr<net::TcpNetwork> network_;  // of the admin listener
   std::unique_ptr<ListenerNetworks> networks_;
+  NodeLogins logins_;
   std::unique_ptr<broker::BrokerServer> server_;  // listeners as in config_.listeners, then the internal ones
   std::unique_ptr<AdminHttp> admin_;
   std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created
