@@ -170,7 +170,7 @@ void Connector::shake_hands() {
 
 void Connector::succeed() {
   auto connection = std::make_shared<TcpConnection>(loop_, SocketDescriptor(socket_.release()), disk_,
-                                                    options_.flush_ms_max, std::move(tls_));
+                                                    options_, std::move(tls_));
   finish(std::unique_ptr<io::Stream>(std::make_unique<TcpStream>(std::move(connection))));
 }
 

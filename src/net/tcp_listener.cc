@@ -200,8 +200,8 @@ void Acceptor::hand_over(const std::shared_ptr<Arrival>& arrival) {
       arrival->tls = std::make_unique<TlsSession>(options.tls_server, arrival->socket.get(), loop->buffers());
     const std::lock_guard lock(self->mutex_);
     if (!self->open_) return;
-    auto connection = std::make_shared<TcpConnection>(*loop, std::move(arrival->socket), self->disk_,
-                                                      options.flush_ms_max, std::move(arrival->tls));
+    auto connection = std::make_shared<TcpConnection>(*loop, std::move(arrival->socket), self->disk_, options,
+                                                      std::move(arrival->tls));
     connection->put_back(arrival->first);
     self->accepted_(*loop, std::make_unique<TcpStream>(std::move(connection)));
   });

@@ -21,6 +21,7 @@ struct TcpOptions {
   /// If set, listeners speak TLS. listen() passes a stream on before its handshake, which runs when the stream
   /// is read: the owner's limits and timeouts then cover the handshake.
   std::shared_ptr<TlsContext> tls_server{};
+  int64_t handshake_ms_max = 10'000;  // for a stream of listen(), from set_handler() on
   /// If set, connect() includes a TLS handshake. Its error is permission_denied if TLS itself fails.
   std::shared_ptr<TlsContext> tls_client{};
   /// Chooses the loop on which a connection of listen_by_first_bytes() waits for these bytes and does its TLS

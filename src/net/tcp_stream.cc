@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "net/tcp_network.h"
 
 namespace millrace::net {
 namespace {
@@ -17,12 +18,13 @@ constexpr size_t kDiscardMax = size_t{1} << 20;
 
 }  // namespace
 
-TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, int64_t flush_ms_max,
-                             std::unique_ptr<TlsSession> tls)
+TcpConnection::TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk,
+                             const TcpOptions& options, std::unique_ptr<TlsSession> tls)
     : loop_(loop),
       socket_(loop.context()),
       disk_(disk),
-      flush_ms_max_(flush_ms_max),
+      flush_ms_max_(options.flush_ms_max),
+      handshake_ms_max_(options.handshake_ms_max),
       sendfile_(prefers_sendfile(socket.get())),
       peer_(peer_address(socket.get()).endpoint()),
       local_(local_address(socket.get()).endpoint()),
@@ -50,6 +52,8 @@ void TcpConnection::set_handler(io::StreamHandler* handler) {
   ASSERT(loop_.may_touch());
   handler_ = handler;
   if (handler_ == nullptr) return;
+  if (tls_ && !tls_->established() && !dead_ && deadline_ == 0)
+    set_deadline(handshake_ms_max_, "the TLS handshake took too long");
   if (dead_) {
     loop_.post([self = shared_from_this()] { self->report(); });
   } else if (received_.kept() > 0 || offering_) {
@@ -109,6 +113,7 @@ void TcpConnection::read_tls() {
     received_.make_room(handler_->wanted());
     const Result<size_t> got = tls_->receive(received_.room());
     if (!got.ok()) return finish(got.error(), true);
+    if (deadline_ != 0 && tls_->established()) loop_.cancel(std::exchange(deadline_, 0));
     if (unsent_bytes() > 0) schedule_flush();  // TLS may have a reply, or the handshake is complete now
     if (*got == 0) {
       if (!tls_->ended()) break;
@@ -281,9 +286,13 @@ void TcpConnection::close(bool flush) {
   closing_ = true;
   if (!offering_) received_.clear();
   // A peer that does not read must not hold the connection for ever.
-  flush_timer_ = loop_.call_after(flush_ms_max_, [self = shared_from_this()] {
-    self->flush_timer_ = 0;
-    self->finish(Error(ErrorCode::timed_out, "the peer did not take the last bytes"), true);
+  set_deadline(flush_ms_max_, "the peer did not take the last bytes");
+}
+
+void TcpConnection::set_deadline(int64_t delay_ms, const char* why) {
+  deadline_ = loop_.call_after(delay_ms, [self = shared_from_this(), why] {
+    self->deadline_ = 0;
+    self->finish(Error(ErrorCode::timed_out, why), true);
   });
 }
 
@@ -297,7 +306,7 @@ void TcpConnection::finish(Status why, bool now) {
   if (dead_) return;
   dead_ = true;
   why_ = std::move(why);
-  if (flush_timer_ != 0) loop_.cancel(std::exchange(flush_timer_, 0));
+  if (deadline_ != 0) loop_.cancel(std::exchange(deadline_, 0));
   received_.clear();
   queue_.clear();
   if (tls_ && why_.ok()) tls_->notify_close();

@@ -23,10 +23,12 @@
 
 namespace millrace::net {
 
+struct TcpOptions;
+
 class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
  public:
   /// `disk` reads file regions that are not cached; if it is null, the loop reads them itself. On the loop.
-  TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, int64_t flush_ms_max,
+  TcpConnection(LoopThread& loop, SocketDescriptor socket, io::Disk* disk, const TcpOptions& options,
                 std::unique_ptr<TlsSession> tls);
   /// Supplies bytes that were read from the connection earlier. Before set_handler().
   void put_back(ByteView bytes);
@@ -65,11 +67,14 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
   /// stream. Otherwise the call is posted to the loop.
   void finish(Status why, bool now);
   void report();
+  /// Ends the connection with timed_out and the message `why`, unless `deadline_` is cancelled first.
+  void set_deadline(int64_t delay_ms, const char* why);
 
   LoopThread& loop_;
   asio::posix::stream_descriptor socket_;
   io::Disk* const disk_;
   const int64_t flush_ms_max_;
+  const int64_t handshake_ms_max_;
   bool sendfile_ = true;
   io::Endpoint peer_;
   io::Endpoint local_;
@@ -78,7 +83,7 @@ class TcpConnection final : public std::enable_shared_from_this<TcpConnection> {
   const std::unique_ptr<TlsSession> tls_;  // null: plain text
   ReceiveBuffer received_;
   SendQueue queue_;
-  io::TimerId flush_timer_ = 0;
+  io::TimerId deadline_ = 0;  // of the TLS handshake, or of the flush before the close
   Status why_;
 
   bool paused_ = false;

@@ -2,16 +2,14 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace millrace::security {
 namespace {
 
 std::vector<std::string> tls_list_items(std::string_view list) {
-  std::vector<std::string> items;
-  for (size_t at = 0; (at = list.find_first_not_of(", \t", at)) != std::string_view::npos;) {
-    items.emplace_back(list.substr(at, list.find_first_of(", \t", at) - at));
-    at += items.back().size();
-  }
-  return items;
+  const std::vector<std::string_view> items = split_list(list);
+  return {items.begin(), items.end()};
 }
 
 }  // namespace

@@ -91,12 +91,10 @@ void ListenerNetworks::watch(io::Loop& loop, std::function<Altered()> altered) {
   if (std::ranges::none_of(entries_, [](const Entry& e) { return e.options.tls_server != nullptr; })) return;
   loop_ = &loop;
   altered_ = std::move(altered);
-  (void)reload({});  // a failure has been logged
   loop.post([this] { refresh_later(); });
 }
 
 Status ListenerNetworks::reload(const ServerConfig& config) {
-  if (loop_ == nullptr) return {};
   for (const auto* listeners : {&config.listeners, &config.controller_listeners}) {
     for (const Listener& listener : *listeners) {
       const auto entry = std::ranges::find(entries_, listener.name, &Entry::name);
@@ -110,6 +108,11 @@ Status ListenerNetworks::reload(const ServerConfig& config) {
       entry->config.client_auth = client_auth;
     }
   }
+  return reload();
+}
+
+Status ListenerNetworks::reload() {
+  if (loop_ == nullptr) return {};
   const auto outcome = std::make_shared<std::promise<Status>>();
   std::future<Status> done = outcome->get_future();
   loop_->post([this, outcome] { refresh([outcome](const Status& status) { outcome->set_value(status); }); });

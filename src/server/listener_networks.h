@@ -30,11 +30,11 @@ class ListenerNetworks {
   io::Network& of(const Listener& listener);
   void for_each_gate(const std::function<void(GatedNetwork&)>& visit);
 
-  /// From now on reloads changed certificates every second. `altered` is called on `loop`. Blocks until the
-  /// first reload is done.
+  /// From now on reloads changed certificates every second. `altered` is called on `loop`.
   void watch(io::Loop& loop, std::function<Altered()> altered);
-  /// Takes the ssl.* keys of the existing listeners from `config`, except ssl.client.auth, and reloads. Blocks.
-  /// A listener with an error keeps its certificates.
+  /// Reloads now and blocks until that is done. A listener with an error keeps its certificates.
+  Status reload();
+  /// The same, after taking the ssl.* keys of the existing listeners from `config`, except ssl.client.auth.
   Status reload(const ServerConfig& config);
 
   /// Failed reloads and certificates near their end, for /health. From any thread.

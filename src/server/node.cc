@@ -159,7 +159,7 @@ Status Node::start(const std::function<bool()>& give_up) {
     server_->drop_connections();
     return status;
   }
-  watch_certificates();
+  (void)networks_->reload();  // the metadata may name other key stores; a failure has been logged
   server_->serve();
   announce();
   return {};
@@ -178,6 +178,7 @@ Status Node::run_start(const std::function<bool()>& give_up) {
   server_->make_broker(std::move(of_broker));
   register_process_metrics();
   has_broker_ = true;
+  watch_certificates();
   return wait_for_broker(give_up);
 }
 
