@@ -13,11 +13,15 @@ import subprocess
 import sys
 import time
 
+import certificates
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 MILLRACE = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 KAFKA_LIBS = ROOT / "build/zoo/java/tools"
 START_SECONDS_MAX = 300
 STOP_SECONDS_MAX = 30
+TLS_SUITE = "TLS_AES_128_GCM_SHA256"
+TLS_PORT_OFFSET = 10
 CLEAN_ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_")) and k != "CLUSTER_ID"}
 LOG4J = """<?xml version="1.0" encoding="UTF-8"?>
 <Configuration status="ERROR"><Appenders><Console name="out" target="SYSTEM_OUT"><PatternLayout pattern="%d %p %m (%c)%n"/>
@@ -77,6 +81,7 @@ class System:
     name = ""
 
     stands_still = False  # while others are measured
+    with_tls = False      # a single node gets an SSL listener beside its PLAINTEXT listener
 
     def __init__(self, folder, base, nodes=1, cpus=None, settings=None):
         self.folder = pathlib.Path(folder)
@@ -94,6 +99,22 @@ class System:
         shutil.rmtree(self.folder, ignore_errors=True)
         for node in self.nodes:
             node.folder.mkdir(parents=True)
+        if self.with_tls:
+            self.add_tls_listener()
+
+    def add_tls_listener(self):
+        authority = certificates.Authority(self.folder)
+        self.settings |= dict(s.split("=", 1) for s in authority.settings(authority.issue("broker")))
+        self.settings |= {"ssl.enabled.protocols": "TLSv1.3", "ssl.cipher.suites": TLS_SUITE}
+        (self.folder / "client.properties").write_text("\n".join(["security.protocol=SSL", *authority.settings()]))
+
+    def client_listeners(self, node):
+        return f"PLAINTEXT://127.0.0.1:{node.port}" + (f",SSL://127.0.0.1:{node.port + TLS_PORT_OFFSET}" if self.with_tls else "")
+
+    def client_arguments(self, tls):
+        if not tls:
+            return ["-b", self.bootstrap]
+        return ["-b", f"127.0.0.1:{self.nodes[0].port + TLS_PORT_OFFSET}", "--command-config", str(self.folder / "client.properties")]
 
     def spawn(self, node):
         raise NotImplementedError
@@ -157,7 +178,7 @@ class Millrace(System):
     binary = MILLRACE
 
     def spawn(self, node):
-        settings = {"node.id": node.number, "listeners": f"PLAINTEXT://127.0.0.1:{node.port}",
+        settings = {"node.id": node.number, "listeners": self.client_listeners(node),
                     "log.dirs": node.folder / "data", "admin.listener": f"127.0.0.1:{node.controller_port + 1}",
                     "min.insync.replicas": 1 if len(self.nodes) == 1 else 2, "log.durability": "replicated", **self.settings}
         if len(self.nodes) > 1:
@@ -211,8 +232,8 @@ class Kafka(System):
         for node in self.nodes:
             settings = {
                 "process.roles": "broker,controller", "node.id": node.number,
-                "listeners": f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}",
-                "advertised.listeners": f"PLAINTEXT://127.0.0.1:{node.port}", "controller.listener.names": "CONTROLLER",
+                "listeners": f"{self.client_listeners(node)},CONTROLLER://127.0.0.1:{node.controller_port}",
+                "advertised.listeners": self.client_listeners(node), "controller.listener.names": "CONTROLLER",
                 "log.dirs": node.folder / "data", "offsets.topic.replication.factor": copies,
                 "transaction.state.log.replication.factor": copies, "share.coordinator.state.topic.replication.factor": copies,
                 "transaction.state.log.min.isr": 1 if alone else 2, "share.coordinator.state.topic.min.isr": 1 if alone else 2,

@@ -41,10 +41,11 @@ class Row:
     options: dict = dataclasses.field(default_factory=dict)
 
     workload = property(lambda self: self.id.split("/")[0])
+    tls = property(lambda self: self.options.get("tls", False))
 
 
-def perf(bench, system, *arguments, timeout=900):
-    command = [systems.MILLRACE, "perf", *map(str, arguments), "-b", system.bootstrap, "--json"]
+def perf(bench, system, *arguments, timeout=900, tls=False):
+    command = [systems.MILLRACE, "perf", *map(str, arguments), *system.client_arguments(tls), "--json"]
     # Three brokers take what there is; nobody is pinned then.
     if bench.generator_cpus and len(system.nodes) == 1:
         command = ["taskset", "-c", bench.generator_cpus, *command]
@@ -106,7 +107,7 @@ def load(bench, system, row):
         arguments = [*row.arguments, *topic_arguments(bench, system, row, partitions, copies, topic), *window,
                      *bench.congestion_arguments(), "--broker-pid", ",".join(map(str, system.pids))]
         try:
-            sample = flat(perf(bench, system, *arguments))
+            sample = flat(perf(bench, system, *arguments, tls=row.tls))
         finally:
             bench.delete_topic(system, topic)
     return sample
@@ -122,7 +123,12 @@ def catch_up(bench, system, row):
                 while f.read(1 << 20):
                     pass
     return flat(perf(bench, system, "consume", "--topic", topic, "--from-beginning", "--until-end", *row.arguments,
-                     *bench.congestion_arguments(), "--broker-pid", ",".join(map(str, system.pids))))
+                     *bench.congestion_arguments(), "--broker-pid", ",".join(map(str, system.pids)), tls=row.tls))
+
+
+def warm_catch_up(bench, system, row):
+    """Repeated, so that a JVM has compiled its encryption."""
+    return median_sample(passes(bench, system, row, lambda: catch_up(bench, system, row)), "mb_per_s")
 
 
 def cold_catch_up(bench, system, row):
@@ -289,6 +295,7 @@ def many_partitions(bench, system, row):
 
 def connections(bench, system, row):
     """On a broker of its own: memory that another load gave back would hide what connections take."""
+    system.with_tls = row.tls
     system.prepare()
     system.start()
     try:
@@ -299,7 +306,7 @@ def connections(bench, system, row):
 
 def hold_connections(bench, system, row):
     r = perf(bench, system, "connections", "--count", row.options["connections"], "--seconds", 2 if bench.quick else 10,
-             "--broker-pid", system.pids[0])
+             "--broker-pid", system.pids[0], tls=row.tls)
     b = r["broker_processes"][0]
     return {"report": r, "bytes_per_connection": b["rss_bytes_per_connection"], "idle_cores": b["idle_cores"],
             "open_per_s": r["connections"] / r["opened_s"]}
@@ -505,4 +512,10 @@ def rows():
         ("worst_s", "gap worst s", False)], failover, [], "p50 < 0.7 s, worst < 1 s", "own3", partitions=30)
     add("U1/java", "Kafka's ProducerPerformance, 1 KiB, its defaults (the client is the limit)", [("records_per_s", "records/s", True),
         ("cpu_us_per_record", "broker us/record", False)], java_producer)
+    plain = {row.id: row for row in out}
+    for id, like in (("E1", "P1/16"), ("E2", "P4"), ("E3", "C1/4x1M"), ("E4", "M2/10000")):
+        row = plain[like]
+        out.append(dataclasses.replace(row, id=id, title=f"as {like}, over TLS 1.3 with AES-128-GCM", options=row.options | {"tls": True},
+                                       run=warm_catch_up if row.run is catch_up else row.run,
+                                       target=f"CPU <= {like} + 0.6 s/GB" if CPU_GB in row.metrics else ""))
     return out
