@@ -181,6 +181,7 @@ if [ -n "$release" ]; then
   run perf tests/e2e/perf.py
   run disk-care tests/e2e/disk_care.py
   run listening tests/e2e/listening.py
+  run tls tests/e2e/tls.py
   run cluster tests/e2e/cluster.py
   run secure-cluster tests/e2e/secure_cluster.py
   run groups tests/e2e/groups.py

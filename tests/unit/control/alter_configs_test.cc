@@ -114,7 +114,7 @@ TEST_CASE("IncrementalAlterConfigs refuses, with the code that is true") {
   for (const ConfigResource& brokers : {kBroker1, kAllBrokers}) {
     CHECK(code(brokers, {{"node.id", AlterOp::set, "5"}}) == ErrorCode::invalid_request);
     CHECK(code(brokers, {{"transaction.max.timeout.ms", AlterOp::set, "5"}}) == ErrorCode::invalid_request);
-    CHECK(code(brokers, {{"listener.name.x.ssl.keystore.type", AlterOp::set, "JKS"}}) ==
+    CHECK(code(brokers, {{"listener.name.x.ssl.client.auth", AlterOp::set, "none"}}) ==
           ErrorCode::invalid_request);
     CHECK(code(brokers, {{"message.max.bytes", AlterOp::set, "-1"}}) == ErrorCode::invalid_request);
     CHECK(code(brokers, {{"acme.plugin", AlterOp::append, "a"}}) == ErrorCode::invalid_config);

@@ -144,7 +144,8 @@ TEST_CASE("a value is shown as it counts") {
 
 TEST_CASE("a broker key that is not in the table hides its value, unless it is known to hold no secret") {
   CHECK(unlisted_broker_option("acme.plugin.token").sensitive);
-  CHECK(unlisted_broker_option("ssl.keystore.password").sensitive);
+  CHECK(unlisted_broker_option("listener.name.a.ssl.keystore.password").sensitive);
+  CHECK_FALSE(unlisted_broker_option("listener.name.a.ssl.keystore.location").sensitive);
   const OptionDef threads = unlisted_broker_option("num.io.threads");
   CHECK_FALSE(threads.sensitive);
   CHECK(threads.mode == OptionMode::cluster_wide);

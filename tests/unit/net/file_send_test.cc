@@ -9,7 +9,7 @@
 #include "io/posix_disk.h"
 #include "io/posix_file.h"
 #include "net/send_queue.h"
-#include "rig.h"
+#include "tls_rig.h"
 
 namespace millrace::net {
 namespace {
@@ -84,6 +84,29 @@ void forget_cache(const std::shared_ptr<io::File>& file) {
 }
 
 }  // namespace
+
+TEST_CASE("cached and uncached regions are sent through TLS", "[files][tls]") {
+  const Folder folder;
+  io::PosixDisk disk({.descriptors_max = 3, .threads = 2});
+  const Bytes content = pattern(size_t{1} << 20, 7);
+  const std::shared_ptr<io::File> files[] = {written(disk, folder.at("f"), content),
+                                             std::make_shared<MemoryFile>(content)};
+  Payload body;
+  Bytes expected;
+  for (const uint32_t length : {1U, 16'384U, 245'760U, 900'000U, 5U}) {
+    append_bytes(body, expected, pattern(61, length));
+    for (const auto& file : files) append_region(body, expected, file, content, length % 977, length);
+  }
+  Rig rig(
+      [&](FrameConnection& c, MutableByteView) {
+        c.stream->send(Payload(Slice(frame(expected)).sub(0, 4)));
+        c.stream->send(body);
+        c.stream->close(true);
+      },
+      &disk, mutual_tls());
+  CHECK((*frames_until_closed(rig, {"localhost", rig.port()}, frame({})) == expected));
+  disk.stop();
+}
 
 TEST_CASE("fifty megabytes of slices and regions arrive as they were", "[files]") {
   const Folder folder;

@@ -93,8 +93,11 @@ TEST_CASE("nothing given: a single node on the loopback address") {
   CHECK(c.value("listeners").source == ConfigSource::default_value);
 }
 
-TEST_CASE("a stock file of a combined node is accepted") {
-  const ServerConfig c = good(kStockCombined);
+TEST_CASE("a stock file of a combined node is accepted, except for its open listeners") {
+  CHECK(contains(fault(kStockCombined), "no authentication"));
+  const ServerConfig c = good(kStockCombined, {},
+                              {"listeners=PLAINTEXT://:9092,CONTROLLER://localhost:9093",
+                               "allow.unauthenticated.listeners=PLAINTEXT"});
   CHECK(c.node_id == BrokerId(1));
   REQUIRE(c.listeners.size() == 1);
   CHECK(c.listeners[0].address == HostPort{"", 9092});  // every interface, as in Kafka
@@ -265,6 +268,7 @@ TEST_CASE("synonyms: a given spelling beats a default") {
 TEST_CASE("what is advertised") {
   const ServerConfig all = good(
       "listeners=PLAINTEXT://:9092,OTHER://0.0.0.0:9093,THIRD://10.0.0.1:9094\n"
+      "allow.unauthenticated.listeners=PLAINTEXT,other,THIRD\n"
       "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,THIRD:PLAINTEXT\n");
   REQUIRE(all.listeners.size() == 3);
   CHECK(all.listeners[0].advertised == HostPort{"", 9092});
@@ -299,10 +303,6 @@ TEST_CASE("two client listeners, inside and outside") {
 }
 
 TEST_CASE("listeners that cannot be served are refused in words") {
-  for (const char* protocol : {"SSL", "SASL_PLAINTEXT", "SASL_SSL"}) {
-    const std::string message = fault(std::string("listeners=") + protocol + "://:9093");
-    CHECK(contains(message, std::string(protocol) + " uses " + protocol + ", which is not supported yet"));
-  }
   CHECK(
       contains(fault("listeners=CLIENT://:9092"), "add CLIENT:PLAINTEXT to listener.security.protocol.map"));
   CHECK(contains(fault("listeners="), "a broker needs a listener"));
@@ -310,6 +310,31 @@ TEST_CASE("listeners that cannot be served are refused in words") {
                  "a broker needs a listener"));
   CHECK(contains(fault("inter.broker.listener.name=INSIDE"), "INSIDE"));
   CHECK(contains(fault("listeners=PLAINTEXT://:99999"), "port"));
+}
+
+TEST_CASE("off loopback a listener needs authentication or consent") {
+  for (const char* open :
+       {"listeners=PLAINTEXT://:1", "listeners=SSL://10.0.0.1:1\nssl.client.auth=requested",
+        "listeners=SSL://:1\nssl.client.auth=required\nlistener.name.SSL.ssl.client.auth=none",
+        "listeners=PLAINTEXT://[::]:1\nallow.unauthenticated.listeners=OTHER"}) {
+    CHECK(contains(fault(open), "no authentication"));
+  }
+  CHECK(good("listeners=SSL://:1\nssl.client.auth=required").exposures.empty());
+  const std::string names = "controller.listener.names=C\n";
+  const std::string both = "PLAINTEXT://:1,C://:2";
+  CHECK(contains(fault(names + "allow.unauthenticated.listeners=PLAINTEXT,C\nlisteners=" + both),
+                 "act as a node"));
+  CHECK(good(names, {{"KAFKA_LISTENERS", both}}).exposures.size() == 2);
+  CHECK(contains(fault(names, {{"MILLRACE_LISTENERS", both}}), "no authentication"));
+  CHECK(contains(fault(names, {{"KAFKA_LISTENERS", "PLAINTEXT://localhost:1"}}, {"listeners=" + both}),
+                 "no authentication"));
+}
+
+TEST_CASE("SASL_SSL asks for client certificates only by the listener's own key") {
+  const std::string file = "listeners=SASL_SSL://:1\nssl.client.auth=required\n";
+  CHECK(good(file).listeners[0].tls->client_auth == security::ClientAuth::none);
+  CHECK(good(file + "listener.name.sasl_ssl.ssl.client.auth=required").listeners[0].tls->client_auth ==
+        security::ClientAuth::required);
 }
 
 TEST_CASE("listener.name keys") {

@@ -70,5 +70,6 @@ TEST_CASE("addresses with a meaning") {
   CHECK(is_loopback("localhost"));
   CHECK_FALSE(is_loopback(""));
   CHECK_FALSE(is_loopback("0.0.0.0"));
+  CHECK_FALSE(is_loopback("127.example.com"));
   CHECK_FALSE(is_loopback("12.7.0.0"));
 }

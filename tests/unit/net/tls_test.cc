@@ -1,0 +1,70 @@
+// Streams over TLS. tests/e2e/tls.py tests key stores and other clients.
+#include "tls_rig.h"
+
+namespace millrace::net {
+
+TEST_CASE("frames of all sizes pass through TLS, also with full sockets and paused reading", "[tls]") {
+  TcpOptions options = mutual_tls();
+  options.socket.send_buffer_bytes = GENERATE(0, 100'000);
+  Rig rig(
+      [](FrameConnection& c, MutableByteView body) { body.empty() ? c.stream->close(true) : echo(c, body); },
+      nullptr, options);
+  Bytes request;
+  Bytes expected;
+  for (const uint32_t size : {1U, 16'380U, 16'384U, 7U, 65'532U, 245'756U, 3U, 3'000'000U, 100U, 0U}) {
+    const Bytes framed = frame(pattern(size, size));
+    request.insert(request.end(), framed.begin(), framed.end());
+    expected.insert(expected.end(), framed.begin() + 4, framed.end());
+  }
+  CHECK((*frames_until_closed(rig, {"localhost", rig.port()}, request) == expected));
+}
+
+TEST_CASE("connecting checks the host name and the issuer", "[tls]") {
+  TcpOptions options = mutual_tls();
+  const bool stranger = GENERATE(false, true);
+  if (stranger) options.tls_server = mutual_tls().tls_server;
+  Rig rig(echo, nullptr, options);
+  const Result<Bytes> got = frames_until_closed(rig, {stranger ? "localhost" : "127.0.0.1", rig.port()}, {});
+  REQUIRE(got.code() == ErrorCode::permission_denied);
+  CHECK(got.error().message.find(stranger ? "self-signed" : "mismatch") != std::string::npos);
+}
+
+TEST_CASE("a TLS handshake that does not finish is ended", "[tls]") {
+  TcpOptions options = mutual_tls();
+  options.handshake_ms_max = 20;
+  Rig rig(echo, nullptr, options);
+  RawClient client(rig.port());
+  if (GENERATE(false, true)) client.write(as_bytes("\x16\x03"));
+  CHECK(rig.wait_for_end() == ErrorCode::timed_out);
+}
+
+TEST_CASE("the decrypted first bytes choose the loop, and the connection moves there whole", "[tls]") {
+  LoopThread other({.name = "other"});
+  other.start();
+  Rig rig(echo, nullptr, mutual_tls());
+  const Bytes body = pattern(GENERATE(2U, 100'000U));
+  Bytes first;
+  std::string name;
+  std::unique_ptr<FrameConnection> served;
+  const auto listener = rig.network.listen_by_first_bytes(
+      {"127.0.0.1", 0}, 6, 60'000,
+      [&](ByteView bytes) -> io::Loop& {
+        first = to_bytes(bytes);
+        return other;
+      },
+      [&](io::Loop&, std::unique_ptr<io::Stream> stream) {
+        name = stream->certified_name();
+        served = std::make_unique<FrameConnection>(std::move(stream),
+                                                   [](FrameConnection& c, MutableByteView bytes) {
+                                                     echo(c, bytes);
+                                                     c.stream->close(true);
+                                                   });
+      });
+  const Bytes request = frame(body);
+  CHECK((*frames_until_closed(rig, {"localhost", (*listener)->bound().port}, request) == body));
+  other.stop();
+  CHECK(first == Bytes(request.begin(), request.begin() + 6));
+  CHECK(name == "CN=localhost");
+}
+
+}  // namespace millrace::net
