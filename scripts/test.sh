@@ -176,6 +176,7 @@ if [ -n "$release" ]; then
   run durability tests/e2e/durability.py
   run ends tests/e2e/ends.py
   run bad-input tests/e2e/bad_input.py
+  run quotas tests/e2e/quotas.py
   run records tests/e2e/records.py
   run cli tests/e2e/cli.py
   run perf tests/e2e/perf.py
@@ -199,6 +200,7 @@ if [ -n "$release" ]; then
     # These speak through confluent-kafka, from the zoo's environment, or need Apache Kafka's own jars.
     if [ -x build/zoo/venv/bin/python ]; then
       suite compaction build/zoo/venv/bin/python tests/e2e/compaction.py
+      suite overload build/zoo/venv/bin/python tests/e2e/overload.py
       suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py --rounds 20
       suite power-cut build/zoo/venv/bin/python tests/e2e/power_cut.py
       suite share-groups build/zoo/venv/bin/python tests/e2e/share_groups.py
@@ -214,6 +216,7 @@ if [ -n "$release" ]; then
     run disk-full tests/e2e/disk_full.py
     if [ -x build/zoo/venv/bin/python ] && compgen -G 'build/zoo/java/tools/kafka_2.13-*.jar' > /dev/null; then
       suite kafka-exchange build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
+      suite client-metrics build/zoo/venv/bin/python tests/e2e/client_metrics.py
       suite admin-client python3 tests/e2e/admin_client.py
       suite kafka-platform build/zoo/venv/bin/python tests/e2e/kafka_platform.py
       suite kafka-streams build/zoo/venv/bin/python tests/e2e/kafka_streams.py

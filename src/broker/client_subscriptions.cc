@@ -20,7 +20,7 @@ bool ClientSubscription::includes(std::string_view metric) const {
 
 ClientSubscription ClientSubscriptions::find(const meta::Image& image,
                                              const security::ClientProperties& client) {
-  if (image.applied_index() != index_) update(image);
+  update(image);
   ClientSubscription all;
   bool first = true;
   for (const Compiled& one : compiled_) {
@@ -34,11 +34,10 @@ ClientSubscription ClientSubscriptions::find(const meta::Image& image,
 }
 
 void ClientSubscriptions::update(const meta::Image& image) {
-  index_ = image.applied_index();
   std::vector<std::shared_ptr<const meta::ConfigValues>> current;
-  image.configs().for_each([&current](const meta::ConfigResource& resource, const auto& values) {
-    if (resource.type == meta::ResourceType::client_metrics) current.push_back(values);
-  });
+  constexpr meta::ResourceType kType = meta::ResourceType::client_metrics;
+  for (const std::string& name : image.configured(kType))
+    current.push_back(*image.configs().find(meta::ConfigResource{kType, name}));
   if (current == sources_) return;
   sources_ = std::move(current);
   compiled_.clear();

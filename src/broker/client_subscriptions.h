@@ -35,7 +35,6 @@ class ClientSubscriptions {
   };
   void update(const meta::Image& image);
 
-  LogIndex index_{-1};  // of the image that `sources_` are from
   std::vector<std::shared_ptr<const meta::ConfigValues>> sources_;
   std::vector<Compiled> compiled_;
 };

@@ -133,9 +133,9 @@ class Broker:
         self.process = None
         atexit.register(self.__exit__)  # also after a check that failed on the way
 
-    def spawn(self, arguments=None, environment=None, more=()):
+    def spawn(self, arguments=None, environment=None, more=(), prefix=()):
         options, variables = passed_on([*self.settings, *more] if arguments is None else [])
-        command = [BINARY, "server", *options, *(arguments or [])]
+        command = [*prefix, BINARY, "server", *options, *(arguments or [])]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                             env={**variables, **(environment or {})})

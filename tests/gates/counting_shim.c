@@ -4,7 +4,7 @@
  *   0 allocations  1 frees  2 live bytes  3 bytes moved by memcpy and memmove (calls of kMoveMin bytes and more)
  *   4 system calls that move data or wait (recv, send, read, write, pread, pwrite, epoll_wait, sync, sendfile, ...)
  *   5 of them epoll_wait  6 of them receiving  7 of them sending  8 of them writing files  9 of them reading files
- *   10 of them syncing
+ *   10 of them syncing  11 the highest value of the live bytes; the reader may reset it
  * Copies and calls inside the C library itself are not seen.
  */
 #define _GNU_SOURCE
@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 enum { kCounters = 16, kMoveMin = 256 };
-enum { ALLOCATIONS, FREES, LIVE, MOVED, CALLS, WAITS, RECEIVES, SENDS, WRITES, READS, SYNCS };
+enum { ALLOCATIONS, FREES, LIVE, MOVED, CALLS, WAITS, RECEIVES, SENDS, WRITES, READS, SYNCS, PEAK };
 
 static int64_t unmapped[kCounters];
 static int64_t *counters = unmapped;
@@ -57,7 +57,8 @@ extern void __libc_free(void *);
 static void *counted(void *p) {
   if (p != NULL) {
     add(ALLOCATIONS, 1);
-    add(LIVE, (int64_t)malloc_usable_size(p));
+    const int64_t live = __atomic_add_fetch(&counters[LIVE], (int64_t)malloc_usable_size(p), __ATOMIC_RELAXED);
+    if (live > __atomic_load_n(&counters[PEAK], __ATOMIC_RELAXED)) __atomic_store_n(&counters[PEAK], live, __ATOMIC_RELAXED);
   }
   return p;
 }

@@ -5,8 +5,10 @@
 #include <new>
 #include <string>
 
+#include "base/utf8.h"
 #include "fixtures.h"
 #include "golden.h"
+#include "record/long_record.h"
 #include "record/opened_batch.h"
 #include "record/validate.h"
 
@@ -278,6 +280,62 @@ TEST_CASE("what is inflated in pieces is whole, whatever its reader leaves lying
       LazyReader limited(in, 0);
       CHECK(codecs.read_portable(codec, *packed, size - 1, limited).code() == ErrorCode::limit_exceeded);
     }
+  }
+}
+
+/// Whether LongRecord, fed `step` bytes at a time, finds the same as read_record().
+bool agrees_piece_by_piece(ByteView bytes, size_t step) {
+  LongRecord pieces;
+  size_t used = 0;
+  bool valid = true;
+  for (size_t end = 0; valid && end < bytes.size();) {
+    end = std::min(end + step, bytes.size());
+    ByteView rest = bytes.first(end).subspan(used);
+    valid = pieces.take(rest);
+    used = end - rest.size();
+  }
+  Record whole;
+  const size_t size = read_record(bytes, whole).value_or(0);
+  if (!valid || !pieces.complete()) return size == 0;
+  const Record& found = pieces.outline();
+  return used == size && found.attributes == whole.attributes && found.offset_delta == whole.offset_delta &&
+         found.timestamp_delta == whole.timestamp_delta && found.key.has_value() == whole.key.has_value() &&
+         pieces.has_text_names() == std::all_of(whole.headers.begin(), whole.headers.end(),
+                                                [](const Header& h) { return is_utf8(h.key); });
+}
+
+TEST_CASE("a record is judged the same whole and piece by piece, whichever byte is changed") {
+  for (const OptionalBytes& key : {OptionalBytes(), OptionalBytes(as_bytes("key"))}) {
+    BatchBuilder builder({.base_timestamp = 0});
+    const Header headers[] = {{as_bytes("a\u00e9\U0001F600\u20ac"), as_bytes("v")}, {as_bytes(""), key}};
+    builder.append(1'700'000'000'000, key, as_bytes("value"), headers);
+    const Bytes batch = builder.build();
+    const ByteView original = parsed(batch).records();
+    for (size_t change = 0; change < 256 * original.size(); ++change) {
+      Bytes bytes = joined({original, original});
+      bytes[change / 256] = static_cast<uint8_t>(change);
+      if (!agrees_piece_by_piece(bytes, 1) || !agrees_piece_by_piece(bytes, 7)) FAIL("change " << change);
+    }
+  }
+}
+
+TEST_CASE("records longer than the buffer are checked piece by piece") {
+  Codecs codecs;
+  const Bytes value(1'500'000, 'v');
+  BatchBuilder builder;
+  builder.append(0, value, value);
+  builder.append(0, as_bytes("short"), std::nullopt);
+  builder.append(0, std::nullopt, value);
+  const Bytes plain = builder.build();
+  const ByteView records = parsed(plain).records();
+  for (const Codec codec : kRealCodecs) {
+    const Bytes packed = *codecs.compress(codec, records);
+    CHECK(verdict(batch_around(codec, packed)) == ErrorCode::none);
+    CHECK(verdict(batch_around(codec, packed), {.compacted = true}) == ErrorCode::invalid_record);
+    for (const int32_t count : {1, 4})
+      CHECK(verdict(batch_around(codec, packed, count)) == ErrorCode::invalid_record);
+    const Bytes cut = *codecs.compress(codec, records.first(records.size() - 1));
+    CHECK(verdict(batch_around(codec, cut)) == ErrorCode::invalid_record);
   }
 }
 

@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+"""Quotas and limits on connections, as a client sees them.
+
+The quotas are so small that a throttled client would wait for minutes: no check depends on the speed of the machine.
+With --long (needs build/zoo/venv/bin/python), librdkafka produces and consumes under a quota, and its rates are measured.
+"""
+
+import contextlib
+import select
+import sys
+import tempfile
+import time
+
+from certificates import Authority
+from cluster import Node
+from harness import API_VERSIONS, Broker, Checks, Connection, batch, eventually, free_ports
+from messages import ask, errors, found, receive, send
+
+THROTTLING_QUOTA_EXCEEDED, BROKER, GROUP, DELETE = 89, 4, 32, 1
+BATCH = batch([b"x" * 20_000])
+checks = Checks()
+
+
+def set_quota(c, entity, **values):
+    """A name of None is the default; a value of None removes the quota."""
+    reply = ask(c, "AlterClientQuotas", 1, Entries=[{
+        "Entity": [{"EntityType": kind, "EntityName": name} for kind, name in entity.items()],
+        "Ops": [{"Key": key, "Value": value or 0, "Remove": value is None} for key, value in values.items()]}])
+    assert not errors(reply), reply
+
+
+def produce(acks=-1):
+    return {"Acks": acks, "TimeoutMs": 20_000, "TopicData": [{"Name": "t", "PartitionData": [{"Records": BATCH}]}]}
+
+
+def is_muted(c):
+    c.send(API_VERSIONS, 0)
+    return not select.select([c.socket], [], [], 0.1)[0]
+
+
+def producers(broker, admin, as_user):
+    def throttle(user, client):
+        with as_user(user) as c:
+            reply = ask(c, "Produce", 9, client=client, **produce())
+            assert not errors(reply), reply
+            return reply["ThrottleTimeMs"]
+
+    checks.equal("no quota, no throttle", throttle("ann", "a"), 0)
+    set_quota(admin, {"user": "CN=ann"}, producer_byte_rate=200)
+    set_quota(admin, {"user": "CN=ann", "client-id": "urgent"}, producer_byte_rate=1e9)
+    first, second = throttle("ann", "a"), throttle("ann", "b")
+    checks.that("20 KB at 200 bytes a second, less the burst", 60_000 < first < 91_000, first)
+    checks.that("the connections of a user share its quota", second > first + 60_000, second)
+    checks.equal("another user, and a client id with its own quota", (throttle("bob", "a"), throttle("ann", "urgent")), (0, 0))
+    checks.that("/metrics names the client", '{quota="producer_byte_rate",user="CN=ann",client_id="b"}' in broker.get("/metrics")[1])
+    set_quota(admin, {"user": "CN=ann"}, producer_byte_rate=None)
+    checks.equal("the quota is removed", throttle("ann", "a"), 0)
+
+    set_quota(admin, {"client-id": "deaf"}, producer_byte_rate=200)
+    end = admin.list_offset("t", -1)[2]
+    with broker.connect() as c:
+        for _ in range(2):
+            send(c, "Produce", 9, client="deaf", **produce(acks=0))
+        checks.that("acks=0 mutes the connection", is_muted(c))
+        checks.becomes("before its second request", lambda: admin.list_offset("t", -1)[2], end + 1)
+    set_quota(admin, {"client-id": "brief"}, producer_byte_rate=1790)
+    with broker.connect() as c:
+        began = time.monotonic()
+        send(c, "Produce", 9, client="brief", **produce())
+        c.send(API_VERSIONS, 0)
+        receive(c, "Produce", 9)
+        c.receive()
+        checks.that("a muted connection is read again, but not early", time.monotonic() - began > 0.2)
+
+
+def consumers(broker, admin):
+    set_quota(admin, {"client-id": None}, consumer_byte_rate=200)
+    for what, size in (("a fetch gets one batch", len(BATCH)), ("a new connection gets no more records", 0)):
+        with broker.connect() as c:
+            reply = ask(c, "Fetch", 12, Topics=[{"Topic": "t", "Partitions": [{"PartitionMaxBytes": 1 << 20}]}])
+            checks.equal(f"{what}, and is throttled",
+                         (sum(map(len, found(reply, "Records"))), reply["ThrottleTimeMs"] > 0, is_muted(c)), (size, True, True))
+    admin.alter_config("g", {"share.auto.offset.reset": "earliest"}, kind=GROUP)
+    topic = ask(admin, "Metadata", 12, Topics=[{"Name": "t"}])["Topics"][0]["TopicId"]
+    admin.find_coordinator("g")
+
+    def shared():
+        ask(admin, "ShareGroupHeartbeat", 1, GroupId="g", MemberId="m", SubscribedTopicNames=["t"])
+        with broker.connect() as c:
+            reply = ask(c, "ShareFetch", 1, client="sharer", GroupId="g", MemberId="m", MaxRecords=10, MaxWaitMs=100, MinBytes=1,
+                        Topics=[{"TopicId": topic, "Partitions": [{}]}])
+            return bool(found(reply, "AcquiredRecords")) and reply["ThrottleTimeMs"] > 0 and is_muted(c)
+    checks.becomes("a share fetch is throttled", shared, True)
+
+    set_quota(admin, {"client-id": "busy"}, request_percentage=1e-6)
+    with broker.connect() as c:
+        times = [ask(c, "Metadata", 12, client="busy")["ThrottleTimeMs"] for _ in range(2)]
+        checks.that("request time throttles the next request", times[0] == 0 and 0 < times[1] <= 11_000, times)
+
+
+def connections(folder):
+    with Broker(folder, "limited", settings=["loops=3"]).start() as broker, broker.connect() as admin:
+        def admitted(attempts=6):
+            assert eventually(lambda: 'millrace_connections{listener="PLAINTEXT"} 1\n' in broker.get("/metrics")[1])
+            with contextlib.ExitStack() as stack:
+                count = 0
+                for c in [stack.enter_context(broker.connect()) for _ in range(attempts)]:
+                    with contextlib.suppress(ConnectionError, EOFError):
+                        count += c.request(API_VERSIONS, 0).i16() == 0
+                return count
+
+        for values, expected in (({"max.connections": "5"}, 4), ({"listener.name.plaintext.max.connections": "4"}, 3),
+                                 ({"max.connections.per.ip": "2", "max.connections.per.ip.overrides": "10.0.0.1:9"}, 1),
+                                 ({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:3"}, 2),
+                                 ({"max.connection.creation.rate": "0"}, 0),
+                                 ({"listener.name.plaintext.max.connection.creation.rate": "0"}, 0)):
+            checks.equal(f"{values}, with one open", (admin.alter_config("1", values, kind=BROKER), admitted()), (0, expected))
+            admin.alter_config("1", values, DELETE, BROKER)
+        checks.equal("without limits", admitted(), 6)
+        set_quota(admin, {"ip": "::ffff:127.0.0.1"}, connection_creation_rate=1)
+        checks.that("the rate of an address", 2 <= admitted(30) < 30)
+
+
+def cluster(folder):
+    voters = dict(zip((1, 2), free_ports(2)))
+    with Node(folder, 1, voters).spawn() as one, Node(folder, 2, voters).start() as two, one.connect(30) as admin:
+        def mutate(node, api, version, *topics, **more):
+            with node.connect(30) as c:
+                reply = ask(c, api, version, client="maker", Topics=topics, **more)
+                return sorted(found(reply, "ErrorCode")), reply["ThrottleTimeMs"] > 0 and is_muted(c)
+
+        def new(name):
+            return {"Name": name, "NumPartitions": 2, "ReplicationFactor": 1}
+
+        set_quota(admin, {"user": None, "client-id": "maker"}, controller_mutation_rate=0.01)
+        checks.equal("the topic that exceeds the mutation quota is created, the next is not",
+                     mutate(one, "CreateTopics", 7, new("a"), new("b")), ([0, THROTTLING_QUOTA_EXCEEDED], True))
+        refused = ([THROTTLING_QUOTA_EXCEEDED], True)
+        checks.equal("nor are partitions, through another broker",
+                     mutate(two, "CreatePartitions", 3, {"Name": "a", "Count": 3, "Assignments": None}), refused)
+        checks.equal("nor is a topic deleted", mutate(two, "DeleteTopics", 6, {"Name": "a"}), refused)
+        checks.equal("an old client is only muted", mutate(two, "CreateTopics", 5, new("b")), ([0], True))
+
+        set_quota(admin, {"user": None}, consumer_byte_rate=1)
+        admin.alter_config("1", {"max.connections": "0", "max.connection.creation.rate": "0"}, kind=BROKER)
+        checks.becomes("a broker that admits no client", one.answers, False)
+        ask(admin, "CreateTopics", 7, Topics=[{"Name": "t", "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [
+            {"BrokerIds": [1, 2]}], "Configs": [{"Name": "min.insync.replicas", "Value": "2"}]}])
+        checks.becomes("admits its follower and does not throttle it", lambda: [admin.produce("t", BATCH)[0] for _ in range(3)], [0] * 3)
+
+
+def rates(folder):
+    from confluent_kafka import Consumer, Producer, TopicPartition
+    quota, count = 2_000_000, 42_000
+
+    def judge(what, began):
+        rate = count * 1000 / (time.monotonic() - began + 1)  # with the burst of one second
+        checks.that(f"librdkafka {what} {rate:,.0f} bytes a second under a quota of {quota:,}", 0.9 < rate / quota < 1.1)
+
+    with Broker(folder, "rates", settings=["quota.window.num=1"]).start() as broker, broker.connect() as admin:
+        admin.create_topic("t")
+        set_quota(admin, {"user": None}, producer_byte_rate=quota, consumer_byte_rate=quota)
+        servers = {"bootstrap.servers": f"127.0.0.1:{broker.port}"}
+        writers, began = [Producer({**servers, "batch.size": 100_000}) for _ in range(4)], time.monotonic()
+        for i in range(count):
+            writers[i % 4].produce("t", bytes(1000))
+        assert sum(w.flush(60) for w in writers) == 0
+        judge("produces, on four connections,", began)
+        reader, began, seen = Consumer({**servers, "group.id": "g"}), time.monotonic(), 0
+        reader.assign([TopicPartition("t", 0, 0)])
+        while seen < count and time.monotonic() < began + 60:
+            seen += len(reader.consume(1000, 0.1))
+        judge("consumes", began)
+
+
+def clients(folder):
+    ca, port = Authority(folder), free_ports(1)[0]
+    users = {name: ca.client(ca.issue(name)) for name in ("ann", "bob")}
+    broker = Broker(folder, settings=["loops=2", "ssl.client.auth=required", *ca.settings(ca.issue("broker")),
+                                      "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"])
+    broker.settings[0] += f",SSL://127.0.0.1:{port}"
+    with broker.start(), broker.connect() as admin:
+        admin.create_topic("t")
+        producers(broker, admin, lambda user: Connection(port, tls=users[user]))
+        consumers(broker, admin)
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="quotas-") as folder:
+        for part in [clients, connections, cluster] + [rates] * ("--long" in sys.argv):
+            with checks.group(part.__name__):
+                part(folder)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
