@@ -30,7 +30,8 @@ std::string advice(const Error& error) {
   switch (error.code) {
     case ErrorCode::closed:
     case ErrorCode::timed_out:
-      return "is a broker running there? -b/--bootstrap-server or MILLRACE_BOOTSTRAP selects another address";
+      return "is a broker running there? -b/--bootstrap-server or MILLRACE_BOOTSTRAP selects another "
+             "address; --command-config sets TLS and a login";
     case ErrorCode::unknown_topic_or_partition:
     case ErrorCode::unknown_topic_id:
       return "\"millrace topic list\" shows the topics, \"millrace topic create\" creates one";

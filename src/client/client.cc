@@ -9,6 +9,7 @@ namespace millrace::client {
 namespace {
 
 constexpr int32_t kFirstBootstrapId = -2;
+constexpr int64_t kClosedUnansweredMax = 4;
 // FindCoordinator's key types.
 constexpr int8_t kGroupKey = 0;
 constexpr int8_t kTransactionKey = 1;
@@ -50,6 +51,14 @@ std::shared_ptr<link::BrokerLink> Client::link_to(int32_t broker, Purpose purpos
     link = std::make_shared<link::BrokerLink>(loop_, network_, clock_, endpoint, std::move(o));
   }
   return link;
+}
+
+Status Client::check_admitted(ErrorCode outcome, const std::string& peer) {
+  if (outcome == ErrorCode::none) ever_answered_ = true;
+  if (outcome != ErrorCode::closed || ever_answered_ || options_.login) return {};
+  if (++closed_unanswered_ <= kClosedUnansweredMax) return {};
+  return Error(outcome,
+               peer + " closes the connection at the first request; it probably requires a login (SASL)");
 }
 
 bool Client::repeat_later(Retry& retry, const Target& target, ErrorCode code, bool allowed,

@@ -203,6 +203,8 @@ class Client {
   template <class Request>
   void answered(std::shared_ptr<Call<Request>> c, Result<typename Request::Response> response,
                 const std::string& peer) {
+    if (Status admitted = check_admitted(response.code(), peer); !admitted.ok())
+      return c->done(std::move(admitted).error());
     if (!response.ok()) {
       if (repeat_later(c->retry, c->target, response.code(), c->options.repeat_after_loss,
                        [this, c] { attempt(c); })) {
@@ -221,6 +223,9 @@ class Client {
     c->done(std::move(response));
   }
 
+  /// Takes the outcome of each request. A SASL listener answers ApiVersions but closes the connection at any
+  /// other request of a client without a login. Returns `closed` if only this has happened, several times.
+  Status check_admitted(ErrorCode outcome, const std::string& peer);
   /// Runs `again` after a pause. Returns false if the error is final or the deadline too near.
   bool repeat_later(Retry& retry, const Target& target, ErrorCode code, bool allowed,
                     std::function<void()> again);
@@ -241,6 +246,8 @@ class Client {
   std::map<LinkKey, std::shared_ptr<link::BrokerLink>> links_;  // bootstrap addresses have ids -2, -3, ...
   std::map<std::pair<Target::Kind, std::string>, int32_t> coordinators_;  // by group or transactional id
   bool ever_reached_ = false;
+  bool ever_answered_ = false;
+  int64_t closed_unanswered_ = 0;
   std::shared_ptr<void> life_ = std::make_shared<char>();
 };
 

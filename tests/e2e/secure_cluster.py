@@ -112,10 +112,10 @@ def logins():
     expect("topic list", 5, "SASL_AUTHENTICATION_FAILED", login=admin_with("sasl.password=wrong"))
     expect("topic list", 2, "set security.protocol", login=admin_with("security.protocol="))
     expect("topic list", 4, "absent", login="absent")
-    expect("topic list", 3, "a login", login=admin_with("security.protocol=SSL"))
+    expect("topic list", 3, "requires a login", login=admin_with("security.protocol=SSL"))
     expect(f"topic list -b localhost:{PORTS[0]}", 3, "uses TLS", login="")
-    expect(f"topic list -b localhost:{PORTS[0]}", 3, "certificate verify failed", login="far/client/millrace.properties")
-    expect(f"topic list -b 127.0.0.1:{PORTS[0]}", 3, "mismatch")
+    expect(f"topic list -b localhost:{PORTS[0]}", 1, "certificate verify failed", login="far/client/millrace.properties")
+    expect(f"topic list -b 127.0.0.1:{PORTS[0]}", 1, "mismatch")
     with Broker(os.getcwd()).start() as plain:
         expect(f"topic list -b 127.0.0.1:{plain.port}", 3, "use TLS")
     expect("perf both --topic load --create-partitions 1 --requests 6 --records 500 --value-size 1000 --verify")
