@@ -1,7 +1,7 @@
 # The configuration is a library of its own: text work that the tests and the documentation tools link without
 # the rest of the server.
-add_library(millrace_server_config STATIC config.cc config_environment.cc config_loader.cc listener_security.cc listeners.cc
-  sasl_settings.cc)
+add_library(millrace_server_config STATIC config.cc config_environment.cc config_loader.cc image_variables.cc
+  listener_security.cc listeners.cc sasl_settings.cc)
 target_link_libraries(millrace_server_config PUBLIC millrace_base millrace_io millrace_meta PRIVATE millrace_warnings)
 target_include_directories(millrace_server_config PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 add_executable(millrace_options_dump options_main.cc)
@@ -14,7 +14,8 @@ foreach(room base io wire link record log raft meta control group txn replica pa
     list(APPEND server_deps ${room})
   endif()
 endforeach()
-millrace_room(server EXCLUDE "/server/(cluster|config|config_environment|config_loader|listener_security|listeners|sasl_settings)\\.cc$"
+millrace_room(server
+  EXCLUDE "/server/(cluster|config|config_environment|config_loader|image_variables|listener_security|listeners|sasl_settings)\\.cc$"
   DEPS ${server_deps} LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
 
 add_executable(millrace main.cc)

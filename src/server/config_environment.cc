@@ -10,6 +10,7 @@
 
 #include "base/properties.h"
 #include "server/config.h"
+#include "server/image_variables.h"
 
 namespace millrace::server {
 namespace {
@@ -21,7 +22,7 @@ constexpr std::string_view kImageVariables[] = {
 constexpr std::string_view kImagePrefixes[] = {"JMX_", "LOG4J_", "TOOLS_LOG4J_"};
 // Millrace's own variables, read by the command line tool or the container image.
 constexpr std::string_view kMillraceVariables[] = {
-    "BOOTSTRAP", "BOOTSTRAP_SERVERS", "COMMAND_CONFIG", "CONFIG", "DATA", "HOME", "VERSION"};
+    "BOOTSTRAP", "BOOTSTRAP_SERVERS", "COMMAND_CONFIG", "CONFIG", "DATA", "HOME", "IMAGE", "VERSION"};
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
@@ -51,7 +52,7 @@ std::optional<std::string> property_of_variable(std::string_view variable) {
   std::string_view rest = variable;
   if (rest.starts_with("KAFKA_")) {
     rest.remove_prefix(6);
-    if (contains(kImageVariables, rest)) return std::nullopt;
+    if (contains(kImageVariables, rest) || names_secret_file(variable)) return std::nullopt;
     for (const std::string_view prefix : kImagePrefixes) {
       if (rest.starts_with(prefix)) return std::nullopt;
     }

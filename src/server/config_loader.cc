@@ -9,6 +9,7 @@
 #include "meta/options.h"
 #include "security/secret_references.h"
 #include "server/config.h"
+#include "server/image_variables.h"
 #include "server/listener_security.h"
 #include "server/sasl_settings.h"
 
@@ -138,6 +139,9 @@ class ConfigLoader {
         const std::optional<std::string> key = property_of_variable(name);
         if (key) take(*key, value, ConfigSource::environment, name);
       }
+      if (prefix != "KAFKA_") continue;
+      for (const ImpliedSetting& s : implied_settings(inputs, config_.notes_))
+        take(s.key, s.value, ConfigSource::environment, s.variable);
     }
   }
 

@@ -70,6 +70,32 @@ log.retention.check.interval.ms=300000
 
 }  // namespace
 
+TEST_CASE("the image binds the advertised ports, but an installed broker does not") {
+  Variables variables = {{"KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:29092"}};
+  CHECK(good("", variables).listeners.at(0).address == HostPort{"localhost", 9092});
+  variables.emplace_back("MILLRACE_IMAGE", "1");
+  CHECK(good("", variables).listeners.at(0).address == HostPort{"", 29092});
+  variables.emplace_back("KAFKA_LISTENERS", "PLAINTEXT://[::1]:1");
+  CHECK(good("", variables).listeners.at(0).address == HostPort{"::1", 1});
+  variables.emplace_back("MILLRACE_LISTENERS", "PLAINTEXT://localhost:2");
+  CHECK(good("", variables).listeners.at(0).address.port == 2);
+}
+
+TEST_CASE("the image gives a broker the controller listener that Kafka's brokers do not have") {
+  const ServerConfig config = good("", {{"MILLRACE_IMAGE", "1"},
+                                        {"KAFKA_BROKER_ID", "4"},
+                                        {"KAFKA_PROCESS_ROLES", "broker"},
+                                        {"KAFKA_LISTENERS", "PLAINTEXT://:9093"},
+                                        {"KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"},
+                                        {"KAFKA_CONTROLLER_QUORUM_VOTERS", "1@controller:9093"},
+                                        {"KAFKA_LOG4J_ROOT_LOGLEVEL", "WARN"}});
+  CHECK(config.controller_listeners.at(0).address == HostPort{"", 9094});
+  CHECK(config.exposures.size() == 2);
+  CHECK(config.node_id == BrokerId(4));
+  CHECK(notes_with(config, TraceLevel::info, "KAFKA_NODE_ID") == 1);
+  CHECK(config.log_level == TraceLevel::warn);
+}
+
 TEST_CASE("nothing given: a single node on the loopback address") {
   const ServerConfig c = good("");
   CHECK(c.node_id == BrokerId(1));

@@ -1,0 +1,26 @@
+// The container images of Apache Kafka and Confluent have variables that are not the name of a broker key.
+// This file turns them into settings, so that compose files written for those images work with ours.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/config.h"
+
+namespace millrace::server {
+
+struct ImpliedSetting {
+  std::string key;
+  std::string value;
+  std::string variable;  // that implies the setting
+};
+
+/// Whether `variable` names a file in /etc/kafka/secrets, like KAFKA_SSL_KEYSTORE_FILENAME.
+bool names_secret_file(std::string_view variable);
+
+/// The settings that follow from the environment; they override other KAFKA_* variables. Listeners are implied
+/// only if MILLRACE_IMAGE is set, as in our image, because they bind every address. Appends to `notes`.
+std::vector<ImpliedSetting> implied_settings(const ConfigInputs& inputs, std::vector<ConfigNote>& notes);
+
+}  // namespace millrace::server
