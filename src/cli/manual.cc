@@ -87,8 +87,9 @@ Status write_manual(const CommandTree& program, const std::string& directory) {
   for (const CommandTree& c : program.commands) {
     const std::string name = program.name + "-" + c.name;
     const std::string words = program.name + " " + c.name;
-    TRY(write_page(directory, c,
-                   {name, words, roff_subcommands(c, words), ".SH SEE ALSO\n.BR " + program.name + " (1)\n"}));
+    TRY(write_page(
+        directory, c,
+        {name, words, roff_subcommands(c, words), ".SH SEE ALSO\n.BR " + program.name + " (1)\n"}));
     index += fmt::format(".TP\n.BR {} (1)\n{}\n", roff(name), roff(c.description));
   }
   return write_page(directory, program, {program.name, program.name, index, std::string(kProgramSections)});

@@ -133,6 +133,22 @@ Address peer_address(int socket) {
   return address_of(socket, ::getpeername);
 }
 
+Result<std::vector<Address>> look_up(const io::Endpoint& at) {
+  addrinfo hints{};
+  hints.ai_socktype = SOCK_STREAM;
+  addrinfo* found = nullptr;
+  if (const int why = ::getaddrinfo(at.host.c_str(), std::to_string(at.port).c_str(), &hints, &found))
+    return Error(ErrorCode::not_found, "cannot resolve " + at.host + ": " + ::gai_strerror(why));
+  std::vector<Address> addresses;
+  for (const addrinfo* a = found; a != nullptr; a = a->ai_next) {
+    Address& address = addresses.emplace_back();
+    address.length = a->ai_addrlen;
+    std::memcpy(&address.storage, a->ai_addr, a->ai_addrlen);
+  }
+  ::freeaddrinfo(found);
+  return addresses;
+}
+
 Result<SocketDescriptor> open_listening_socket(const io::Endpoint& endpoint, int backlog) {
   Address address;
   if (endpoint.host.empty()) {
@@ -145,26 +161,11 @@ Result<SocketDescriptor> open_listening_socket(const io::Endpoint& endpoint, int
   }
   if (Address::parse(endpoint.host, endpoint.port, address)) return listen_at(address, endpoint, backlog);
 
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = AI_PASSIVE;
-  addrinfo* found = nullptr;
-  const int failed =
-      ::getaddrinfo(endpoint.host.c_str(), std::to_string(endpoint.port).c_str(), &hints, &found);
-  if (failed != 0) {
-    return Error(ErrorCode::invalid_argument,
-                 "listen on " + endpoint.host + ": " + std::string(::gai_strerror(failed)));
-  }
-  Result<SocketDescriptor> result = Error(ErrorCode::invalid_argument, "no address of " + endpoint.host);
-  for (const addrinfo* a = found; a != nullptr && !result.ok(); a = a->ai_next) {
-    address = Address();
-    if (a->ai_addrlen > sizeof(address.storage)) continue;
-    std::memcpy(&address.storage, a->ai_addr, a->ai_addrlen);
-    address.length = a->ai_addrlen;
-    result = listen_at(address, endpoint, backlog);
-  }
-  ::freeaddrinfo(found);
+  const auto found = look_up(endpoint);
+  if (!found.ok()) return Error(ErrorCode::invalid_argument, found.error().message);
+  Result<SocketDescriptor> result = listen_at(found->front(), endpoint, backlog);
+  for (size_t i = 1; i < found->size() && !result.ok(); ++i)
+    result = listen_at((*found)[i], endpoint, backlog);
   return result;
 }
 

@@ -64,6 +64,9 @@ bool prefers_sendfile(int socket);
 Address local_address(int socket);
 Address peer_address(int socket);
 
+/// The addresses of a name or of a numeric host; at least one. Blocks. Error: not_found.
+Result<std::vector<Address>> look_up(const io::Endpoint& at);
+
 /// A bound and listening socket. Blocks if the host is a name. Errors as io::Network::listen.
 Result<SocketDescriptor> open_listening_socket(const io::Endpoint& endpoint, int backlog);
 /// Opens a listening socket for every local address of the host. For example, `localhost` gives 127.0.0.1 and

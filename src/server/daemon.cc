@@ -18,7 +18,33 @@
 namespace millrace::server {
 namespace {
 
-Result<ServerConfig> load(const DaemonOptions& options) {
+Status reload_node(Node& node, const DaemonOptions& options) {
+  TRY_ASSIGN(const ServerConfig config, load_daemon_config(options));
+  return node.reload_tls(config);
+}
+
+void serve_until_signal(Node& node, const DaemonOptions& options, const EndSignals& signals,
+                        ServiceNotifier& service, const Trace& trace) {
+  for (;;) {
+    const int number = signals.wait(service.interval());
+    if (number == SIGTERM || number == SIGINT) return;
+    if (number == SIGHUP) {
+      service.reloading();
+      const Status reloaded = reload_node(node, options);
+      if (reloaded.ok()) {
+        trace.info("reloaded the TLS settings; other keys of the file need a restart");
+      } else {
+        trace.error("reload failed: {}", reloaded.error().message);
+      }
+      service.reloaded(reloaded);
+    }
+    service.poll();
+  }
+}
+
+}  // namespace
+
+Result<ServerConfig> load_daemon_config(const DaemonOptions& options) {
   ConfigInputs inputs;
   std::string text;
   if (!options.config_file.empty()) {
@@ -32,31 +58,35 @@ Result<ServerConfig> load(const DaemonOptions& options) {
   return load_config(inputs);
 }
 
-}  // namespace
-
 int run_daemon(const DaemonOptions& options) {
-  const EndSignals signals;
+  const EndSignals signals(EndSignals::Hangup::reloads);
   io::raise_descriptor_limit();
   io::keep_freed_memory();
-  Result<ServerConfig> config = load(options);
+  Result<ServerConfig> config = load_daemon_config(options);
   if (!config.ok()) {
     fmt::print(stderr, "millrace: {}\n", config.error().message);
     return kExitConfig;
   }
   const std::unique_ptr<TraceSink> sink = make_spdlog_sink();
+  const Trace trace(sink.get(), "server", config->log_level);
   std::atomic<bool> storage_lost{false};
   Node node(std::move(*config), sink.get(), [&storage_lost] {
     storage_lost = true;
     (void)::kill(::getpid(), SIGTERM);
   });
-  if (const Status started = node.start([&signals] { return signals.came(); }); !started.ok()) {
+  ServiceNotifier service(node);
+  const Status started = node.start([&] {
+    service.poll();
+    return signals.came();
+  });
+  if (!started.ok()) {
     if (started.code() == ErrorCode::cancelled) return storage_lost ? kExitStorage : 0;
     fmt::print(stderr, "millrace: {}\n", started.error().message);
     return exit_code_of(started.error());
   }
-  notify_service("READY=1\nSTATUS=serving");
-  signals.wait();
-  notify_service("STOPPING=1");
+  service.ready();
+  serve_until_signal(node, options, signals, service, trace);
+  service.stopping();
   const Status stopped = node.stop();
   if (storage_lost) return kExitStorage;
   return stopped.ok() ? 0 : kExitFailed;

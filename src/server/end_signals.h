@@ -3,21 +3,28 @@
 // signals, which then stay pending until came() or wait() takes them.
 #pragma once
 
+#include <chrono>
 #include <csignal>
 #include <ctime>
+#include <optional>
 
 namespace millrace::server {
 
 class EndSignals {
  public:
-  EndSignals() {
+  /// With `reloads`, came() leaves SIGHUP pending and only wait() returns it.
+  enum class Hangup { ends, reloads };
+
+  explicit EndSignals(Hangup meaning = Hangup::ends) {
     sigemptyset(&signals_);
     sigaddset(&signals_, SIGTERM);
     sigaddset(&signals_, SIGINT);
     struct sigaction hangup{};
-    if (sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+    if (meaning == Hangup::ends && sigaction(SIGHUP, nullptr, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
       sigaddset(&signals_, SIGHUP);
-    pthread_sigmask(SIG_BLOCK, &signals_, nullptr);
+    awaited_ = signals_;
+    if (meaning == Hangup::reloads) sigaddset(&awaited_, SIGHUP);
+    pthread_sigmask(SIG_BLOCK, &awaited_, nullptr);
     std::signal(SIGPIPE, SIG_IGN);
   }
 
@@ -26,13 +33,20 @@ class EndSignals {
     const timespec at_once{};
     return sigtimedwait(&signals_, nullptr, &at_once) > 0;
   }
-  void wait() const {
+  /// Returns the number of the next signal, or -1 if none came within `timeout`.
+  int wait(std::optional<std::chrono::milliseconds> timeout = std::nullopt) const {
+    if (timeout) {
+      const timespec span{timeout->count() / 1'000, timeout->count() % 1'000 * 1'000'000};
+      return sigtimedwait(&awaited_, nullptr, &span);
+    }
     int number = 0;
-    sigwait(&signals_, &number);
+    sigwait(&awaited_, &number);
+    return number;
   }
 
  private:
-  sigset_t signals_{};
+  sigset_t signals_{};  // those that end the process
+  sigset_t awaited_{};
 };
 
 }  // namespace millrace::server

@@ -1,5 +1,6 @@
 // The single binary: `millrace server`, `millrace dev` and the tool's commands.
 #include <fmt/core.h>
+#include <unistd.h>
 
 #include <CLI/CLI.hpp>
 
@@ -7,7 +8,9 @@
 #include "millrace/version.h"
 #include "server/daemon.h"
 #include "server/dev_daemon.h"
+#include "server/doctor.h"
 #include "server/embedded_limits.h"
+#include "server/probes.h"
 
 namespace {
 
@@ -22,6 +25,52 @@ void add_set_option(CLI::App* command, std::vector<std::string>& settings) {
       ->type_name("KEY=VALUE")
       ->allow_extra_args(false);
 }
+
+// The commands that read the configuration of one node.
+class NodeCommandLine {
+ public:
+  explicit NodeCommandLine(CLI::App& app) {
+    const std::string installed = fmt::format(" (default: {}, if it exists)", kInstalledConfig);
+    server_ = add(app, "server", "Run a broker until SIGTERM", "");
+    server_->footer(
+        "SIGHUP reloads the certificates. Exit codes: 0 stopped cleanly, 1 failed, 2 wrong configuration, 3 "
+        "data "
+        "directory in use or of another node, 4 port in use, 5 all data directories failed");
+    doctor_ = add(app, "doctor", "Check this machine and a node's configuration, and say what to change",
+                  installed);
+    doctor_->add_flag("--json", json_, "Print the findings as JSON");
+    doctor_->footer("Exit codes: 0 at most warnings, 1 errors");
+    add(app, "health", "Ask the node on this machine whether it is healthy", installed)
+        ->footer("Exit codes: 0 healthy, 1 not healthy");
+  }
+
+  int run() {
+    if (server_->parsed()) return millrace::server::run_daemon(options_);
+    if (options_.config_file.empty() && (::access(kInstalledConfig, F_OK) == 0 || errno == EACCES))
+      options_.config_file = kInstalledConfig;
+    return doctor_->parsed() ? millrace::server::run_doctor(options_, json_)
+                             : millrace::server::run_health(options_);
+  }
+
+ private:
+  static constexpr const char* kInstalledConfig = "/etc/millrace/millrace.properties";
+
+  CLI::App* add(CLI::App& app, const std::string& name, const std::string& what,
+                const std::string& config_note) {
+    CLI::App* command = app.add_subcommand(name, what);
+    command
+        ->add_option("--config", options_.config_file,
+                     "Properties file, with Kafka's key names" + config_note)
+        ->type_name("FILE");
+    add_set_option(command, options_.settings);
+    return command;
+  }
+
+  DaemonOptions options_;
+  bool json_ = false;
+  CLI::App* server_ = nullptr;
+  CLI::App* doctor_ = nullptr;
+};
 
 // `millrace dev` runs brokers; `millrace dev VERB` sends a command to the process that runs them.
 class DevCommandLine {
@@ -84,16 +133,10 @@ int main(int argc, char** argv) {
   app.set_version_flag("--version", std::string(millrace::kVersion));
   app.require_subcommand(1);
 
-  DaemonOptions server_options;
-  CLI::App* server = app.add_subcommand("server", "Run a broker until SIGTERM");
-  server->add_option("--config", server_options.config_file, "Properties file, with Kafka's key names")
-      ->type_name("FILE");
-  add_set_option(server, server_options.settings);
-
+  NodeCommandLine node(app);
   DevCommandLine dev(app);
 
   const auto tool = millrace::cli::add_commands(app);
-  return millrace::cli::parse_and_run(app, *tool, argc, argv, [&] {
-    return dev.parsed() ? dev.run() : millrace::server::run_daemon(server_options);
-  });
+  return millrace::cli::parse_and_run(app, *tool, argc, argv,
+                                      [&] { return dev.parsed() ? dev.run() : node.run(); });
 }

@@ -535,6 +535,14 @@ std::shared_ptr<const broker::View> Node::view(std::chrono::milliseconds timeout
   return outcome.wait_for(timeout) == std::future_status::ready ? outcome.get() : nullptr;
 }
 
+std::optional<HttpReply> Node::ask_health(std::chrono::milliseconds timeout) {
+  auto reply = std::make_shared<std::promise<HttpReply>>();
+  auto outcome = reply->get_future();
+  control_->post([this, reply] { reply->set_value(health()); });
+  if (outcome.wait_for(timeout) != std::future_status::ready) return std::nullopt;
+  return outcome.get();
+}
+
 // Order: move leadership to other brokers, close the client connections, stop the broker, stop the loops,
 // stop the disk's threads.
 Status Node::stop() {

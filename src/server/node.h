@@ -70,6 +70,10 @@ class Node {
   /// The metadata as this node's clients see them, and the leader of the metadata log. nullptr if the node
   /// does not answer within `timeout`; a paused node never does.
   std::shared_ptr<const broker::View> view(std::chrono::milliseconds timeout);
+  /// The response of /health, also during start(). nullopt if the node does not answer within `timeout`.
+  std::optional<HttpReply> ask_health(std::chrono::milliseconds timeout);
+  /// The control loop and the loops that serve clients.
+  std::vector<io::Loop*> all_loops();
 
   /// Client listeners with the ports they are really bound to. After start().
   std::vector<std::pair<std::string, io::Endpoint>> bound() const;
@@ -93,7 +97,6 @@ class Node {
   meta::ConfigValues settings_in_force(const broker::BrokerConfig& config) const;
   void watch_certificates();
   std::vector<std::string> warnings() const;
-  std::vector<io::Loop*> all_loops();
 
   struct Standstill;
 

@@ -16,6 +16,7 @@ PROMISED = {
     "Type": "notify", "User": "millrace", "NoNewPrivileges": "yes", "ProtectSystem": "strict",
     "StateDirectory": "millrace", "Restart": "on-failure", "RestartPreventExitStatus": "2 3", "KillSignal": "SIGTERM",
     "TimeoutStopSec": None, "LimitNOFILE": None, "CapabilityBoundingSet": "", "MemoryDenyWriteExecute": "yes",
+    "WatchdogSec": None, "ExecReload": None,
 }
 
 
