@@ -1,0 +1,75 @@
+"""What the tests of the package and of the image share: namespaces, Debian roots, and the commands of docs/install.md."""
+
+import contextlib
+import ctypes
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import textwrap
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
+from harness import ROOT
+
+CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
+
+
+def sh(script, prefix=(), check=True, seconds=600):
+    """Runs a bash script, which stops at its first error. Returns the standard output."""
+    done = subprocess.run([*prefix, "bash", "-eo", "pipefail", "-c", script], text=True, capture_output=True,
+                          stdin=subprocess.DEVNULL, timeout=seconds, cwd=ROOT)
+    if check and done.returncode != 0:
+        raise RuntimeError(f"exit code {done.returncode} of\n{script}\n{done.stdout[-3000:]}{done.stderr[-3000:]}")
+    return done.stdout.strip()
+
+
+def step(name):
+    """The block that follows `<!-- step: name -->` in docs/install.md."""
+    return textwrap.dedent(re.search(rf"<!-- step: {name} -->\n\n((    .*\n)+)", (ROOT / "docs/install.md").read_text())[1])
+
+
+def debian_root(name, *packages):
+    """A tar file of a minimal Debian 12. It is kept in build/roots for the next run."""
+    path = ROOT / "build/roots" / f"{name}.tar"
+    if not path.exists():
+        path.parent.mkdir(parents=True, exist_ok=True)
+        include = " ".join(f"--include={p}" for p in packages)
+        sh(f"mmdebstrap --quiet --variant=minbase --format=tar {include} bookworm {path}.part; mv {path}.part {path}")
+    return path
+
+
+def unshare(kind):
+    if ctypes.CDLL(None, use_errno=True).unshare(kind) != 0:
+        raise OSError(ctypes.get_errno(), "unshare")
+
+
+def leave_network():
+    """From now on this process and its children have a network of their own."""
+    unshare(CLONE_NEWNET)
+    sh("ip link set lo up")
+
+
+@contextlib.contextmanager
+def workspace(*programs):
+    """A folder in memory, and a private /run. Only this process sees its mounts, so none can stay behind."""
+    missing = [p for p in ("mmdebstrap", "ip", *programs) if not shutil.which(p)] + ["root"] * (os.geteuid() != 0)
+    if missing:
+        sys.exit(f"SKIPPED, nothing was tested: needs {', '.join(missing)} (scripts/install_packages release containers)")
+    unshare(CLONE_NEWNS)
+    resolver = pathlib.Path("/etc/resolv.conf").resolve()
+    name_servers = resolver.read_text()
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="millrace-"))
+    sh(f"mount --make-rprivate /; mount -t tmpfs -o mode=755 run /run; mount -t tmpfs -o mode=755 work {folder}")
+    if not resolver.exists():  # it was in /run
+        resolver.parent.mkdir(parents=True, exist_ok=True)
+        resolver.write_text(name_servers)
+    if os.path.ismount("/sys/fs/cgroup/unified"):
+        sh("mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup")
+    try:
+        yield folder
+    finally:
+        sh(f"umount --lazy {folder}")
+        folder.rmdir()
