@@ -21,7 +21,7 @@ class ServerLogin;
 struct SaslListener {
   std::string name{};
   std::vector<security::MechanismConfig> mechanisms{};
-  size_t frame_bytes_max = 65536;  // sasl.server.max.receive.size
+  size_t frame_bytes_max = 65000;  // sasl.server.max.receive.size
   int64_t timeout_ms = 10'000;     // sasl.login.timeout.ms
   int64_t failure_delay_ms = 100;  // connection.failed.authentication.delay.ms
   size_t pending_max = 2000;       // one loop's share of max.connections.unauthenticated

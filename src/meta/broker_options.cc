@@ -1069,7 +1069,7 @@ const OptionDef kBrokerOptions[] = {
          "Allows the mechanism PLAIN on a listener without TLS, where passwords can be read on the network."},
     {.name = "sasl.server.max.receive.size",
      .type = ConfigType::int32,
-     .default_value = "65536",
+     .default_value = "65000",
      .doc = "Largest request before a SASL login has succeeded, in bytes.",
      .min = 1024},
     {.name = "sasl.username",

@@ -9,6 +9,8 @@ namespace {
 // A frame up to this size gets its whole buffer at once; the buffer of a larger one grows as its bytes
 // arrive, so that a false size alone costs no memory.
 constexpr size_t kTrustedFrame = size_t{1} << 20;
+// Until it has sent this much, which is more than a login allows, a peer holds only the memory that it has filled.
+constexpr uint64_t kNewcomerBytes = uint64_t{1} << 20;
 
 }  // namespace
 
@@ -39,8 +41,9 @@ void ReceiveBuffer::shrink() {
     clear();
     return;
   }
-  const size_t fitting = BufferPool::capacity_for(2 * kept());
-  if (fitting > buffer_.capacity() / 4) return;
+  const bool newcomer = received_ < kNewcomerBytes && kept() <= kReadMin;
+  const size_t fitting = BufferPool::capacity_for(newcomer ? kept() : 2 * kept());
+  if (fitting > buffer_.capacity() / (newcomer ? 2 : 4)) return;
   Buffer smaller = pool_.acquire(fitting);
   std::memcpy(smaller.data(), buffer_.data() + begin_, kept());
   pool_.release(std::exchange(buffer_, std::move(smaller)));

@@ -28,6 +28,7 @@ class ReceiveBuffer {
   /// Keeps `count` bytes that were read into room().
   void add(size_t count) {
     end_ += count;
+    received_ += count;
     if (end_ == buffer_.capacity()) {
       read_hint_ = std::min(read_hint_ * 2, kReadMax);
     } else if (count < read_hint_ / 4) {
@@ -59,6 +60,7 @@ class ReceiveBuffer {
   Buffer buffer_;  // bytes [begin_, end_) are kept for the handler
   size_t begin_ = 0;
   size_t end_ = 0;
+  uint64_t received_ = 0;        // since the connection began
   size_t read_hint_ = kReadMin;  // size of a new read buffer, adapted to the size of recent reads
 };
 

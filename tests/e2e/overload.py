@@ -25,7 +25,7 @@ from kafka.codec import snappy_encode
 
 from certificates import Authority
 from harness import API_VERSIONS, ROOT, Broker, Checks, Connection, batch, eventually, free_ports, i32, record
-from messages import APIS, Codec, ask
+from messages import APIS, Codec, ask, send
 
 LONG = "--long" in sys.argv
 KIB, MIB = 1 << 10, 1 << 20
@@ -127,10 +127,12 @@ def before_login(folder):
             def hold():
                 for _ in range(count):
                     c = held.enter_context(Connection(port, tls=tls))
-                    c.socket.sendall(i32(64 * KIB) + bytes(64 * KIB - 1))  # all but one byte of the largest frame
+                    send(c, "ApiVersions", 3, ClientSoftwareName="n" * 32_000, ClientSoftwareVersion="v" * 32_000)
+                    c.socket.sendall(i32(65_000) + bytes(64_999))  # all but one byte of the largest frame
+                    c.receive()
                 assert broker.answers() and broker.answers()
             each = heap.peak_during(hold) / count
-            checks.that(f"a {name} connection that has not logged in: {each / KIB:.0f} KiB", each <= 128 * KIB)
+            checks.that(f"a {name} connection that has not logged in: {each / KIB:.0f} KiB", 60 * KIB <= each <= 128 * KIB)
 
 
 def idle(folder):

@@ -5,6 +5,7 @@
 // and the range that is served (KIP-511). Clients take a closed connection for a broker older than 0.10.
 #include <algorithm>
 
+#include "base/text.h"
 #include "broker/dispatcher.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -64,8 +65,8 @@ void handle(Call call, wire::ApiVersionsRequest& request) {
   if (call.version() >= 3) {
     r.error_code = static_cast<int16_t>(check_client(request, call.broker()));
     if (r.error_code != 0) return call.reply(r);
-    call.connection().software_name = request.client_software_name;
-    call.connection().software_version = request.client_software_version;
+    call.connection().software_name = bounded_text(request.client_software_name);
+    call.connection().software_version = bounded_text(request.client_software_version);
     add_features(*call.view().image, call.version(), r);
   }
   for (const wire::ApiInfo& api : wire::all_apis()) {
