@@ -124,6 +124,10 @@ size_t ServerConnection::on_bytes(MutableByteView bytes) {
   const std::shared_ptr<ServerConnection> self = shared_from_this();
   // The middle of a request is no activity: a client cannot keep its connection by sending single bytes.
   if (bytes.size() >= wanted_) last_active_ms_ = set_.now_ms();
+  if (first_slot_ == 0 && slots_.empty() && !login_) {  // before the first request, after any TLS handshake
+    if (const std::string name = stream_->certified_name(); !name.empty())
+      context_->principal = security::Principal::user(name);
+  }
   size_t used = 0;
   wanted_ = 0;
   while (!closing_ && reading_ && bytes.size() - used >= kSizePrefix) {
