@@ -21,6 +21,11 @@ class MetadataCheck {
 
   Result<MetadataVerdict> run() {
     TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk_.list(directory_));
+    if (const Status loaded = load_snapshot(); !loaded.ok()) {
+      if (loaded.code() != ErrorCode::corrupt) return loaded.error();
+      verdict_.findings.add({log::Severity::damage, directory_, {}, kNoOffset, loaded.error().message});
+      applying_ = false;
+    }
     std::vector<Offset> bases;
     for (const io::DirectoryEntry& e : entries) {
       const auto name = log::parse_file_name(e.name);
@@ -41,6 +46,15 @@ class MetadataCheck {
   }
 
  private:
+  // The log may no longer have the entries that the snapshot covers.
+  Status load_snapshot() {
+    TRY_ASSIGN(const std::optional<raft::Snapshot> snapshot, read_newest_snapshot(disk_, directory_));
+    if (!snapshot) return {};
+    TRY_ASSIGN(verdict_.image, meta::decode_snapshot(snapshot->data.view()));
+    covered_end_ = Offset(snapshot->meta.index.v);
+    return {};
+  }
+
   void wrong(const log::WalkedBatch& batch, std::string what) {
     verdict_.findings.add(
         {log::Severity::damage, path_, batch.position, batch.header.base_offset, std::move(what)});
@@ -72,7 +86,7 @@ class MetadataCheck {
       if (const auto membership = raft::decode_membership(*r.value); !membership.ok())
         wrong(batch, membership.error().message);
     }
-    if (kind != raft::EntryKind::payload || !applying_) return;
+    if (kind != raft::EntryKind::payload || !applying_ || h.base_offset < covered_end_) return;
     const Result<std::vector<meta::Record>> records = meta::decode_entry(*r.value);
     Status applied = records.ok() ? verdict_.image.apply(*records) : Status(records.error());
     if (applied.ok()) return;
@@ -106,7 +120,8 @@ class MetadataCheck {
   const std::string& directory_;
   std::string path_;
   Offset next_{0};
-  Status too_new_;  // an error if a newer release has written an entry
+  Offset covered_end_{0};  // the snapshot has the entries below this offset
+  Status too_new_;         // an error if a newer release has written an entry
   bool applying_ = true;
   MetadataVerdict verdict_;
 };

@@ -19,7 +19,7 @@ struct MetadataVerdict {
   log::Findings findings;
 };
 
-/// `directory`: __cluster_metadata-0. Batch bytes, indexes and snapshots are checked by
+/// `directory`: __cluster_metadata-0. Batch bytes, indexes and producer snapshots are checked by
 /// log::verify_partition, not here. Errors: not_found, io_error, unsupported_version (a newer release has
 /// written the log).
 Result<MetadataVerdict> verify_metadata_log(io::Disk& disk, const std::string& directory);

@@ -106,7 +106,7 @@ Status RaftStore::open(const std::string& directory, bool alone) {
   if (stats.bytes_cut > 0) trace_.warn("{}: {} bytes of an unfinished entry cut", directory, stats.bytes_cut);
   TRY(log_->sync().flush());
   const Status known = read_hard_state();
-  TRY(read_snapshot());
+  TRY_ASSIGN(snapshot_, read_newest_snapshot(disk_, directory_));
   TRY(read_entries());
   TRY(join_snapshot());
   return known.code() == ErrorCode::corrupt && alone ? renew_hard_state(known.error()) : known;
@@ -123,16 +123,16 @@ Status RaftStore::renew_hard_state(const Error& damage) {
 
 // Reads the newest snapshot; older ones are left-overs. If it does not verify, that is an error, because the
 // log no longer has the entries that it covers.
-Status RaftStore::read_snapshot() {
-  TRY_ASSIGN(const std::vector<io::DirectoryEntry> files, disk_.list(directory_));
+Result<std::optional<raft::Snapshot>> read_newest_snapshot(io::Disk& disk, const std::string& directory) {
+  TRY_ASSIGN(const std::vector<io::DirectoryEntry> files, disk.list(directory));
   std::string newest;
   for (const io::DirectoryEntry& f : files) {
     // The files are sorted by name, and thus by index.
     if (!f.is_directory && f.name.ends_with(kSnapshotFileSuffix)) newest = f.name;
   }
-  if (newest.empty()) return {};
-  const std::string path = io::join_path(directory_, newest);
-  TRY_ASSIGN(Bytes bytes, disk_.read_file(path, kSnapshotFileMax));
+  if (newest.empty()) return std::optional<raft::Snapshot>();
+  const std::string path = io::join_path(directory, newest);
+  TRY_ASSIGN(Bytes bytes, disk.read_file(path, kSnapshotFileMax));
   if (bytes.size() < kSnapshotHead || load_be<uint32_t>(bytes.data()) != crc32c(ByteView(bytes).subspan(4))) {
     return Error(ErrorCode::corrupt, path + ": the checksum does not match");
   }
@@ -140,9 +140,8 @@ Status RaftStore::read_snapshot() {
   if (label > bytes.size() - kSnapshotHead) return Error(ErrorCode::corrupt, path + ": no label");
   TRY_ASSIGN(raft::SnapshotMeta meta, decode_snapshot_meta(ByteView(bytes).subspan(kSnapshotHead, label)));
   const Slice whole(std::move(bytes));
-  snapshot_ =
-      raft::Snapshot{std::move(meta), whole.sub(kSnapshotHead + label, whole.size() - kSnapshotHead - label)};
-  return {};
+  return std::optional(raft::Snapshot{
+      std::move(meta), whole.sub(kSnapshotHead + label, whole.size() - kSnapshotHead - label)});
 }
 
 Status RaftStore::join_snapshot() {

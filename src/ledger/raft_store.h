@@ -40,6 +40,8 @@ inline constexpr std::string_view kHardStateFile = "quorum-state";
 std::string hard_state_text(const raft::HardState& state);
 /// Errors: corrupt.
 Result<raft::HardState> parse_hard_state(std::string_view text);
+/// Empty if the metadata log in `directory` has no snapshot. Errors: corrupt, io_error.
+Result<std::optional<raft::Snapshot>> read_newest_snapshot(io::Disk& disk, const std::string& directory);
 
 class RaftStore {
  public:
@@ -75,7 +77,6 @@ class RaftStore {
   Status read_entries();
   Status read_hard_state();
   Status renew_hard_state(const Error& damage);
-  Status read_snapshot();
   /// Removes log entries that do not follow on from the snapshot. Such entries remain if install_snapshot()
   /// wrote the snapshot, but a crash came before it removed the old log.
   Status join_snapshot();

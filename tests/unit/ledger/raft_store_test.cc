@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
+#include "ledger/metadata_check.h"
 #include "log/file_names.h"
 #include "record/builder.h"
 #include "support/catch.h"
@@ -305,6 +306,22 @@ TEST_CASE("a leader's snapshot replaces the log, whenever the power fails", "[le
     if (installed.ok()) break;
     REQUIRE(stop_after < 39);
   }
+}
+
+TEST_CASE("the check of a metadata log begins with its snapshot", "[ledger]") {
+  StoreRig r;
+  (void)r.open();
+  meta::Image image;
+  REQUIRE(image.apply(meta::TokenRecord{{.id = "a"}}).ok());
+  REQUIRE(image.apply(meta::TokenRecord{{.id = "b"}}).ok());
+  REQUIRE(r.store->install_snapshot(snapshot_at(10, 3, as_text(meta::encode_snapshot(image)))).ok());
+  const meta::Record removal = meta::RemoveTokenRecord{"a"};
+  r.append({entry(11, 3, as_text(meta::encode_entry({&removal, 1})))});
+  REQUIRE(r.store->close().ok());
+  const Result<MetadataVerdict> verdict = verify_metadata_log(r.disk, kMetadata);
+  REQUIRE(verdict.ok());
+  CHECK(verdict->image.token("a") == nullptr);
+  CHECK(verdict->image.token("b") != nullptr);
 }
 
 TEST_CASE("a damaged snapshot is not an empty one", "[ledger]") {
