@@ -58,6 +58,15 @@ auto find_listener(Listeners& listeners, std::string_view name) -> decltype(list
   return at == listeners.end() ? nullptr : &*at;
 }
 
+/// 22 characters of base64 have four bits more than a uuid. Kafka ignores these bits, and the id in Confluent's
+/// examples, MkU3OEVBNTcwNTJENDM2Qk, has one of them set. Returns `id` with them cleared.
+std::string canonical_cluster_id(std::string id) {
+  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  const size_t last = id.size() == 22 ? kDigits.find(id.back()) : std::string_view::npos;
+  if (last != std::string_view::npos) id.back() = kDigits[last & 0x30];
+  return id;
+}
+
 TraceLevel trace_level(std::string_view name) {
   if (name == "debug") return TraceLevel::debug;
   if (name == "warn") return TraceLevel::warn;
@@ -310,7 +319,7 @@ class ConfigLoader {
       config_.node_id_given = true;
     }
     const std::optional<std::string>& cluster = config_.value("cluster.id").text;
-    if (cluster && !cluster->empty()) config_.cluster_id = *cluster;
+    if (cluster && !cluster->empty()) config_.cluster_id = canonical_cluster_id(*cluster);
     const std::optional<std::string>& rack = config_.value("broker.rack").text;
     if (rack && !rack->empty()) config_.rack = *rack;
     const std::vector<std::string> roles = config_.list("process.roles");

@@ -70,6 +70,10 @@ log.retention.check.interval.ms=300000
 
 }  // namespace
 
+TEST_CASE("the image accepts the cluster id of Confluent's examples") {
+  CHECK(good("", {{"CLUSTER_ID", "MkU3OEVBNTcwNTJENDM2Qk"}}).cluster_id == "MkU3OEVBNTcwNTJENDM2Qg");
+}
+
 TEST_CASE("the image binds the advertised ports, but an installed broker does not") {
   Variables variables = {{"KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:29092"}};
   CHECK(good("", variables).listeners.at(0).address == HostPort{"localhost", 9092});
