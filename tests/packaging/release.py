@@ -29,7 +29,7 @@ def main():
         checks.equal("package and tarball have the program that the SBOM describes",
                      there("sha256sum */bin/millrace").split()[::2], [sbom["metadata"]["component"]["hashes"][0]["content"]] * 2)
         checks.equal("the SBOM has linked, loaded and compiled-in libraries",
-                     {"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}, set())
+                     list({"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}), [])
         checks.equal("an upgrade keeps the configuration", there("cat DEBIAN/conffiles"), "/etc/millrace/millrace.properties")
         checks.that("the manual has the options", r"\-\-partitions" in there("zcat usr/share/man/man1/millrace-topic.1.gz"))
         checks.equal("groff accepts the manual", there("zcat usr/share/man/man1/* | groff -man -Tutf8 -ww -z 2>&1"), "")
