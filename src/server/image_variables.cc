@@ -87,6 +87,12 @@ std::vector<ImpliedSetting> implied_settings(const ConfigInputs& inputs, std::ve
     settings.push_back({std::string(key), key.ends_with(".password") ? "${file:" + path + "}" : path,
                         std::string(variable)});
   }
+  constexpr std::string_view kJaasOption = "-Djava.security.auth.login.config=";
+  const std::string java_options = value_of_variable(inputs, "KAFKA_OPTS");
+  if (const size_t at = java_options.find(kJaasOption); at != std::string::npos) {
+    const std::string rest = java_options.substr(at + kJaasOption.size());
+    settings.push_back({"sasl.jaas.file", rest.substr(0, rest.find_first_of(" \t\n\"")), "KAFKA_OPTS"});
+  }
   constexpr const char* kLevelVariable = "KAFKA_LOG4J_ROOT_LOGLEVEL";
   for (const auto& [theirs, ours] : kLog4jLevels) {
     if (value_of_variable(inputs, kLevelVariable) == theirs)

@@ -40,17 +40,6 @@ bool authenticates(const Listener& listener) {
   return listener.protocol != SecurityProtocol::plaintext;
 }
 
-/// Compose files that were written for Kafka cannot have kAllowKey. They name their listeners in these variables.
-bool is_named_for_kafka(const ServerConfig& config, const Listener& listener) {
-  for (const std::string_view key : {"listeners", "advertised.listeners"}) {
-    const ConfigValue& value = config.value(key);
-    if (value.source != ConfigSource::environment || !value.origin.starts_with("KAFKA_")) continue;
-    const auto named = parse_listeners(key, *value.text);
-    if (named.ok() && std::ranges::count(*named, listener.name, &ListenerAddress::name) > 0) return true;
-  }
-  return false;
-}
-
 void check_exposure(ServerConfig& config, const Listener& listener, bool for_nodes,
                     SecurityFindings& findings) {
   if (is_loopback(listener.address.host) || authenticates(listener)) return;
@@ -90,6 +79,16 @@ void check_replication(const ServerConfig& config, SecurityFindings& findings) {
 }
 
 }  // namespace
+
+bool is_named_for_kafka(const ServerConfig& config, const Listener& listener) {
+  for (const std::string_view key : {"listeners", "advertised.listeners"}) {
+    const ConfigValue& value = config.value(key);
+    if (value.source != ConfigSource::environment || !value.origin.starts_with("KAFKA_")) continue;
+    const auto named = parse_listeners(key, *value.text);
+    if (named.ok() && std::ranges::count(*named, listener.name, &ListenerAddress::name) > 0) return true;
+  }
+  return false;
+}
 
 void secure_listeners(ServerConfig& config, SecurityFindings& findings) {
   for (auto* listeners : {&config.listeners, &config.controller_listeners}) {

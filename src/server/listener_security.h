@@ -17,6 +17,10 @@ struct SecurityFindings {
 /// Sets Listener::tls and ServerConfig::exposures, and checks all listeners.
 void secure_listeners(ServerConfig& config, SecurityFindings& findings);
 
+/// Whether KAFKA_LISTENERS or KAFKA_ADVERTISED_LISTENERS names the listener. That counts as consent to weak
+/// security, because compose files that were written for Kafka cannot have Millrace's keys.
+bool is_named_for_kafka(const ServerConfig& config, const Listener& listener);
+
 /// A file with a secret that every user can read is a fault. It is only a warning if an environment variable
 /// names the file, because container runtimes mount secrets with such modes.
 void check_secret_file(const std::string& path, ConfigSource named_by, SecurityFindings& findings);

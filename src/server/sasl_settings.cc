@@ -70,12 +70,11 @@ Result<OauthSettings> read_oauth(const MechanismKeys& keys) {
   return oauth;
 }
 
-// A listener from the variables of Kafka's image counts as consent, so that its compose files work.
 Status check_cleartext(const MechanismKeys& keys, SaslSettings& settings) {
   if (scram_of(keys.mechanism) || keys.listener.protocol == SecurityProtocol::sasl_ssl) return {};
   const ConfigValue& allowed = keys.config.value("sasl.plain.allow.cleartext");
-  const bool implied = allowed.source == ConfigSource::default_value &&
-                       keys.config.value("listeners").origin.starts_with("KAFKA_");
+  const bool implied =
+      allowed.source == ConfigSource::default_value && is_named_for_kafka(keys.config, keys.listener);
   if (keys.mechanism == SaslMechanism::plain && !implied &&
       in_lower_case(keys.text("sasl.plain.allow.cleartext")) != "true") {
     return Error(ErrorCode::invalid_config,
