@@ -186,6 +186,7 @@ if [ -n "$release" ]; then
   run cluster tests/e2e/cluster.py
   run secure-cluster tests/e2e/secure_cluster.py
   run groups tests/e2e/groups.py
+  run authentication tests/e2e/authentication.py
   run authorization tests/e2e/authorization.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py

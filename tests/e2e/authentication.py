@@ -1,0 +1,277 @@
+#!/usr/bin/env python3
+"""SASL against real brokers: passwords, delegation tokens, JWTs, Kafka's JAAS settings, and nodes that log in to one another.
+
+usage: authentication.py [--long]      --long measures the cost of logins instead
+"""
+
+import base64
+import concurrent.futures
+import hmac
+import http.server
+import json
+import pathlib
+import ssl
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+from certificates import Authority
+from cluster_under_test import Cluster, Loopback
+from harness import API_VERSIONS, BINARY, METADATA, OWN_ENVIRONMENT, Broker, Checks, array, batch, eventually
+from logins import Issuer, LoginFailed, log_in, url64
+from messages import APIS, ask, send
+
+checks = Checks()
+PASSWORD = "planted-pässword"
+SCRAM = "SCRAM-SHA-512"
+WITH_PASSWORD = ("PLAIN", "SCRAM-SHA-256", SCRAM)
+FAILED = 58
+
+
+def secured(folder, ca, name, settings):
+    (folder / "users").write_text(f"ann={PASSWORD}\n", encoding="utf-8")
+    broker = Broker(folder, name, settings=[
+        "listener.security.protocol.map=PLAINTEXT:SASL_SSL", f"bootstrap.users.file={folder / 'users'}",
+        *ca.settings(ca.issue(name)), *settings])
+    broker.tls = ca.client()
+    return broker
+
+
+def attempt(broker, *login, **how):
+    """0 if the login and a request succeed; else the error code, or "closed"."""
+    try:
+        with broker.connect() as c:
+            c.request(API_VERSIONS, 0)
+            log_in(c, *login, **how)
+            c.request(METADATA, 1, array([]))
+            return 0
+    except LoginFailed as e:
+        return e.code
+    except (EOFError, OSError):
+        return "closed"
+
+
+def total(broker, start):
+    return sum(float(line.split()[-1]) for line in broker.get("/metrics")[1].splitlines() if line.startswith(start))
+
+
+def passwords(folder, ca):
+    settings = ["sasl.enabled.mechanisms=" + ",".join(WITH_PASSWORD), "delegation.token.secret.key=" + "k" * 32]
+    with secured(folder, ca, "passwords", settings).start() as broker:
+        for mechanism in WITH_PASSWORD:
+            for version, refusal in enumerate(("closed", FAILED)):
+                found = [attempt(broker, mechanism, *who, version=version)
+                         for who in (("ann", PASSWORD), ("ann", PASSWORD + "x"), ("bob", PASSWORD))]
+                checks.equal(f"{mechanism}, handshake v{version}: right, wrong, unknown", found, [0, refusal, refusal])
+        checks.equal("a mechanism that is not enabled", attempt(broker, "OAUTHBEARER", "", ""), 33)
+        checks.equal("failures are counted", total(broker, 'millrace_sasl_logins_total{listener="PLAINTEXT",result="failed"'), 13)
+
+        with broker.connect() as c:
+            served = {api["ApiKey"]: api["MaxVersion"] for api in ask(c, "ApiVersions", 0)["ApiKeys"]}
+        early = {name: broker.connect() for name, api in APIS.items() if api.key in served.keys() - {17, 18, 36}}
+        for name, c in early.items():
+            send(c, name, served[APIS[name].key])
+        checks.equal(f"each of {len(early)} APIs closes the connection before the login",
+                     list({c.end() for c in early.values()}), [b""])
+
+        with broker.connect() as owner, broker.connect() as holder:
+            checks.equal("a password's session has no end", log_in(owner, SCRAM, "ann", PASSWORD), 0)
+            made = ask(owner, "CreateDelegationToken", 1, MaxLifetimeMs=600_000)
+            token = SCRAM, made["TokenId"], base64.b64encode(made["Hmac"]).decode()
+            checks.becomes("a delegation token logs in", lambda: attempt(broker, *token, token=True), 0)
+            checks.that("its session ends with it", 0 < log_in(holder, *token, token=True) <= 600_000)
+            checks.equal("it cannot create tokens", ask(holder, "CreateDelegationToken", 1, MaxLifetimeMs=-1)["ErrorCode"], 64)
+            ask(owner, "ExpireDelegationToken", 1, Hmac=made["Hmac"], ExpiryTimePeriodMs=-1)
+            checks.becomes("an expired one does not log in", lambda: attempt(broker, *token, token=True), FAILED)
+        checks.that("no secret is logged", "planted" not in broker.log() and token[2] not in broker.log())
+        checks.that("libcurl is not loaded", "libcurl" not in pathlib.Path(f"/proc/{broker.process.pid}/maps").read_text())
+        checks.equal("a clean stop", broker.stop(), 0)
+
+
+def bearer_tokens(folder, ca):
+    rsa, weak = Issuer(folder), Issuer(folder, "weak", bits=1024)
+    others = [Issuer(folder, name, name) for name in ("ES256", "ES384", "ES512", "EdDSA")]
+    restricted = [{**rsa.jwk, "kid": "enc", "use": "enc"}, {**rsa.jwk, "kid": "pss", "alg": "PS256"}]
+    rsa.jwks_path.write_text(json.dumps({"keys": [7, *restricted, *(i.jwk for i in (rsa, weak, *others))]}))
+    settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "connection.failed.authentication.delay.ms=0",
+                "sasl.oauthbearer.clock.skew.seconds=300", *rsa.settings()]
+    signed = {i.algorithm: i.token("ann") for i in others}
+    signed |= {kind + size: rsa.token("ann", algorithm=kind + size) for kind in ("RS", "PS") for size in ("256", "384", "512")}
+    good = {**signed, "one of two audiences": rsa.token("ann", aud=["x", rsa.audience]), "within the skew": rsa.token("ann", -5),
+            "no key id": others[0].token("ann", header={"kid": ""})}
+    bob = rsa.token("bob").split(".")[1]
+    with_hmac = url64({"alg": "HS256", "kid": "issuer"}) + "." + bob
+    bad = {f"{name} with changed claims": token.replace(token.split(".")[1], bob) for name, token in signed.items()}
+    bad |= {"expired": rsa.token("ann", -301), "not valid yet": rsa.token("ann", nbf=time.time() + 1000),
+            "unsigned": url64({"alg": "none"}) + f".{bob}.", "no signature": signed["RS256"].rpartition(".")[0] + ".",
+            "HMAC": with_hmac + "." + url64(hmac.digest(b"key", with_hmac.encode(), "sha256")), "short key": weak.token("ann")}
+    bad |= {str(h): rsa.token("ann", header=h) for h in ({"kid": "x"}, {"kid": "enc"}, {"kid": "pss"}, {"crit": ["x"]})}
+    bad |= {f"{claim}={v!r}": rsa.token("ann", **{claim: v}) for claim in ("iss", "aud", "exp", "sub") for v in (None, "x\n", [])}
+    with secured(folder, ca, "bearer", settings).start() as broker:
+        for tokens, code in ((good, 0), (bad, FAILED)):
+            wrong = [name for name, token in tokens.items() if attempt(broker, "OAUTHBEARER", "", token) != code]
+            checks.equal(f"{len(tokens)} tokens get code {code}", wrong, [])
+        with broker.connect() as c:
+            first, second = (log_in(c, "OAUTHBEARER", "", rsa.token("ann", seconds)) for seconds in (100, 1000))
+            checks.that("a newer token extends the session", 0 < first <= 400_000 < second <= 1_300_000, (first, second))
+        checks.that("the log has reasons and no token", "has another audience" in broker.log() and "eyJ" not in broker.log())
+
+
+class Provider(http.server.BaseHTTPRequestHandler):
+    status, issuer = 503, None
+
+    def do_GET(self):
+        self.send_response(self.status)
+        body = self.issuer.jwks_path.read_bytes()
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+def keys_by_https(folder, ca):
+    old, new = (Issuer(folder, name, "ES256") for name in ("old", "new"))
+    Provider.issuer = old
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(ca.issue("provider").keystore)
+    server = http.server.HTTPServer(("127.0.0.1", 0), Provider)
+    server.socket = context.wrap_socket(server.socket, server_side=True)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    key, direct = "sasl.oauthbearer.jwks.endpoint.", {"no_proxy": "*"}
+    broker = secured(folder, ca, "https", ["sasl.enabled.mechanisms=OAUTHBEARER", *old.settings(),
+                                           key + "retry.backoff.max.ms=50",
+                                           f"{key}url=https://127.0.0.1:{server.server_port}/keys"])
+
+    def state():
+        return [*(attempt(broker, "OAUTHBEARER", "", i.token("ann")) for i in (old, new)), total(broker, "millrace_jwks_refresh")]
+
+    with broker.start(environment=direct, more=[f"{key}ca.location={ca.certificate}"]):
+        checks.equal("the broker starts while the provider is down", state(), [FAILED, FAILED, 1])
+        Provider.status = 200
+        checks.becomes("it reads the keys later", state, [0, FAILED, 0])
+        Provider.issuer = new
+        checks.becomes("a new key replaces the old one", state, [FAILED, 0, 0])
+        Provider.status = 503
+        checks.becomes("the keys outlast an outage", state, [FAILED, 0, 1])
+        checks.equal("a clean stop", broker.stop(), 0)
+    Provider.status = 200
+    with broker.start(environment=direct):
+        checks.equal("a provider with an untrusted certificate", state(), [FAILED, FAILED, 1])
+
+
+def configuration(folder, _):
+    broker = Broker(folder, "jaas", settings=["listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+                                              "sasl.enabled.mechanisms=PLAIN"])
+    forced, bearer = "sasl.plain.allow.cleartext=true", ["sasl.enabled.mechanisms=OAUTHBEARER"]
+    url = "sasl.oauthbearer.jwks.endpoint.url="
+    for more, hint in (([], forced), (["sasl.enabled.mechanisms=GSSAPI"], "GSSAPI is not supported"),
+                       ([forced, 'sasl.jaas.config=M required user_a="planted'], "JAAS configuration"),
+                       ([*bearer, url + "http://localhost/"], "https: or file:"), ([*bearer, url + "file:/x"], "expected.issuer"),
+                       ([*bearer, *Issuer(folder, "gone", "EdDSA").settings(), url + "file:/no/keys"], "/no/keys")):
+        code, said = broker.run_to_end(more=more)
+        checks.that(f"no start: {hint}", code in range(1, 100) and hint in said and "planted" not in said, (code, said))
+
+    def admitted():
+        return [user for user in ("ann", "bob") if attempt(broker, "PLAIN", user, "secret") == 0]
+
+    module = 'a.b.PlainLoginModule required username="bob" password="secret" user_ann="secret";'
+    with broker.start(more=[forced, f"listener.name.plaintext.plain.sasl.jaas.config={module}"]):
+        checks.equal("users of sasl.jaas.config", admitted(), ["ann"])
+    (folder / "jaas.conf").write_text(f"KafkaServer {{\n{module}\n}};\n")
+    environment = {"KAFKA_" + k.upper().replace(".", "_"): v for k, v in (s.split("=", 1) for s in broker.settings)}
+    environment["KAFKA_OPTS"] = f"-Xmx1g -Djava.security.auth.login.config={folder}/jaas.conf -Da=b"
+    with broker.start(arguments=[], environment=environment):
+        checks.equal("users of the JAAS file in KAFKA_OPTS", admitted(), ["ann"])
+        checks.that("with a warning", "accepts PLAIN without TLS" in broker.log())
+
+
+def nodes(folder, ca):
+    (folder / "users").write_text("ann=secret\n")
+    cluster = Cluster(folder, Loopback(), settings=[
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL", *ca.settings(ca.issue("node")),
+        "sasl.username=node", f"sasl.password={PASSWORD}", "connections.max.reauth.ms=1500", "authorizer.class.name=standard",
+        "super.users=User:node;User:ANONYMOUS", f"bootstrap.users.file={folder / 'users'}"])
+    one, two, three = cluster.nodes.values()
+    with one.spawn(), two, three.spawn(more=["sasl.password=wrong"]):
+        checks.that("a node with a wrong password is refused", eventually(lambda: "wrong password" in one.log(), 20))
+        three.kill()
+        internal = Broker(folder)
+        internal.port, internal.tls = one.internal, ca.client()
+        checks.equal("first users do not apply without metadata", attempt(internal, SCRAM, "ann", "secret"), FAILED)
+        two.spawn()
+        three.spawn()
+        checks.that("three nodes form a cluster", cluster.ready())
+        checks.equal("requests are forwarded", [node.create(f"t{n}", 1) for n, node in cluster.nodes.items()], [0, 0, 0])
+
+        def replicated():
+            leader = cluster.nodes.get(one.leaders("t1").get(0), one)
+            with leader.connect(20) as c:
+                return c.produce("t1", batch([b"x"]))[0], len(leader.metadata(["t1"])["topics"]["t1"][1][0][4])
+
+        checks.that("sessions are renewed", eventually(lambda: total(one, "millrace_sasl_reauthentications_total") >= 4, 30, 0.1))
+        checks.becomes("records are replicated", replicated, (0, 3))
+        for node in (one, two, three):
+            node.kill()
+        for node in (one, two, three):
+            node.spawn()
+        checks.that("the cluster returns after all nodes were killed", cluster.ready())
+
+
+def own_client(folder, ca):
+    issuer = Issuer(folder, "cli", "ES256")
+    settings = [f"sasl.enabled.mechanisms={SCRAM},PLAIN,OAUTHBEARER", *issuer.settings()]
+    with secured(folder, ca, "cli", settings).start() as broker:
+        for mechanism, password, expected in ((SCRAM, PASSWORD, ""), ("PLAIN", PASSWORD, ""), ("OAUTHBEARER", "", ""),
+                                              (SCRAM, "x", "invalid credentials"), ("SCRAM-SHA-256", "x", "is not enabled")):
+            (folder / "client").write_text("\n".join([
+                f"bootstrap.servers=127.0.0.1:{broker.port}", "security.protocol=SASL_SSL", *ca.settings(),
+                f"sasl.mechanism={mechanism}", "sasl.username=ann", f"sasl.password={password}",
+                f"sasl.oauthbearer.token={issuer.token('ann')}"]), encoding="utf-8")
+            done = subprocess.run([BINARY, "topic", "list", "--command-config", folder / "client"], capture_output=True,
+                                  text=True, timeout=60, env=OWN_ENVIRONMENT)
+            checks.that(f"millrace with {mechanism}: {expected or 'logs in'}",
+                        bool(done.returncode) == bool(expected) and expected in done.stderr, done.stderr)
+
+
+def cost(folder, ca):
+    with secured(folder, ca, "cost", [f"sasl.enabled.mechanisms=PLAIN,{SCRAM}", "loops=1"]).start() as broker:
+        broker.tls.minimum_version = ssl.TLSVersion.TLSv1_3
+        for mechanism, count, least in ((SCRAM, 3000, 1000), ("PLAIN", 300, 50)):
+            before = broker.cpu_seconds()
+            codes = [attempt(broker, mechanism, "ann", PASSWORD) for _ in range(count)]
+            rate = count / (broker.cpu_seconds() - before)
+            checks.that(f"full TLS 1.3 handshake and {mechanism}: {rate:.0f} logins per CPU second",
+                        not any(codes) and rate >= least)
+
+        def refusal_seconds(connection):
+            began = time.monotonic()
+            try:
+                log_in(connection, SCRAM, "ann", "wrong")
+            except LoginFailed:
+                return time.monotonic() - began
+            return 0
+
+        refusal_seconds(broker.connect())  # derives the client's key
+        with concurrent.futures.ThreadPoolExecutor(200) as pool:
+            times = sorted(pool.map(refusal_seconds, [broker.connect() for _ in range(200)]))
+        checks.that(f"200 wrong passwords at once on one loop: refused after {times[0]:.3f} to {times[-1]:.3f} s",
+                    0.1 <= times[0] and times[-1] < 2)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as name:
+        folder = pathlib.Path(name)
+        ca = Authority(folder)
+        parts = [passwords, bearer_tokens, keys_by_https, configuration, nodes, own_client]
+        for part in [cost] if "--long" in sys.argv else parts:
+            with checks.group(part.__name__):
+                part(folder, ca)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
