@@ -196,6 +196,10 @@ def nodes(folder, ca):
         "sasl.username=node", f"sasl.password={PASSWORD}", "connections.max.reauth.ms=1500", "authorizer.class.name=standard",
         "super.users=User:node;User:ANONYMOUS", f"bootstrap.users.file={folder / 'users'}"])
     one, two, three = cluster.nodes.values()
+
+    def formed():
+        return all(node.healthy() and len(node.metadata([])["brokers"]) == 3 for node in (one, two, three))
+
     with one.spawn(), two, three.spawn(more=["sasl.password=wrong"]):
         checks.that("a node with a wrong password is refused", eventually(lambda: "wrong password" in one.log(), 20))
         three.kill()
@@ -204,7 +208,7 @@ def nodes(folder, ca):
         checks.equal("first users do not apply without metadata", attempt(internal, SCRAM, "ann", "secret"), FAILED)
         two.spawn()
         three.spawn()
-        checks.that("three nodes form a cluster", cluster.ready())
+        checks.that("three nodes form a cluster", eventually(formed, 40, 0.1))
         checks.equal("requests are forwarded", [node.create(f"t{n}", 1) for n, node in cluster.nodes.items()], [0, 0, 0])
 
         def replicated():
@@ -218,11 +222,12 @@ def nodes(folder, ca):
             node.kill()
         for node in (one, two, three):
             node.spawn()
-        checks.that("the cluster returns after all nodes were killed", cluster.ready())
+        checks.that("the cluster returns after all nodes were killed", eventually(formed, 40, 0.1))
+        checks.equal("a clean stop", one.stop(30), 0)
 
 
 def own_client(folder, ca):
-    issuer = Issuer(folder, "cli", "ES256")
+    issuer = Issuer(folder, "signer", "ES256")
     settings = [f"sasl.enabled.mechanisms={SCRAM},PLAIN,OAUTHBEARER", *issuer.settings()]
     with secured(folder, ca, "cli", settings).start() as broker:
         for mechanism, password, expected in ((SCRAM, PASSWORD, ""), ("PLAIN", PASSWORD, ""), ("OAUTHBEARER", "", ""),
