@@ -1,33 +1,36 @@
 # One Millrace node. Build from the repository's root:  docker build -f docker/Dockerfile -t millrace .
-FROM debian:12 AS build
+FROM docker.io/library/debian:12 AS build
 WORKDIR /src
 COPY scripts/install_packages scripts/
 COPY scripts/packages scripts/packages
 RUN apt-get update && scripts/install_packages build
-COPY CMakeLists.txt CMakePresets.json ./
+COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY cmake cmake
 COPY proto proto
 COPY include include
 COPY src src
-RUN cmake --preset release -DMILLRACE_TESTS=OFF
-RUN cmake --build build/release --target millrace
-RUN install -D -s build/release/millrace /out/millrace
+RUN cmake --preset release -DMILLRACE_TESTS=OFF && cmake --build build/release --target millrace -j "$(nproc)"
+COPY config config
+COPY docs docs
+COPY packaging packaging
+RUN cmake --install build/release --component server --prefix /out --strip
 
-FROM debian:12-slim
+FROM docker.io/library/debian:12-slim
 COPY scripts/install_packages /tmp/install/
-COPY scripts/packages /tmp/install/packages
-RUN apt-get update && /tmp/install/install_packages run && rm -rf /var/lib/apt/lists/* /tmp/install
-RUN useradd --no-log-init --no-create-home --uid 10001 --user-group --home-dir /var/lib/millrace --shell /usr/sbin/nologin millrace && install -d -o millrace -g millrace -m 0750 /var/lib/millrace
-COPY --from=build /out/millrace /usr/bin/millrace
+COPY scripts/packages/run.txt /tmp/install/packages/
+# User id and data directory are those of Apache's and Confluent's images, so that volumes in compose files still fit.
+RUN apt-get update && /tmp/install/install_packages run && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/install \
+ && useradd --no-log-init --uid 1000 --user-group --home-dir /var/lib/kafka/data --shell /usr/sbin/nologin millrace \
+ && install -d -o millrace -g millrace -m 0750 /var/lib/kafka/data \
+ && find / -xdev -type f -perm /6000 -exec chmod a-s {} +
+COPY --from=build /out /usr
 COPY docker/millrace.properties /etc/millrace/millrace.properties
-COPY LICENSE /usr/share/doc/millrace/copyright
-USER 10001:10001
-WORKDIR /var/lib/millrace
-VOLUME /var/lib/millrace
+USER 1000:1000
+VOLUME /var/lib/kafka/data
 EXPOSE 9092 9644
 STOPSIGNAL SIGTERM
-# Every key of the broker can be given as a variable: KAFKA_LOG_RETENTION_HOURS or MILLRACE_LOG_RETENTION_HOURS.
-ENV LANG=C.UTF-8
-HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/usr/bin/millrace", "cluster", "info", "--bootstrap-server", "127.0.0.1:9092"]
+# MILLRACE_IMAGE: derive the listeners from KAFKA_* variables, as Kafka's images do (src/server/image_variables.h).
+ENV LANG=C.UTF-8 MILLRACE_IMAGE=1
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/usr/bin/millrace", "health"]
 ENTRYPOINT ["/usr/bin/millrace"]
 CMD ["server", "--config", "/etc/millrace/millrace.properties"]

@@ -35,7 +35,7 @@ def main():
             base, _, name = rest.partition(" AS ")
             stages.append(name.strip())
             last = {"FROM": base.strip()}
-            expect(base.strip() in ("debian:12", "debian:12-slim"), f"FROM {base}: Debian 12 is what was proved")
+            expect(base.rpartition("/")[2] in ("debian:12", "debian:12-slim"), f"FROM {base}: Debian 12 is what was proved")
         elif word == "COPY":
             words = rest.split()
             source = next((w[7:] for w in words if w.startswith("--from=")), None)
@@ -62,12 +62,13 @@ def main():
         if line and not line.startswith("#"):
             key = line.split("=")[0]
             expect(f"| `{key}` |" in known, f"millrace.properties: no key is called {key}")
-    compose = (ROOT / "docker" / "compose.yaml").read_text()
-    for variable in re.findall(r"^\s+KAFKA_([A-Z_]+):", compose, re.M):
-        key = variable.lower().replace("_", ".")
-        expect(f"| `{key}` |" in known, f"compose.yaml: no key is called {key}")
-    for published in re.findall(r'^\s+- "([^"]*\d+:\d+)"$', compose, re.M):
-        expect(published.startswith("127.0.0.1:"), f"compose.yaml publishes {published} to the whole network")
+    for path in (ROOT / "docker").glob("compose*.yaml"):
+        compose = path.read_text()
+        for variable in set(re.findall(r"^\s+KAFKA_([A-Z_]+):", compose, re.M)):
+            key = variable.lower().replace("_", ".")
+            expect(f"| `{key}` |" in known, f"{path.name}: no key is called {key}")
+        for ports in re.findall(r"^\s+ports:(.*)", compose, re.M):
+            expect(all(p.startswith("127.0.0.1:") for p in json.loads(ports)), f"{path.name} publishes{ports} to the network")
     for fault in faults:
         print(fault)
     print(f"container: {checks - len(faults)} passed, {len(faults)} failed")

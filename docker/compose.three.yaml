@@ -1,0 +1,48 @@
+# Three brokers without logins: on the host at localhost:9092, for other containers of this project at broker-1:29092.
+#   docker build -f docker/Dockerfile -t millrace .
+#   docker compose -f docker/compose.three.yaml up -d
+x-broker: &broker
+  image: millrace
+  pull_policy: never
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  stop_grace_period: 2m
+  restart: unless-stopped
+x-settings: &settings
+  KAFKA_LISTENERS: HOST://:9092,INSIDE://:29092,CONTROLLER://:29093
+  KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
+  KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@broker-1:29093,2@broker-2:29093,3@broker-3:29093
+  KAFKA_DEFAULT_REPLICATION_FACTOR: 3
+  MILLRACE_ADMIN_LISTENER: 0.0.0.0:9644
+
+services:
+  broker-1:
+    <<: *broker
+    environment:
+      <<: *settings
+      KAFKA_NODE_ID: 1
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INSIDE://broker-1:29092,CONTROLLER://broker-1:29093
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644"]
+    volumes: ["data-1:/var/lib/kafka/data"]
+  broker-2:
+    <<: *broker
+    environment:
+      <<: *settings
+      KAFKA_NODE_ID: 2
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9192,INSIDE://broker-2:29092,CONTROLLER://broker-2:29093
+    ports: ["127.0.0.1:9192:9092", "127.0.0.1:9645:9644"]
+    volumes: ["data-2:/var/lib/kafka/data"]
+  broker-3:
+    <<: *broker
+    environment:
+      <<: *settings
+      KAFKA_NODE_ID: 3
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9292,INSIDE://broker-3:29092,CONTROLLER://broker-3:29093
+    ports: ["127.0.0.1:9292:9092", "127.0.0.1:9646:9644"]
+    volumes: ["data-3:/var/lib/kafka/data"]
+volumes:
+  data-1:
+  data-2:
+  data-3:

@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+"""Builds docker/Dockerfile and runs the compose files with Podman, in a private network. Needs root, but no registry:
+mmdebstrap makes the base image."""
+
+import argparse
+import contextlib
+import json
+import os
+import resource
+import subprocess
+
+from sandbox import debian_root, leave_network, sh, step, workspace
+from certificates import Authority
+from harness import Checks, eventually
+
+checks = Checks()
+
+
+def configure_engine(work):
+    """Podman keeps its state in `work`, and stands in for the command `docker`."""
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    (work / "containers.conf").write_text(f"""
+        [containers]
+        cgroups = "disabled"
+        log_driver = "k8s-file"
+        default_ulimits = ["nofile={files}:{files}", "nproc=4096:4096"]
+        [engine]
+        cgroup_manager = "cgroupfs"
+        events_logger = "file"
+        lock_type = "file"
+        [network]
+        network_backend = "netavark"
+        network_config_dir = "{work}/networks"
+        """)
+    (work / "storage.conf").write_text(f'[storage]\ndriver = "overlay"\ngraphroot = "{work}/storage"\nrunroot = "/run/storage"\n')
+    (work / "docker").write_text('#!/bin/sh\n[ "$1" = compose ] && shift && exec docker-compose "$@"\nexec podman "$@"\n')
+    (work / "docker").chmod(0o755)
+    os.environ.update(CONTAINERS_CONF=f"{work}/containers.conf", CONTAINERS_STORAGE_CONF=f"{work}/storage.conf", HOME=str(work),
+                      DOCKER_HOST="unix:///run/podman.sock", PATH=f"{work}:{os.environ['PATH']}", COMPOSE_HTTP_TIMEOUT="300")
+
+
+def build_image(work, build):
+    base = "docker.io/library/debian:12"
+    sh(f"podman import --change ENV=PATH=/usr/sbin:/usr/bin {debian_root('minbase')} {base}; podman tag {base} {base}-slim")
+    given = ""
+    if build:
+        print("NOT TESTED: the Dockerfile's build stage; --build replaces it")
+        sh(f"cmake --install {build} --component server --prefix {work}/given/out --strip")
+        given = f"--build-context build={work}/given"
+    sh(f"buildah build --isolation chroot --format docker --pull-never {given} -f docker/Dockerfile -t millrace .", seconds=3600)
+    sh(f"podman cp $(podman create millrace):/usr/bin/millrace {work}; podman rm --all")  # the client on the host
+    print("# sizes:", sh("podman images --format '{{.Repository}} {{.Size}}' | uniq").replace("\n", ", "))
+
+
+@contextlib.contextmanager
+def scenario(name, compose_file=""):
+    print(f"# {name}")
+    os.environ["COMPOSE_FILE"] = compose_file
+    failed = checks.failed
+    try:
+        with checks.group(name):
+            yield
+    finally:
+        if checks.failed > failed:
+            print(sh("for c in $(podman ps -aq); do podman logs --names --tail 15 $c 2>&1; done", check=False))
+        sh("podman rm --all --force --time 0; podman volume prune --force; podman network prune --force")
+
+
+def expect_healthy(count):
+    """Without systemd, Podman runs a health check only on request."""
+    probe = "for c in $(podman ps -q); do podman healthcheck run $c >&2 && echo $c; done"
+    if not checks.that(f"healthy containers: {count}", eventually(lambda: len(sh(probe, check=False).split()) == count, 60, 2)):
+        raise RuntimeError("not healthy")
+
+
+def write(login=""):
+    sh(f"millrace topic create t --partitions 3 {login}; seq 100 | millrace produce t {login}")
+
+
+def expect_records(what, login="", tool="millrace"):
+    read = sh(f"{tool} consume t --from beginning --exit-at-end {login}")
+    checks.equal(what, sorted(map(int, read.split())), list(range(1, 101)))
+
+
+def check_confinement():
+    for container in json.loads(sh("podman inspect $(podman ps -q)")):
+        facts = sh(f"cd /proc/{container['State']['Pid']}; cat status mounts")
+        addresses = {p["HostIp"] for ports in container["HostConfig"]["PortBindings"].values() for p in ports or []}
+        wanted = ("Uid:\t1000\t", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", " / overlay ro,")
+        checks.equal(f"{container['Name']}: not root, no capabilities, read-only, published on loopback",
+                     ([w for w in wanted if w not in facts], addresses), ([], {"127.0.0.1"}))
+
+
+def check_project(brokers, login=""):
+    expect_healthy(brokers)
+    check_confinement()
+    write(login)
+    sh("docker compose stop")
+    checks.equal("all stop cleanly", sh("podman ps -a --format '{{.ExitCode}}' | uniq"), "0")
+    sh("docker compose down; docker compose up -d")
+    expect_healthy(brokers)
+    expect_records("new containers have the records", login)
+    if brokers > 1:
+        sh("docker compose stop --timeout 0 broker-2")
+        expect_records("two of three brokers have them", login)
+
+
+def check_ours():
+    with scenario("docker run"):
+        said = sh("timeout 60 docker run --rm millrace 2>&1 || echo $?")
+        checks.that("no open listener by accident", "allow.unauthenticated.listeners" in said and said.endswith("\n2"), said)
+        sh(step("docker-run"))
+        expect_healthy(1)
+        checks.that("/health warns", "warnings" in sh("docker exec millrace millrace health"))
+        write()
+        expect_records("the host reads its records")
+    for name, brokers, service in (("compose.yaml", 1, "broker"), ("compose.three.yaml", 3, "broker-1")):
+        with scenario(name, f"docker/{name}"):
+            sh("docker compose up -d")
+            check_project(brokers)
+            expect_records("another container reads them", f"-b {service}:29092", "docker run --network docker_default millrace")
+    with scenario("compose.secure.yaml", "docker/compose.secure.yaml"):
+        sh(step("compose-secure"))
+        password = sh(r"""grep -oP 'password="\K[^"]+' ~/admin.properties""")
+        checks.that("the password is in no log", password not in sh("podman ps -aq | xargs -n1 podman logs 2>&1"))
+        sh(f"umask 077; sed s/{password}/wrong/ ~/admin.properties > ~/wrong.properties")
+        said = sh("! millrace topic list -b localhost:9092 --command-config ~/wrong.properties 2>&1")
+        checks.that("a wrong password is refused", "authentication" in said.lower(), said)
+        check_project(3, "-b localhost:9092 --command-config ~/admin.properties")
+        serial = "(openssl s_client 127.0.0.1:9092 || :) | openssl x509 -noout -serial"
+        before = sh(serial)
+        sh(step("compose-renew"))
+        checks.that("a renewed certificate is presented", eventually(lambda: sh(serial) != before, 90, 1))
+
+
+def check_written_for_kafka(work):
+    with scenario("Confluent's variables", "tests/packaging/confluent.yaml"):
+        (work / "secrets").mkdir()
+        authority = Authority(work / "secrets")
+        authority.issue("broker").pkcs12("for-the-test")
+        sh("cd ~/secrets; echo for-the-test > password; chmod a+r broker.p12 password ca.crt")
+        (work / "tls.properties").write_text("\n".join(["security.protocol=SSL", *authority.settings(authority.issue("ann"))]))
+        sh("docker compose up -d")
+        expect_healthy(1)
+        write()
+        expect_records("records are read over mTLS", "-b localhost:9093 --command-config ~/tls.properties")
+    with scenario("Apache's variables", "tests/packaging/apache.yaml"):
+        sh("docker compose up -d")
+        expect_healthy(3)
+        write()
+        sh("docker compose stop broker-2")
+        expect_records("nodes with only the broker role replicate")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--build", metavar="DIR", type=os.path.abspath, help="use this build instead of compiling in the image")
+    build = parser.parse_args().build
+    with workspace("podman", "buildah", "docker-compose") as work:
+        configure_engine(work)
+        build_image(work, build)
+        leave_network()
+        with subprocess.Popen(["podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]],
+                              stderr=subprocess.DEVNULL) as engine:
+            try:
+                check_ours()
+                check_written_for_kafka(work)
+            finally:
+                engine.terminate()
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
