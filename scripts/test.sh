@@ -133,7 +133,7 @@ background() {
   wait
 }
 
-scripts/install_packages build test || { echo "0 passed, 1 failed"; exit 1; }
+scripts/install_packages build run release test || { echo "0 passed, 1 failed"; exit 1; }
 export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 UBSAN_OPTIONS=print_stacktrace=1
 echo "seeds of this commit: from $seed on"
 
@@ -181,6 +181,7 @@ if [ -n "$release" ]; then
   run cli tests/e2e/cli.py
   run perf tests/e2e/perf.py
   run disk-care tests/e2e/disk_care.py
+  run service tests/e2e/service.py
   run listening tests/e2e/listening.py
   run tls tests/e2e/tls.py
   run cluster tests/e2e/cluster.py
@@ -212,6 +213,7 @@ if [ -n "$release" ]; then
     else
       skip confluent 'confluent-kafka could not be installed (see install-clients.log)'
     fi
+    run packages tests/packaging/release.py
     run disk-fail tests/e2e/disk_fail.py
     run log-dirs tests/e2e/log_dirs.py
     run disk-full tests/e2e/disk_full.py
