@@ -105,7 +105,8 @@ class System:
     def add_tls_listener(self):
         authority = certificates.Authority(self.folder)
         self.settings |= dict(s.split("=", 1) for s in authority.settings(authority.issue("broker")))
-        self.settings |= {"ssl.enabled.protocols": "TLSv1.3", "ssl.cipher.suites": TLS_SUITE}
+        self.settings |= {"ssl.enabled.protocols": "TLSv1.3", "ssl.cipher.suites": TLS_SUITE,
+                          "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"}
         (self.folder / "client.properties").write_text("\n".join(["security.protocol=SSL", *authority.settings()]))
 
     def client_listeners(self, node):
