@@ -48,7 +48,8 @@ void Call::audit(std::string_view subject, ErrorCode result) const {
   if (!checks_acls() && principal().anonymous()) return;  // a broker without security has no audit log
   // A denial has its own line already.
   if (result == ErrorCode::topic_authorization_failed || result == ErrorCode::group_authorization_failed ||
-      result == ErrorCode::cluster_authorization_failed)
+      result == ErrorCode::cluster_authorization_failed ||
+      result == ErrorCode::delegation_token_authorization_failed)
     return;
   loop_state_->audit.change(now().mono_ms, actor_of(*connection_), api_->name, subject, result);
 }

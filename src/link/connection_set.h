@@ -13,6 +13,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "link/server_connection.h"
+#include "security/audit_log.h"
 
 namespace millrace::link {
 
@@ -42,6 +43,7 @@ class ConnectionSet {
   void wait_for_memory(ServerConnection& connection, RequestMemory& memory);
   /// Logs a warning. Repeated warnings of one `kind` are limited, without affecting other kinds.
   void complain(const ConnectionContext& context, const std::string& what, uint64_t kind);
+  security::AuditLog& audit() { return audit_; }
   Service& service() { return service_; }
   const ConnectionLimits& limits() const { return limits_; }
   int64_t now_ms() const { return clock_.now().mono_ms; }
@@ -60,6 +62,7 @@ class ConnectionSet {
   const ConnectionLimits limits_;
   const size_t connections_max_;
   Trace trace_;
+  security::AuditLog audit_{trace_};
   TraceLimits complaints_{5, 10'000};
   std::vector<std::shared_ptr<LoginGate>> gates_;
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections_;

@@ -125,8 +125,12 @@ size_t ServerConnection::on_bytes(MutableByteView bytes) {
   // The middle of a request is no activity: a client cannot keep its connection by sending single bytes.
   if (bytes.size() >= wanted_) last_active_ms_ = set_.now_ms();
   if (first_slot_ == 0 && slots_.empty() && !login_) {  // before the first request, after any TLS handshake
-    if (const std::string name = stream_->certified_name(); !name.empty())
+    if (const std::string name = stream_->certified_name();
+        !name.empty() && context_->principal.anonymous()) {
       context_->principal = security::Principal::user(name);
+      set_.audit().login(set_.now_ms(), {context_->principal.text, context_->peer.host, context_->listener},
+                         "SSL");
+    }
   }
   size_t used = 0;
   wanted_ = 0;

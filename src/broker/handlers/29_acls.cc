@@ -77,7 +77,7 @@ void handle(Call call, wire::CreateAclsRequest& request) {
     for (size_t i = 0; i < acls.size(); ++i) {
       const control::Outcome outcome = outcome_at(reply, i);
       put_outcome(outcome, response.results.emplace_back());
-      audit_change(answered, "acl " + security::to_string(acls[i]), outcome.error);
+      answered.audit("acl " + security::to_string(acls[i]), outcome.error);
     }
     return response;
   };
@@ -95,7 +95,7 @@ void handle(Call call, wire::DeleteAclsRequest& request) {
       const control::Outcome outcome = reply.ok() ? (*reply)[i].outcome : control::Outcome::of(reply.error());
       put_outcome(outcome, result);
       if (!outcome.ok()) {
-        audit_change(answered, "acls", outcome.error);
+        answered.audit("acls", outcome.error);
         continue;
       }
       for (const security::Acl& acl : (*reply)[i].acls) {

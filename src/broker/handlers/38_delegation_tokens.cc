@@ -73,9 +73,8 @@ Status prepare_token(const Call& call, const wire::CreateDelegationTokenRequest&
 // Writes the result to the audit log, and returns the error code for the response.
 int16_t audit_token_change(const Call& call, const Result<control::TokenReply>& reply) {
   const ErrorCode code = reply.ok() ? reply->outcome.error : reply.code();
-  audit_change(call,
-               code == ErrorCode::none ? "token " + reply->token.id + " of " + reply->token.owner : "token",
-               code);
+  call.audit(code == ErrorCode::none ? "token " + reply->token.id + " of " + reply->token.owner : "token",
+             code);
   return static_cast<int16_t>(wire_code(code));
 }
 

@@ -100,7 +100,7 @@ void handle(Call call, wire::AlterClientQuotasRequest& request) {
         entry.entity.push_back({part.name, part.value});
       const control::Outcome outcome = outcome_at(reply, i);
       put_outcome(outcome, entry);
-      if (!ask.validate_only) audit_change(answered, quota_change_text(ask.entities[i]), outcome.error);
+      if (!ask.validate_only) answered.audit(quota_change_text(ask.entities[i]), outcome.error);
     }
     return response;
   };

@@ -56,7 +56,7 @@ void handle(Call call, wire::AlterUserScramCredentialsRequest& request) {
       const control::Outcome outcome = outcome_at(reply, response.results.size());
       response.results.emplace_back().user = user;
       put_outcome(outcome, response.results.back());
-      audit_change(answered, (deletes ? "deleted credential of user " : "user ") + user, outcome.error);
+      answered.audit((deletes ? "deleted credential of user " : "user ") + user, outcome.error);
     }
     return response;
   };

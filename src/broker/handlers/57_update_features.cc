@@ -19,7 +19,7 @@ void reply_features(Call& call, const control::UpdateFeatures& asked,
   }
   if (!asked.validate_only) {
     for (const control::FeatureUpdate& u : asked.updates)
-      audit_change(call, "feature " + u.name + "=" + std::to_string(u.level), whole.error);
+      call.audit("feature " + u.name + "=" + std::to_string(u.level), whole.error);
   }
   call.reply(response);
 }

@@ -27,13 +27,6 @@ inline control::Outcome outcome_at(const Result<control::Outcomes>& reply, size_
   return reply.ok() ? (*reply)[item] : control::Outcome::of(reply.error());
 }
 
-/// As Call::audit(), but skips a denial, which Call::may() has logged.
-inline void audit_change(const Call& call, std::string_view subject, ErrorCode result) {
-  if (result != ErrorCode::cluster_authorization_failed &&
-      result != ErrorCode::delegation_token_authorization_failed)
-    call.audit(subject, result);
-}
-
 /// Passes `request` to the controller, and replies with `respond(call, Result<Reply>)`. If `admitted` is an
 /// error or the cluster's format level is too low, `respond` gets that error at once.
 template <class Request, class Respond>
