@@ -255,10 +255,12 @@ bool is_secret_key(std::string_view name) {
 OptionDef unlisted_broker_option(std::string_view name) {
   if (const OptionDef* general = overridden_by_listener(name)) {
     const bool lower_case = std::ranges::none_of(name, [](char c) { return c >= 'A' && c <= 'Z'; });
-    const bool alterable = lower_case && is_among(kListenerStoreKeys, general->name);
+    const bool limit = general->name == "max.connections" || general->name == "max.connection.creation.rate";
+    const bool alterable = lower_case && (limit || is_among(kListenerStoreKeys, general->name));
     return {.name = name,
             .type = general->type,
             .doc = general->doc,
+            .min = general->min,
             .mode = alterable ? OptionMode::cluster_wide : OptionMode::read_only,
             .sensitive = general->sensitive};
   }

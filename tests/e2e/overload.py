@@ -165,7 +165,7 @@ def attack(port, seconds, slow_count, made):
     for s in slow:
         s.send(i32(100_000))
     began = time.monotonic()
-    while (elapsed := time.monotonic() - began) < seconds or made.value < 2000:
+    while (elapsed := time.monotonic() - began) < seconds or made.value < 3000:
         time.sleep(max(made.value / 2000 - elapsed, 0))
         made.value += 1
         with contextlib.suppress(ConnectionError):
