@@ -2,14 +2,10 @@
 
 #include <charconv>
 
+#include "base/text.h"
+
 namespace millrace::client {
 namespace {
-
-std::string_view trimmed(std::string_view s) {
-  while (!s.empty() && s.front() == ' ') s.remove_prefix(1);
-  while (!s.empty() && s.back() == ' ') s.remove_suffix(1);
-  return s;
-}
 
 Result<io::Endpoint> parse_address(std::string_view text) {
   const auto wrong = [&](const char* why) {
@@ -51,7 +47,7 @@ Result<std::vector<io::Endpoint>> parse_bootstrap(std::string_view text) {
   std::vector<io::Endpoint> out;
   while (!text.empty()) {
     const size_t comma = text.find(',');
-    const std::string_view one = trimmed(text.substr(0, comma));
+    const std::string_view one = trim(text.substr(0, comma));
     text = comma == std::string_view::npos ? std::string_view() : text.substr(comma + 1);
     if (one.empty()) continue;
     if (out.size() == kBootstrapMax) return Error(ErrorCode::invalid_argument, "too many broker addresses");

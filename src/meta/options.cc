@@ -8,15 +8,10 @@
 #include <cmath>
 #include <limits>
 
+#include "base/text.h"
+
 namespace millrace::meta {
 namespace {
-
-std::string_view trimmed(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n\f\v";
-  const size_t first = text.find_first_not_of(kBlanks);
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
-}
 
 bool equals_ignoring_case(std::string_view a, std::string_view lower) {
   if (a.size() != lower.size()) return false;
@@ -150,27 +145,27 @@ Status check_option_value(const OptionDef& option, std::string_view value) {
     case ConfigType::string:
     case ConfigType::class_name:
     case ConfigType::password:
-      if (!option.allowed.empty() && !is_allowed(option.allowed, trimmed(value))) {
+      if (!option.allowed.empty() && !is_allowed(option.allowed, trim(value))) {
         return bad_value(option, value, fmt::format("must be one of: {}", option.allowed));
       }
       break;
   }
   if (option.check != nullptr) {
-    const std::string why = option.check(trimmed(value));
+    const std::string why = option.check(trim(value));
     if (!why.empty()) return bad_value(option, value, why);
   }
   return {};
 }
 
 Result<bool> parse_config_bool(std::string_view text) {
-  const std::string_view t = trimmed(text);
+  const std::string_view t = trim(text);
   if (equals_ignoring_case(t, "true")) return true;
   if (equals_ignoring_case(t, "false")) return false;
   return Error(ErrorCode::invalid_config, "must be true or false");
 }
 
 Result<int64_t> parse_config_int(std::string_view text) {
-  std::string_view t = trimmed(text);
+  std::string_view t = trim(text);
   if (t.size() > 1 && t.front() == '+' && t[1] != '-') t.remove_prefix(1);
   int64_t n = 0;
   const auto [end, error] = std::from_chars(t.data(), t.data() + t.size(), n);
@@ -180,7 +175,7 @@ Result<int64_t> parse_config_int(std::string_view text) {
 }
 
 Result<double> parse_config_double(std::string_view text) {
-  const std::string_view t = trimmed(text);
+  const std::string_view t = trim(text);
   double d = 0;
   const auto [end, error] = std::from_chars(t.data(), t.data() + t.size(), d);
   if (error != std::errc() || end != t.data() + t.size() || !std::isfinite(d)) {
@@ -191,11 +186,11 @@ Result<double> parse_config_double(std::string_view text) {
 
 std::vector<std::string> parse_config_list(std::string_view text) {
   std::vector<std::string> items;
-  std::string_view rest = trimmed(text);
+  std::string_view rest = trim(text);
   if (rest.empty()) return items;
   while (true) {
     const size_t comma = rest.find(',');
-    items.emplace_back(trimmed(rest.substr(0, comma)));
+    items.emplace_back(trim(rest.substr(0, comma)));
     if (comma == std::string_view::npos) return items;
     rest.remove_prefix(comma + 1);
   }
@@ -225,7 +220,7 @@ std::string plain_config_value(const OptionDef& option, std::string_view value) 
       break;
     case ConfigType::string:
     case ConfigType::class_name:
-      return std::string(trimmed(value));
+      return std::string(trim(value));
   }
   return std::string(value);
 }

@@ -13,6 +13,8 @@
 #include "server/listener_security.h"
 #include "server/sasl_settings.h"
 
+#include "base/text.h"
+
 namespace millrace::server {
 namespace {
 
@@ -33,13 +35,6 @@ template <size_t N>
 bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key) {
   return std::any_of(std::begin(prefixes), std::end(prefixes),
                      [&](std::string_view prefix) { return key.starts_with(prefix); });
-}
-
-std::string_view trim(std::string_view text) {
-  constexpr std::string_view kBlanks = " \t\r\n\f\v";
-  const size_t first = text.find_first_not_of(kBlanks);
-  return first == std::string_view::npos ? std::string_view()
-                                         : text.substr(first, text.find_last_not_of(kBlanks) - first + 1);
 }
 
 std::string upper(std::string_view text) {
