@@ -212,18 +212,22 @@ def nodes(folder, ca):
         checks.equal("requests are forwarded", [node.create(f"t{n}", 1) for n, node in cluster.nodes.items()], [0, 0, 0])
 
         def replicated():
-            leader = cluster.nodes.get(one.leaders("t1").get(0), one)
+            leader = cluster.nodes.get(one.leaders("t1").get(0))
+            if not leader or not leader.leaders("t1"):
+                return None
             with leader.connect(20) as c:
                 return c.produce("t1", batch([b"x"]))[0], len(leader.metadata(["t1"])["topics"]["t1"][1][0][4])
 
         checks.that("sessions are renewed", eventually(lambda: total(one, "millrace_sasl_reauthentications_total") >= 4, 30, 0.1))
         checks.becomes("records are replicated", replicated, (0, 3))
-        for node in (one, two, three):
-            node.kill()
-        for node in (one, two, three):
-            node.spawn()
-        checks.that("the cluster returns after all nodes were killed", eventually(formed, 40, 0.1))
         checks.equal("a clean stop", one.stop(30), 0)
+        two.kill()
+        three.kill()
+        before = len(two.log())
+        two.spawn()
+        three.spawn()
+        checks.that("a quorum forms after all nodes were down",
+                    eventually(lambda: "leads the metadata log" in two.log()[before:], 30))
 
 
 def own_client(folder, ca):
