@@ -74,6 +74,12 @@ void BrokerLink::negotiate(int16_t version) {
           self->negotiate(0);
           return;
         }
+        // With TLS 1.3 a refused client certificate shows only at the first request.
+        if (response.code() == ErrorCode::permission_denied) {
+          self->finish(
+              Error(response.code(), self->name() + " refused this client: " + response.error().message));
+          return;
+        }
         if (!response.ok()) {
           self->finish(Error(response.error().code,
                              self->name() + " does not answer like a Kafka broker (perhaps it uses TLS): " +
