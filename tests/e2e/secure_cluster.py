@@ -34,7 +34,7 @@ def millrace(words, login=ADMIN, given=""):
 
 def expect(words, code=0, pattern="", **how):
     found = millrace(words, **how)
-    checks.that(f"{words}: {code} {pattern}", found[0] == code and re.search(pattern, found[1]), found)
+    checks.that(f"{words}: {code} {pattern}", found[0] == code and re.search(pattern, found[1], re.M), found)
 
 
 def rows(words, *fields):
@@ -118,9 +118,9 @@ def logins():
     expect(f"topic list -b 127.0.0.1:{PORTS[0]}", 1, "mismatch")
     with Broker(os.getcwd()).start() as plain:
         expect(f"topic list -b 127.0.0.1:{plain.port}", 3, "use TLS")
-    expect("perf both --topic load --create-partitions 1 --requests 6 --records 500 --value-size 1000 --verify")
-    expect("perf consume --topic load --from-beginning --until-end")
-    expect("perf connections --count 2 --seconds 0")
+    for load in ("both --topic shop-orders --requests 6 --records 500 --value-size 1000 --verify",
+                 "consume --topic shop-orders --from-beginning --until-end", "connections --count 2 --seconds 0"):
+        checks.becomes(f"perf {load}", lambda: millrace(f"perf {load}")[0], 0)
 
 
 def users():
@@ -131,7 +131,7 @@ def users():
     expect("user create bob --client-dir shop", 2, "not empty")
     expect("user password bob", 4, "no user bob")
     expect("user password ann --password-file -", 2, "cannot read a password")
-    expect("user password ann --password-file -", 0, "^$", given="two words\n")
+    expect("user password ann --password-file -", 0, r"\A\Z", given="two words\n")
     checks.becomes("the password works", lambda: millrace("topic list --json", ann), (0, "[]\n"))
     expect("user delete ann")
     checks.becomes("a deleted user is refused", lambda: millrace("topic list", ann)[0], 5)
@@ -159,7 +159,7 @@ def quotas():
     expect("quota set --user-default --client-id app request_percentage=12.5 consumer_byte_rate=1000")
     expect("quota unset --user-default --client-id app consumer_byte_rate")
     checks.becomes("quota list", lambda: rows("quota list --user-default", "user", "client_id", "value"), ["<default> app 12.5"])
-    expect("quota list", 0, "shop .* 10000000\n")
+    expect("quota list", 0, "shop .* 10000000$")
     expect("quota set --ip-default producer_byte_rate=1", 5, "no quota")
     expect("quota set --user ann producer_byte_rate=1M", 2, "number")
 

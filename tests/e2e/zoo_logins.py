@@ -23,8 +23,10 @@ from logins import Issuer
 checks = Checks()
 zoo = runpy.run_path(str(ROOT / "scripts/client_zoo"))
 BUILD = zoo["BUILD"]
+# kafka-clients needs these for OAUTHBEARER, but does not declare them as dependencies.
+OAUTH_JARS = [*BUILD.glob("java/tools/jackson-*"), *BUILD.glob("java/tools/jose4j-*")]
 PROGRAMS = {
-    **{f"java-{n}": zoo["java_command"](f"clients-{n}", "Logins") for n in (3, 4)},
+    **{f"java-{n}": zoo["java_command"](f"clients-{n}", "Logins", *OAUTH_JARS) for n in (3, 4)},
     **{name: [BUILD / "venv/bin/python", ROOT / "tests/zoo/python/logins.py", name]
        for name in ("kafka-python", "kcat", "confluent", "millrace")},
     **{name: [BUILD / "go/logins", name] for name in ("franz-go", "sarama")},
@@ -38,7 +40,7 @@ USERS = {"TLS": "ANONYMOUS", "mTLS": "CN=carol", **dict.fromkeys(PASSWORD_MECHAN
          "secure-init": "admin"}
 # What a client's error must mention. With TLS 1.3 a client learns late that its certificate was refused, and may see only
 # that the connection is closed.
-REFUSALS = {"TLS": "certif|x509", "mTLS": "certif|alert|ssl|tls|clos|reset|pipe|disconnect|EOF"}
+REFUSALS = {"TLS": "certif|x509", "mTLS": "certif|alert|handshake|clos|lost|reset|pipe|disconnect|EOF"}
 LEGEND = """
 Each client writes and reads a topic that only the expected principal may use (`tests/e2e/zoo_logins.py`). With a wrong or
 expired credential it must report an error, and nothing may be written. All SASL logins run over TLS.
@@ -46,6 +48,7 @@ expired credential it must report an error, and nothing may be written. All SASL
 - TLS: the broker's certificate is from an unknown CA, or has expired. mTLS: the same for the client's certificate.
 - Passwords have no lifetime; an expired one is a password that has been replaced.
 - OAUTHBEARER: a wrong token is signed with another key. Debian's kcat can only make unsigned tokens, which Millrace refuses.
+- kafka-python only logs a refused login, often as a closed connection, and tries again; the application gets a timeout.
 - secure-init: the client properties that `millrace secure-init` writes.
 """
 
@@ -58,7 +61,7 @@ def millrace(words, given=""):
 def start(broker, ca, issuer):
     """Starts the node of secure-init with more listeners; returns their addresses."""
     names = ("TLS", "SASL_SSL", "CONTROLLER", "EXPIRED", "MTLS", "LOGIN")
-    broker.port, broker.admin_port, *ports = free_ports(len(names) + 1)
+    broker.port, *ports = free_ports(len(names))
     at = {name: f"127.0.0.1:{port}" for name, port in zip(names, [broker.port, *ports])}
     millrace(f"secure-init init --node {at['SASL_SSL']}")
     listeners = ",".join(f"{name}://{at[name]}" for name in names)
@@ -70,7 +73,8 @@ def start(broker, ca, issuer):
         *(f"listener.name.{name}.{setting}" for name, own in identities.items() for setting in ca.settings(own)),
         "listener.name.mtls.ssl.client.auth=required", *issuer.settings(),
         "listener.name.login.sasl.enabled.mechanisms=OAUTHBEARER," + ",".join(PASSWORD_MECHANISMS),
-        "admin.listener=", "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"]
+        "admin.listener=", "connection.failed.authentication.delay.ms=1", "sasl.login.timeout.ms=60000",
+        "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"]
     broker.tls = ca.client()
     broker.start(arguments=["--config", "init/node-1/millrace.properties", *(f"--set={s}" for s in broker.settings)])
     millrace("topic create " + " ".join(USERS))
@@ -141,12 +145,12 @@ def visit(client, cases, address):
 def judge(name, outcome, stored):
     if name in TOOLS:
         return checks.equal(name, outcome, "ok")
-    way, credential, _ = name.split(".")
+    way, credential, client = name.split(".")
     if "--verbose" in sys.argv:
         print(f"# {name}: {outcome}")
     if credential == "valid":
         return checks.equal(name, (outcome, name in stored), ("ok", True))
-    reason = REFUSALS.get(way, "authenticat|invalid_token")
+    reason = REFUSALS.get(way, "authenticat|disconnected|clos" if client == "kafka-python" else "authenticat")
     return checks.that(f"{name} is refused", name not in stored and re.search(reason, outcome, re.I), outcome)
 
 

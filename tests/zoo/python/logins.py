@@ -1,11 +1,20 @@
 """The login programs of confluent-kafka, kafka-python, kcat and millrace; see README.md. The first argument names the client."""
 
-import concurrent.futures
+import logging
 import os
 import pathlib
 import subprocess
 import sys
 import time
+
+import confluent_kafka as ck
+import kafka
+from kafka.net.sasl.oauth import AbstractTokenProvider
+
+
+def finish(file, outcome):
+    print(file, outcome, flush=True)
+    os._exit(0)
 
 
 def settings_of(file):
@@ -17,8 +26,6 @@ def token_of(file):
 
 
 def confluent(file, topic):
-    import confluent_kafka as ck
-
     def fail(error, _=None):
         if error:
             raise ck.KafkaException(error)
@@ -34,12 +41,14 @@ def confluent(file, topic):
     consumer.assign([ck.TopicPartition(topic, 0, 0)])
     while consumer.poll().value() != file.encode():
         pass
-    consumer.close()
 
 
 def kafka_python(file, topic):
-    import kafka
-    from kafka.net.sasl.oauth import AbstractTokenProvider
+    class FirstError(logging.Handler):
+        """The library only logs why a login has failed, and tries again."""
+
+        def emit(self, record):
+            finish(file, repr(record.getMessage()))
 
     class Token(AbstractTokenProvider):
         def token(self):
@@ -49,12 +58,12 @@ def kafka_python(file, topic):
              "sasl.username": "sasl_plain_username", "sasl.password": "sasl_plain_password"}
     settings = {names.get(key, key.replace(".", "_")): value for key, value in settings_of(file).items()}
     settings["sasl_oauth_token_provider"] = Token()
+    logging.getLogger("kafka").addHandler(FirstError(logging.ERROR))
     producer = kafka.KafkaProducer(**settings)
+    logging.disable()
     producer.send(topic, file.encode()).get()
-    producer.close()
     consumer = kafka.KafkaConsumer(topic, auto_offset_reset="earliest", fetch_max_wait_ms=10, **settings)
     next(record for record in consumer if record.value == file.encode())
-    consumer.close()
 
 
 def commands(file, write, read):
@@ -67,7 +76,7 @@ def commands(file, write, read):
 
 
 def kcat(file, topic):
-    both = ["kcat", "-q", "-F", file, "-t", topic]
+    both = ["kcat", "-m", "60", "-F", file, "-t", topic]
     commands(file, [*both, "-P"], [*both, "-C", "-e", "-o", "0", "-X", "fetch.wait.max.ms=10"])
 
 
@@ -76,14 +85,12 @@ def millrace(file, topic):
     commands(file, [binary, "produce", *both], [binary, "consume", *both, "--from", "beginning", "--exit-at-end"])
 
 
-def outcome(file):
-    try:
-        {"confluent": confluent, "kafka-python": kafka_python, "kcat": kcat, "millrace": millrace}[sys.argv[1]](file, file.split(".")[0])
-        return f"{file} ok"
-    except Exception as error:
-        return f"{file} {error!r}"
-
-
-with concurrent.futures.ThreadPoolExecutor(6) as pool:
-    for line in pool.map(outcome, sys.argv[2:]):
-        print(line, flush=True)
+write_and_read = {"confluent": confluent, "kafka-python": kafka_python, "kcat": kcat, "millrace": millrace}[sys.argv[1]]
+for name in sys.argv[2:]:
+    if os.fork() == 0:  # the end of the process also ends a client that keeps trying
+        try:
+            write_and_read(name, name.split(".")[0])
+            finish(name, "ok")
+        except Exception as failure:
+            finish(name, repr(failure))
+    os.wait()
