@@ -17,10 +17,10 @@ namespace millrace::net {
 namespace {
 
 constexpr size_t kRecordBytes = SSL3_RT_MAX_PLAIN_LENGTH;
-constexpr size_t kCiphertextReadMax = size_t{256} << 10;
+constexpr size_t kCiphertextReadMax = size_t{128} << 10;
 // Limits the alerts for a peer that provokes them and does not read. Data always fits, even in the smallest
 // records that a peer may ask for (RFC 6066, section 4).
-constexpr size_t kCiphertextUnsentMax = size_t{512} << 10;
+constexpr size_t kCiphertextUnsentMax = size_t{256} << 10;
 
 }  // namespace
 

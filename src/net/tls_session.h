@@ -25,8 +25,9 @@ struct TlsSetup;
 /// Errors of all methods: permission_denied (TLS failed) and those of socket_error(). They are final.
 class TlsSession {
  public:
-  /// The most that one call of encrypt() takes: 15 full records.
-  static constexpr size_t kEncryptMax = size_t{240} << 10;
+  /// The most that one call of encrypt() takes: 7 full records. With more, the copies of the data no
+  /// longer fit into the processor's second-level cache.
+  static constexpr size_t kEncryptMax = size_t{112} << 10;
 
   /// Does not own `socket`. A client passes the `host` that the server's certificate must name.
   TlsSession(std::shared_ptr<TlsContext> context, int socket, BufferPool& pool, const std::string& host = "");

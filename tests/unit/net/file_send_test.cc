@@ -93,7 +93,7 @@ TEST_CASE("cached and uncached regions are sent through TLS", "[files][tls]") {
                                              std::make_shared<MemoryFile>(content)};
   Payload body;
   Bytes expected;
-  for (const uint32_t length : {1U, 16'384U, 245'760U, 900'000U, 5U}) {
+  for (const uint32_t length : {1U, 16'384U, 114'688U, 900'000U, 5U}) {
     append_bytes(body, expected, pattern(61, length));
     for (const auto& file : files) append_region(body, expected, file, content, length % 977, length);
   }

@@ -11,7 +11,7 @@ TEST_CASE("frames of all sizes pass through TLS, also with full sockets and paus
       nullptr, options);
   Bytes request;
   Bytes expected;
-  for (const uint32_t size : {1U, 16'380U, 16'384U, 7U, 65'532U, 245'756U, 3U, 3'000'000U, 100U, 0U}) {
+  for (const uint32_t size : {1U, 16'380U, 16'384U, 7U, 65'532U, 114'684U, 3U, 3'000'000U, 100U, 0U}) {
     const Bytes framed = frame(pattern(size, size));
     request.insert(request.end(), framed.begin(), framed.end());
     expected.insert(expected.end(), framed.begin() + 4, framed.end());
