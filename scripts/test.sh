@@ -189,6 +189,8 @@ if [ -n "$release" ]; then
   run groups tests/e2e/groups.py
   run authentication tests/e2e/authentication.py
   run authorization tests/e2e/authorization.py
+  run users tests/e2e/users.py
+  run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py
   if [ -z "$quick" ]; then

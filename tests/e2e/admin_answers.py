@@ -28,10 +28,6 @@ SET, DELETE, APPEND = range(3)
 INVALID_REQUEST, INVALID_CONFIG, UNSUPPORTED_VERSION = 42, 40, 35
 REBOOTSTRAP_REQUIRED = 129
 ZOO = pathlib.Path(os.environ.get("ZOO_DIR", pathlib.Path(__file__).resolve().parents[2] / "build/zoo"))
-# What a Kafka broker serves and Millrace does not: security, quotas and client metrics.
-UNSERVED = {"SaslHandshake", "SaslAuthenticate", "CreateDelegationToken", "RenewDelegationToken", "ExpireDelegationToken",
-            "DescribeDelegationToken", "DescribeUserScramCredentials", "AlterUserScramCredentials", "DescribeClientQuotas",
-            "AlterClientQuotas", "GetTelemetrySubscriptions", "PushTelemetry"}
 
 
 # --- flexible versions, which the harness does without ---
@@ -147,8 +143,8 @@ def check_versions(checks, c):
             missing.add(name)
         elif ours[0] > versions[0] or ours[1] < versions[-1] - request.get("latestVersionUnstable", False):
             behind[name] = ours
-    checks.equal("the requests of Kafka 4.3.1 that are not served", sorted(missing), sorted(UNSERVED))
-    checks.equal("all others are served in all their stable versions", behind, {})
+    checks.equal("the requests of Kafka 4.3.1 that are not served", sorted(missing), [])
+    checks.equal("all are served in all their stable versions", behind, {})
 
 
 def check_misrouted(checks, c):
@@ -162,14 +158,14 @@ def check_misrouted(checks, c):
 
 
 def check_features(checks, c):
-    seven = {"eligible.leader.replicas.version", "group.version", "kraft.version", "metadata.version", "share.version",
-             "streams.version", "transaction.version"}
+    eight = {"eligible.leader.replicas.version", "group.version", "kraft.version", "metadata.version", "share.version",
+             "streams.version", "transaction.version", "millrace.version"}
     supported, epoch, finalized = features(c, 4)
-    checks.that("seven features are known", set(supported) == seven, supported)
+    checks.that("eight features are known", set(supported) == eight, supported)
     checks.that("they have an epoch", epoch > 0, epoch)
     checks.equal("in force is what is served", finalized,
                  {"eligible.leader.replicas.version": 1, "kraft.version": 1, "metadata.version": 30, "group.version": 1,
-                  "share.version": 1, "streams.version": 1, "transaction.version": 2})
+                  "share.version": 1, "streams.version": 1, "transaction.version": 2, "millrace.version": 1})
     older = features(c, 3)[0]
     checks.that("version 3 has no range that begins at 0", older and all(least > 0 for least, _ in older.values()), older)
     checks.equal("a level that is in force may be set", update_feature(c, "metadata.version", 30), 0)
@@ -296,11 +292,8 @@ def check_unserved(checks, c, broker):
                 return d.request(api, version, body)
         except EOFError:
             return None
-    r = ask(48, 0, array([]) + i8(0))
-    checks.equal("DescribeClientQuotas gets an answer", r and (r.i32(), r.i16()), (0, UNSUPPORTED_VERSION))
-    r = ask(49, 0, array([array([text("user") + text("u")]) + array([])]) + i8(0))
-    checks.equal("so does AlterClientQuotas, for each entry", r and (r.i32(), r.array(lambda: (r.i16(), r.text(), r.array(
-        lambda: (r.text(), r.text()))))), (0, [(UNSUPPORTED_VERSION, None, [("user", "u")])]))
+    r = ask(22, 6, b"\0\0" + i32(1000) + i64(-1) + i16(-1) + b"\0\0\0")
+    checks.equal("InitProducerId 6, which is not served, gets an answer", r and (r.take(5), r.i16())[1], UNSUPPORTED_VERSION)
     r = ask(17, 1, text("PLAIN"))
     checks.equal("SaslHandshake hears that there is no SASL", r and r.i16(), 34)
     for _ in range(20):  # which must not keep others out of the log

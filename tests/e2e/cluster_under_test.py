@@ -215,6 +215,8 @@ class Questions:
 class Node(Questions, Broker):
     """A broker process of a cluster. Its directory is `directory`; with images it lies on a file system of its own."""
 
+    binary = BINARY
+
     def __init__(self, cluster, number, roles="broker,controller", settings=()):
         self.cluster, self.number, self.roles, self.own = cluster, number, roles, list(settings)
         self.folder = cluster.folder / f"node{number}"
@@ -248,7 +250,7 @@ class Node(Questions, Broker):
         if self.host != "127.0.0.1":
             # Off loopback, nodes may be anonymous to each other only if their listeners are named as in Kafka's image.
             variables["KAFKA_ADVERTISED_LISTENERS"] = dict(s.split("=", 1) for s in [*self.settings, *more])["listeners"]
-        command = [*self.cluster.network.prefix(self.number), BINARY, "server", *options]
+        command = [*self.cluster.network.prefix(self.number), self.binary, "server", *options]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                             env={**variables, **(environment or {})})
@@ -311,7 +313,7 @@ class Cluster:
 
     @property
     def servers(self):
-        return ",".join(node.address for node in self.nodes.values())
+        return ",".join(node.address for node in self.nodes.values() if "broker" in node.roles)
 
     def start(self):
         for node in self.nodes.values():
