@@ -127,6 +127,7 @@ def clients():
                 return c.create_topic(secrets.token_hex(4))
         checks.equal("the principal is the subject as Java writes it", create("strict", odd), 0)
         checks.equal("a rule maps the subject", create("mapped", ann), 0)
+        checks.becomes("the login is audited", lambda: '"event":"login","principal":"User:ann"' in broker.log(), True)
         checks.equal("only on its listener", create("strict", ann), TOPIC_AUTHORIZATION_FAILED)
         checks.equal("a subject that no rule matches is refused", broker.seen("mapped", ca.client(bob)), None)
         checks.equal("requested: with and without a certificate", [create("optional", odd), create("optional", None)],
