@@ -44,27 +44,26 @@ ClientMetrics::ClientMetrics(const io::Clock& clock, size_t series_max, MetricsR
                            [this](MetricsRegistry::Samples& out) { list(true, out); });
 }
 
-ErrorCode ClientMetrics::accept(const Push& push, const ClientSubscription& subscription) {
-  if (subscription.prefixes.empty()) return ErrorCode::none;
-  if (const ErrorCode error = check_turn(push, subscription.id()); error != ErrorCode::none) return error;
+bool ClientMetrics::parse(ByteView otlp, const ClientSubscription& subscription, Push& push) const {
   const std::map<std::string, std::string> identity = {{"user", bounded_text(push.user)},
                                                        {"client_id", bounded_text(push.client_id)},
                                                        {"client_instance_id", push.instance.to_string()}};
-  Series series;
   size_t points = 0;
-  const bool valid = read_otlp(push.otlp, [&](const OtlpPoint& point) {
+  return read_otlp(otlp, [&](const OtlpPoint& point) {
     if (!std::isfinite(point.value) || !subscription.includes(point.name)) return;
     Labels labels = ++points > kSeriesPerClientMax ? Labels() : labels_of_point(identity, point);
     if (labels.empty()) return dropped_.add();
-    series[std::move(labels)] = {point.value, point.counter};
+    push.series[std::move(labels)] = {point.value, point.counter};
   });
-  if (!valid) return ErrorCode::invalid_record;
-  store(push, subscription, std::move(series));
-  return ErrorCode::none;
+}
+
+ErrorCode ClientMetrics::accept(Push push, const ClientSubscription& subscription) {
+  const ErrorCode error = check_turn(push, subscription.id());
+  if (error == ErrorCode::none) store(push, subscription, std::move(push.series));
+  return error;
 }
 
 ErrorCode ClientMetrics::check_turn(const Push& push, int32_t subscription_id) {
-  const std::lock_guard lock(mutex_);
   expire();
   const auto known = clients_.find({push.user, push.instance});
   if (known == clients_.end()) return ErrorCode::none;
@@ -78,16 +77,15 @@ void ClientMetrics::store(const Push& push, const ClientSubscription& subscripti
   const Key key(push.user, push.instance);
   const int64_t now_ms = clock_.now().mono_ms;
   const int64_t shown_ms = push.terminating ? 0 : kShownIntervals * subscription.interval_ms;
-  const std::lock_guard lock(mutex_);
   if (clients_.size() == kClientsMax && !clients_.contains(key)) return dropped_.add(series.size());
   Client& client = clients_[key];
-  if (client.series) series_count_ -= client.series->size();
+  series_count_ -= client.series.size();
   while (series_count_ + series.size() > series_max_) {
     series.erase(std::prev(series.end()));
     dropped_.add();
   }
   series_count_ += series.size();
-  client = {.series = std::make_shared<const Series>(std::move(series)),
+  client = {.series = std::move(series),
             .subscription_id = subscription.id(),
             .terminated = push.terminating,
             .next_push_ms = now_ms + subscription.interval_ms / 2,  // clients add jitter
@@ -95,14 +93,9 @@ void ClientMetrics::store(const Push& push, const ClientSubscription& subscripti
 }
 
 void ClientMetrics::list(bool counters, MetricsRegistry::Samples& out) {
-  std::vector<std::shared_ptr<const Series>> all;
-  {
-    const std::lock_guard lock(mutex_);
-    expire();
-    for (const auto& [key, client] : clients_) all.push_back(client.series);
-  }
-  for (const auto& series : all) {
-    for (const auto& [labels, value] : *series) {
+  expire();
+  for (const auto& [key, client] : clients_) {
+    for (const auto& [labels, value] : client.series) {
       if (value.counter == counters) out.emplace_back(labels, value.number);
     }
   }
@@ -114,7 +107,7 @@ void ClientMetrics::expire() {
   next_expiry_ms_ = now_ms + 1000;
   std::erase_if(clients_, [&](const auto& entry) {
     const bool expired = entry.second.expires_ms <= now_ms;
-    if (expired) series_count_ -= entry.second.series->size();
+    if (expired) series_count_ -= entry.second.series.size();
     return expired;
   });
 }

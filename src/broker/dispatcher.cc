@@ -394,16 +394,21 @@ void run_locally(LoopState& state, wire::RequestHeader header,
                 body);  // an error drops the sink, which reports it
 }
 
-Result<int64_t> Dispatcher::admit(const link::ConnectionContext& context) {
+void Dispatcher::admit(const link::ConnectionContext& context, const Verdict& done) {
   const meta::Image& image = *broker_.loop_state(context.loop_index).view->image;
-  return connections_.admit(context.listener, context.peer.host,
-                            admission_rules(broker_.config(), image, capacity_, context),
-                            broker_.environment().clock->now().mono_ms);
+  const security::AdmissionRules rules = admission_rules(broker_.config(), image, capacity_, context);
+  broker_.environment().control_loop->post([this, context, rules, done] {
+    const int64_t now_ms = broker_.environment().clock->now().mono_ms;
+    const Result<int64_t> delay_ms = connections_.admit(context.listener, context.peer.host, rules, now_ms);
+    context.loop->post([done, delay_ms] { done(delay_ms); });
+  });
 }
 
 void Dispatcher::on_connection_closed(const link::ConnectionContext& context) {
   LoopState& state = broker_.loop_state(context.loop_index);
-  connections_.release(context.listener, context.peer.host);
+  broker_.environment().control_loop->post([this, listener = context.listener, address = context.peer.host] {
+    connections_.release(listener, address);
+  });
   state.refused_batches.forget(context.id);
   if (state.share_sessions) state.share_sessions->on_connection_closed(context.id);
 }

@@ -19,12 +19,12 @@ class Dispatcher final : public link::Service {
   explicit Dispatcher(Broker& broker, ConnectionCapacity capacity = {});
   void on_request(const std::shared_ptr<link::ConnectionContext>& context, link::Request request) override;
   void on_connection_closed(const link::ConnectionContext& context) override;
-  Result<int64_t> admit(const link::ConnectionContext& context) override;
+  void admit(const link::ConnectionContext& context, const Verdict& done) override;
 
  private:
   Broker& broker_;
   const ConnectionCapacity capacity_;
-  security::ConnectionCounts connections_;
+  security::ConnectionCounts connections_;  // on the control loop
 };
 
 /// The largest request that is forwarded to the controller; one that changes 100,000 partitions has a few

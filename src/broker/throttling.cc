@@ -29,8 +29,13 @@ bool charge_quota(Call& call, QuotaKind kind, size_t amount) {
   const int64_t now_ms = call.now().mono_ms;
   const int64_t wait_ms = usage.charge(*quotas, kind, static_cast<double>(amount), now_ms);
   if (wait_ms == 0) return false;
-  if (now_ms + wait_ms > call.connection().throttled_until_ms)
-    usage.note_throttled(*quotas, kind, wait_ms, now_ms);
+  const int64_t muted_until_ms = call.connection().throttled_until_ms;
+  if (now_ms + wait_ms > muted_until_ms) usage.count_throttle(kind, wait_ms);
+  if ((now_ms + wait_ms) / 1000 > muted_until_ms / 1000) {  // at most once a second for each connection
+    call.broker().environment().control_loop->post([=, &usage, client = call.connection().quotas] {
+      usage.note_throttled(*client, kind, wait_ms, now_ms);
+    });
+  }
   call.throttle(wait_ms);
   return true;
 }

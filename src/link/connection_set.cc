@@ -37,9 +37,18 @@ void ConnectionSet::add(const std::string& listener, std::unique_ptr<io::Stream>
   context->listener = listener;
   context->peer = stream->peer();
   context->local = stream->local();
-  const Result<int64_t> delay_ms = connections_.size() < connections_max_
-                                       ? service_.admit(*context)
-                                       : Error(ErrorCode::limit_exceeded, "max.connections");
+  undecided_.emplace(context->id, std::move(stream));
+  if (connections_.size() + undecided_.size() > connections_max_)
+    return on_verdict(context, memory, Error(ErrorCode::limit_exceeded, "max.connections"));
+  service_.admit(*context, [this, context, memory](const Result<int64_t>& delay_ms) {
+    on_verdict(context, memory, delay_ms);
+  });
+}
+
+void ConnectionSet::on_verdict(const std::shared_ptr<ConnectionContext>& context, RequestMemory* memory,
+                               const Result<int64_t>& delay_ms) {
+  if (closing_) return;  // close_all() has closed the stream
+  std::unique_ptr<io::Stream> stream = std::move(undecided_.extract(context->id).mapped());
   if (!delay_ms.ok()) {
     complain(*context, delay_ms.error().message + " is reached", kFull);
     return stream->close(false);
@@ -48,7 +57,7 @@ void ConnectionSet::add(const std::string& listener, std::unique_ptr<io::Stream>
   connections_.emplace(context->id, connection);
   LoginGate* gate = nullptr;
   for (const auto& candidate : gates_) {
-    if (candidate->listener().name == listener) gate = candidate.get();
+    if (candidate->listener().name == context->listener) gate = candidate.get();
   }
   if (*delay_ms == 0) return connection->start(gate);
   loop_.call_after(*delay_ms, [gate, weak = connection->weak_from_this()] {
@@ -74,6 +83,7 @@ void ConnectionSet::sweep() {
 
 void ConnectionSet::close_all(bool flush) {
   closing_ = true;
+  for (const auto& [id, stream] : std::exchange(undecided_, {})) stream->close(false);
   std::vector<std::shared_ptr<ServerConnection>> all;
   for (const auto& [id, c] : connections_) all.push_back(c);
   for (const auto& c : all) c->close(flush);

@@ -53,6 +53,8 @@ class ConnectionSet {
     std::weak_ptr<ServerConnection> connection;
     RequestMemory* memory = nullptr;
   };
+  void on_verdict(const std::shared_ptr<ConnectionContext>& context, RequestMemory* memory,
+                  const Result<int64_t>& delay_ms);
   void find_memory();
 
   io::Loop& loop_;
@@ -66,7 +68,8 @@ class ConnectionSet {
   TraceLimits complaints_{5, 10'000};
   std::vector<std::shared_ptr<LoginGate>> gates_;
   std::map<uint64_t, std::shared_ptr<ServerConnection>> connections_;
-  std::vector<Waiting> waiting_;  // for memory
+  std::map<uint64_t, std::unique_ptr<io::Stream>> undecided_;  // wait for Service::admit()
+  std::vector<Waiting> waiting_;                               // for memory
   uint64_t next_id_ = 1;
   bool closing_ = false;
 };

@@ -52,6 +52,7 @@ bool may_answer_much(wire::ApiKey api) {
     case wire::ApiKey::list_partition_reassignments:
     case wire::ApiKey::describe_topic_partitions:
     case wire::ApiKey::streams_group_describe:
+    case wire::ApiKey::push_telemetry:  // the parsed metrics are large, not the response
       return true;
     default:
       return false;

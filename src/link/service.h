@@ -1,6 +1,7 @@
 // The interface that handles the requests of server connections, and the Responder that answers them.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <utility>
 
@@ -78,9 +79,11 @@ class Service {
   /// Called on the connection's loop, in the order of arrival.
   virtual void on_request(const std::shared_ptr<ConnectionContext>& context, Request request) = 0;
   virtual void on_connection_closed(const ConnectionContext& context) = 0;
-  /// Decides on a new connection, on its loop. Returns the milliseconds until it may be read, or the reason to
-  /// close it. on_connection_closed() is called only for connections that were admitted.
-  virtual Result<int64_t> admit(const ConnectionContext& /*context*/) { return int64_t{0}; }
+  /// Gets the milliseconds until a new connection may be read, or the reason to close it.
+  using Verdict = std::function<void(const Result<int64_t>& delay_ms)>;
+  /// Decides on a new connection, at once or later; `done` runs on its loop. on_connection_closed() is called only
+  /// for connections that were admitted.
+  virtual void admit(const ConnectionContext& /*context*/, const Verdict& done) { done(int64_t{0}); }
 };
 
 }  // namespace millrace::link

@@ -17,8 +17,10 @@ constexpr const char* kOpenLimitOfAddress = "max.connections.per.ip";
 constexpr const char* kRateLimit = "max.connection.creation.rate";
 constexpr const char* kRateLimitOfAddress = "connection_creation_rate";
 
-Rate connection_rate(double per_second) {
-  return {.per_second = per_second, .burst_ms = 1000, .debt_ms_max = 2 * ConnectionCounts::kDelayMsMax};
+constexpr BucketDepth kConnectionDepth{.burst_ms = 1000, .debt_ms_max = 2 * ConnectionCounts::kDelayMsMax};
+
+std::optional<Rate> connection_rate(std::string_view bucket, const AdmissionRules::Limit& limit) {
+  return limit.per_second ? std::optional(Rate(bucket, *limit.per_second)) : std::nullopt;
 }
 
 }  // namespace
@@ -42,9 +44,8 @@ ConnectionCounts::ConnectionCounts(std::string node_listener, MetricsRegistry& m
     : node_listener_(std::move(node_listener)) {
   for (const char* limit : {kOpenLimit, kOpenLimitOfAddress, kRateLimit, kRateLimitOfAddress})
     refused_[limit] = 0;
-  const auto reader = [this](const char* label, const Counts* counts) {
-    return [this, label, counts](MetricsRegistry::Samples& out) {
-      const std::lock_guard lock(mutex_);
+  const auto reader = [](const char* label, const Counts* counts) {
+    return [label, counts](MetricsRegistry::Samples& out) {
       for (const auto& [name, count] : *counts)
         out.emplace_back(Labels{{label, name}}, static_cast<double>(count));
     };
@@ -58,7 +59,6 @@ ConnectionCounts::ConnectionCounts(std::string node_listener, MetricsRegistry& m
 
 Result<int64_t> ConnectionCounts::admit(const std::string& listener, const std::string& address,
                                         const AdmissionRules& rules, int64_t now_mono_ms) {
-  const std::lock_guard lock(mutex_);
   if (by_listener_[listener] >= rules.listener.open_max) return refuse(kOpenLimit);
   int64_t delay_ms = 0;
   if (listener != node_listener_) {
@@ -76,23 +76,20 @@ Result<int64_t> ConnectionCounts::admit_client(const std::string& listener, cons
     return refuse(kOpenLimitOfAddress);
   if (clients_ >= rules.broker.open_max) return refuse(kOpenLimit);
   const struct {
-    std::string bucket;
-    std::optional<double> per_second;
+    std::optional<Rate> rate;
     int64_t delay_ms_max;
     const char* name;
-  } rates[] = {{address, rules.address.per_second, kAddressDelayMsMax, kRateLimitOfAddress},
-               {listener + "/", rules.listener.per_second, kDelayMsMax, kRateLimit},
-               {"/", rules.broker.per_second, kDelayMsMax, kRateLimit}};
+  } rates[] = {{connection_rate(address, rules.address), kAddressDelayMsMax, kRateLimitOfAddress},
+               {connection_rate(listener + "/", rules.listener), kDelayMsMax, kRateLimit},
+               {connection_rate("/", rules.broker), kDelayMsMax, kRateLimit}};
   // A refused connection takes no token: an address above its own rate does not use up that of the broker.
   for (const auto& r : rates) {
-    if (r.per_second &&
-        buckets_.wait_ms(r.bucket, 1, connection_rate(*r.per_second), now_mono_ms) > r.delay_ms_max)
+    if (r.rate && buckets_.wait_ms(*r.rate, kConnectionDepth, 1, now_mono_ms) > r.delay_ms_max)
       return refuse(r.name);
   }
   int64_t delay_ms = 0;
   for (const auto& r : rates) {
-    if (r.per_second)
-      delay_ms = std::max(delay_ms, buckets_.take(r.bucket, 1, connection_rate(*r.per_second), now_mono_ms));
+    if (r.rate) delay_ms = std::max(delay_ms, buckets_.take(*r.rate, kConnectionDepth, 1, now_mono_ms));
   }
   ++clients_;
   ++by_address_[address];
@@ -100,7 +97,6 @@ Result<int64_t> ConnectionCounts::admit_client(const std::string& listener, cons
 }
 
 void ConnectionCounts::release(const std::string& listener, const std::string& address) {
-  const std::lock_guard lock(mutex_);
   ASSERT(by_listener_[listener] > 0);
   --by_listener_[listener];
   if (listener == node_listener_) return;

@@ -1,9 +1,8 @@
 // Counts the connections of one broker over all event loops, and decides whether another one is admitted
-// (KIP-308, KIP-402, KIP-612). Thread-safe.
+// (KIP-308, KIP-402, KIP-612). Owned by the control loop.
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 
@@ -50,7 +49,6 @@ class ConnectionCounts {
   Error refuse(const char* limit);
 
   const std::string node_listener_;
-  std::mutex mutex_;
   int64_t clients_ = 0;
   Counts by_listener_;
   Counts by_address_;  // only addresses with open connections

@@ -30,11 +30,11 @@ ClientQuotas::ClientQuotas(const std::shared_ptr<const QuotaTable>& table, std::
   for (const QuotaKind kind : kClientQuotaKinds) {
     const std::optional<AppliedQuota> quota = find_client_quota(*table, kind, user, client_id);
     if (!quota) continue;
-    Limit& limit = limits_[static_cast<size_t>(kind)];
-    limit.per_second = quota->limit * (kind == QuotaKind::request ? kNanosecondsPerPercent : 1);
-    limit.bucket = std::to_string(static_cast<int>(kind));
-    if (quota->by_user) limit.bucket += fmt::format("u{}:{}", user_.size(), user_);
-    if (quota->by_client_id) limit.bucket += fmt::format("c{}", bounded_text(client_id));
+    std::string bucket = std::to_string(static_cast<int>(kind));
+    if (quota->by_user) bucket += fmt::format("u{}:{}", user.size(), user);
+    if (quota->by_client_id) bucket += fmt::format("c{}", client_id);
+    rates_[static_cast<size_t>(kind)] =
+        Rate(bucket, quota->limit * (kind == QuotaKind::request ? kNanosecondsPerPercent : 1));
   }
 }
 
@@ -47,28 +47,28 @@ QuotaUsage::QuotaUsage(int64_t window_ms, int64_t mutation_window_ms, MetricsReg
 }
 
 int64_t QuotaUsage::charge(const ClientQuotas& client, QuotaKind kind, double amount, int64_t now_mono_ms) {
-  const ClientQuotas::Limit& limit = client.limits_[static_cast<size_t>(kind)];
-  if (limit.per_second == 0) return 0;
+  const Rate& rate = client.rates_[static_cast<size_t>(kind)];
+  if (rate.per_second == 0) return 0;
   // Request time includes pauses of the broker itself, for which a client must not wait for minutes.
-  const Rate rate{limit.per_second, kind == QuotaKind::mutation ? mutation_window_ms_ : window_ms_,
-                  kind == QuotaKind::request ? std::min(window_ms_, kThrottleMsMax) : kThrottleMsMax};
-  const std::lock_guard lock(mutex_);
-  return buckets_.take(limit.bucket, amount, rate, now_mono_ms);
+  const BucketDepth depth{kind == QuotaKind::mutation ? mutation_window_ms_ : window_ms_,
+                          kind == QuotaKind::request ? std::min(window_ms_, kThrottleMsMax) : kThrottleMsMax};
+  return buckets_.take(rate, depth, amount, now_mono_ms);
+}
+
+void QuotaUsage::count_throttle(QuotaKind kind, int64_t wait_ms) {
+  throttles_[static_cast<size_t>(kind)].add();
+  throttled_ms_[static_cast<size_t>(kind)].add(static_cast<uint64_t>(wait_ms));
 }
 
 void QuotaUsage::note_throttled(const ClientQuotas& client, QuotaKind kind, int64_t wait_ms,
                                 int64_t now_mono_ms) {
-  throttles_[static_cast<size_t>(kind)].add();
-  throttled_ms_[static_cast<size_t>(kind)].add(static_cast<uint64_t>(wait_ms));
   std::tuple key(kind, client.user_, bounded_text(client.client_id_));
-  const std::lock_guard lock(mutex_);
   expire(now_mono_ms);
   if (throttled_.size() < kThrottledListedMax || throttled_.contains(key))
     throttled_[std::move(key)] = {wait_ms, now_mono_ms + wait_ms + kThrottledListedMs};
 }
 
 void QuotaUsage::list_throttled(int64_t now_mono_ms, MetricsRegistry::Samples& out) {
-  const std::lock_guard lock(mutex_);
   expire(now_mono_ms);
   for (const auto& [key, latest] : throttled_) {
     const auto& [kind, user, client_id] = key;

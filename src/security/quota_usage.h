@@ -4,7 +4,6 @@
 #include <array>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <tuple>
 
 #include "base/metrics.h"
@@ -24,22 +23,17 @@ class ClientQuotas {
     return !table_.owner_before(table) && !table.owner_before(table_) && client_id == client_id_;
   }
   /// Bytes, nanoseconds or partitions per second; 0 if there is no such quota.
-  double per_second(QuotaKind kind) const { return limits_[static_cast<size_t>(kind)].per_second; }
+  double per_second(QuotaKind kind) const { return rates_[static_cast<size_t>(kind)].per_second; }
 
  private:
   friend class QuotaUsage;
-  struct Limit {
-    double per_second = 0;
-    std::string bucket;  // the same for all clients that share the quota
-  };
 
   std::weak_ptr<const QuotaTable> table_;
   std::string user_;
   std::string client_id_;
-  std::array<Limit, kQuotaKinds> limits_;
+  std::array<Rate, kQuotaKinds> rates_;  // the same for all clients that share a quota
 };
 
-/// Thread-safe.
 class QuotaUsage {
  public:
   static constexpr int64_t kThrottleMsMax = 300'000;
@@ -49,9 +43,12 @@ class QuotaUsage {
   QuotaUsage(int64_t window_ms, int64_t mutation_window_ms, MetricsRegistry& metrics);
 
   /// Counts `amount` (bytes, nanoseconds or partitions). Returns the milliseconds until the client is within
-  /// its quota again.
+  /// its quota again. Thread-safe.
   int64_t charge(const ClientQuotas& client, QuotaKind kind, double amount, int64_t now_mono_ms);
-  /// Records for the metrics that the client has to wait.
+  /// Counts a throttled request for the metrics. Thread-safe.
+  void count_throttle(QuotaKind kind, int64_t wait_ms);
+
+  // The list of throttled clients belongs to the thread that exposes the metrics.
   void note_throttled(const ClientQuotas& client, QuotaKind kind, int64_t wait_ms, int64_t now_mono_ms);
   /// Adds the latest throttle time, in seconds, of clients that were throttled within the last 30 seconds.
   void list_throttled(int64_t now_mono_ms, MetricsRegistry::Samples& out);
@@ -67,7 +64,6 @@ class QuotaUsage {
   const int64_t mutation_window_ms_;
   std::array<Counter, kQuotaKinds> throttles_;
   std::array<Counter, kQuotaKinds> throttled_ms_;
-  std::mutex mutex_;
   TokenBuckets buckets_;
   std::map<std::tuple<QuotaKind, std::string, std::string>, Throttled> throttled_;  // by user and client id
   int64_t next_expiry_ms_ = 0;

@@ -24,16 +24,18 @@ int32_t telemetry_bytes_max(const Call& call) {
   return static_cast<int32_t>(call.broker().config().setting_int(*call.view().image, "telemetry.max.bytes"));
 }
 
-ErrorCode accept_push(const Call& call, const wire::PushTelemetryRequest& request) {
+ErrorCode check_push(const Call& call, const wire::PushTelemetryRequest& request, int32_t subscription_id) {
   if (request.client_instance_id.is_zero()) return ErrorCode::invalid_request;
-  const ClientSubscription subscription = subscription_of(call, request.client_instance_id);
-  if (request.subscription_id != subscription.id()) return ErrorCode::unknown_subscription_id;
+  if (request.subscription_id != subscription_id) return ErrorCode::unknown_subscription_id;
   if (request.compression_type != 0) return ErrorCode::unsupported_compression_type;
   if (std::ssize(request.metrics) > telemetry_bytes_max(call)) return ErrorCode::telemetry_too_large;
-  return call.broker().client_metrics().accept(
-      {std::string(call.principal().name()), call.client_id(), request.client_instance_id,
-       request.terminating, request.metrics},
-      subscription);
+  return ErrorCode::none;
+}
+
+void reply_to_push(Call call, ErrorCode error) {
+  wire::PushTelemetryResponse response;
+  response.error_code = static_cast<int16_t>(error);
+  call.reply(response);
 }
 
 }  // namespace
@@ -52,9 +54,21 @@ void handle(Call call, wire::GetTelemetrySubscriptionsRequest& request) {
 }
 
 void handle(Call call, wire::PushTelemetryRequest& request) {
-  wire::PushTelemetryResponse response;
-  response.error_code = static_cast<int16_t>(accept_push(call, request));
-  call.reply(response);
+  const ClientSubscription subscription = subscription_of(call, request.client_instance_id);
+  const ErrorCode refusal = check_push(call, request, subscription.id());
+  if (refusal != ErrorCode::none || subscription.prefixes.empty())
+    return reply_to_push(std::move(call), refusal);
+  ClientMetrics& metrics = call.broker().client_metrics();
+  ClientMetrics::Push parsed{std::string(call.principal().name()), call.client_id(),
+                             request.client_instance_id, request.terminating};
+  if (!metrics.parse(request.metrics, subscription, parsed))
+    return reply_to_push(std::move(call), ErrorCode::invalid_record);
+  const SharedCall shared = share(std::move(call));
+  shared->broker().environment().control_loop->post(
+      [&metrics, shared, subscription, push = std::move(parsed)]() mutable {
+        const ErrorCode error = metrics.accept(std::move(push), subscription);
+        shared->loop().post([shared, error] { reply_to_push(std::move(*shared), error); });
+      });
 }
 
 }  // namespace millrace::broker

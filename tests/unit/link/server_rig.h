@@ -84,7 +84,7 @@ class KeepingService final : public Service {
   }
   void on_connection_closed(const ConnectionContext& context) override { closed.push_back(context.id); }
 
-  Result<int64_t> admit(const ConnectionContext&) override { return admission; }
+  void admit(const ConnectionContext&, const Verdict& done) override { done(admission); }
 
   void mute(size_t index, int64_t until_ms) {
     asked.at(index).context->throttled_until_ms = until_ms;

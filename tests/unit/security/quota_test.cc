@@ -1,6 +1,7 @@
 #include "security/quota.h"
 
 #include <cmath>
+#include <thread>
 
 #include "security/client_match.h"
 #include "security/connection_counts.h"
@@ -54,24 +55,42 @@ TEST_CASE("quota: values and entities that are refused") {
   CHECK_FALSE(check_quota_entity(client_entity("", "-")).ok());
 }
 
+constexpr BucketDepth kTestDepth{.burst_ms = 11'000, .debt_ms_max = 60'000};
+
 TEST_CASE("quota: a client that waits as it is told gets its rate") {
   TokenBuckets buckets;
-  const Rate rate{.per_second = 1e6, .burst_ms = 11'000, .debt_ms_max = 60'000};
+  const Rate rate("a", 1e6);
   int64_t now_ms = 0;
-  for (int i = 0; i < 100'000; ++i) now_ms += buckets.take("a", 1110, rate, now_ms);
+  for (int i = 0; i < 100'000; ++i) now_ms += buckets.take(rate, kTestDepth, 1110, now_ms);
   CHECK(now_ms == 100'000);
-  CHECK(buckets.take("a", 0, rate, now_ms - 5) == 0);
-  CHECK(buckets.take("a", 12e6, rate, now_ms + 3'600'000) == 1000);
-  CHECK(buckets.take("b", 1e18, rate, 0) == 60'000);
+  CHECK(buckets.take(rate, kTestDepth, 12e6, now_ms + 3'600'000) == 1000);
+  CHECK(buckets.take({"b", 1}, kTestDepth, 1e18, 0) == 60'000);
+  CHECK(buckets.take({"b", 2}, kTestDepth, 1, 0) == 0);
 }
 
-TEST_CASE("quota: many new keys neither grow the table nor cancel a debt") {
+TEST_CASE("quota: threads share a bucket") {
   TokenBuckets buckets;
-  const Rate rate{.per_second = 1, .burst_ms = 1000, .debt_ms_max = 60'000};
-  CHECK(buckets.take("debtor", 11, rate, 0) == 10'000);
-  for (size_t i = 0; i < 2 * TokenBuckets::kKeysMax; ++i) buckets.take(std::to_string(i), 1, rate, 0);
-  CHECK(buckets.size() <= TokenBuckets::kKeysMax);
-  CHECK(buckets.wait_ms("debtor", 0, rate, 0) == 10'000);
+  const Rate rate("a", 1000);
+  buckets.take(rate, kTestDepth, 11'000, 0);
+  const auto use = [&] {
+    for (int i = 0; i < 25'000; ++i) buckets.take(rate, kTestDepth, 1, 0);
+  };
+  std::thread other(use);
+  use();
+  other.join();
+  CHECK(buckets.wait_ms(rate, kTestDepth, 0, 0) == 50'000);
+}
+
+TEST_CASE("quota: many new names neither cancel a debt nor inherit one") {
+  TokenBuckets buckets;
+  const Rate debtor("debtor", 1);
+  CHECK(buckets.take(debtor, kTestDepth, 21, 0) == 10'000);
+  Rate neighbour = debtor;
+  for (int i = 0; i < 20; ++i) {
+    neighbour.key += TokenBuckets::kBuckets;
+    CHECK(buckets.take(neighbour, kTestDepth, 11, 0) == 0);
+  }
+  CHECK(buckets.wait_ms(debtor, kTestDepth, 0, 0) == 10'000);
 }
 
 TEST_CASE("quota: connections above a rate are delayed, then refused") {
