@@ -22,9 +22,9 @@ STUCK = "STATUS=an event loop does not respond"
 
 @contextlib.contextmanager
 def frozen_thread(process, name):
-    """Stops the last thread whose name contains `name`, as a debugger does. The other threads continue."""
+    """Stops one thread, as a debugger does: the oldest whose name contains `name`, because resolver threads inherit names."""
     ptrace = ctypes.CDLL(None, use_errno=True).ptrace
-    thread = max(int(t.name) for t in pathlib.Path(f"/proc/{process}/task").iterdir() if name in (t / "comm").read_text())
+    thread = next(int(t.name) for t in pathlib.Path(f"/proc/{process}/task").iterdir() if name in (t / "comm").read_text())
     if ptrace(PTRACE_SEIZE, thread, None, None) != 0 or ptrace(PTRACE_INTERRUPT, thread, None, None) != 0:
         raise OSError(ctypes.get_errno(), "ptrace")
     os.waitpid(thread, WAIT_FOR_THREADS)

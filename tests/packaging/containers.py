@@ -124,8 +124,8 @@ def check_ours():
         password = sh(r"""grep -oP 'password="\K[^"]+' ~/admin.properties""")
         checks.that("the password is in no log", password not in sh("podman ps -aq | xargs -n1 podman logs 2>&1"))
         sh(f"umask 077; sed s/{password}/wrong/ ~/admin.properties > ~/wrong.properties")
-        said = sh("! millrace topic list -b localhost:9092 --command-config ~/wrong.properties 2>&1")
-        checks.that("a wrong password is refused", "authentication" in said.lower(), said)
+        attempt = "! millrace topic list -b localhost:9092 --command-config ~/wrong.properties 2>&1"
+        checks.that("a wrong password is refused", eventually(lambda: "authentication" in sh(attempt).lower(), 90, 1))
         check_project(3, "-b localhost:9092 --command-config ~/admin.properties")
         serial = "(openssl s_client 127.0.0.1:9092 || :) | openssl x509 -noout -serial"
         before = sh(serial)

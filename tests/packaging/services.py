@@ -161,6 +161,7 @@ def check_failures(three, orders):
     with frozen_thread(victim.process_of("system.slice/millrace.service"), "loop"):
         checks.that("the watchdog ends a broker with one stuck loop",
                     eventually(lambda: "Watchdog timeout" in victim.run("sudo journalctl -u millrace"), 60, 1))
+    victim.expect("systemd has restarted it", "NRestarts", "1")
     victim.expect_serving("after the watchdog")
     orders.write("after the watchdog")
 
