@@ -9,7 +9,7 @@ import os
 import resource
 import subprocess
 
-from sandbox import debian_root, leave_network, sh, step, workspace
+from sandbox import debian_root, leave_network, own_cgroup, sh, step, workspace
 from certificates import Authority
 from harness import Checks, eventually
 
@@ -156,7 +156,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", metavar="DIR", type=os.path.abspath, help="use this build instead of compiling in the image")
     build = parser.parse_args().build
-    with workspace("podman", "buildah", "docker-compose") as work:
+    with workspace("podman", "buildah", "docker-compose") as work, own_cgroup():
         configure_engine(work)
         build_image(work, build)
         leave_network()

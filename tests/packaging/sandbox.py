@@ -12,7 +12,7 @@ import tempfile
 import textwrap
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from harness import ROOT
+from harness import ROOT, eventually
 
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
 
@@ -50,6 +50,22 @@ def leave_network():
     """From now on this process and its children have a network of their own."""
     unshare(CLONE_NEWNET)
     sh("ip link set lo up")
+
+
+@contextlib.contextmanager
+def own_cgroup():
+    """Podman's service, if it starts in the root cgroup, moves all processes of that group into a new one."""
+    before = pathlib.Path("/sys/fs/cgroup" + sh("sed -n s/^0:://p /proc/self/cgroup"))
+    own = before / f"millrace-test-{os.getpid()}"
+    own.mkdir()
+    (own / "cgroup.procs").write_text(str(os.getpid()))
+    try:
+        yield
+    finally:
+        (before / "cgroup.procs").write_text(str(os.getpid()))
+        (own / "cgroup.kill").write_text("1")  # Podman's monitors can outlive their containers
+        eventually(lambda: "populated 0" in (own / "cgroup.events").read_text())
+        sh(f"find {own} -depth -type d -delete")
 
 
 @contextlib.contextmanager
