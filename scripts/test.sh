@@ -209,6 +209,7 @@ if [ -n "$release" ]; then
       suite power-cut build/zoo/venv/bin/python tests/e2e/power_cut.py
       suite share-groups build/zoo/venv/bin/python tests/e2e/share_groups.py
       suite cli-coordinators build/zoo/venv/bin/python tests/e2e/cli_coordinators.py
+      suite monitoring build/zoo/venv/bin/python tests/e2e/monitoring.py
       suite dev build/zoo/venv/bin/python tests/e2e/dev.py
       suite consumer-groups build/zoo/venv/bin/python tests/e2e/consumer_groups.py
       suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5

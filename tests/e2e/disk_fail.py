@@ -36,6 +36,13 @@ PARTITIONS = 4
 FENCE_SECONDS = 1.0
 
 
+def build_shim(folder):
+    library = folder / "disk_shim.so"
+    subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-O1", "-o", str(library),
+                    str(pathlib.Path(__file__).resolve().parent / "disk_shim.c"), "-ldl", "-lpthread"], check=True)
+    return library
+
+
 class Shimmed(Broker):
     """A broker with the library in it."""
 
@@ -319,10 +326,7 @@ def main():
     checks = Checks()
     with tempfile.TemporaryDirectory(prefix="millrace-disk-fail-") as name:
         folder = pathlib.Path(name)
-        library = folder / "disk_shim.so"
-        compiler = os.environ.get("CC", "cc")
-        subprocess.run([compiler, "-shared", "-fPIC", "-O1", "-o", str(library),
-                        str(pathlib.Path(__file__).resolve().parent / "disk_shim.c"), "-ldl", "-lpthread"], check=True)
+        library = build_shim(folder)
         for what in (passing, only_directory, metadata_directory, unreadable_at_start):
             with checks.group(what.__name__):
                 what(checks, folder, library)

@@ -1,0 +1,249 @@
+# Prometheus alert rules for Millrace (docs/monitoring.md). They expect one scrape job for each cluster, with a name that
+# begins with "millrace". tests/e2e/alerts.py makes each one fire. It shortens the durations, which must therefore be written
+# in minutes: `5m`, or `5 * 60`.
+groups:
+  - name: millrace-cluster
+    rules:
+      - alert: MillraceNodeDown
+        expr: up{job=~"millrace.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer scrapes."
+          description: "Read the node's log. A node that is still starting shows at /health what it waits for."
+
+      - alert: MillraceBrokerFenced
+        expr: max by (job) (millrace_cluster_brokers{state="fenced"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} brokers are stopped or cannot reach the controller."
+          description: "`millrace cluster status` names them. Decommission a broker that will not return."
+
+      - alert: MillraceRestarting
+        expr: changes(process_start_time_seconds{job=~"millrace.*"}[60m]) >= 3
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has started at least three times within an hour."
+          description: "Look for the exit code and for the OOM killer in the journal."
+
+      - alert: MillraceNoActiveController
+        expr: sum by (job) (millrace_active_controller) != 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has {{ $value }} active controllers instead of one."
+          description: "No leader can be elected until a majority of the voters is running and connected."
+
+      - alert: MillracePartitionsOffline
+        expr: max by (job) (millrace_cluster_leaderless_partitions) > 0 or sum by (job) (millrace_offline_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions can be neither read nor written."
+          description: "`millrace partition list --leaderless` shows which brokers must return."
+
+      - alert: MillraceUnderMinIsr
+        expr: sum by (job) (millrace_under_min_isr_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions refuse writes with acks=all."
+          description: "Too few replicas are in sync. See `millrace cluster status`."
+
+      - alert: MillraceUnderReplicated
+        expr: sum by (job) (millrace_under_replicated_partitions) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions have replicas that are not in sync."
+          description: "See `millrace partition list --under-replicated`."
+
+      - alert: MillraceIsrFlapping
+        expr: changes(millrace_isr_shrinks_total[60m]) > 4
+        labels: {severity: warning}
+        annotations:
+          summary: "Followers of {{ $labels.instance }} keep leaving the ISR."
+          description: "Unless brokers are being restarted, check the network and the followers' disks."
+
+      - alert: MillraceUncleanElection
+        expr: max by (job) (increase(millrace_cluster_unclean_elections_total[30m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A replica outside the ISR has become leader."
+          description: "Acknowledged records may be lost. Check which topics have unclean.leader.election.enable."
+
+  - name: millrace-storage
+    rules:
+      - alert: MillraceDiskFilling
+        expr: millrace_log_dir_free_bytes < millrace_log_dir_floor_bytes + 0.1 * millrace_log_dir_total_bytes
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} is within 10 % of refusing writes."
+          description: "Shorten retention, move partitions or add space."
+
+      - alert: MillraceDiskFull
+        expr: millrace_log_dir_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} is full and refuses writes."
+          description: "Writes continue by themselves when there is space again."
+
+      - alert: MillraceDirectoryFailed
+        expr: millrace_log_dir_offline == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.directory }} on {{ $labels.instance }} has failed."
+          description: "Repair or replace the disk, then restart the broker."
+
+      - alert: MillraceDamagedData
+        expr: millrace_damaged_ranges > 0 or increase(millrace_damaged_batches_total[30m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged records."
+          description: "The broker's log names the file and the position. Check the disk."
+
+      - alert: MillraceCompactionFailing
+        expr: millrace_cleaner_uncleanable_partitions > 0 or increase(millrace_cleaner_failed_runs_total[30m]) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot compact some partitions."
+          description: "They grow without limit. The lines of the logger `cleaner` give the reason."
+
+  - name: millrace-requests
+    rules:
+      - alert: MillraceSlowProduce
+        expr: histogram_quantile(0.99, rate(millrace_request_seconds_bucket{api="Produce"}[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 1 % of the produce requests to {{ $labels.instance }} take over a second."
+          description: "Compare millrace_sync_seconds of all brokers, because acks=all waits for the slowest replica."
+
+      - alert: MillraceProduceErrors
+        expr: rate(millrace_produce_rejected_total[5m]) > 0.05 * rate(millrace_produced_batches_total[5m])
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} rejects more than one batch for every 20 that it accepts."
+          description: "The producers' logs have the error codes."
+
+      - alert: MillraceLoopBlocked
+        expr: max by (job, instance) (millrace_loop_longest_turn_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An event loop of {{ $labels.instance }} is repeatedly blocked for over a second."
+          description: "Look for a stalling disk, for swapping and for CPU limits."
+
+      - alert: MillraceRequestMemoryFull
+        expr: rate(millrace_request_memory_stops_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} pauses connections because their requests do not fit in memory."
+          description: "Raise queued.max.request.bytes, or give the producers a quota."
+
+      - alert: MillraceConnectionsRefused
+        expr: rate(millrace_connections_refused_total[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses connections ({{ $labels.reason }})."
+          description: "Look for a client that leaks connections before you raise the limit."
+
+      - alert: MillraceClientsThrottled
+        expr: count by (job, instance, quota) (millrace_quota_client_throttle_seconds)
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} delays {{ $value }} clients because of their {{ $labels.quota }} quota."
+          description: "millrace_quota_client_throttle_seconds names them."
+
+  - name: millrace-groups
+    rules:
+      - alert: MillraceGroupStalled
+        expr: >-
+          max by (job, group) (millrace_group_lag_records > 1 and changes(millrace_group_committed_offset[5m]) == 0)
+          and on (job, group) millrace_group_state{state!="Empty"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} has members, but makes no progress on a partition."
+          description: "Run `millrace group explain {{ $labels.group }}`."
+
+      - alert: MillraceGroupLagGrowing
+        expr: >-
+          sum by (job, group) (millrace_group_lag_records) > 10000
+          and sum by (job, group) (deriv(millrace_group_lag_records[10m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is {{ $value }} records behind, and its lag grows."
+          description: "Run `millrace group explain {{ $labels.group }}`. Delete the group if it is no longer used."
+
+      - alert: MillraceGroupRebalancing
+        expr: max by (job, group) (millrace_group_state{state!~"Stable|Empty|Dead"})
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rebalance of group {{ $labels.group }} does not end."
+          description: "Look for members that restart or do not call poll()."
+
+      - alert: MillraceGroupsOmitted
+        expr: millrace_groups_omitted > 0
+        for: 10m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} exports no lag for {{ $value }} groups."
+          description: "Raise metrics.group.series.max, or delete unused groups."
+
+      - alert: MillraceTransactionOpen
+        expr: millrace_open_transaction_seconds > 20 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: "A transaction has blocked read_committed consumers of {{ $labels.topic }}-{{ $labels.partition }} for 20 minutes."
+          description: "That is longer than the default of transaction.max.timeout.ms. Run `millrace transaction find-hanging`."
+
+  - name: millrace-security
+    rules:
+      - alert: MillraceCertificateExpiring
+        expr: millrace_tls_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate of {{ $labels.listener }} on {{ $labels.instance }} expires within 14 days."
+          description: "Replace the file. The broker needs no restart."
+
+      - alert: MillraceCertificateReloadFailing
+        expr: millrace_tls_reload_failing == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The changed certificate of {{ $labels.listener }} on {{ $labels.instance }} cannot be loaded."
+          description: "The previous one is still in use, but the next start would fail. The broker's log gives the reason."
+
+      - alert: MillraceUnauthenticatedListener
+        expr: millrace_unauthenticated_listeners > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} accepts connections from other machines without authentication."
+          description: "/health names the listeners. `millrace secure-init` sets up TLS and logins."
+
+      - alert: MillraceLoginsFailing
+        expr: sum by (job) (rate(millrace_sasl_logins_total{result="failed"}[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Logins keep failing."
+          description: "The audit log has the addresses."
+
+      - alert: MillraceRequestsDenied
+        expr: sum by (job) (rate(millrace_authorization_denials_total[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "ACLs keep denying requests."
+          description: "The audit log has the users and the resources."

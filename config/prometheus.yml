@@ -1,0 +1,11 @@
+# A Prometheus configuration for one Millrace cluster (docs/monitoring.md).
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+rule_files:
+  - prometheus-alerts.yml
+scrape_configs:
+  - job_name: millrace
+    static_configs:
+      # The admin.listener of every node, including nodes that are only controllers.
+      - targets: ["localhost:9644"]

@@ -1,0 +1,158 @@
+#!/usr/bin/env python3
+"""Makes every rule of config/prometheus-alerts.yml fire in Prometheus, each by a real fault of a real broker. Only the rules'
+durations are shortened. Needs a network namespace, because one fault is a listener on all addresses."""
+
+import contextlib
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+from cluster_under_test import enter
+from disk_care import FAST_SCRUB, flip
+from disk_fail import EIO, Shimmed, build_shim
+from harness import Checks, batch, eventually
+from monitored import RULES, LaggingGroups, Prometheus, Secured, monitored_cluster, program
+
+checks = Checks()
+fired = set()
+
+
+class Job:
+    def __init__(self, prometheus, name):
+        self.prometheus, self.name = prometheus, name
+
+    def firing(self):
+        return self.prometheus.firing(f'job="{self.name}"')
+
+    def fires(self, *alerts, once=lambda: None, repeat=lambda: None):
+        """The alerts are silent before the fault, and fire after it. Returns the result of `once`."""
+        silent = eventually(lambda: not self.firing() & set(alerts), 60, 0.2)
+        result, seen = once(), set()
+        eventually(lambda: (repeat(), seen.update(self.firing())) and seen >= set(alerts), 90, 0.2)
+        texts = str([a["annotations"] for a in self.prometheus.get("alerts")["alerts"]])
+        for alert in alerts:
+            checks.equal(alert, {"silent before": silent, "fires": alert in seen}, {"silent before": True, "fires": True})
+        assert "error expanding" not in texts and "  " not in texts, f"a label is missing in {texts}"
+        fired.update(seen & set(alerts))
+        return result
+
+
+def configure(broker, key, value):
+    with broker.connect() as c:
+        assert c.alter_config("", {key: str(value)}, kind=4) == 0
+
+
+def groups(job, cluster):
+    lagging = job.fires("GroupStalled", "GroupLagGrowing", "GroupRebalancing", "TransactionOpen", "ClientsThrottled",
+                        once=lambda: LaggingGroups(cluster))
+    for group in ("healthy", "catching_up", "no_member"):
+        checks.becomes(f"no alert for the group {group}", lambda: sorted(job.prometheus.firing(f'group="{group}"')), [])
+    lagging.stop()
+    lagging.transaction.commit_transaction(30)
+    checks.becomes("TransactionOpen ends with the transaction", lambda: "TransactionOpen" in job.firing(), False)
+    job.fires("GroupsOmitted", once=lambda: configure(cluster.nodes[1], "metrics.group.series.max", 0))
+
+
+def brokers(job, cluster):
+    cluster.create("single", 6, replicas=1)
+    cluster.create("strict", config={"min.insync.replicas": "3"})
+    cluster.create("risky", 1, replicas=2, config={"min.insync.replicas": "1", "unclean.leader.election.enable": "true"})
+    first, second = (cluster.nodes[n] for n in eventually(lambda: cluster.placed("risky"))[0][1])
+    down = ("NodeDown", "BrokerFenced", "PartitionsOffline", "UnderMinIsr", "UnderReplicated")
+    job.fires(*down, once=first.kill)
+    job.fires("NoActiveController", once=second.kill)
+    job.fires("UncleanElection", once=first.spawn)
+    second.start()
+    checks.becomes("the alerts end when the brokers are back", lambda: sorted(job.firing() & {*down, "NoActiveController"}), [], 60)
+
+    def crash():
+        second.kill()
+        second.start()
+        cluster.wait_full("strict")
+    job.fires("Restarting", "IsrFlapping", repeat=crash)
+
+
+def requests(job, broker):
+    with broker.connect(30) as c:
+        c.create_topic("t")
+        job.fires("ProduceErrors", repeat=lambda: c.produce("t", batch([b"x"], crc=1)))
+
+        def produce():
+            c.produce("t", batch([b"x"]))
+        job.fires("SlowProduce", once=lambda: broker.rule("sync /disk 1 1000 slow 1100"), repeat=produce)
+        job.fires("LoopBlocked", once=lambda: broker.rule("write /t-0/ 1 1 slow 1100"), repeat=produce)
+        broker.rule()
+
+    def upload():
+        """Begins more large requests than fit in queued.max.request.bytes."""
+        with contextlib.ExitStack() as stack, contextlib.suppress(TimeoutError):
+            for _ in range(6):
+                stack.enter_context(broker.connect(0.2)).socket.sendall(bytes.fromhex("00100000 0000 0007") + bytes(900_000))
+            broker.answers()
+    job.fires("RequestMemoryFull", repeat=upload)
+    with broker.connect() as c:
+        job.fires("ConnectionsRefused", once=lambda: c.alter_config("", {"max.connections.per.ip": "1"}, kind=4), repeat=broker.answers)
+        c.alter_config("", {"max.connections.per.ip": "1000"}, kind=4)
+
+
+def storage(job, broker):
+    with broker.connect() as c:
+        c.create_topic("hurt", configs={"segment.ms": "1"})
+        while len(logs := sorted(broker.folder.glob("disk?/hurt-0/*.log"))) < 4:
+            c.produce("hurt", batch([os.urandom(1000)], keys=[b"key"]))
+        job.fires("DamagedData", once=lambda: flip(logs[1], 500))
+        job.fires("CompactionFailing", once=lambda: c.alter_config("hurt", {"cleanup.policy": "compact"}))
+
+        # The brokers' limit moves instead of the free space; disk_full.py fills real file systems.
+        disk = shutil.disk_usage(broker.folder)
+        job.fires("DiskFilling", once=lambda: configure(broker, "log.dirs.free.bytes.min", disk.free - disk.total // 20))
+        job.fires("DiskFull", once=lambda: configure(broker, "log.dirs.free.bytes.min", disk.total))
+        configure(broker, "log.dirs.free.bytes.min", 0)
+        checks.becomes("DiskFull ends", lambda: "DiskFull" in job.firing(), False)
+        c.create_topic("spread", 4)
+        job.fires("DirectoryFailed", "PartitionsOffline", once=lambda: broker.rule(f"sync /disk2/ 1 1000 error {EIO}"),
+                  repeat=lambda: [c.produce("spread", batch([b"x"]), p) for p in range(4)])
+
+
+def security(job, broker):
+    job.fires("LoginsFailing", repeat=lambda: broker.tool("stranger", "topic", "list"))
+    job.fires("RequestsDenied", repeat=lambda: broker.tool("guest", "topic", "create", "forbidden"))
+    job.fires("CertificateReloadFailing", once=lambda: broker.identity.keystore.write_text("not a certificate"))
+    job.fires("CertificateExpiring", once=lambda: broker.authority.issue("secured", days=13))
+    broker.stop()
+    broker.settings[0] = broker.settings[0].replace("127.0.0.1", "0.0.0.0", 1)
+    job.fires("UnauthenticatedListener", once=lambda: broker.start(more=["allow.unauthenticated.listeners=PLAINTEXT"]))
+
+
+def main():
+    program("prometheus")  # while the package can still be downloaded
+    if not enter():
+        return print("SKIPPED: no network namespaces")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    with tempfile.TemporaryDirectory(prefix="millrace-alerts-") as name:
+        folder = pathlib.Path(name)
+        cluster, secured = monitored_cluster(folder), Secured(folder)
+        faulty = Shimmed(folder, "faulty", build_shim(folder), [folder / "disk1", folder / "disk2"])
+        prometheus = Prometheus(folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured], "millrace-faulty": [faulty]})
+        try:
+            with secured.start(), faulty.start(more=[*FAST_SCRUB, "queued.max.request.bytes=2097152", "log.cleaner.backoff.ms=500"]):
+                cluster.start()
+                checks.becomes("Prometheus scrapes five brokers", lambda: len(prometheus.query("millrace_info offset 8s")), 5, 60)
+                checks.becomes("no alert fires for healthy brokers", lambda: sorted(prometheus.firing()), [])
+                for part, job, target in ((requests, "millrace-faulty", faulty), (storage, "millrace-faulty", faulty),
+                                          (security, "millrace-secured", secured), (groups, "millrace", cluster),
+                                          (brokers, "millrace", cluster)):
+                    with checks.group(part.__name__):
+                        part(Job(prometheus, job), target)
+        finally:
+            prometheus.stop()
+            cluster.stop()
+    checks.equal("every rule has fired", sorted(set(re.findall(r"alert: Millrace(\w+)", RULES.read_text())) - fired), [])
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()

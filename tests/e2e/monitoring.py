@@ -1,0 +1,221 @@
+#!/usr/bin/env python3
+"""docs/monitoring.md against real brokers and Prometheus: the metrics, the dashboard's queries, the alerts for a dead broker,
+and the commands. alerts.py makes all the other alerts fire."""
+
+import concurrent.futures
+import json
+import pathlib
+import re
+import subprocess
+import tarfile
+import tempfile
+
+from harness import OFFSET_COMMIT, ROOT, Checks, array, batch, eventually, i16, i32, i64, text
+from monitored import RULES, LaggingGroups, Prometheus, Secured, monitored_cluster, program
+from share_groups import Member
+
+checks = Checks()
+
+
+def total(nodes, series):
+    """The sum over `nodes` of the series that begin like this; None if there are none."""
+    found = [float(line.rpartition(" ")[2]) for n in nodes for line in n.get("/metrics")[1].splitlines() if line.startswith(series)]
+    return sum(found) if found else None
+
+
+def lag_of(group):
+    return f'millrace_group_lag_records{{group="{group}",partition="0"'
+
+
+def explanations(cluster):
+    def reason(group):
+        found = cluster.asked("group", "explain", group, "--seconds", "0.7")
+        return found["partitions"][0]["reason"] if found else "an error"
+
+    expected = {**{name: name for name in LaggingGroups.REASONS}, "healthy": None}
+    with concurrent.futures.ThreadPoolExecutor(len(expected)) as pool:
+        given = pool.map(lambda group: eventually(lambda: reason(group) == expected[group], 40), expected)
+    for group, right in zip(expected, given):
+        checks.that(f"group explain: {group}", right, "" if right else reason(group))
+    said = cluster.tool("group", "explain", "no_member", "--seconds", "0.1")[1]
+    checks.that("the text has the lag and advice", f"lag {LaggingGroups.BACKLOG}" in said and "Start a consumer" in said, said)
+    checks.equal("an unknown group", cluster.tool("group", "explain", "unknown")[0], 4)
+
+
+def values(cluster):
+    nodes = cluster.nodes.values()
+    for series, value in {lag_of("no_member"): LaggingGroups.BACKLOG, lag_of("open_transaction"): LaggingGroups.BACKLOG + 1,
+                          'millrace_group_state{group="rebalancing",state="PreparingRebalance"': 1,
+                          'millrace_topic_produced_records_total{topic="no_member"': LaggingGroups.BACKLOG,
+                          'millrace_topic_fetched_bytes_total{topic="no_member"': 0,  # only followers have read it
+                          "millrace_active_controller": 1, 'millrace_cluster_brokers{state="active"': 9}.items():
+        checks.becomes(series, lambda: total(nodes, series), value)
+    checks.becomes("each partition has one leader",
+                   lambda: 3 * total(nodes, "millrace_leader_partitions") - total(nodes, "millrace_cluster_partitions"), 0)
+
+
+def unusual_groups(broker):
+    """Prepares a share group, and groups whose ids are awkward as labels."""
+    checks.equal("anonymous clients get access", broker.tool("admin", "acl", "add", "--user", "ANONYMOUS", "--operation", "all",
+                                                             "--topic", "*", "--group", "*").returncode, 0)
+    with Member(broker, "queue") as c:
+        c.prepare({"share.auto.offset.reset": "earliest"}, batches=3).join().take(5)
+        for name in (b'a"b\\c\n d', b"latin\xe9", b"x" * 256):
+            body = i16(len(name)) + name + i32(-1) + text("") + i64(-1) + array([text("queue") + array([i32(0) + i64(4) + text("")])])
+            assert eventually(lambda: c.request(OFFSET_COMMIT, 2, body).data.endswith(i16(0)))
+
+
+def limits(broker):
+    checks.becomes("the lag of a share group", lambda: total([broker], lag_of("queue")), 15)
+    checks.that("its fetches count for the topic", total([broker], 'millrace_topic_fetched_bytes_total{topic="queue"'))
+    checks.becomes("an id that is not UTF-8", lambda: total([broker], lag_of("latin%E9")), 11)
+    checks.becomes("a very long id is omitted", lambda: total([broker], "millrace_groups_omitted"), 1)
+    shown = json.loads(broker.tool("admin", "top", "--interval", "0.1", "--json").stdout)["groups"]
+    checks.that("top reads escaped labels", {"group": 'a"b\\c\n d', "state": "Empty", "lag": 11} in shown, shown)
+    broker.tool("admin", "config", "set", "--broker-default", "metrics.group.series.max=1")
+    checks.becomes("metrics.group.series.max", lambda: total([broker], "millrace_groups_omitted"), 4)
+    checks.equal("... leaves no lag", total([broker], "millrace_group_lag_records"), None)
+
+
+def many_topics(broker):
+    broker.tool("admin", "topic", "create", *(f"many-{n}" for n in range(2010)))
+    page = broker.get("/metrics")[1]
+    checks.equal("topics beyond the limit share a series", (page.count("millrace_log_bytes{"), 'topic="*"' in page), (2001, True))
+
+
+def pages(brokers):
+    exported, labels = set(), {}
+    for broker in brokers:
+        page = broker.get("/metrics")[1]
+        lint = subprocess.run([program("promtool"), "check", "metrics"], input=page, text=True, capture_output=True)
+        checks.equal("promtool check metrics", (lint.returncode, lint.stderr), (0, ""))
+        exported |= set(re.findall(r"^# TYPE (\w+)", page, re.M))
+        for name, pairs in re.findall(r"^(\w+?)(?:_count)?(\{.*\})? ", page, re.M):
+            labels[name] = set(re.findall(r'[{,](\w+)="', pairs))
+    lint = subprocess.run([program("promtool"), "check", "config", ROOT / "config/prometheus.yml"], capture_output=True)
+    checks.that("promtool check config", lint.returncode == 0, lint.stderr)
+
+    def named(source):
+        return set(re.findall(r"\b((?:millrace|process)_\w+?)(?:_bucket)?\b", source))
+    docs = (ROOT / "docs/monitoring.md").read_text() + (ROOT / "docs/metrics.md").read_text()
+    checks.equal("the documentation and the rules name only real metrics", sorted(named(docs + RULES.read_text()) - exported), [])
+    checks.equal("every metric is in docs/metrics.md", sorted(exported - named(docs)), [])
+    checks.equal("... with its labels", [name for name, listed in re.findall(r"`(\w+)\{([\w,]+)\}`", docs)
+                                         if name in labels and labels[name] != set(listed.split(","))], [])
+
+
+def dashboard(prometheus):
+    board = json.loads((ROOT / "config/grafana-dashboard.json").read_text())
+    queries = [target["expr"] for panel in board["panels"] for target in panel.get("targets", [])]
+    queries += ["count by ({1}) ({0})".format(*re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups())
+                for variable in board["templating"]["list"] if variable["type"] == "query"]
+
+    def without_data():
+        queries[:] = [q for q in queries if not prometheus.query(
+            q.replace('="$job"', '=~"millrace.*"').replace("$instance", ".*").replace("$__rate_interval", "1m"))]
+        return queries
+    checks.becomes(f"each of the dashboard's {len(queries)} queries has data", without_data, [], 60)
+
+
+def top(cluster):
+    def busy():
+        shown = cluster.asked("top", "--interval", "0.3", "--rows", "20")
+        return (sorted(b["state"] for b in shown["brokers"]), sorted(t["topic"] for t in shown["topics"] if t["records_per_s"]),
+                [g["lag"] for g in shown["groups"] if g["group"] == "no_member"],
+                [r["mean_us"] <= r["p99_below_us"] for r in shown["requests"] if r["api"] == "Produce"])
+    checks.becomes("top", busy, (["controller", "up", "up"], ["healthy", "hot_partition", "slow", "throttled"],
+                                 [LaggingGroups.BACKLOG], [True]))
+    said = cluster.tool("top", "--interval", "0.1", "-n", "2")[1]
+    checks.that("top writes plain text to a pipe", said.count("BROKER") == 2 and "\x1b" not in said, said)
+
+
+def log_levels(cluster):
+    def levels(*arguments):
+        return [row["level"] for row in cluster.asked("log-level", *arguments)]
+
+    def logs_new_segment(topic):
+        cluster.create(topic, 1, config={"segment.ms": "1"})
+        leader = eventually(lambda: cluster.nodes.get(cluster.leader(topic)))
+        with leader.connect() as c:
+            eventually(lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1)
+        return f"{topic}-0: new segment" in leader.log()
+    checks.equal("log-level debug", (levels("debug"), logs_new_segment("loud")), (["DEBUG"] * 3, True))
+    checks.equal("log-level info", (levels("info"), logs_new_segment("quiet")), (["INFO"] * 3, False))
+    levels("warn", "--logger", "transaction", "--broker", "2")
+    checks.equal("one logger of one broker", levels("--logger", "transaction"), ["INFO", "WARN", "INFO"])
+    checks.equal("... and back", levels("default", "--logger", "transaction"), ["INFO"] * 3)
+    checks.equal("an unknown level", cluster.tool("log-level", "loud")[0], 5)
+
+
+def unpacked(path):
+    with tarfile.open(path) as bundle:
+        return {m.name.removeprefix("millrace-debug/"): bundle.extractfile(m).read().decode(errors="replace") for m in bundle}
+
+
+def secrets(broker):
+    def bundle(user):
+        path = broker.folder / f"{user}.tar.gz"
+        return broker.tool(user, "debug-bundle", path, "--seconds", "0.1").returncode, unpacked(path), path.stat().st_mode & 0o777
+    broker.tool("admin", "config", "set", "--broker-default", f"some.plugin.token={broker.PASSWORD}")
+    code, files, mode = bundle("admin")
+    checks.equal("a bundle over TLS, for its owner only", (code, mode), (0, 0o600))
+    checks.that("it lists the secret keys", all(key in files["broker-1/config.json"] for key in ("token.secret.key", "some.plugin.token")))
+    hidden = (broker.PASSWORD, broker.identity.key.read_text().splitlines()[1])
+    checks.equal("but has no secret", [name for name, content in files.items() if any(s in content for s in hidden)], [])
+    checks.equal("a file is never replaced", bundle("admin")[:2], (1, files))
+    checks.equal("metrics need an ACL", broker.tool("guest", "top").returncode, 5)
+    broker.tool("admin", "acl", "add", "--user", "guest", "--operation", "describe-configs", "--cluster")
+    files = bundle("guest")[1]
+    checks.equal("the log needs another", ("broker-1/metrics-1.txt" in files, "broker-1/log.txt" in files), (True, False))
+
+
+def dead_broker(cluster, prometheus):
+    alerts = {"NodeDown", "PartitionsOffline", "UnderMinIsr"}
+    cluster.create("single", 6, replicas=1)
+    cluster.create("strict", config={"min.insync.replicas": "3"})
+    checks.becomes("no alert about brokers while all run", lambda: sorted(prometheus.firing() & alerts), [], 60)
+    victim, *others = sorted(cluster.nodes.values(), key=lambda n: total([n], "millrace_active_controller"))
+    victim.kill()
+    checks.becomes("a dead broker fires its alerts", lambda: sorted(prometheus.firing() & alerts), sorted(alerts), 60)
+    checks.that("ISR changes and elections are counted", eventually(
+        lambda: total(others, "millrace_isr_shrinks_total") and total(others, "millrace_cluster_elections_total")))
+    checks.becomes("the lag outlives the broker", lambda: total(others, lag_of("no_member")), LaggingGroups.BACKLOG)
+    checks.becomes("top shows it", lambda: cluster.asked("top", "--interval", "0.1")["brokers"][victim.number - 1]["state"], "down")
+
+    def missing_in_bundle():
+        path = cluster.folder / f"{cluster.next_topic('bundle')}.tar.gz"
+        files = unpacked(path) if cluster.asked("debug-bundle", path, "--seconds", "0.1") else {}
+        alive = f"broker-{others[0].number}"
+        return [name for name, part in {"errors.txt": f"broker-{victim.number}", f"{alive}/log.txt": "serves as node",
+                                        f"{alive}/metrics-2.txt": "millrace_info", "group-details.json": "not_polling",
+                                        "partitions.json": "single", "transactions.json": "Ongoing", "status.json": "leader",
+                                        "directories.json": "free_bytes"}.items() if part not in files.get(name, "")]
+    checks.becomes("debug-bundle collects the rest", missing_in_bundle, [], 60)
+
+
+def main():
+    with tempfile.TemporaryDirectory(prefix="millrace-monitoring-") as name, Secured(pathlib.Path(name)) as secured:
+        cluster = monitored_cluster(name)
+        prometheus = Prometheus(cluster.folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured]})
+        try:
+            cluster.start()
+            secured.start(more=cluster.settings + ["offsets.topic.num.partitions=1"]).get("/metrics")
+            unusual_groups(secured)
+            assert cluster.ready()
+            total(cluster.nodes.values(), "millrace_info")  # the first export starts the surveys of groups
+            groups = LaggingGroups(cluster)
+            for part, *arguments in ((log_levels, cluster), (secrets, secured), (explanations, cluster), (values, cluster),
+                                     (top, cluster), (pages, [cluster.nodes[1], secured]), (limits, secured),
+                                     (dashboard, prometheus), (groups.stop,), (dead_broker, cluster, prometheus),
+                                     (prometheus.stop,), (many_topics, secured)):
+                with checks.group(part.__name__):
+                    part(*arguments)
+        finally:
+            prometheus.stop()
+            for node in cluster.nodes.values():
+                node.kill()
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
