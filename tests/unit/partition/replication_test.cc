@@ -264,7 +264,7 @@ TEST_CASE("a follower that has caught up is proposed, and counts from then on", 
   answer.partition_epoch = 1;
   answer.isr = {BrokerId(1), BrokerId(2), BrokerId(3)};
   c.one.partition->as_leader().on_isr_answer(answer, c.one.clock.now());
-  CHECK(!c.one.partition->usage().under_replicated);
+  CHECK_FALSE(c.one.partition->usage().at_min_isr);
   CHECK_FALSE(c.one.partition->usage().under_replicated);
   c.catch_up(3, 1);
   CHECK(c.one.mark() == Offset(4));
@@ -282,7 +282,7 @@ TEST_CASE("a follower that has caught up is proposed, and counts from then on", 
   answer.isr = {BrokerId(1), BrokerId(2)};
   c.one.partition->as_leader().on_isr_answer(answer, c.one.clock.now());
   CHECK(c.one.mark() == Offset(5));
-  CHECK(c.one.partition->usage().under_replicated);
+  CHECK(c.one.partition->usage().at_min_isr);
 }
 
 TEST_CASE("a follower that comes back from a crash joins without waiting for an append", "[replication]") {
