@@ -47,7 +47,9 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
     }
     request.responder.close_connection();
   };
-  if (is_barred(broker_.config(), *context)) {
+  // This service is behind every controller listener, also those that is_barred() does not cover.
+  const security::AuthorizerConfig& authorizer = broker_.config().authorizer;
+  if (authorizer.enabled && !authorizer.is_super_user(context->principal.text)) {
     audit_.denial(broker_.environment().clock->now().mono_ms, actor_of(*context), "(internal)",
                   Operation::cluster_action, Resource::cluster());
     return refuse("its principal is not in super.users");

@@ -39,14 +39,15 @@ def two_nodes(folder):
 class Secured:
     def __init__(self, folder):
         self.controller, self.broker, self.internal_ports = two_nodes(folder)
-        self.port, = free_ports(1)
+        self.port, self.second_controller_port = free_ports(2)
         users = folder / "users"
         users.touch(0o600)
         users.write_text("".join(f"{name}={PASSWORD}\n" for name in ("node", "admin", "ann", "bob")))
-        self.broker.settings[0] += f",USERS://127.0.0.1:{self.port}"
+        self.broker.settings[0] += f",USERS://127.0.0.1:{self.port},SECOND://127.0.0.1:{self.second_controller_port}"
         for node in self.controller, self.broker:
             node.settings = [s for s in node.settings if not s.startswith("offsets.topic.replication")] + [
-                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,SECOND:SASL_PLAINTEXT",
+                "controller.listener.names=CONTROLLER,SECOND",
                 f"sasl.enabled.mechanisms={MECHANISM}", f"sasl.mechanism.controller.protocol={MECHANISM}", "sasl.username=node",
                 f"sasl.password={PASSWORD}", f"bootstrap.users.file={users}", f"delegation.token.secret.key={PASSWORD * 2}",
                 AUTHORIZER, "super.users=User:node;User:admin", "transaction.state.log.num.partitions=1",
@@ -315,6 +316,8 @@ def check_internal_listener(s):
         public = s.connect(user, s.internal_ports[1], lambda c: ask(c, "ApiVersions", 0))
         checks.equal(f"the internal listener {'refuses' if refused else 'serves'} User:{user}",
                      [closes(lambda: private.request(published_api, 0, no_tags + i64(0))), closes(lambda: ask(public, "Metadata", 1))], [refused] * 2)
+        second = s.connect(user, s.second_controller_port)
+        checks.equal("and so does a second controller listener", closes(lambda: second.request(published_api, 0, no_tags + i64(0))), refused)
 
 
 def check_restart(s):
