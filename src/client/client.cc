@@ -56,7 +56,11 @@ std::shared_ptr<link::BrokerLink> Client::link_to(int32_t broker, Purpose purpos
 Status Client::check_admitted(ErrorCode outcome, const std::string& peer) {
   if (outcome == ErrorCode::none) ever_answered_ = true;
   if (outcome != ErrorCode::closed || ever_answered_ || options_.login) return {};
-  if (++closed_unanswered_ <= kClosedUnansweredMax) return {};
+  // All requests of a lost connection fail together, and they count as one.
+  loop_.post([this, life = life(), count = closed_unanswered_ + 1] {
+    if (!life.expired()) closed_unanswered_ = count;
+  });
+  if (closed_unanswered_ < kClosedUnansweredMax) return {};
   return Error(outcome,
                peer + " closes the connection at the first request; it probably requires a login (SASL)");
 }

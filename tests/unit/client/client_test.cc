@@ -52,6 +52,21 @@ TEST_CASE("nobody there is told at once, with every address") {
   CHECK(s.error().message.find("elsewhere:2") != std::string::npos);
 }
 
+TEST_CASE("a missing login is suspected after five lost connections, however many requests they had") {
+  ClientRig rig;
+  rig.cluster.no_answer<wire::MetadataRequest>();
+  std::vector<Status> outcomes;
+  for (int i = 0; i < 8; ++i)
+    rig.client.refresh(std::nullopt, false, 60'000, [&](Status s) { outcomes.push_back(std::move(s)); });
+  for (int i = 0; i < 5; ++i) {
+    rig.loop.run(2'000);
+    CHECK(outcomes.empty());
+    rig.cluster.drop_connections();
+  }
+  REQUIRE(outcomes.size() == 8);
+  CHECK(outcomes[0].error().message.find("requires a login") != std::string::npos);
+}
+
 TEST_CASE("the highest common version is spoken") {
   ClientRig rig;
   rig.cluster.set_range(wire::ApiKey::metadata, 0, 7);
