@@ -164,6 +164,8 @@ size_t ServerConnection::on_bytes(MutableByteView bytes) {
 
 bool ServerConnection::admit(size_t frame_bytes) {
   if (memory_ == nullptr || arriving_.bytes() > 0) return true;
+  // A peer without a login must not make clients wait for memory. The gate's limits bound what it can take.
+  if (login_ && !login_->logged_in()) return true;
   const bool large = frame_bytes > RequestMemory::kSmallMax;
   if (memory_->has_room(frame_bytes) && (!large || memory_->waiting() == 0)) {
     if (large) begin_arrival(frame_bytes);

@@ -77,6 +77,7 @@ bool ServerLogin::admits(Request& request) {
     return true;
 
   responder_ = std::move(request.responder);
+  responder_.keep(0);
   correlation_id_ = request.header.correlation_id;
   version_ = request.header.request_api_version;
   if (!sasl) {

@@ -36,6 +36,7 @@ class ServerLogin final : public std::enable_shared_from_this<ServerLogin> {
 
   /// False while a password is being checked, and after a failure.
   bool wants_input() const { return !responder_.armed() && !ended_; }
+  bool logged_in() const { return logged_in_; }
   size_t frame_bytes_max() const { return logged_in_ ? SIZE_MAX : gate_.listener_.frame_bytes_max; }
   int64_t connected_ms() const { return connected_ms_; }
 

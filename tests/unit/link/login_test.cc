@@ -115,6 +115,14 @@ TEST_CASE_METHOD(LoginRig, "login: limits on frames, ApiVersions and time end wi
   CHECK_FALSE(in->closed());
 }
 
+TEST_CASE_METHOD(LoginRig, "login: peers without a login take none of the clients' request memory") {
+  listener.frame_bytes_max = 524'288;
+  const Peer announcing = sending({Bytes{0, 7, 0, 0}});
+  const Peer refused = sending({handshake(), authenticate("ann", std::string(60'000, 'x'))});
+  CHECK((!announcing->closed() && !refused->closed()));
+  CHECK(memory.held() == 0);
+}
+
 TEST_CASE_METHOD(LoginRig, "login: at the limit a silent connection gives way") {
   listener.pending_max = 2;
   const Peer in = sending({handshake(), authenticate("ann", "a")});
