@@ -72,7 +72,7 @@ Result<OauthSettings> read_oauth(const MechanismKeys& keys) {
 
 Status check_cleartext(const MechanismKeys& keys, SaslSettings& settings) {
   if (scram_of(keys.mechanism) || keys.listener.protocol == SecurityProtocol::sasl_ssl) return {};
-  const ConfigValue& allowed = keys.config.value("sasl.plain.allow.cleartext");
+  const ConfigValue& allowed = keys.config.listener_setting(keys.listener.name, "sasl.plain.allow.cleartext");
   const bool implied =
       allowed.source == ConfigSource::default_value && is_named_for_kafka(keys.config, keys.listener);
   if (keys.mechanism == SaslMechanism::plain && !implied &&
@@ -169,8 +169,10 @@ void check_sasl_settings(const ServerConfig& config, SecurityFindings& findings)
   const Result<SaslSettings> settings = read_sasl_settings(config);
   if (!settings.ok()) return findings.faults.push_back(settings.error().message);
   findings.warnings.insert(findings.warnings.end(), settings->warnings.begin(), settings->warnings.end());
-  const ConfigValue& file = config.value("sasl.jaas.file");
-  if (file.text && !settings->listeners.empty()) check_secret_file(*file.text, file.source, findings);
+  for (const SaslSettings::OfListener& listener : settings->listeners) {
+    const ConfigValue& file = config.listener_setting(listener.name, "sasl.jaas.file");
+    if (file.text) check_secret_file(*file.text, file.source, findings);
+  }
 }
 
 }  // namespace millrace::server

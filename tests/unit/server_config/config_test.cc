@@ -367,6 +367,15 @@ TEST_CASE("SASL_SSL asks for client certificates only by the listener's own key"
         security::ClientAuth::required);
 }
 
+TEST_CASE("the protections of passwords apply to a listener's own keys") {
+  const Variables kafka = {{"KAFKA_LISTENERS", "SASL_PLAINTEXT://:1"}};
+  const std::string own = "listener.name.sasl_plaintext.";
+  const std::string plain = "sasl.enabled.mechanisms=PLAIN\n";
+  CHECK(load(plain, kafka).ok());
+  CHECK(contains(fault(plain + own + "sasl.plain.allow.cleartext=false", kafka), "unencrypted"));
+  CHECK(contains(fault(own + "sasl.jaas.file=/etc/passwd", kafka), "every user can read"));
+}
+
 TEST_CASE("listener.name keys") {
   const ServerConfig c = good("listener.name.plaintext.max.connections=5\nmax.connections=9\n");
   CHECK(c.listener_value("PLAINTEXT", "max.connections") == "5");
