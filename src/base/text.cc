@@ -19,11 +19,38 @@ std::string_view trim(std::string_view text) {
 std::vector<std::string_view> split_list(std::string_view text) {
   std::vector<std::string_view> items;
   while (!text.empty()) {
-    const std::string_view item = text.substr(0, text.find(','));
-    if (!trim(item).empty()) items.push_back(trim(item));
-    text.remove_prefix(std::min(item.size() + 1, text.size()));
+    const std::string_view item = trim(take_until(text, ','));
+    if (!item.empty()) items.push_back(item);
   }
   return items;
+}
+
+std::string_view take_until(std::string_view& text, char separator) {
+  const std::string_view field = text.substr(0, text.find(separator));
+  text.remove_prefix(std::min(text.size(), field.size() + 1));
+  return field;
+}
+
+bool take_prefix(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return out;
+}
+
+std::string upper_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) {
+    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+  }
+  return out;
 }
 
 std::string bounded_text(std::string_view text) {

@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <cctype>
 
+#include "base/text.h"
 #include "meta/config_view.h"
 #include "security/quota.h"
 
@@ -19,8 +19,7 @@ security::AdmissionRules::Limit connection_limit(int64_t open_max, int64_t per_s
 }
 
 int64_t limit_of_listener(const meta::ConfigView& view, std::string_view listener, std::string_view key) {
-  std::string name = fmt::format("listener.name.{}.{}", listener, key);
-  for (char& c : name) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string name = lower_case(fmt::format("listener.name.{}.{}", listener, key));
   const std::optional<std::string> text = view.broker({.name = name}).value;
   if (!text) return kNoConnectionLimit;
   const Result<int64_t> value = meta::parse_config_int(*text);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/cluster_state.h"
 #include "cli/table.h"
@@ -86,8 +87,7 @@ Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_resource(
 }
 
 Status change_log_levels(const LogLevel& options, const Context& context) {
-  std::string level = options.level;
-  for (char& c : level) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  const std::string level = upper_case(options.level);
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto brokers, read_brokers(*session));
   Table table({{"broker", "BROKER"}, {"logger", "LOGGER"}, {"level", "LEVEL"}});

@@ -8,8 +8,8 @@
 #include <cstring>
 #include <filesystem>
 
+#include "base/text.h"
 #include "io/posix_random.h"
-#include "security/split.h"
 
 namespace millrace::cli {
 namespace {
@@ -87,8 +87,8 @@ Result<FileTexts> client_files(const std::string& folder, const ClientAccess& ac
     trust_by_path = fmt::format("ssl.ca.location={}/ca.pem\n", absolute_path(folder));
     trust_inline = "ssl.truststore.type=PEM\nssl.truststore.certificates=";
     for (std::string_view rest = access.trusted_pem; !rest.empty();) {
-      std::string_view line = security::take_until(rest, '\n');
-      trust_inline += fmt::format("\\\n  {}\\n", security::take_until(line, '\r'));
+      std::string_view line = take_until(rest, '\n');
+      trust_inline += fmt::format("\\\n  {}\\n", take_until(line, '\r'));
     }
     trust_inline += '\n';
   }

@@ -6,6 +6,7 @@
 #include <cctype>
 
 #include "base/properties.h"
+#include "base/text.h"
 #include "cli/certificate_authority.h"
 #include "cli/credential_files.h"
 #include "client/addresses.h"
@@ -13,7 +14,6 @@
 #include "meta/options.h"
 #include "security/ip_address.h"
 #include "security/scram.h"
-#include "security/split.h"
 
 namespace millrace::cli {
 namespace {
@@ -83,16 +83,16 @@ bool is_certifiable(const std::string& host) {
 Result<PlannedNode> parse_planned_node(std::string_view text) {
   PlannedNode node;
   if (text.find('@') != std::string_view::npos) {
-    const Result<int64_t> id = meta::parse_config_int(security::take_until(text, '@'));
+    const Result<int64_t> id = meta::parse_config_int(take_until(text, '@'));
     if (!id.ok() || *id < 0 || *id > kPlannedIdMax)
       return Error(ErrorCode::invalid_argument, "a node id is expected before the @");
     node.id = static_cast<int32_t>(*id);
   }
-  TRY_ASSIGN(const auto address, client::parse_bootstrap(security::take_until(text, ',')));
+  TRY_ASSIGN(const auto address, client::parse_bootstrap(take_until(text, ',')));
   node.port = address[0].port;
   if (node.port == UINT16_MAX) return Error(ErrorCode::invalid_argument, "a node needs PORT and PORT+1");
   node.hosts = {address[0].host};
-  while (!text.empty()) node.hosts.emplace_back(security::take_until(text, ','));
+  while (!text.empty()) node.hosts.emplace_back(take_until(text, ','));
   for (const std::string& host : node.hosts) {
     if (!is_certifiable(host))
       return Error(ErrorCode::invalid_argument,

@@ -1,11 +1,10 @@
 #include "client/client_properties.h"
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 
 #include "base/properties.h"
-#include "security/split.h"
+#include "base/text.h"
 
 namespace millrace::client {
 namespace {
@@ -28,7 +27,7 @@ Result<PropertyValues> resolved_values(std::string_view text, const security::Se
       if (p.key == librdkafka) p.key = java;
     }
     std::string_view path = p.value;
-    if (p.key == "sasl.oauthbearer.token.endpoint.url" && security::take_prefix(path, "file:"))
+    if (p.key == "sasl.oauthbearer.token.endpoint.url" && take_prefix(path, "file:"))
       p = {"sasl.oauthbearer.token", "${file:" + std::string(path) + "}"};
     TRY_ASSIGN(values[p.key], security::resolve_secrets(p.value, sources));
   }
@@ -46,15 +45,14 @@ Result<ClientProperties> parse_client_properties(std::string_view text,
   };
   const auto text_of = [&value_of](std::string_view key) { return value_of(key).value_or(""); };
 
-  std::string protocol = text_of("security.protocol");
-  for (char& c : protocol) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  std::string protocol = upper_case(text_of("security.protocol"));
   // Other clients fall back to plain text if the protocol is missing. A file with such keys did not mean that.
   const bool secured = std::any_of(values.begin(), values.end(), [](const auto& entry) {
     return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.");
   });
   if (protocol.empty() && !secured) protocol = "PLAINTEXT";
   std::string_view transport = protocol;
-  const bool sasl = security::take_prefix(transport, "SASL_");
+  const bool sasl = take_prefix(transport, "SASL_");
   if (transport != "PLAINTEXT" && transport != "SSL") {
     return Error(ErrorCode::invalid_config,
                  "set security.protocol to SASL_SSL, SSL, SASL_PLAINTEXT or PLAINTEXT");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text.h"
 #include "meta/config_view.h"
 
 namespace millrace::meta {
@@ -57,8 +58,7 @@ Result<OffsetReset> parse_offset_reset(std::string_view text) {
   if (text == "earliest") return OffsetReset{OffsetReset::Kind::earliest, 0};
   const Error invalid(ErrorCode::invalid_config, "must be latest, earliest or by_duration:PnDTnHnMn.nS");
   if (!text.starts_with(kByDuration)) return invalid;
-  std::string upper(text.substr(kByDuration.size()));
-  for (char& c : upper) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  const std::string upper = upper_case(text.substr(kByDuration.size()));
   std::string_view rest = upper;
   if (!rest.starts_with('P') || rest.size() == 1 || rest.ends_with('T')) return invalid;
   rest.remove_prefix(1);

@@ -1,6 +1,8 @@
 #include "security/jaas.h"
 
-#include "security/split.h"
+#include <algorithm>
+
+#include "base/text.h"
 
 namespace millrace::security {
 namespace {

@@ -7,10 +7,11 @@
 #include <openssl/param_build.h>
 #include <openssl/rsa.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "security/sasl_text.h"
-#include "security/split.h"
 
 namespace millrace::security {
 

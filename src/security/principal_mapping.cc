@@ -2,6 +2,8 @@
 
 #include <re2/re2.h>
 
+#include "base/text.h"
+
 namespace millrace::security {
 
 struct PrincipalMapping::Rule {
@@ -65,10 +67,8 @@ std::optional<std::string> PrincipalMapping::name_of(const std::string& subject)
     std::string name = subject;
     if (rule != nullptr) {
       if (!RE2::Extract(subject, rule->pattern, rule->rewrite, &name)) continue;
-      for (char& c : name) {
-        if (rule->letter_case == "L" && c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-        if (rule->letter_case == "U" && c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-      }
+      if (rule->letter_case == "L") name = lower_case(name);
+      if (rule->letter_case == "U") name = upper_case(name);
     }
     if (name.empty()) break;
     return name;

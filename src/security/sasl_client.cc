@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "security/split.h"
+#include "base/text.h"
 
 namespace millrace::security {
 

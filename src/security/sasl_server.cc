@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
 #include "security/sasl_text.h"
-#include "security/split.h"
 
 namespace millrace::security {
 namespace {
@@ -80,10 +80,7 @@ SaslStep SaslServer::bearer(std::string_view message, int64_t wall_ms) const {
     return failed_step(kMalformedMessage);
   while (!message.empty() && !take_prefix(message, "auth=")) take_until(message, '\1');
   std::string_view token = take_until(message, '\1');
-  const std::string_view scheme = take_until(token, ' ');
-  const auto same_letter = [](char given, char lower) { return (given | 0x20) == lower; };
-  if (scheme.size() != 6 || !std::equal(scheme.begin(), scheme.end(), "bearer", same_letter))
-    return failed_step(kMalformedMessage);
+  if (lower_case(take_until(token, ' ')) != "bearer") return failed_step(kMalformedMessage);
 
   const Result<JwtClaims> claims = config_.verify_token(token, wall_ms);
   if (!claims.ok()) return failed_step(claims.error().message);

@@ -1,9 +1,10 @@
 #include "security/sasl_text.h"
 
+#include <algorithm>
 #include <array>
 
+#include "base/text.h"
 #include "base/utf8.h"
-#include "security/split.h"
 
 namespace millrace::security {
 

@@ -2,7 +2,7 @@
 
 #include <charconv>
 
-#include "security/split.h"
+#include "base/text.h"
 
 namespace millrace::security {
 

@@ -17,9 +17,7 @@ std::vector<std::string> tls_list_items(std::string_view list) {
 Result<TlsConfig> tls_config_of(const std::function<std::optional<std::string>(std::string_view)>& value_of) {
   const auto text = [&](std::string_view key) { return value_of(key).value_or(""); };
   const auto word = [&](std::string_view key, const char* otherwise) {
-    std::string value = value_of(key).value_or(otherwise);
-    for (char& c : value) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    return value;
+    return lower_case(value_of(key).value_or(otherwise));
   };
   const auto invalid = [](const char* why) { return Error(ErrorCode::invalid_config, why); };
   TlsConfig config{

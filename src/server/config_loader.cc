@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/properties.h"
+#include "base/text.h"
 #include "io/local_file.h"
 #include "meta/options.h"
 #include "security/secret_references.h"
@@ -12,8 +13,6 @@
 #include "server/image_variables.h"
 #include "server/listener_security.h"
 #include "server/sasl_settings.h"
-
-#include "base/text.h"
 
 namespace millrace::server {
 namespace {
@@ -35,14 +34,6 @@ template <size_t N>
 bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key) {
   return std::any_of(std::begin(prefixes), std::end(prefixes),
                      [&](std::string_view prefix) { return key.starts_with(prefix); });
-}
-
-std::string upper(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  return out;
 }
 
 /// The listener called `name`, or nullptr. `listeners` is a vector, const or not.
@@ -231,7 +222,7 @@ class ConfigLoader {
       fault(fmt::format("{}: {} is not of the form listener.name.<listener>.<key>", origin, key));
       return;
     }
-    const std::string listener = upper(rest.substr(0, dot));
+    const std::string listener = upper_case(rest.substr(0, dot));
     rest.remove_prefix(dot + 1);
     const std::string canonical = listener_key(listener, rest);
     for (const std::string_view mechanism : kMechanismPrefixes) {
@@ -382,7 +373,7 @@ class ConfigLoader {
     const auto addresses = parse_listeners("listeners", config_.text("listeners"));
     if (!addresses.ok()) return fault_at("listeners", addresses.error().message);
     std::vector<std::string> controller_names = config_.list("controller.listener.names");
-    for (std::string& name : controller_names) name = upper(name);
+    for (std::string& name : controller_names) name = upper_case(name);
 
     const bool defaulted = config_.value("listeners").source == ConfigSource::default_value;
     for (const ListenerAddress& a : *addresses) {
@@ -470,7 +461,7 @@ class ConfigLoader {
     }
     const std::optional<std::string>& inter_broker = config_.value("inter.broker.listener.name").text;
     if (inter_broker && !inter_broker->empty() &&
-        find_listener(config_.listeners, upper(*inter_broker)) == nullptr && config_.is_broker) {
+        find_listener(config_.listeners, upper_case(*inter_broker)) == nullptr && config_.is_broker) {
       fault_at("inter.broker.listener.name",
                fmt::format("inter.broker.listener.name: no client listener is called {}", *inter_broker));
     }

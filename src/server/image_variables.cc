@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
+
+#include "base/text.h"
 
 namespace millrace::server {
 namespace {
@@ -33,8 +34,7 @@ std::string value_of_variable(const ConfigInputs& inputs, std::string_view varia
 // A Kafka node with only the broker role has no controller listener. Millrace replicates through that listener.
 void add_controller_listener(const ConfigInputs& inputs, std::vector<ListenerAddress>& listeners) {
   std::string name = value_of_variable(inputs, "KAFKA_CONTROLLER_LISTENER_NAMES");
-  name = name.substr(0, name.find(','));
-  for (char& c : name) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  name = upper_case(name.substr(0, name.find(',')));
   if (name.empty() ||
       std::any_of(listeners.begin(), listeners.end(), [&](const auto& l) { return l.name == name; }))
     return;

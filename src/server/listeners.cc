@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "meta/options.h"
 
 namespace millrace::server {
@@ -22,14 +23,6 @@ constexpr ProtocolName kProtocolNames[] = {
 };
 
 constexpr size_t kHostBytesMax = 255;
-
-std::string upper_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  return out;
-}
 
 bool is_listener_name(std::string_view name) {
   return !name.empty() && name.size() <= 249 && std::all_of(name.begin(), name.end(), [](char c) {
@@ -130,11 +123,7 @@ Result<std::map<std::string, SecurityProtocol, std::less<>>> parse_protocol_map(
 }
 
 std::string listener_key(std::string_view listener, std::string_view key) {
-  std::string prefixed = fmt::format("listener.name.{}.{}", listener, key);
-  for (char& c : prefixed) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return prefixed;
+  return lower_case(fmt::format("listener.name.{}.{}", listener, key));
 }
 
 bool is_wildcard(std::string_view host) {

@@ -3,23 +3,16 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <cstdlib>
 
 #include "base/text.h"
 #include "io/local_file.h"
 #include "security/jaas.h"
-#include "security/split.h"
 
 namespace millrace::server {
 namespace {
 
 using security::SaslMechanism;
-
-std::string in_lower_case(std::string text) {
-  for (char& c : text) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return text;
-}
 
 /// The keys of one mechanism on one listener.
 struct MechanismKeys {
@@ -30,7 +23,7 @@ struct MechanismKeys {
   /// listener.name.LISTENER.MECHANISM.KEY, else listener.name.LISTENER.KEY, else KEY.
   std::string text(std::string_view key) const {
     const auto own = config.given().find(
-        in_lower_case(fmt::format("listener.name.{}.{}.{}", listener.name, name_of(mechanism), key)));
+        lower_case(fmt::format("listener.name.{}.{}.{}", listener.name, name_of(mechanism), key)));
     return own != config.given().end() ? own->second : config.listener_value(listener.name, key).value_or("");
   }
   int64_t number(std::string_view key) const { return std::strtoll(text(key).c_str(), nullptr, 10); }
@@ -42,7 +35,7 @@ struct MechanismKeys {
     TRY_ASSIGN(const std::string file, io::read_local_file(path));
     const char* class_name = scram_of(mechanism) ? "ScramLoginModule" : "PlainLoginModule";
     TRY_ASSIGN(auto options,
-               security::parse_jaas_file(file, in_lower_case(listener.name) + ".KafkaServer", class_name));
+               security::parse_jaas_file(file, lower_case(listener.name) + ".KafkaServer", class_name));
     if (!options) {
       TRY_ASSIGN(options, security::parse_jaas_file(file, "KafkaServer", class_name));
     }
@@ -76,7 +69,7 @@ Status check_cleartext(const MechanismKeys& keys, SaslSettings& settings) {
   const bool implied =
       allowed.source == ConfigSource::default_value && is_named_for_kafka(keys.config, keys.listener);
   if (keys.mechanism == SaslMechanism::plain && !implied &&
-      in_lower_case(keys.text("sasl.plain.allow.cleartext")) != "true") {
+      lower_case(keys.text("sasl.plain.allow.cleartext")) != "true") {
     return Error(ErrorCode::invalid_config,
                  "PLAIN would send passwords unencrypted: use SASL_SSL or SCRAM, or set "
                  "sasl.plain.allow.cleartext=true");
@@ -109,7 +102,7 @@ Status read_sasl_listener(const ServerConfig& config, const Listener& listener, 
       TRY_ASSIGN(const security::JaasOptions options, keys.jaas());
       for (const auto& [key, password] : options) {
         std::string_view user = key;
-        if (security::take_prefix(user, "user_") && !password.empty())
+        if (take_prefix(user, "user_") && !password.empty())
           own.mechanisms.back().plain_users.emplace(user, password);
       }
     }

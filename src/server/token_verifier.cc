@@ -1,9 +1,10 @@
 #include "server/token_verifier.h"
 
+#include <algorithm>
 #include <chrono>
 
+#include "base/text.h"
 #include "io/local_file.h"
-#include "security/split.h"
 #include "server/https_get.h"
 
 namespace millrace::server {
@@ -40,7 +41,7 @@ Result<security::JwtClaims> TokenVerifier::verify(std::string_view token, int64_
 
 Result<security::JwtKeys> TokenVerifier::read_keys() const {
   std::string_view path = settings_.jwks_url;
-  const bool local = security::take_prefix(path, "file://") || security::take_prefix(path, "file:");
+  const bool local = take_prefix(path, "file://") || take_prefix(path, "file:");
   TRY_ASSIGN(const std::string text, local ? io::read_local_file(std::string(path))
                                            : https_get(settings_.jwks_url, settings_.ca_path, stopping_));
   return security::JwtKeys::parse(text);
