@@ -62,8 +62,11 @@ Operations Authorizer::permitted(const AclSet& acls, const Resource& resource) {
 
 Operations Authorizer::decide(const AclSet& acls, const Resource& resource, size_t position) {
   const Grants grants = acls.grants(principal_, host_, resource);
-  const Operations result =
-      !grants.has_acls && allow_if_no_acl_ ? ~Operations{0} : grants.allowed & ~grants.denied;
+  // Whoever may create or describe a user's tokens can log in as that user, so this always needs an ACL.
+  const bool gives_login =
+      resource.type == ResourceType::user || resource.type == ResourceType::delegation_token;
+  const bool open = allow_if_no_acl_ && !grants.has_acls && !gives_login;
+  const Operations result = open ? ~Operations{0} : grants.allowed & ~grants.denied;
   const size_t bytes = sizeof(Decision) + resource.name.size();
   if (remembered_bytes_ + bytes > kRememberedBytesMax) {
     forget();

@@ -25,7 +25,7 @@ from messages import APIS, ask, errors, found, receive, send, within
 
 PASSWORD, MECHANISM = "not-a-real-password", "SCRAM-SHA-256"
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
-TOKENS_NEED_LOGIN = 64
+TOKENS_NEED_LOGIN, TOKEN_AUTHORIZATION_FAILED = 64, 65
 T = "app.topic"
 checks = Checks()
 
@@ -322,11 +322,18 @@ def check_internal_listener(s):
 
 def check_restart(s):
     s.grant((TOPIC, T, READ))
-    s.broker.stop()
-    s.broker.settings.append("allow.everyone.if.no.acl.found=true")
+    token = succeeds(s.admin, "CreateDelegationToken", 2)["TokenId"]
+    for node in s.broker, s.controller:
+        node.stop()
+        node.settings.append("allow.everyone.if.no.acl.found=true")
+    s.controller.spawn()
     s.start_broker()
     checks.equal("after a restart, allow.everyone.if.no.acl.found opens only topics without ACLs",
                  [c.fetch(topic, 0)["error"] == 29 for c, topic in ((s.bob, T), (s.ann, T), (s.bob, "live"))], [True, False, False])
+    made = ask(s.ann, "CreateDelegationToken", 3, OwnerPrincipalType="User", OwnerPrincipalName="admin")
+    checks.equal("it gives nobody a token of a super user", made["ErrorCode"], TOKEN_AUTHORIZATION_FAILED)
+    checks.equal("nor an existing token of another user",
+                 [token in found(ask(c, "DescribeDelegationToken", 3, Owners=None), "TokenId") for c in (s.admin, s.ann)], [True, False])
 
 
 def check_mixed(folder, other_binary, checking):
