@@ -36,11 +36,13 @@ bool charge_quota(Call& call, QuotaKind kind, size_t amount) {
       usage.note_throttled(*client, kind, wait_ms, now_ms);
     });
   }
-  call.throttle(wait_ms);
+  // A member whose heartbeats are muted would be removed from its group. Its further topics are refused instead.
+  if (kind != QuotaKind::mutation || call.api().key != wire::ApiKey::streams_group_heartbeat)
+    call.throttle(wait_ms);
   return true;
 }
 
-/// The first version with THROTTLING_QUOTA_EXCEEDED; nullopt if the API changes no partitions.
+/// The first version with THROTTLING_QUOTA_EXCEEDED; nullopt for all but the three APIs of KIP-599.
 std::optional<int16_t> strict_mutations_from(wire::ApiKey api) {
   if (api == wire::ApiKey::create_topics) return 6;
   if (api == wire::ApiKey::delete_topics) return 5;
@@ -85,7 +87,8 @@ void charge_fetch(Call& call, size_t bytes) {
 
 Status charge_mutation(Call& call, int64_t partitions) {
   if (partitions <= 0) return {};
-  if (call.version() >= strict_mutations_from(call.api().key) && charge_quota(call, QuotaKind::mutation, 0))
+  if (call.version() >= strict_mutations_from(call.api().key).value_or(0) &&
+      charge_quota(call, QuotaKind::mutation, 0))
     return Error(ErrorCode::throttling_quota_exceeded, "The quota controller_mutation_rate is exceeded.");
   charge_quota(call, QuotaKind::mutation, static_cast<size_t>(partitions));
   return {};

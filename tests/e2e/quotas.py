@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 
+from authorization_rows import streams_join
 from certificates import Authority
 from cluster import Node
 from harness import API_VERSIONS, Broker, Checks, Connection, batch, eventually, free_ports
@@ -98,6 +99,17 @@ def consumers(broker, admin):
         checks.that("request time throttles the next request", times[0] == 0 and 0 < times[1] <= 11_000, times)
 
 
+def streams_groups(admin):
+    def join(group):
+        return ask(admin, "StreamsGroupHeartbeat", 0, client="streams", GroupId=group, **streams_join("t", [f"{group}-store"]))
+
+    set_quota(admin, {"client-id": "streams"}, controller_mutation_rate=0.001)
+    replies = [join(group) for group in ("first", "second")]
+    checks.equal("the topics of streams groups count as mutations, and heartbeats are not delayed",
+                 [(r["ErrorCode"], "controller_mutation_rate" in repr(r), r["ThrottleTimeMs"]) for r in replies], [(0, False, 0), (0, True, 0)])
+    checks.becomes("only the first is created", lambda: [admin.list_offset(f"{g}-store", -2)[0] for g in ("first", "second")], [0, 3])
+
+
 def connections(folder):
     with Broker(folder, "limited", settings=["loops=3"]).start() as broker, broker.connect() as admin:
         def admitted(attempts=6):
@@ -183,6 +195,7 @@ def clients(folder):
         admin.create_topic("t")
         producers(broker, admin, lambda user: Connection(port, tls=users[user]))
         consumers(broker, admin)
+        streams_groups(admin)
 
 
 def main():

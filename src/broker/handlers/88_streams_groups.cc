@@ -8,6 +8,7 @@
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/internal_topics.h"
+#include "broker/throttling.h"
 #include "control/features.h"
 #include "control/topic_name.h"
 #include "group/streams_protocol.h"
@@ -49,6 +50,7 @@ void explain_missing_topics(wire::StreamsGroupHeartbeatResponse& response, const
 
 void create_topics_and_reply(const SharedCall& call, group::StreamsHeartbeatReply& reply) {
   control::CreateTopics request;
+  int64_t partitions = 0;
   for (const auto& t : reply.topics_to_create) {
     if (!may_create_topic(*call, t.name)) {
       explain_missing_topics(reply.response, " The client is not authorized to CREATE " + t.name + ".");
@@ -57,8 +59,13 @@ void create_topics_and_reply(const SharedCall& call, group::StreamsHeartbeatRepl
     control::NewTopic& topic = request.topics.emplace_back();
     topic.name = t.name;
     topic.partitions = t.partitions;
+    partitions += t.partitions;
     if (t.replication_factor != 0) topic.replication_factor = t.replication_factor;
     for (const auto& c : t.topic_configs) topic.configs.push_back({c.key, c.value});
+  }
+  if (const Status charged = charge_mutation(*call, partitions); !charged.ok()) {
+    explain_missing_topics(reply.response, " " + charged.error().message);
+    return call->reply(reply.response);
   }
   auto response = std::make_shared<wire::StreamsGroupHeartbeatResponse>(std::move(reply.response));
   call->broker().controller().ask_from(call->loop(), std::move(request),
