@@ -27,7 +27,7 @@ checks = Checks()
 PASSWORD = "planted-pässword"
 SCRAM = "SCRAM-SHA-512"
 WITH_PASSWORD = ("PLAIN", "SCRAM-SHA-256", SCRAM)
-FAILED = 58
+FAILED, TOPIC_ALREADY_EXISTS = 58, 36
 
 
 def secured(folder, ca, name, settings):
@@ -184,9 +184,10 @@ def configuration(folder, _):
     (folder / "jaas.conf").write_text(f"KafkaServer {{\n{module}\n}};\n")
     environment = {"KAFKA_" + k.upper().replace(".", "_"): v for k, v in (s.split("=", 1) for s in broker.settings)}
     environment["KAFKA_OPTS"] = f"-Xmx1g -Djava.security.auth.login.config={folder}/jaas.conf -Da=b"
+    before = len(broker.log())
     with broker.start(arguments=[], environment=environment):
         checks.equal("users of the JAAS file in KAFKA_OPTS", admitted(), ["ann"])
-        checks.that("with a warning", "accepts PLAIN without TLS" in broker.log())
+        checks.becomes("with a warning", lambda: "accepts PLAIN without TLS" in broker.log()[before:], True)
 
 
 def nodes(folder, ca):
@@ -209,7 +210,8 @@ def nodes(folder, ca):
         two.spawn()
         three.spawn()
         checks.that("three nodes form a cluster", eventually(formed, 40, 0.1))
-        checks.equal("requests are forwarded", [node.create(f"t{n}", 1) for n, node in cluster.nodes.items()], [0, 0, 0])
+        for n, node in cluster.nodes.items():  # if a session expires before the answer, the node sends the request again
+            checks.becomes(f"node {n} forwards requests", lambda: node.create(f"t{n}", 1) in (0, TOPIC_ALREADY_EXISTS), True)
 
         def replicated():
             leader = cluster.nodes.get(one.leaders("t1").get(0))

@@ -79,6 +79,7 @@ def limits(broker):
 
 def many_topics(broker):
     broker.tool("admin", "topic", "create", *(f"many-{n}" for n in range(2010)))
+    eventually(lambda: 'topic="*"' in broker.get("/metrics")[1], 60, 0.2)
     page = broker.get("/metrics")[1]
     checks.equal("topics beyond the limit share a series", (page.count("millrace_log_bytes{"), 'topic="*"' in page), (2001, True))
 
@@ -137,7 +138,7 @@ def log_levels(cluster):
         cluster.create(topic, 1, config={"segment.ms": "1"})
         leader = eventually(lambda: cluster.nodes.get(cluster.leader(topic)))
         with leader.connect() as c:
-            eventually(lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1)
+            assert eventually(lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1, 60)
         return f"{topic}-0: new segment" in leader.log()
     checks.equal("log-level debug", (levels("debug"), logs_new_segment("loud")), (["DEBUG"] * 3, True))
     checks.equal("log-level info", (levels("info"), logs_new_segment("quiet")), (["INFO"] * 3, False))

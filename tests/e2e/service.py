@@ -83,7 +83,9 @@ def check_notifications(checks, folder):
             f"controller.quorum.voters=1@127.0.0.1:{own},2@127.0.0.1:{other}"]).spawn(environment=manager.environment) as broker:
         checks.that("a starting node says what it waits for", manager.gets("STATUS=starting: waiting for"))
         broker.process.send_signal(signal.SIGHUP)
-        checks.that("SIGHUP does not end the start", all(manager.gets("STATUS=starting") for _ in range(5)))
+        # More messages than the socket can have queued before the signal (net.unix.max_dgram_qlen is 10 by default).
+        checks.that("SIGHUP does not end the start",
+                    all(manager.gets("STATUS=starting") for _ in range(15)) and broker.process.poll() is None)
         checks.equal("health: starting", tool(["health"], broker.settings).returncode, 1)
         checks.that("doctor: a voter is down", f"cannot connect to 127.0.0.1:{other}" in tool(["doctor"], broker.settings).stdout)
 

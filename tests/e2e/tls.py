@@ -103,7 +103,7 @@ def stores():
             c.send(API_VERSIONS, 0)
             checks.that("a client without TLS is closed", c.end() is not None)
         checks.becomes("and the log says why", lambda: "does not speak TLS" in broker.log(), True)
-        checks.that("and it is counted", 'handshakes_total{listener="PEM",result="failed"} 1' in broker.get("/metrics")[1])
+        checks.becomes("and it is counted", lambda: 'handshakes_total{listener="PEM",result="failed"} 1\n' in broker.get("/metrics")[1], True)
         with Connection(broker.ports["pem"]), broker.at("pem"):
             checks.equal("a clean stop with open connections", broker.stop(), 0)
     refused("no key", [], "ssl.keystore.location")
@@ -204,8 +204,9 @@ def exposure():
         with Broker(folder, "open" + str(len(variables))) as broker:
             del broker.settings[0]
             broker.start(environment={k: v.format(f"PLAINTEXT://:{broker.port}") for k, v in variables.items()})
-            status, body = broker.get("/health")
-            checks.that(f"{what} opens it, with warnings", status == 200 and json.loads(body)["warnings"][0] in broker.log() and
+            checks.becomes(f"{what} opens it", lambda: broker.get("/health")[0], 200)
+            body = broker.get("/health")[1]
+            checks.that("with warnings", eventually(lambda: json.loads(body)["warnings"][0] in broker.log()) and
                         "millrace_unauthenticated_listeners 1" in broker.get("/metrics")[1], body)
 
 
