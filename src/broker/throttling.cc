@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/endian.h"
+#include "broker/authorization.h"
 #include "broker/broker_requests.h"
 #include "security/quota_usage.h"
 
