@@ -9,7 +9,6 @@
 #include "security/ip_address.h"
 
 namespace millrace::security {
-namespace {
 
 // An ACL without its resource pattern.
 struct AclRule {
@@ -47,6 +46,8 @@ struct AclRuleHash {
 using AclRules = PersistentMap<AclRule, Operations, AclRuleHash, AclRuleOrder>;
 // In descending order, so that a scan from a name reaches the prefixes of that name.
 using AclPatterns = PersistentMap<std::string, AclRules, std::hash<std::string>, std::greater<>>;
+
+namespace {
 
 constexpr size_t kResourceTypes = static_cast<size_t>(ResourceType::user) + 1;
 
