@@ -81,6 +81,9 @@ def consumers(broker, admin):
             reply = ask(c, "Fetch", 12, Topics=[{"Topic": "t", "Partitions": [{"PartitionMaxBytes": 1 << 20}]}])
             checks.equal(f"{what}, and is throttled",
                          (sum(map(len, found(reply, "Records"))), reply["ThrottleTimeMs"] > 0, is_muted(c)), (size, True, True))
+    with broker.connect() as c:
+        reply = ask(c, "Fetch", 12, SessionId=1, SessionEpoch=1)
+        checks.equal("a new connection cannot continue a session", (reply["ErrorCode"], reply["ThrottleTimeMs"] > 0), (71, True))
     admin.alter_config("g", {"share.auto.offset.reset": "earliest"}, kind=GROUP)
     topic = ask(admin, "Metadata", 12, Topics=[{"Name": "t"}])["Topics"][0]["TopicId"]
     admin.find_coordinator("g")
@@ -90,8 +93,9 @@ def consumers(broker, admin):
         with broker.connect() as c:
             reply = ask(c, "ShareFetch", 1, client="sharer", GroupId="g", MemberId="m", MaxRecords=10, MaxWaitMs=100, MinBytes=1,
                         Topics=[{"TopicId": topic, "Partitions": [{}]}])
-            return bool(found(reply, "AcquiredRecords")) and reply["ThrottleTimeMs"] > 0 and is_muted(c)
-    checks.becomes("a share fetch is throttled", shared, True)
+            return bool(found(reply, "AcquiredRecords")), reply["ThrottleTimeMs"] > 0 and is_muted(c)
+    checks.becomes("a share fetch is throttled", shared, (True, True))
+    checks.equal("and gets no more records on a new connection", shared(), (False, True))
 
     set_quota(admin, {"client-id": "busy"}, request_percentage=1e-6)
     with broker.connect() as c:

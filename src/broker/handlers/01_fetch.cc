@@ -755,7 +755,12 @@ void handle(Call call, wire::FetchRequest& request) {
   if (replica < 0) drop_repeated(request);
   FetchReply refusal;
   if (call.has_quotas()) {
-    if (request.session_epoch <= 0 && throttle_new_fetcher(call)) return call.reply(refusal);
+    if (throttle_new_fetcher(call)) {
+      // The session has not seen this request. The error makes the client replace it by a full fetch.
+      if (request.session_epoch > 0)
+        refusal.error_code = static_cast<int16_t>(ErrorCode::invalid_fetch_session_epoch);
+      return call.reply(refusal);
+    }
     request.max_bytes = fetch_bytes_within_quota(call, request.max_bytes);
   }
   FetchSessions::Opened opened;

@@ -110,7 +110,8 @@ void handle(Call call, wire::ShareFetchRequest& message) {
     for (const int32_t number : t.partitions) request.forgotten.push_back({t.topic_id, number});
   }
   request.demand = {.records = message.max_records, .exact = message.share_acquire_mode == 1};
-  message.max_bytes = fetch_bytes_within_quota(call, message.max_bytes);
+  // With 0 bytes no records are acquired, but acknowledgements and the session are still processed.
+  message.max_bytes = throttle_new_fetcher(call) ? 0 : fetch_bytes_within_quota(call, message.max_bytes);
   request.bytes_max =
       std::min(static_cast<size_t>(std::max(message.max_bytes, 0)), call.broker().config().fetch_bytes_max);
   request.bytes_min = std::min(static_cast<size_t>(std::max(message.min_bytes, 0)), request.bytes_max);
