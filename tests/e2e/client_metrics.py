@@ -71,6 +71,7 @@ def hand_made(broker):
         checks.equal("too large", push(own, bytes(own["TelemetryMaxBytes"] + 1)), 118)
         checks.equal("cut off anywhere", {push(own, odd[:size]) for size in range(1, len(odd))} == {87}, True)
         checks.equal("a push, and another too early", (push(own, odd * 2 + gauge(b"c.x", 1)), push(own)), (0, 89))
+        checks.equal("an early push is not parsed", push(own, odd[:-1]), 89)
         lines = shown(broker, '"hand"')
         checks.that("one series, with labels that are valid and not forged", len(lines) == 1 and re.search(
             r'\{client_id="hand",client_instance_id="[\w-]+",k_1="\\"\\n",name="a.x",raw="\?~\w+",user="ANONYMOUS"\} 1.5$', lines[0]), lines)

@@ -61,6 +61,8 @@ void handle(Call call, wire::PushTelemetryRequest& request) {
   ClientMetrics& metrics = call.broker().client_metrics();
   ClientMetrics::Push parsed{std::string(call.principal().name()), call.client_id(),
                              request.client_instance_id, request.terminating};
+  if (const ErrorCode early = metrics.check_turn(parsed, subscription.id()); early != ErrorCode::none)
+    return reply_to_push(std::move(call), early);
   if (!metrics.parse(request.metrics, subscription, parsed))
     return reply_to_push(std::move(call), ErrorCode::invalid_record);
   const SharedCall shared = share(std::move(call));
