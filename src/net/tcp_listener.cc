@@ -16,8 +16,11 @@ constexpr size_t kAcceptsPerEvent = 64;
 // If no descriptor is free, connections wait in the kernel's queue, and accepting is tried again after this
 // time.
 constexpr int64_t kRetryMs = 100;
-// At most this many connections may wait for their first bytes; normally there are few.
-constexpr size_t kUndecidedMax = 1'000;
+// At most this many connections may wait for their first bytes; normally there are few. A further one
+// replaces the oldest, so that silent connections cannot keep others out.
+constexpr size_t kWaitingMax = 1'000;
+// Also counts those that a busy loop has yet to take or close. Above it, new connections are dropped.
+constexpr size_t kUndecidedMax = 2 * kWaitingMax;
 
 }  // namespace
 
@@ -34,6 +37,13 @@ struct Acceptor::Undecided {
   asio::posix::stream_descriptor socket;
   std::shared_ptr<Arrival> arrival;
   io::TimerId timer = 0;
+  uint64_t sequence = 0;  // the key in `waiting_`
+
+  /// Ends the wait in read_first_bytes(). No effect after the connection was handed over.
+  void close() {
+    asio::error_code ignored;
+    socket.close(ignored);
+  }
 
   /// Reads until `count` first bytes are there or the socket has no more. False if the connection has ended.
   bool read(size_t count) {
@@ -159,11 +169,20 @@ void Acceptor::await_first_bytes(LoopThread& loop, const std::shared_ptr<Arrival
   const int socket = arrival->socket.release();
   if (options_.tls_server)
     arrival->tls = std::make_unique<TlsSession>(options_.tls_server, socket, loop.buffers());
-  undecided->timer = loop.call_after(first_.timeout_ms, [undecided] {
-    asio::error_code ignored;
-    undecided->socket.close(ignored);  // ends the wait in read_first_bytes()
-  });
+  undecided->timer = loop.call_after(first_.timeout_ms, [undecided] { undecided->close(); });
+  add_waiting(undecided);
   read_first_bytes(undecided);
+}
+
+void Acceptor::add_waiting(const std::shared_ptr<Undecided>& undecided) {
+  const std::lock_guard lock(mutex_);
+  undecided->sequence = next_sequence_++;
+  waiting_[undecided->sequence] = {&undecided->loop, undecided};
+  if (waiting_.size() <= kWaitingMax) return;
+  const auto oldest = waiting_.extract(waiting_.begin());
+  oldest.mapped().first->post([weak = oldest.mapped().second] {
+    if (const auto replaced = weak.lock()) replaced->close();
+  });
 }
 
 void Acceptor::read_first_bytes(const std::shared_ptr<Undecided>& undecided) {
@@ -180,6 +199,10 @@ void Acceptor::read_first_bytes(const std::shared_ptr<Undecided>& undecided) {
     return;
   }
   --undecided_;
+  {
+    const std::lock_guard lock(mutex_);
+    waiting_.erase(undecided->sequence);
+  }
   undecided->loop.cancel(undecided->timer);
   if (!open) return;
   arrival.socket = SocketDescriptor(undecided->socket.release());

@@ -4,6 +4,7 @@
 #include <asio/posix/stream_descriptor.hpp>
 #include <atomic>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -42,6 +43,8 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
   /// Chooses the loop and makes the stream there.
   void hand_over(const std::shared_ptr<Arrival>& arrival);
   void await_first_bytes(LoopThread& loop, const std::shared_ptr<Arrival>& arrival);
+  /// Adds the connection to `waiting_`, and closes the oldest one if there are too many.
+  void add_waiting(const std::shared_ptr<Undecided>& undecided);
   void read_first_bytes(const std::shared_ptr<Undecided>& undecided);
 
   LoopThread& home_;
@@ -58,6 +61,8 @@ class Acceptor final : public std::enable_shared_from_this<Acceptor> {
   // stop().
   std::recursive_mutex mutex_;
   bool open_ = true;
+  std::map<uint64_t, std::pair<LoopThread*, std::weak_ptr<Undecided>>> waiting_;  // oldest first
+  uint64_t next_sequence_ = 0;
   int descriptor_;  // the listening socket, -1 when closed
   std::function<io::Loop&(ByteView)> choose_;
   std::function<void(io::Loop&, std::unique_ptr<io::Stream>)> accepted_;

@@ -1,4 +1,9 @@
 // Streams over TLS. tests/e2e/tls.py tests key stores and other clients.
+#include <poll.h>
+#include <sys/resource.h>
+
+#include <deque>
+
 #include "tls_rig.h"
 
 namespace millrace::net {
@@ -65,6 +70,24 @@ TEST_CASE("the decrypted first bytes choose the loop, and the connection moves t
   other.stop();
   CHECK(first == Bytes(request.begin(), request.begin() + 6));
   CHECK(name == "CN=localhost");
+}
+
+TEST_CASE("of too many connections without first bytes the oldest is closed", "[tls]") {
+  rlimit files{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &files) == 0);
+  files.rlim_cur = std::max<rlim_t>(files.rlim_cur, 4096);
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &files) == 0);
+  LoopThread unused({.name = "unused"});
+  Rig rig(echo, nullptr, mutual_tls());
+  const auto listener = rig.network.listen_by_first_bytes(
+      {"127.0.0.1", 0}, 6, 600'000, [&](ByteView) -> io::Loop& { return unused; },
+      [](io::Loop&, std::unique_ptr<io::Stream>) {});
+  std::deque<RawClient> silent;
+  while (silent.size() < 1'001) silent.emplace_back((*listener)->bound().port);
+  pollfd oldest{silent.front().fd(), POLLIN, 0};
+  pollfd newest{silent.back().fd(), POLLIN, 0};
+  CHECK(::poll(&oldest, 1, 60'000) == 1);
+  CHECK(::poll(&newest, 1, 0) == 0);
 }
 
 }  // namespace millrace::net
