@@ -32,13 +32,24 @@ def millrace(words, login=ADMIN, given=""):
     return done.returncode, done.stdout
 
 
-def expect(words, code=0, pattern="", **how):
-    found = millrace(words, **how)
-    checks.that(f"{words}: {code} {pattern}", found[0] == code and re.search(pattern, found[1], re.M), found)
+def expect(words, code=0, pattern="", poll=False, **how):
+    """`poll`: the result depends on a change that the node may not know yet."""
+    seen = []
+
+    def as_expected():
+        seen.append(millrace(words, **how))
+        return seen[-1][0] == code and re.search(pattern, seen[-1][1], re.M)
+    checks.that(f"{words}: {code} {pattern}", eventually(as_expected, 20, 0.1) if poll else as_expected(), seen[-1])
 
 
 def rows(words, *fields):
     return [" ".join(str(row[field]) for field in fields) for row in json.loads(millrace(words + " --json")[1])]
+
+
+def everywhere(what, words, fields, expected, keep=lambda row: True):
+    """Waits until every node lists the rows, as the next command may ask any of them."""
+    for port in PORTS:
+        checks.becomes(f"{what} at {port}", lambda: [*filter(keep, rows(f"{words} -b localhost:{port}", *fields))], expected)
 
 
 def admin_with(*lines):
@@ -100,7 +111,7 @@ def nodes():
                        lambda: ssl.get_server_certificate(("localhost", port)) in read(f"demo/node-{n}/node.pem"), True)
         checks.becomes(f"node {n} forwards as admin", lambda: millrace(f"quota unset --user x request_percentage -b localhost:{port}"), (0, ""))
         expect(f"acl add --user shop --cluster --operation all -b localhost:{port}", 5, "CLUSTER_AUTHORIZATION_FAILED",
-               login="shop/millrace.properties")
+               login="shop/millrace.properties", poll=True)
     checks.equal("the port for nodes admits only this cluster's nodes",
                  [admitted(k) for k in ("demo/node-2/node.pem", "far/node-7/node.pem", None)], [True, False, False])
     checks.becomes("all replicas are in sync", lambda: millrace("partition list --under-replicated --json"), (0, "[]\n"))
@@ -108,7 +119,7 @@ def nodes():
 
 def logins():
     for style in ("java", "librdkafka"):
-        expect("topic list", 0, "shop-orders", login=f"shop/{style}.properties")
+        expect("topic list", 0, "shop-orders", login=f"shop/{style}.properties", poll=True)
     expect("topic list", 5, "SASL_AUTHENTICATION_FAILED", login=admin_with("sasl.password=wrong"))
     expect("topic list", 2, "set security.protocol", login=admin_with("security.protocol="))
     expect("topic list", 4, "absent", login="absent")
@@ -126,7 +137,7 @@ def logins():
 def users():
     ann = admin_with("sasl.username=ann", "sasl.password=${env:PASSWORD}", "sasl.mechanism=SCRAM-SHA-256")
     expect("user create ann", 0, "ann +[0-9a-f]{48}")
-    checks.becomes("user list", lambda: rows("user list", "user").count("ann"), 2)
+    everywhere("user list", "user list", ["user"], ["ann"] * 2, lambda user: user == "ann")
     expect("user create ann", 5, "exists")
     expect("user create bob --client-dir shop", 2, "not empty")
     expect("user password bob", 4, "no user bob")
@@ -138,20 +149,22 @@ def users():
 
 
 def acls():
+    fields = ("permission", "operation", "name")
+
     def listed(words):
-        return rows("acl " + words, "permission", "operation", "name")
+        return rows("acl " + words, *fields)
 
     expect("acl add --user ann --topic a --prefix --operation read,describe-configs")
     expect("acl add --user ann --topic ab --operation write --dry-run", 0, "WRITE")
     expect("acl add --user User:ann --topic ab --operation All --deny --host 192.0.2.1")
     allowed = ["ALLOW READ a", "ALLOW DESCRIBE_CONFIGS a"]
-    checks.becomes("acl list shows what applies", lambda: listed("list --topic ab"), [*allowed, "DENY ALL ab"])
+    everywhere("acl list shows what applies", "acl list --topic ab", fields, [*allowed, "DENY ALL ab"])
     expect("acl add --user ann --group g --operation write", 2, "only ALL, READ")
     expect("acl add --user ann --topic a* --consumer", 2, "--prefix")
     expect("acl remove", 2)
     expect("acl remove --topic a", 4, "no ACL matches")
     for words in ("remove --user ann --dry-run", "remove --user ann"):
-        checks.equal(words, listed(words), allowed)
+        checks.becomes(words, lambda: listed(words), allowed)
     checks.becomes("the denial stays", lambda: listed("list --user ann"), ["DENY ALL ab"])
 
 
@@ -159,7 +172,7 @@ def quotas():
     expect("quota set --user-default --client-id app request_percentage=12.5 consumer_byte_rate=1000")
     expect("quota unset --user-default --client-id app consumer_byte_rate")
     checks.becomes("quota list", lambda: rows("quota list --user-default", "user", "client_id", "value"), ["<default> app 12.5"])
-    expect("quota list", 0, "shop .* 10000000$")
+    expect("quota list", 0, "shop .* 10000000$", poll=True)
     expect("quota set --ip-default producer_byte_rate=1", 5, "no quota")
     expect("quota set --user ann producer_byte_rate=1M", 2, "number")
 
