@@ -58,16 +58,15 @@ bool ClientMetrics::parse(ByteView otlp, const ClientSubscription& subscription,
 }
 
 ErrorCode ClientMetrics::accept(Push push, const ClientSubscription& subscription) {
-  expire();
   const ErrorCode error = check_turn(push, subscription.id());
   if (error == ErrorCode::none) store(push, subscription, std::move(push.series));
   return error;
 }
 
-ErrorCode ClientMetrics::check_turn(const Push& push, int32_t subscription_id) const {
-  const std::lock_guard lock(mutex_);
+ErrorCode ClientMetrics::check_turn(const Push& push, int32_t subscription_id) {
+  expire();
   const auto known = clients_.find({push.user, push.instance});
-  if (known == clients_.end() || known->second.expires_ms <= clock_.now().mono_ms) return ErrorCode::none;
+  if (known == clients_.end()) return ErrorCode::none;
   const Client& client = known->second;
   if (client.terminated) return ErrorCode::invalid_request;
   const bool early = client.subscription_id == subscription_id && clock_.now().mono_ms < client.next_push_ms;
@@ -79,7 +78,6 @@ void ClientMetrics::store(const Push& push, const ClientSubscription& subscripti
   const int64_t now_ms = clock_.now().mono_ms;
   const int64_t shown_ms = push.terminating ? 0 : kShownIntervals * subscription.interval_ms;
   if (clients_.size() == kClientsMax && !clients_.contains(key)) return dropped_.add(series.size());
-  const std::lock_guard lock(mutex_);
   Client& client = clients_[key];
   series_count_ -= client.series.size();
   while (series_count_ + series.size() > series_max_) {
@@ -107,7 +105,6 @@ void ClientMetrics::expire() {
   const int64_t now_ms = clock_.now().mono_ms;
   if (now_ms < next_expiry_ms_) return;
   next_expiry_ms_ = now_ms + 1000;
-  const std::lock_guard lock(mutex_);
   std::erase_if(clients_, [&](const auto& entry) {
     const bool expired = entry.second.expires_ms <= now_ms;
     if (expired) series_count_ -= entry.second.series.size();

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <string>
 
 #include "base/bytes.h"
@@ -37,8 +36,8 @@ class ClientMetrics {
   /// Keeps at most `series_max` series. `metrics` must not be exposed after this object is destroyed.
   ClientMetrics(const io::Clock& clock, size_t series_max, MetricsRegistry& metrics);
 
-  /// The error that accept() would return now; `push.series` is not needed. From any loop.
-  ErrorCode check_turn(const Push& push, int32_t subscription_id) const;
+  /// The error that accept() would return now; `push.series` is not needed.
+  ErrorCode check_turn(const Push& push, int32_t subscription_id);
   /// Reads the subscribed metrics into `push.series`. False: `otlp` is malformed. From any loop.
   bool parse(ByteView otlp, const ClientSubscription& subscription, Push& push) const;
   /// Replaces the client's series; those beyond a limit are dropped and counted. Errors:
@@ -62,7 +61,6 @@ class ClientMetrics {
   const io::Clock& clock_;
   const size_t series_max_;
   Counter& dropped_;
-  mutable std::mutex mutex_;  // held to change `clients_`, and by other loops to read it
   std::map<Key, Client> clients_;
   size_t series_count_ = 0;
   int64_t next_expiry_ms_ = 0;

@@ -66,6 +66,11 @@ void RequestMeter::begin(Call& call, size_t frame_bytes) {
   start_ns_ = call.start_ns();
 }
 
+void RequestMeter::resume(Call& call) {
+  begin(call, 0);
+  start_ns_ = state_.broker.environment().clock->mono_ns();
+}
+
 void RequestMeter::charge_time() {
   const io::Clock& clock = *state_.broker.environment().clock;
   const auto spent_ns = static_cast<double>(clock.mono_ns() - start_ns_);

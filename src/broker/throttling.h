@@ -22,6 +22,8 @@ class RequestMeter {
 
   /// Call it before the handler runs, if there are quotas.
   void begin(Call& call, size_t frame_bytes);
+  /// Instead of begin(), for work that continues in a later turn of the loop: charges the time from now on.
+  void resume(Call& call);
 
  private:
   void charge_time();

@@ -6,6 +6,7 @@
 #include "broker/client_subscriptions.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/throttling.h"
 #include "wire/messages/get_telemetry_subscriptions.h"
 #include "wire/messages/push_telemetry.h"
 
@@ -38,6 +39,21 @@ void reply_to_push(Call call, ErrorCode error) {
   call.reply(response);
 }
 
+/// On the loop of the call, so that parsing does not delay the control loop.
+void parse_and_store_push(const SharedCall& shared, const ClientSubscription& subscription,
+                          ClientMetrics::Push parsed, ByteView otlp) {
+  RequestMeter meter(shared->loop_state());
+  meter.resume(*shared);
+  ClientMetrics& metrics = shared->broker().client_metrics();
+  if (!metrics.parse(otlp, subscription, parsed))
+    return reply_to_push(std::move(*shared), ErrorCode::invalid_record);
+  shared->broker().environment().control_loop->post(
+      [&metrics, shared, subscription, push = std::move(parsed)]() mutable {
+        const ErrorCode error = metrics.accept(std::move(push), subscription);
+        shared->loop().post([shared, error] { reply_to_push(std::move(*shared), error); });
+      });
+}
+
 }  // namespace
 
 void handle(Call call, wire::GetTelemetrySubscriptionsRequest& request) {
@@ -58,19 +74,17 @@ void handle(Call call, wire::PushTelemetryRequest& request) {
   const ErrorCode refusal = check_push(call, request, subscription.id());
   if (refusal != ErrorCode::none || subscription.prefixes.empty())
     return reply_to_push(std::move(call), refusal);
-  ClientMetrics& metrics = call.broker().client_metrics();
-  ClientMetrics::Push parsed{std::string(call.principal().name()), call.client_id(),
-                             request.client_instance_id, request.terminating};
-  if (const ErrorCode early = metrics.check_turn(parsed, subscription.id()); early != ErrorCode::none)
-    return reply_to_push(std::move(call), early);
-  if (!metrics.parse(request.metrics, subscription, parsed))
-    return reply_to_push(std::move(call), ErrorCode::invalid_record);
+  ClientMetrics::Push push{std::string(call.principal().name()), call.client_id(), request.client_instance_id,
+                           request.terminating};
   const SharedCall shared = share(std::move(call));
-  shared->broker().environment().control_loop->post(
-      [&metrics, shared, subscription, push = std::move(parsed)]() mutable {
-        const ErrorCode error = metrics.accept(std::move(push), subscription);
-        shared->loop().post([shared, error] { reply_to_push(std::move(*shared), error); });
-      });
+  const auto otlp = std::make_shared<const Bytes>(to_bytes(request.metrics));
+  shared->broker().environment().control_loop->post([shared, subscription, push, otlp] {
+    const ErrorCode error = shared->broker().client_metrics().check_turn(push, subscription.id());
+    shared->loop().post([shared, subscription, push, otlp, error] {
+      if (error != ErrorCode::none) return reply_to_push(std::move(*shared), error);
+      parse_and_store_push(shared, subscription, push, *otlp);
+    });
+  });
 }
 
 }  // namespace millrace::broker
