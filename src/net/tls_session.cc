@@ -77,7 +77,8 @@ TlsSession::TlsSession(std::shared_ptr<TlsContext> context, int socket, BufferPo
   if (context_->role_ == TlsRole::server) return;
   start();
   SSL_set_connect_state(ssl_);
-  if (Address address; !Address::parse(host, 0, address)) SSL_set_tlsext_host_name(ssl_, host.c_str());
+  if (Address address; !Address::parse(host, 0, address))
+    SSL_ctrl(ssl_, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, const_cast<char*>(host.c_str()));
   if (!setup_->config.verify_host) return;
   SSL_set_hostflags(ssl_, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
   // To OpenSSL an empty name means any host, and a leading dot any subdomain.
