@@ -16,7 +16,8 @@ foreach(room base io wire link record log raft meta control group txn replica pa
 endforeach()
 millrace_room(server
   EXCLUDE "/server/(cluster|config|config_environment|config_loader|image_variables|listener_security|listeners|sasl_settings)\\.cc$"
-  DEPS ${server_deps} LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
+  DEPS ${server_deps} serde http registry rest
+  LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
 
 add_executable(millrace main.cc)
 # The linker takes the first copy of an inline function, so the libraries that are optimized for speed come first.

@@ -1,0 +1,1 @@
+millrace_room(registry DEPS serde http client)

@@ -1,0 +1,1 @@
+millrace_room(rest DEPS serde http registry client PRIVATE_LIBS simdjson::simdjson)
