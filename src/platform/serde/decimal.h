@@ -1,0 +1,27 @@
+// Conversions of Kind::decimal. All errors are INVALID_RECORD; nothing is rounded.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+#include "platform/serde/schema.h"
+
+namespace millrace::serde {
+
+/// Bounds the digits and the scale, because conversion to text is quadratic. PostgreSQL's largest precision.
+inline constexpr int kDecimalDigitsMax = 1000;
+
+/// `unscaled` is big-endian two's complement, as in Avro and Connect. The result can refer to it.
+Result<Value> decimal_from_bytes(ByteView unscaled, int16_t scale);
+/// The shortest such form, in the arena or in the storage of `decimal`.
+ByteView decimal_to_bytes(Value decimal, Arena& arena);
+
+/// Reads "-12.30" or "1.2e3". The scale is the one written.
+Result<Value> decimal_from_text(std::string_view text, Arena& arena);
+/// Without an exponent.
+std::string decimal_to_text(Value decimal);
+
+/// The same number in the scale of `schema`. Fails if digits would be lost or the precision is exceeded.
+Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena);
+
+}  // namespace millrace::serde

@@ -1,0 +1,35 @@
+// JSON documents for control messages and schemas. Records use json_codec.h, which is much faster.
+// Include <nlohmann/json.hpp> to work with a Json; the accessors here never throw.
+#pragma once
+
+#include <nlohmann/json_fwd.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+
+namespace millrace::serde {
+
+using Json = nlohmann::ordered_json;
+
+struct JsonLimits {
+  size_t bytes_max = 16 << 20;
+  size_t depth_max = 200;
+  size_t members_max = 10'000;  ///< of one object, in which a lookup is linear
+  size_t values_max = 1'000'000;
+  bool allow_comments = false;
+};
+
+/// PARSE_ERROR with line and column, or LIMIT_EXCEEDED. The last of equal keys wins.
+Result<Json> parse_json(std::string_view text, const JsonLimits& limits = {});
+/// Compact text. Invalid UTF-8 is replaced.
+std::string dump_json(const Json& json);
+
+// Nothing if `object` is not an object, or the member is absent or has another type.
+const Json* find_member(const Json& object, std::string_view key);
+std::optional<std::string> string_member(const Json& object, std::string_view key);
+std::optional<int64_t> integer_member(const Json& object, std::string_view key);
+std::optional<bool> boolean_member(const Json& object, std::string_view key);
+
+}  // namespace millrace::serde
