@@ -18,27 +18,30 @@ constexpr std::pair<std::string_view, std::string_view> kJavaNames[] = {
     {"ssl.key.pem", "ssl.keystore.key"},
 };
 
-Result<PropertyValues> resolved_values(std::string_view text, const security::SecretSources& sources) {
-  TRY_ASSIGN(std::vector<Property> properties, parse_properties(text));
-  PropertyValues values;
-  for (Property& p : properties) {
-    p.value.erase(p.value.find_last_not_of(" \t") + 1);
-    for (const auto& [librdkafka, java] : kJavaNames) {
-      if (p.key == librdkafka) p.key = java;
-    }
-    std::string_view path = p.value;
-    if (p.key == "sasl.oauthbearer.token.endpoint.url" && take_prefix(path, "file:"))
-      p = {"sasl.oauthbearer.token", "${file:" + std::string(path) + "}"};
-    TRY_ASSIGN(values[p.key], security::resolve_secrets(p.value, sources));
-  }
-  return values;
-}
-
 }  // namespace
 
 Result<ClientProperties> parse_client_properties(std::string_view text,
                                                  const security::SecretSources& sources) {
-  TRY_ASSIGN(const PropertyValues values, resolved_values(text, sources));
+  TRY_ASSIGN(std::vector<Property> properties, parse_properties(text));
+  PropertyValues values;
+  for (Property& p : properties) {
+    p.value.erase(p.value.find_last_not_of(" \t") + 1);
+    TRY_ASSIGN(values[p.key], security::resolve_secrets(p.value, sources));
+  }
+  return client_properties_of(std::move(values), sources);
+}
+
+Result<ClientProperties> client_properties_of(PropertyValues values, const security::SecretSources& sources) {
+  for (const auto& [librdkafka, java] : kJavaNames) {
+    if (const auto found = values.find(librdkafka); found != values.end())
+      values.emplace(java, found->second);
+  }
+  const auto url = values.find("sasl.oauthbearer.token.endpoint.url");
+  if (url != values.end() && url->second.starts_with("file:")) {
+    TRY_ASSIGN(values["sasl.oauthbearer.token"],
+               security::resolve_secrets("${" + url->second + "}", sources));
+    values.erase(url);
+  }
   const auto value_of = [&values](std::string_view key) {
     const auto found = values.find(key);
     return found == values.end() ? std::nullopt : std::optional(found->second);

@@ -2,6 +2,7 @@
 // client and of librdkafka, and ignores keys about other subjects, so that an application's file can be used.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -24,5 +25,8 @@ struct ClientProperties {
 /// Messages contain no secret.
 Result<ClientProperties> parse_client_properties(std::string_view text,
                                                  const security::SecretSources& sources);
+/// The same for values whose references are already resolved. `sources` serves only to read the token.
+Result<ClientProperties> client_properties_of(std::map<std::string, std::string, std::less<>> values,
+                                              const security::SecretSources& sources);
 
 }  // namespace millrace::client

@@ -22,7 +22,8 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BINARY = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 # What is set here for others must not configure the broker under test.
-OWN_ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_")) and k != "CLUSTER_ID"}
+OWN_ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_"))
+                   and k != "CLUSTER_ID"}
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = range(8, 15)
@@ -120,6 +121,7 @@ def passed_on(settings):
 class Broker:
     """One broker process on its own ports; the directory outlives it."""
 
+    command = "server"
     host = "127.0.0.1"
     tls = None  # the ssl.SSLContext with which connect() connects
 
@@ -135,7 +137,7 @@ class Broker:
 
     def spawn(self, arguments=None, environment=None, more=(), prefix=()):
         options, variables = passed_on([*self.settings, *more] if arguments is None else [])
-        command = [*prefix, BINARY, "server", *options, *(arguments or [])]
+        command = [*prefix, BINARY, self.command, *options, *(arguments or [])]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                             env={**variables, **(environment or {})})

@@ -1,0 +1,83 @@
+#include "platform/service/settings.h"
+
+#include <fmt/core.h>
+
+#include <charconv>
+
+#include "base/text.h"
+#include "io/local_file.h"
+
+namespace millrace::service {
+
+std::optional<std::string> Settings::find(std::string_view key) const {
+  const auto found = values_.find(key);
+  if (found == values_.end()) return std::nullopt;
+  read_.insert(found->first);
+  return found->second;
+}
+
+std::string Settings::text(std::string_view key, std::string_view otherwise) const {
+  return find(key).value_or(std::string(otherwise));
+}
+
+Result<int64_t> Settings::number(std::string_view key, int64_t otherwise, int64_t least, int64_t most) const {
+  const std::optional<std::string> given = find(key);
+  if (!given) return otherwise;
+  int64_t value = 0;
+  const char* end = given->data() + given->size();
+  const auto [stop, fault] = std::from_chars(given->data(), end, value);
+  if (fault == std::errc() && stop == end && value >= least && value <= most) return value;
+  return Error(ErrorCode::invalid_config,
+               fmt::format("{}: '{}' is not a number from {} to {}", key, *given, least, most));
+}
+
+Result<bool> Settings::flag(std::string_view key, bool otherwise) const {
+  const std::string given = upper_case(text(key, otherwise ? "true" : "false"));
+  if (given == "TRUE" || given == "FALSE") return given == "TRUE";
+  return Error(ErrorCode::invalid_config, fmt::format("{}: expected true or false", key));
+}
+
+Settings::Values Settings::with_prefix(std::string_view prefix) const {
+  Values found;
+  for (const auto& [key, value] : values_) {
+    if (!key.starts_with(prefix)) continue;
+    read_.insert(key);
+    found.emplace(key.substr(prefix.size()), value);
+  }
+  return found;
+}
+
+Result<client::ClientProperties> Settings::brokers(std::string_view prefix) const {
+  const std::string stem(prefix);
+  Values keys;
+  for (const char* subject : {"security.protocol", "client.id", "ssl.", "sasl."}) {
+    for (const auto& [rest, value] : with_prefix(stem + subject)) keys[subject + rest] = value;
+  }
+  const std::string servers = text(stem + "bootstrap.servers", text("bootstrap.servers", "localhost:9092"));
+  std::string& addresses = keys["bootstrap.servers"];
+  for (std::string_view rest = servers; !rest.empty();) {
+    std::string_view address = trim(take_until(rest, ','));
+    if (const size_t end = address.find("://"); end != address.npos) {
+      // Never speak plain text to an address that asks for more.
+      const std::string_view scheme = address.substr(0, end);
+      if (scheme == "SSL" || scheme.starts_with("SASL_")) keys.emplace("security.protocol", scheme);
+      address.remove_prefix(end + 3);
+    }
+    addresses.append(addresses.empty() ? "" : ",").append(address);
+  }
+  Result<client::ClientProperties> parsed = client::client_properties_of(
+      std::move(keys), {[](const std::string& path) { return io::read_local_file(path); },
+                        [](const std::string&) { return std::nullopt; }});
+  if (parsed.ok()) return parsed;
+  return Error(ErrorCode::invalid_config, fmt::format("{}*: {}", prefix, parsed.error().message));
+}
+
+std::vector<std::string> Settings::unread() const {
+  std::vector<std::string> keys;
+  for (const auto& [key, value] : values_) {
+    if (!read_.contains(key)) keys.push_back(key);
+  }
+  return keys;
+}
+
+}  // namespace millrace::service

@@ -1,0 +1,45 @@
+// The configuration of one service, under the key names of the program that it replaces (`listeners`,
+// `kafkastore.topic`). File, environment and command line are merged, and references to secrets are resolved.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+#include "client/client_properties.h"
+
+namespace millrace::service {
+
+/// Remembers which keys were read, so that the others can be reported. Not thread-safe. Errors are
+/// invalid_config, and name the key.
+class Settings {
+ public:
+  using Values = std::map<std::string, std::string, std::less<>>;
+
+  explicit Settings(Values values = {}) : values_(std::move(values)) {}
+
+  std::optional<std::string> find(std::string_view key) const;
+  std::string text(std::string_view key, std::string_view otherwise = "") const;
+  Result<int64_t> number(std::string_view key, int64_t otherwise, int64_t least, int64_t most) const;
+  Result<bool> flag(std::string_view key, bool otherwise) const;
+  /// The keys that begin with `prefix`, without it.
+  Values with_prefix(std::string_view prefix) const;
+  /// How to reach the brokers: the keys of a Kafka client behind `prefix`, such as "kafkastore.". The
+  /// addresses are those of `<prefix>bootstrap.servers`, else of `bootstrap.servers`, else localhost:9092; a
+  /// leading "PLAINTEXT://" or the like is removed.
+  Result<client::ClientProperties> brokers(std::string_view prefix) const;
+
+  /// The keys that none of the functions above has been asked for.
+  std::vector<std::string> unread() const;
+
+ private:
+  Values values_;
+  mutable std::set<std::string, std::less<>> read_;
+};
+
+}  // namespace millrace::service

@@ -1,0 +1,88 @@
+"""Starts the schema registry and the REST proxy, as roles of a node or as processes of their own, and calls them by HTTP."""
+
+import base64
+import http.client
+import json
+import urllib.parse
+
+from harness import Broker, eventually, free_ports
+
+READY_PATH = {"registry": "/subjects", "rest": "/topics"}
+
+
+class Http:
+    """A client of one server. `login` is (user, password), `tls` an ssl.SSLContext."""
+
+    def __init__(self, url, login=None, tls=None):
+        self.url, self.login, self.tls = url, login, tls
+        self.port = urllib.parse.urlsplit(url).port
+
+    def call(self, method, path, body=None, headers=None, timeout=60):
+        """(status, answer). A body other than bytes is sent as JSON; an answer that is not JSON is returned as text."""
+        address = urllib.parse.urlsplit(self.url).netloc
+        connection = (http.client.HTTPSConnection(address, timeout=timeout, context=self.tls) if self.url.startswith("https")
+                      else http.client.HTTPConnection(address, timeout=timeout))
+        usual = {} if body is None else {"Content-Type": "application/json"}
+        if self.login:
+            usual["Authorization"] = "Basic " + base64.b64encode(":".join(self.login).encode()).decode()
+        try:
+            connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body),
+                               {**usual, **(headers or {})})
+            response = connection.getresponse()
+            text = response.read().decode(errors="replace")
+        finally:
+            connection.close()
+        try:
+            return response.status, json.loads(text)
+        except ValueError:
+            return response.status, text
+
+    def get(self, path, **how): return self.call("GET", path, **how)
+    def post(self, path, body=None, **how): return self.call("POST", path, body, **how)
+    def put(self, path, body=None, **how): return self.call("PUT", path, body, **how)
+    def delete(self, path, **how): return self.call("DELETE", path, **how)
+
+    def serves(self, role):
+        try:
+            return self.get(READY_PATH[role], timeout=5)[0] in (200, 401)
+        except (OSError, http.client.HTTPException):
+            return False
+
+
+def with_services(node, roles=("registry", "rest")):
+    """Adds roles to a Broker that has not started. `node.registry` and `node.rest` become their Http clients."""
+    node.service_roles = roles
+    node.settings.append("process.roles=" + ",".join(["broker", "controller", *roles]))
+    for role, port in zip(roles, free_ports(len(roles))):
+        setattr(node, role, Http(f"http://127.0.0.1:{port}"))
+        node.settings.append(f"{role}.listeners=http://127.0.0.1:{port}")
+    return node
+
+
+def await_services(node):
+    for role in node.service_roles:
+        eventually(lambda: node.process.poll() is not None or getattr(node, role).serves(role), 60)
+        if not getattr(node, role).serves(role):
+            raise RuntimeError(f"{role} does not answer:\n{node.log()[-2000:]}")
+    return node
+
+
+def start_platform(folder, roles=("registry", "rest"), settings=(), name="broker"):
+    """One running node with services. Their keys in `settings` begin with the role: "registry.kafkastore.topic=x"."""
+    node = with_services(Broker(folder, name, settings=["offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]),
+                         roles)
+    node.settings += settings
+    return await_services(node.start())
+
+
+class Service(Broker):
+    """`millrace registry` or `millrace rest`. `http` is its client."""
+
+    def __init__(self, folder, role, bootstrap, settings=(), name=None):
+        super().__init__(folder, name or role)
+        self.command = role
+        self.http = Http(f"http://127.0.0.1:{self.port}")
+        self.settings = [f"listeners={self.http.url}", f"bootstrap.servers={bootstrap}", *settings]
+
+    def answers(self):
+        return self.http.serves(self.command)
