@@ -1,2 +1,2 @@
-millrace_room(serde DEPS base record LIBS nlohmann_json::nlohmann_json
+millrace_room(serde DEPS base security record LIBS nlohmann_json::nlohmann_json
   PRIVATE_LIBS simdjson::simdjson protobuf::libprotobuf re2::re2 OpenSSL::Crypto)

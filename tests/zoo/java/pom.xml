@@ -11,6 +11,7 @@
     <module>clients-3</module>
     <module>tools</module>
     <module>platform</module>
+    <module>avro</module>
   </modules>
   <build>
     <plugins>
