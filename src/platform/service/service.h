@@ -3,11 +3,10 @@
 #pragma once
 
 #include <memory>
-#include <string>
 #include <vector>
 
 #include "base/result.h"
-#include "base/trace.h"
+#include "platform/http/server.h"
 #include "platform/service/settings.h"
 
 namespace millrace::service {
@@ -20,17 +19,15 @@ class Service {
 
   /// Binds the listeners and starts the threads. Does not wait for brokers: the service keeps trying to reach
   /// them, and answers with errors meanwhile. Errors: already_exists (a port is taken), invalid_config.
-  virtual Status start() = 0;
+  virtual Status start(http::ServerEnvironment environment) = 0;
   /// True once the service has loaded its state and answers requests.
   virtual bool ready() const = 0;
-  /// The listeners with the ports that are really bound, such as "http://127.0.0.1:8081". After start().
-  virtual std::vector<std::string> urls() const = 0;
-  /// Reads the certificate files again (SIGHUP). After an error the old certificates stay in use.
-  virtual Status reload_tls() = 0;
+  /// The listeners with the ports that are really bound. After start().
+  virtual std::vector<http::ListenerUrl> bound() const = 0;
 };
 
 /// Reads and checks all keys of the service. Starts no thread and opens no socket, so it also serves to check
 /// a configuration. Keeps no reference to `settings`. Error: invalid_config.
-using Factory = Result<std::unique_ptr<Service>> (*)(const Settings& settings, const Trace& trace);
+using Factory = Result<std::unique_ptr<Service>> (*)(const Settings& settings);
 
 }  // namespace millrace::service

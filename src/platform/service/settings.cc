@@ -55,8 +55,7 @@ Result<client::ClientProperties> Settings::brokers(std::string_view prefix) cons
   }
   const std::string servers = text(stem + "bootstrap.servers", text("bootstrap.servers", "localhost:9092"));
   std::string& addresses = keys["bootstrap.servers"];
-  for (std::string_view rest = servers; !rest.empty();) {
-    std::string_view address = trim(take_until(rest, ','));
+  for (std::string_view address : split_list(servers)) {
     if (const size_t end = address.find("://"); end != address.npos) {
       // Never speak plain text to an address that asks for more.
       const std::string_view scheme = address.substr(0, end);
@@ -66,10 +65,15 @@ Result<client::ClientProperties> Settings::brokers(std::string_view prefix) cons
     addresses.append(addresses.empty() ? "" : ",").append(address);
   }
   Result<client::ClientProperties> parsed = client::client_properties_of(
-      std::move(keys), {[](const std::string& path) { return io::read_local_file(path); },
-                        [](const std::string&) { return std::nullopt; }});
+      std::move(keys), {io::read_local_file, [](const std::string&) { return std::nullopt; }});
   if (parsed.ok()) return parsed;
   return Error(ErrorCode::invalid_config, fmt::format("{}*: {}", prefix, parsed.error().message));
+}
+
+Result<http::ServerConfig> Settings::http_server() const {
+  TRY_ASSIGN(const bool allowed, flag("allow.unauthenticated", false));
+  return http::server_config_of([this](std::string_view key) { return find(key); }, "http://127.0.0.1:0",
+                                allowed);
 }
 
 std::vector<std::string> Settings::unread() const {

@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "client/client_properties.h"
+#include "platform/http/server_config.h"
 
 namespace millrace::service {
 
@@ -33,6 +34,9 @@ class Settings {
   /// addresses are those of `<prefix>bootstrap.servers`, else of `bootstrap.servers`, else localhost:9092; a
   /// leading "PLAINTEXT://" or the like is removed.
   Result<client::ClientProperties> brokers(std::string_view prefix) const;
+  /// The listeners, their TLS and their login. Anonymous callers are accepted off loopback only with
+  /// allow.unauthenticated=true.
+  Result<http::ServerConfig> http_server() const;
 
   /// The keys that none of the functions above has been asked for.
   std::vector<std::string> unread() const;
