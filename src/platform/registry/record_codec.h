@@ -1,0 +1,64 @@
+// Between JSON text and keys or values that name their schema (platform/serde/framing.h), for Avro, Protobuf
+// and JSON Schema. The JSON is each format's own encoding.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "platform/serde/framing.h"
+
+namespace millrace::registry {
+
+class Client;
+
+/// Selects the schema to write with: by `id`, else by `text`, else by `version` of the subject.
+struct SchemaChoice {
+  std::string topic{};
+  serde::RecordPart part = serde::RecordPart::value;
+  /// Of `text` (default: Avro). A schema that is selected otherwise is refused if it has another format.
+  std::optional<serde::Format> format{};
+  std::optional<int32_t> id{};
+  std::optional<std::string> text{};
+  bool auto_register = true;         ///< false: `text` must already be a version of the subject
+  std::optional<int32_t> version{};  ///< default: the latest
+  std::string subject{};             ///< empty: derived by `strategy`
+  serde::SubjectStrategy strategy = serde::SubjectStrategy::topic_name;
+  std::string message{};  ///< the full name of a Protobuf message; empty: the first of the file
+};
+
+/// Writes with one schema and never calls the registry. Threads can share it. JSON that does not fit the
+/// schema gives INVALID_RECORD.
+struct RecordWriter {
+  serde::ParsedSchemaPtr schema{};
+  int32_t id = 0;
+  std::optional<Uuid> guid{};  ///< older registries have none
+  std::string subject{};
+  std::optional<int32_t> version{};  ///< absent if the schema was selected by id
+  std::vector<int32_t> message{};
+
+  /// Appends the schema id and the datum.
+  Status write(std::string_view json, Bytes& out) const;
+  /// Appends only the datum. The record also needs the header serde::schema_header_name() with header_value().
+  Status write_untagged(std::string_view json, Bytes& out) const;
+  Bytes header_value() const;
+};
+
+/// Can block on the registry. Errors: those of the client; INVALID_ARGUMENT if the choice is contradictory or
+/// its text is not a schema.
+Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choice);
+
+/// The schema that a key or value names.
+struct WrittenWith {
+  serde::SchemaTag tag;
+  serde::Format format;
+};
+
+/// Appends `data` as JSON; `out` is unchanged after an error. `header` is the value of the record's schema
+/// header, if any. Blocks on the registry if the client has not cached the schema. Errors: those of the
+/// client, and INVALID_RECORD.
+Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
+                                   std::string& out);
+
+}  // namespace millrace::registry
