@@ -1,0 +1,46 @@
+// A map that is cheap to copy: copies share their shards, and a change copies a shard only if it is shared.
+// Unlike PersistentMap it changes in place while no copy exists, which makes loading a large topic fast.
+#pragma once
+
+#include <array>
+#include <map>
+#include <memory>
+
+namespace millrace::registry {
+
+template <class Key, class Value, class Hash = std::hash<Key>>
+class ShardedMap {
+ public:
+  template <class K>
+  const Value* find(const K& key) const {
+    const std::shared_ptr<Shard>& shard = shards_[Hash()(key) % kShards];
+    if (!shard) return nullptr;
+    const auto found = shard->find(key);
+    return found == shard->end() ? nullptr : &found->second;
+  }
+  Value& operator[](const Key& key) { return own_shard(key)[key]; }
+  void erase(const Key& key) { own_shard(key).erase(key); }
+
+  /// Calls `visit(key, value)` in no particular order.
+  template <class Visit>
+  void for_each(Visit visit) const {
+    for (const std::shared_ptr<Shard>& shard : shards_) {
+      if (!shard) continue;
+      for (const auto& entry : *shard) visit(entry.first, entry.second);
+    }
+  }
+
+ private:
+  using Shard = std::map<Key, Value, std::less<>>;
+  static constexpr size_t kShards = 251;
+
+  Shard& own_shard(const Key& key) {
+    std::shared_ptr<Shard>& shard = shards_[Hash()(key) % kShards];
+    if (shard.use_count() != 1) shard = shard ? std::make_shared<Shard>(*shard) : std::make_shared<Shard>();
+    return *shard;
+  }
+
+  std::array<std::shared_ptr<Shard>, kShards> shards_{};
+};
+
+}  // namespace millrace::registry
