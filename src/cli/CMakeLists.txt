@@ -4,5 +4,5 @@ add_library(millrace_cli_perf OBJECT ${perf_sources})
 target_link_libraries(millrace_cli_perf PRIVATE millrace_client millrace_net nlohmann_json::nlohmann_json millrace_warnings)
 
 millrace_room(cli EXCLUDE "/cli/perf/" SOURCES $<TARGET_OBJECTS:millrace_cli_perf>
-  DEPS base io wire link record log meta raft ledger client check net serde http registry
+  DEPS base io wire link record log meta raft ledger client check net blocking serde http registry
   PRIVATE_LIBS CLI11::CLI11 ZLIB::ZLIB OpenSSL::Crypto nlohmann_json::nlohmann_json fmt::fmt)

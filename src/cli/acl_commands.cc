@@ -165,7 +165,7 @@ Result<std::set<Acl>> list_acls(Session& session, const std::vector<AclFilter>& 
     wire::DescribeAclsRequest request;
     put_acl_filter(filter, request);
     TRY_ASSIGN(const auto response, session.call(client::Target::any(), std::move(request)));
-    TRY(status_of_result(response));
+    TRY(client::status_of_result(response));
     for (const auto& resource : response.resources) {
       for (const auto& entry : resource.acls) acls.insert(acl_of_response(resource, entry));
     }
@@ -182,7 +182,7 @@ Result<std::set<Acl>> remove_acls(Session& session, const std::vector<AclFilter>
   std::set<Acl> acls;
   for (const auto& result : results) {
     for (const auto& entry : result.matching_acls) {
-      TRY(status_of_result(entry));
+      TRY(client::status_of_result(entry));
       acls.insert(acl_of_response(entry, entry));
     }
   }

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "cli/cluster_state.h"
 #include "cli/json.h"
 #include "cli/table.h"
+#include "client/admin/cluster_state.h"
 #include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::cli {

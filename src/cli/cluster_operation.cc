@@ -29,10 +29,10 @@ struct Work {
 
   bool over() const { return session.mono_ms() >= deadline_ms; }
   double seconds() const { return static_cast<double>(session.mono_ms() - began_ms) / 1000.0; }
-  Result<ClusterState> state() const {
+  Result<client::ClusterState> state() const {
     return patiently(session, deadline_ms, [this] { return read_cluster(session); });
   }
-  Result<QuorumState> quorum() const {
+  Result<client::QuorumState> quorum() const {
     return patiently(session, deadline_ms, [this] { return read_quorum(session); });
   }
 };
@@ -43,19 +43,19 @@ ExitCode stopped_by(const Error& error) {
   return fail(error);
 }
 
-Table table_of(const std::vector<PartitionMove>& plan) {
+Table table_of(const std::vector<client::PartitionMove>& plan) {
   Table table(
       {{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"from", "FROM"}, {"to", "TO"}, {"copies", "COPIES"}});
-  for (const PartitionMove& m : plan) {
+  for (const client::PartitionMove& m : plan) {
     table.add({m.topic, int64_t{m.partition}, fmt::format("{}", fmt::join(m.from, ",")),
                fmt::format("{}", fmt::join(m.to, ",")), static_cast<int64_t>(m.copies())});
   }
   return table;
 }
 
-int64_t copies_in(const std::vector<PartitionMove>& plan) {
+int64_t copies_in(const std::vector<client::PartitionMove>& plan) {
   int64_t out = 0;
-  for (const PartitionMove& m : plan) out += static_cast<int64_t>(m.copies());
+  for (const client::PartitionMove& m : plan) out += static_cast<int64_t>(m.copies());
   return out;
 }
 
@@ -69,7 +69,7 @@ Error no_such_broker(int32_t node) {
 }
 
 /// Whether `node` has no replica, and gets none from a running move.
-bool is_empty(const ClusterState& state, int32_t node) {
+bool is_empty(const client::ClusterState& state, int32_t node) {
   for (const auto& [name, topic] : state.view.topics()) {
     for (const client::PartitionInfo& p : topic.partitions) {
       if (contains(p.replicas, node)) return false;
@@ -112,7 +112,8 @@ Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
       }
       continue;
     }
-    const auto report = carry_out(work.session, *plan, {static_cast<size_t>(at_once), work.deadline_ms});
+    const auto report =
+        carry_out(work.session, *plan, {static_cast<size_t>(at_once), work.deadline_ms}, progress);
     if (!report.ok()) {
       out.code = stopped_by(report.error());
       return out;
@@ -125,9 +126,10 @@ Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
   }
 }
 
-ExitCode show_plan(const Context& context, const std::vector<PartitionMove>& plan, const Layout& layout) {
-  const std::map<int32_t, BrokerLoad> before = loads_of(layout);
-  const std::map<int32_t, BrokerLoad> then = loads_of(after(layout, plan));
+ExitCode show_plan(const Context& context, const std::vector<client::PartitionMove>& plan,
+                   const client::Layout& layout) {
+  const std::map<int32_t, client::BrokerLoad> before = loads_of(layout);
+  const std::map<int32_t, client::BrokerLoad> then = loads_of(after(layout, plan));
   Table brokers({{"broker_id", "BROKER"},
                  {"replicas_before", "REPLICAS"},
                  {"replicas_after", "AFTER"},
@@ -167,7 +169,7 @@ Status ask_once(Work& work, Request request) {
 
 /// Removes `voter` from the quorum. voter_not_found is no error: the answer to an earlier attempt may have
 /// been lost.
-Status remove_voter(Work& work, const QuorumReplica& voter) {
+Status remove_voter(Work& work, const client::QuorumReplica& voter) {
   wire::RemoveRaftVoterRequest request;
   request.cluster_id.reset();
   request.voter_id = voter.node;
@@ -176,7 +178,7 @@ Status remove_voter(Work& work, const QuorumReplica& voter) {
   return done.code() == ErrorCode::voter_not_found ? Status() : done;
 }
 
-Status add_voter(Work& work, const QuorumReplica& observer) {
+Status add_voter(Work& work, const client::QuorumReplica& observer) {
   wire::AddRaftVoterRequest request;
   request.cluster_id.reset();
   request.timeout_ms = static_cast<int32_t>(work.session.timeout_ms());
@@ -196,7 +198,7 @@ ExitCode run(const ClusterDrain& options, const Context& context) {
   if (!state.ok()) return stopped_by(state.error());
   if (!state->brokers.contains(options.node)) return fail(no_such_broker(options.node));
   if (options.dry_run) {
-    const Layout layout = state->layout();
+    const client::Layout layout = state->layout();
     const auto plan = plan_drain(layout, options.node);
     return plan.ok() ? show_plan(context, *plan, layout) : fail(plan.error());
   }
@@ -221,7 +223,7 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
   auto quorum = work.quorum();
   if (!quorum.ok()) return stopped_by(quorum.error());
   const bool registered = state->brokers.contains(options.node);
-  const QuorumReplica* voter = quorum->voter(options.node);
+  const client::QuorumReplica* voter = quorum->voter(options.node);
   if (!registered && voter == nullptr) return fail(no_such_broker(options.node));
   if (voter != nullptr && quorum->voters.size() == 1) {
     return fail(Error(ErrorCode::invalid_request,
@@ -288,28 +290,29 @@ ExitCode run(const ClusterRebalance& options, const Context& context) {
   Work work(**session, context);
   const auto state = work.state();
   if (!state.ok()) return stopped_by(state.error());
-  const Layout layout = state->layout();
-  const std::vector<PartitionMove> plan = plan_rebalance(layout);
+  const client::Layout layout = state->layout();
+  const std::vector<client::PartitionMove> plan = plan_rebalance(layout);
   const ExitCode shown = show_plan(context, plan, layout);
   if (shown != ExitCode::ok || options.dry_run) return shown;
   // Also waits for the moves that an earlier run has started.
-  std::vector<PartitionMove> all = plan;
+  std::vector<client::PartitionMove> all = plan;
   for (const auto& [partition, move] : state->moves) {
-    const bool planned = std::any_of(plan.begin(), plan.end(), [&p = partition](const PartitionMove& m) {
-      return m.topic == p.topic && m.partition == p.partition;
-    });
+    const bool planned =
+        std::any_of(plan.begin(), plan.end(), [&p = partition](const client::PartitionMove& m) {
+          return m.topic == p.topic && m.partition == p.partition;
+        });
     if (!planned) all.push_back({partition.topic, partition.partition, move.replicas, move.target()});
   }
   if (!all.empty()) {
     const auto report =
-        carry_out(work.session, all, {static_cast<size_t>(options.at_once), work.deadline_ms});
+        carry_out(work.session, all, {static_cast<size_t>(options.at_once), work.deadline_ms}, progress);
     if (!report.ok()) return stopped_by(report.error());
     if (!report->whole()) return complain_about(*report, context.wait_ms);
   }
   const auto elections = elect_leaders(work.session, std::nullopt, false, work.deadline_ms);
   if (!elections.ok()) return stopped_by(elections.error());
   ExitCode code = ExitCode::ok;
-  for (const Election& e : *elections) {
+  for (const client::Election& e : *elections) {
     // A preferred leader may be down; the command does not wait for it.
     if (e.error == ErrorCode::none || e.error == ErrorCode::election_not_needed) continue;
     const ExitCode bad = fail_about(client::to_string(e.partition), Error(e.error, e.message));
@@ -330,8 +333,8 @@ ExitCode run(const ClusterReplace& options, const Context& context) {
   while (true) {
     auto quorum = work.quorum();
     if (!quorum.ok()) return stopped_by(quorum.error());
-    const QuorumReplica* voter = quorum->voter(options.node);
-    const QuorumReplica* newcomer = quorum->observer(options.node);
+    const client::QuorumReplica* voter = quorum->voter(options.node);
+    const client::QuorumReplica* newcomer = quorum->observer(options.node);
     if (voter != nullptr && newcomer == nullptr) {
       if (removed || voter->node == quorum->leader) break;
       // A node that votes with the directory known to the quorum appears only as a voter. A node that has

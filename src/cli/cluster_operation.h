@@ -4,22 +4,22 @@
 #pragma once
 
 #include "cli/context.h"
-#include "cli/reassignment.h"
+#include "cli/move_report.h"
 
 namespace millrace::cli {
 
 struct ClusterDrain {
   int32_t node = -1;
   bool dry_run = false;
-  int32_t at_once = kMovesAtOnce;
+  int32_t at_once = client::kMovesAtOnce;
 };
 struct ClusterDecommission {
   int32_t node = -1;
-  int32_t at_once = kMovesAtOnce;
+  int32_t at_once = client::kMovesAtOnce;
 };
 struct ClusterRebalance {
   bool dry_run = false;
-  int32_t at_once = kMovesAtOnce;
+  int32_t at_once = client::kMovesAtOnce;
 };
 struct ClusterReplace {
   int32_t node = -1;

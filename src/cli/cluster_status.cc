@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <set>
 
-#include "cli/cluster_state.h"
 #include "cli/json.h"
 #include "cli/table.h"
+#include "client/admin/cluster_state.h"
 #include "meta/options.h"
 #include "wire/messages/describe_configs.h"
 #include "wire/messages/describe_log_dirs.h"
@@ -54,7 +54,7 @@ struct Health {
   std::set<std::string> refusing;    // topics with partitions that refuse acks=all
 };
 
-Health health_of(const ClusterState& state, const std::map<std::string, int64_t>& min_isr) {
+Health health_of(const client::ClusterState& state, const std::map<std::string, int64_t>& min_isr) {
   Health h;
   for (const auto& [name, topic] : state.view.topics()) {
     const auto wanted = min_isr.find(name);
@@ -127,7 +127,7 @@ std::string some_of(const std::set<std::string>& names) {
 
 struct NodeLine {
   bool voter = false;
-  const BrokerState* broker = nullptr;
+  const client::BrokerState* broker = nullptr;
 };
 
 std::string roles_of(const NodeLine& n) {
@@ -135,22 +135,22 @@ std::string roles_of(const NodeLine& n) {
   return n.voter ? "broker,controller" : "broker";
 }
 
-Table quorum_table(const QuorumState& quorum) {
+Table quorum_table(const client::QuorumState& quorum) {
   Table table({{"node", "NODE"},
                {"part", "PART"},
                {"end", "END"},
                {"lag", "LAG"},
                {"heard_ms_ago", "HEARD MS"},
                {"directory", "DIRECTORY"}});
-  const auto add = [&](const QuorumReplica& r, const char* part) {
+  const auto add = [&](const client::QuorumReplica& r, const char* part) {
     const bool leads = r.node == quorum.leader && std::string_view(part) == "voter";
     const std::optional<int64_t> silent_ms = quorum.silent_ms(r);
     table.add({int64_t{r.node}, std::string(leads ? "leader" : part), r.end,
                std::max<int64_t>(quorum.end() - r.end, 0), silent_ms ? Cell(*silent_ms) : Cell(),
                r.directory.is_zero() ? Cell() : Cell(r.directory.to_string())});
   };
-  for (const QuorumReplica& r : quorum.voters) add(r, "voter");
-  for (const QuorumReplica& r : quorum.observers) add(r, "observer");
+  for (const client::QuorumReplica& r : quorum.voters) add(r, "voter");
+  for (const client::QuorumReplica& r : quorum.observers) add(r, "observer");
   return table;
 }
 
@@ -173,10 +173,10 @@ ExitCode run(const ClusterStatus&, const Context& context) {
   for (const auto& [name, topic] : state->view.topics()) {
     for (const client::PartitionInfo& p : topic.partitions) ++leads[p.leader];
   }
-  std::map<int32_t, BrokerLoad> loads = loads_of(state->layout());
+  std::map<int32_t, client::BrokerLoad> loads = loads_of(state->layout());
   std::map<int32_t, NodeLine> nodes;
   for (const auto& [id, b] : state->brokers) nodes[id].broker = &b;
-  for (const QuorumReplica& r : quorum->voters) nodes[r.node].voter = true;
+  for (const client::QuorumReplica& r : quorum->voters) nodes[r.node].voter = true;
   Table table({{"node", "NODE"},
                {"roles", "ROLES"},
                {"state", "STATE"},
@@ -192,7 +192,7 @@ ExitCode run(const ClusterStatus&, const Context& context) {
   std::vector<std::string> full;
   for (const auto& [id, n] : nodes) {
     if (n.broker == nullptr) {
-      const QuorumReplica* r = quorum->voter(id);
+      const client::QuorumReplica* r = quorum->voter(id);
       const bool heard = quorum->silent_ms(*r).value_or(INT64_MAX) < 5'000;
       table.add({int64_t{id},
                  roles_of(n),
@@ -208,7 +208,7 @@ ExitCode run(const ClusterStatus&, const Context& context) {
                  {}});
       continue;
     }
-    const BrokerState& b = *n.broker;
+    const client::BrokerState& b = *n.broker;
     const Room room = b.alive ? room_of(session, id) : Room();
     for (const std::string& d : room.full_directories) full.push_back(fmt::format("{} on {}", d, id));
     table.add({int64_t{id}, roles_of(n), std::string(b.alive ? "alive" : "fenced"), b.endpoint.host,

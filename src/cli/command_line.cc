@@ -212,7 +212,7 @@ void add_dry_run(CLI::App* c, bool& dry_run) {
   c->add_flag("--dry-run", dry_run, "Only validate the request; change nothing");
 }
 
-void add_resource(CLI::App* c, ConfigResource& r) {
+void add_resource(CLI::App* c, client::ConfigResource& r) {
   c->add_option("--topic", r.topic, "A topic's configuration")->type_name("NAME");
   c->add_option("--group", r.group, "A group's configuration")->type_name("NAME");
   c->add_option("--broker", r.broker, "One broker's configuration")

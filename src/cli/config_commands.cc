@@ -6,22 +6,14 @@
 
 #include "base/text.h"
 #include "cli/arguments.h"
-#include "cli/cluster_state.h"
 #include "cli/table.h"
+#include "client/admin/cluster_state.h"
 #include "meta/options.h"
 #include "wire/messages/describe_configs.h"
-#include "wire/messages/incremental_alter_configs.h"
 
 namespace millrace::cli {
 namespace {
 
-// Resource types and operations in the protocol.
-constexpr int8_t kTopicResource = 2;
-constexpr int8_t kBrokerResource = 4;
-constexpr int8_t kLoggerResource = 8;
-constexpr int8_t kGroupResource = 32;
-constexpr int8_t kSetOperation = 0;
-constexpr int8_t kDeleteOperation = 1;
 constexpr int8_t kDefaultSource = 5;
 
 std::string source_name(int8_t source) {
@@ -47,43 +39,14 @@ std::string source_name(int8_t source) {
   }
 }
 
-struct WireResource {
-  int8_t type = 0;
-  std::string name;
-  client::Target target;
-};
-
-Result<WireResource> wire_resource(const ConfigResource& r) {
+Status check_named_once(const client::ConfigResource& r) {
   const int named = (r.topic.empty() ? 0 : 1) + (r.group.empty() ? 0 : 1) + (r.broker >= 0 ? 1 : 0) +
                     (r.broker_default ? 1 : 0);
   if (named != 1) {
     return Error(ErrorCode::invalid_argument,
                  "specify one of --topic NAME, --group NAME, --broker ID, --broker-default");
   }
-  if (!r.topic.empty()) return WireResource{kTopicResource, r.topic, client::Target::any()};
-  if (!r.group.empty()) return WireResource{kGroupResource, r.group, client::Target::any()};
-  if (r.broker_default) return WireResource{kBrokerResource, "", client::Target::any()};
-  // Only the broker itself can answer with its static configuration.
-  return WireResource{r.loggers ? kLoggerResource : kBrokerResource, std::to_string(r.broker),
-                      client::Target::broker(r.broker)};
-}
-
-Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_resource(
-    Session& session, const ConfigResource& resource, const std::vector<std::string>& keys) {
-  TRY_ASSIGN(const WireResource where, wire_resource(resource));
-  wire::DescribeConfigsRequest request;
-  auto& r = request.resources.emplace_back();
-  r.resource_type = where.type;
-  r.resource_name = where.name;
-  r.configuration_keys.reset();
-  if (!keys.empty()) r.configuration_keys = keys;
-  TRY_ASSIGN(const auto response,
-             session.call<wire::DescribeConfigsRequest>(where.target, std::move(request)));
-  if (response.results.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
-  const auto& result = response.results[0];
-  if (result.error_code != 0)
-    return Error(error_from_wire(result.error_code), result.error_message.value_or(""));
-  return result;
+  return {};
 }
 
 Status change_log_levels(const LogLevel& options, const Context& context) {
@@ -93,13 +56,13 @@ Status change_log_levels(const LogLevel& options, const Context& context) {
   Table table({{"broker", "BROKER"}, {"logger", "LOGGER"}, {"level", "LEVEL"}});
   for (const auto& [id, broker] : brokers) {
     if (options.broker >= 0 ? id != options.broker : !broker.alive) continue;
-    const ConfigResource resource{.topic = "", .broker = id, .loggers = true};
+    const client::ConfigResource resource{.topic = "", .broker = id, .loggers = true};
     if (level == "DEFAULT") {
       TRY(alter_configs(*session, resource, {}, {options.logger}, false));
     } else if (!level.empty()) {
       TRY(alter_configs(*session, resource, {options.logger + "=" + level}, {}, false));
     }
-    TRY_ASSIGN(const auto loggers, describe_resource(*session, resource, {}));
+    TRY_ASSIGN(const auto loggers, describe_configs(*session, resource, {}));
     const bool all = level.empty() && options.logger == "root";
     for (const auto& c : loggers.configs) {
       if (all || c.name == options.logger) table.add({int64_t{id}, c.name, c.value.value_or("")});
@@ -117,9 +80,10 @@ ExitCode run(const LogLevel& options, const Context& context) {
 }
 
 ExitCode run(const ConfigGet& options, const Context& context) {
+  if (const Status named = check_named_once(options.resource); !named.ok()) return fail(named.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  const auto described = describe_resource(**session, options.resource, options.keys);
+  const auto described = describe_configs(**session, options.resource, options.keys);
   if (!described.ok()) return fail(described.error());
   auto configs = described->configs;
   std::sort(configs.begin(), configs.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
@@ -144,43 +108,22 @@ ExitCode run(const ConfigGet& options, const Context& context) {
   return printed.ok() ? ExitCode::ok : fail(printed.error());
 }
 
-Status alter_configs(Session& session, const ConfigResource& resource, const std::vector<std::string>& set,
-                     const std::vector<std::string>& unset, bool dry_run) {
-  TRY_ASSIGN(const WireResource where, wire_resource(resource));
-  wire::IncrementalAlterConfigsRequest request;
-  request.validate_only = dry_run;
-  auto& r = request.resources.emplace_back();
-  r.resource_type = where.type;
-  r.resource_name = where.name;
+Status alter_configs(Session& session, const client::ConfigResource& resource,
+                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
+                     bool dry_run) {
+  TRY(check_named_once(resource));
+  client::ConfigChanges changes;
   for (const std::string& text : set) {
     TRY_ASSIGN(const auto pair, parse_pair(text));
-    auto& c = r.configs.emplace_back();
-    c.name = pair.first;
-    c.config_operation = kSetOperation;
-    c.value = pair.second;
+    changes.emplace_back(pair.first, pair.second);
   }
-  for (const std::string& key : unset) {
-    auto& c = r.configs.emplace_back();
-    c.name = key;
-    c.config_operation = kDeleteOperation;
-    c.value.reset();
-  }
-  const auto error_of = [](const wire::IncrementalAlterConfigsResponse& response) {
-    return response.responses.empty() ? ErrorCode::none : error_from_wire(response.responses[0].error_code);
-  };
-  TRY_ASSIGN(const auto response,
-             session.call<wire::IncrementalAlterConfigsRequest>(where.target, std::move(request), error_of));
-  if (response.responses.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
-  if (response.responses[0].error_code != 0) {
-    return Error(error_from_wire(response.responses[0].error_code),
-                 response.responses[0].error_message.value_or(""));
-  }
-  return {};
+  for (const std::string& key : unset) changes.emplace_back(key, std::nullopt);
+  return change_configs(session, resource, changes, dry_run);
 }
 
 namespace {
 
-ExitCode alter_and_tell(const ConfigResource& resource, const std::vector<std::string>& set,
+ExitCode alter_and_tell(const client::ConfigResource& resource, const std::vector<std::string>& set,
                         const std::vector<std::string>& unset, bool dry_run, const Context& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());

@@ -6,28 +6,22 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "client/admin/configs.h"
 
 namespace millrace::cli {
 
-struct ConfigResource {
-  std::string topic;
-  int32_t broker = -1;
-  bool broker_default = false;
-  std::string group{};
-  bool loggers = false;  // with `broker`: its log levels
-};
 struct ConfigGet {
-  ConfigResource resource;
+  client::ConfigResource resource;
   std::vector<std::string> keys;
   bool all = false;  // also keys that have their default value
 };
 struct ConfigSet {
-  ConfigResource resource;
+  client::ConfigResource resource;
   std::vector<std::string> pairs;
   bool dry_run = false;
 };
 struct ConfigUnset {
-  ConfigResource resource;
+  client::ConfigResource resource;
   std::vector<std::string> keys;
   bool dry_run = false;
 };
@@ -43,7 +37,8 @@ ExitCode run(const ConfigSet& options, const Context& context);
 ExitCode run(const ConfigUnset& options, const Context& context);
 
 /// IncrementalAlterConfigs for one resource; `topic alter` uses it, too.
-Status alter_configs(Session& session, const ConfigResource& resource, const std::vector<std::string>& set,
-                     const std::vector<std::string>& unset, bool dry_run);
+Status alter_configs(Session& session, const client::ConfigResource& resource,
+                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
+                     bool dry_run);
 
 }  // namespace millrace::cli

@@ -13,7 +13,6 @@
 #include <sstream>
 
 #include "cli/cluster_commands.h"
-#include "cli/cluster_state.h"
 #include "cli/cluster_status.h"
 #include "cli/config_commands.h"
 #include "cli/group_commands.h"
@@ -23,6 +22,7 @@
 #include "cli/reports.h"
 #include "cli/topic_commands.h"
 #include "cli/transaction_commands.h"
+#include "client/admin/cluster_state.h"
 #include "millrace/version.h"
 
 namespace millrace::cli {

@@ -7,57 +7,28 @@
 #include <set>
 
 #include "cli/arguments.h"
-#include "cli/group_description.h"
 #include "cli/json.h"
 #include "cli/table.h"
+#include "client/admin/group_description.h"
 #include "client/offsets.h"
 #include "wire/messages/delete_groups.h"
-#include "wire/messages/list_groups.h"
 
 namespace millrace::cli {
 namespace {
 
 using client::TopicPartition;
 
-/// Leaves out partitions of deleted topics: their committed offsets exist for a while longer.
-Result<PartitionOffsets> offsets_of_existing(Session& session, std::map<TopicPartition, int64_t> timestamps) {
-  std::set<std::string> names;
-  for (const auto& [where, t] : timestamps) names.insert(where.topic);
-  if (names.empty()) return PartitionOffsets{};
-  TRY_ASSIGN(const client::ClusterView view,
-             session.metadata(std::vector<std::string>(names.begin(), names.end())));
-  std::erase_if(timestamps, [&](const auto& entry) {
-    const client::TopicInfo* topic = view.topic(entry.first.topic);
-    return topic == nullptr || topic->partition(entry.first.partition) == nullptr;
-  });
-  return offsets_at(session, timestamps);
-}
-
 }  // namespace
 
 ExitCode run(const GroupList& options, const Context& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  const auto brokers = (*session)->coordinators("__consumer_offsets");
-  if (!brokers.ok()) return fail(brokers.error());
-  std::map<std::string, wire::ListGroupsResponse::ListedGroup> groups;
-  for (const int32_t id : *brokers) {
-    wire::ListGroupsRequest request;
-    if (!options.state.empty()) request.states_filter = {options.state};
-    const auto response = (*session)->call<wire::ListGroupsRequest>(
-        client::Target::broker(id), std::move(request),
-        [](const wire::ListGroupsResponse& r) { return error_from_wire(r.error_code); });
-    if (!response.ok()) return fail(response.error());
-    if (response->error_code != 0) {
-      return fail_about("groups of broker " + std::to_string(id),
-                        Error(error_from_wire(response->error_code)));
-    }
-    for (const auto& g : response->groups) groups[g.group_id] = g;
-  }
+  const auto groups = list_groups(**session, options.state);
+  if (!groups.ok()) return fail(groups.error());
   Table table({{"group", "GROUP"}, {"state", "STATE"}, {"type", "TYPE"}, {"protocol_type", "PROTOCOL"}});
   const auto known = [](const std::string& s) { return s.empty() ? Cell() : Cell(s); };
-  for (const auto& [id, g] : groups) {
-    table.add({id, known(g.group_state), known(g.group_type), known(g.protocol_type)});
+  for (const auto& [id, g] : *groups) {
+    table.add({id, known(g.state), known(g.type), known(g.protocol_type)});
   }
   if (table.size() == 0 && context.output == Output::text) {
     complain("there are no groups");
@@ -80,9 +51,9 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
       if (code == ExitCode::ok) code = one;
       continue;
     }
-    const GroupOffsets& committed = described->offsets;
+    const client::GroupOffsets& committed = described->offsets;
     // In a share group a partition can have several members.
-    std::map<TopicPartition, std::vector<const GroupDescription::Member*>> owners;
+    std::map<TopicPartition, std::vector<const client::GroupDescription::Member*>> owners;
     std::map<TopicPartition, int64_t> wanted;
     for (const auto& m : described->members) {
       for (const TopicPartition& where : m.partitions) {
@@ -119,14 +90,15 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
         whole = false;
       }
       const auto& readers = owners[where];
-      const auto listed = [&readers](std::string GroupDescription::Member::* field) {
+      const auto listed = [&readers](std::string client::GroupDescription::Member::* field) {
         std::string list;
         for (const auto* m : readers) list += (list.empty() ? "" : ",") + m->*field;
         return readers.empty() ? Cell() : Cell(list);
       };
       table.add({where.topic, int64_t{where.partition}, offset, end, lag,
-                 listed(&GroupDescription::Member::member_id), listed(&GroupDescription::Member::client_id),
-                 listed(&GroupDescription::Member::client_host)});
+                 listed(&client::GroupDescription::Member::member_id),
+                 listed(&client::GroupDescription::Member::client_id),
+                 listed(&client::GroupDescription::Member::client_host)});
     }
     Json one = Json::object();
     one["group"] = name;
@@ -200,7 +172,7 @@ namespace {
 
 /// The partitions whose offsets are reset.
 Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const GroupResetOffsets& options,
-                                                     const GroupOffsets& committed) {
+                                                     const client::GroupOffsets& committed) {
   std::set<TopicPartition> out;
   if (options.all_topics) {
     for (const auto& [where, offset] : committed) out.insert(where);
@@ -230,7 +202,7 @@ Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const Gro
 /// The new offset of every partition.
 Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const GroupResetOffsets& options,
                                                       const std::set<TopicPartition>& partitions,
-                                                      const GroupOffsets& committed) {
+                                                      const client::GroupOffsets& committed) {
   std::map<TopicPartition, int64_t> earliest;
   std::map<TopicPartition, int64_t> latest;
   std::map<TopicPartition, int64_t> asked;
@@ -243,9 +215,9 @@ Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const Gr
     latest[where] = client::kLatest;
     asked[where] = timestamp;
   }
-  TRY_ASSIGN(const PartitionOffsets starts, offsets_at(session, earliest));
-  TRY_ASSIGN(const PartitionOffsets ends, offsets_at(session, latest));
-  PartitionOffsets found;
+  TRY_ASSIGN(const client::PartitionOffsets starts, offsets_at(session, earliest));
+  TRY_ASSIGN(const client::PartitionOffsets ends, offsets_at(session, latest));
+  client::PartitionOffsets found;
   if (!options.to_timestamp.empty()) {
     TRY_ASSIGN(found, offsets_at(session, asked));
   }

@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <cmath>
 
-#include "cli/group_description.h"
 #include "cli/json.h"
 #include "cli/monitoring_commands.h"
 #include "cli/reports.h"
+#include "client/admin/group_description.h"
 
 namespace millrace::cli {
 namespace {
@@ -52,7 +52,7 @@ struct LagReading {
 };
 
 struct GroupReading {
-  GroupDescription group;
+  client::GroupDescription group;
   std::map<client::TopicPartition, LagReading> partitions;  // all partitions of the group's topics
   int64_t mono_ms = 0;
 
@@ -83,7 +83,7 @@ Result<GroupReading> read_group_lag(Session& session, const std::string& name) {
   if (wanted.empty()) return out;
   // The end is read first: a last stable offset that is below it afterwards shows an open transaction.
   for (const bool stable : {false, true}) {
-    TRY_ASSIGN(const PartitionOffsets offsets, offsets_at(session, wanted, stable));
+    TRY_ASSIGN(const client::PartitionOffsets offsets, offsets_at(session, wanted, stable));
     for (const auto& [at, found] : offsets) {
       LagReading& r = out.partitions[at];
       if (found.error == ErrorCode::none) (stable ? r.last_stable : r.end) = found.offset;

@@ -7,8 +7,8 @@
 #include "base/contains.h"
 #include "cli/arguments.h"
 #include "cli/json.h"
-#include "cli/replication_throttle.h"
 #include "cli/table.h"
+#include "client/admin/replication_throttle.h"
 
 namespace millrace::cli {
 namespace {
@@ -115,7 +115,7 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
   const int64_t deadline = session.mono_ms() + context.wait_ms;
   const auto state = patiently(session, deadline, [&] { return read_cluster(session); });
   if (!state.ok()) return fail(state.error());
-  std::vector<PartitionMove> moves;
+  std::vector<client::PartitionMove> moves;
   for (const auto& [partition, to] : targets) {
     const client::TopicInfo* topic = state->view.topic(partition.topic);
     const client::PartitionInfo* p = topic == nullptr ? nullptr : topic->partition(partition.partition);
@@ -142,7 +142,7 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
     if (const Status s = set_throttle(session, *state, moves, options.throttle); !s.ok())
       return fail_about("the throttle could not be set", s.error());
   }
-  const auto report = carry_out(session, moves, {static_cast<size_t>(options.at_once), deadline});
+  const auto report = carry_out(session, moves, {static_cast<size_t>(options.at_once), deadline}, progress);
   if (!report.ok()) {
     if (report.code() == ErrorCode::cancelled)
       complain(
@@ -154,7 +154,7 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
   ExitCode code = complain_about(*report, context.wait_ms);
   if (options.throttle > 0 && report->unfinished == 0) {
     std::vector<TopicPartition> moved;
-    for (const PartitionMove& m : moves) moved.push_back({m.topic, m.partition});
+    for (const client::PartitionMove& m : moves) moved.push_back({m.topic, m.partition});
     if (const Status s = lift_throttle(session, moved); !s.ok()) {
       const ExitCode bad = fail_about("the throttle could not be removed", s.error());
       if (code == ExitCode::ok) code = bad;
@@ -164,7 +164,7 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
         "the throttle is still set; to remove it, repeat the command and let it finish, or use --cancel");
   }
   Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"from", "FROM"}, {"to", "TO"}});
-  for (const PartitionMove& m : moves)
+  for (const client::PartitionMove& m : moves)
     table.add({m.topic, int64_t{m.partition}, comma_list(m.from), comma_list(m.to)});
   return show(table, context, code);
 }
@@ -191,10 +191,10 @@ ExitCode run(const PartitionElect& options, const Context& context) {
   const auto state = patiently(session, deadline, [&] { return session.metadata(std::nullopt); });
   if (!state.ok()) return fail(state.error());
   std::sort(elections->begin(), elections->end(),
-            [](const Election& a, const Election& b) { return a.partition < b.partition; });
+            [](const client::Election& a, const client::Election& b) { return a.partition < b.partition; });
   ExitCode code = ExitCode::ok;
   Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"leader", "LEADER"}, {"elected", "ELECTED"}});
-  for (const Election& e : *elections) {
+  for (const client::Election& e : *elections) {
     const bool not_needed = e.error == ErrorCode::election_not_needed;
     if (e.error != ErrorCode::none && !not_needed) {
       const ExitCode bad = fail_about(client::to_string(e.partition), Error(e.error, e.message));

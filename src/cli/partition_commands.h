@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cli/context.h"
-#include "cli/reassignment.h"
+#include "cli/move_report.h"
 
 namespace millrace::cli {
 
@@ -13,7 +13,7 @@ struct PartitionReassign {
   std::vector<std::string> moves;  // TOPIC:P=1,2,3; with `cancel` TOPIC or TOPIC:P
   bool cancel = false;
   int64_t throttle = 0;  // bytes per second; 0: no limit
-  int32_t at_once = kMovesAtOnce;
+  int32_t at_once = client::kMovesAtOnce;
   bool yes = false;
 };
 struct PartitionElect {

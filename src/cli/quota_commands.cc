@@ -63,7 +63,7 @@ Status execute(const QuotaList& options, const Context& context) {
   }
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(auto response, session->call(client::Target::any(), std::move(request)));
-  TRY(status_of_result(response));
+  TRY(client::status_of_result(response));
   if (!response.entries) response.entries.emplace();
   Table table(
       {{"user", "USER"}, {"client_id", "CLIENT ID"}, {"ip", "IP"}, {"key", "KEY"}, {"value", "VALUE"}});

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <cmath>
 
-#include "cli/cluster_state.h"
 #include "cli/json.h"
 #include "cli/monitoring_commands.h"
 #include "cli/reports.h"
+#include "client/admin/cluster_state.h"
 
 namespace millrace::cli {
 namespace {

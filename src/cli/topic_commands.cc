@@ -209,7 +209,7 @@ ExitCode run(const TopicAlter& options, const Context& context) {
   }
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  ConfigResource resource;
+  client::ConfigResource resource;
   resource.topic = options.name;
   const Status done = alter_configs(**session, resource, options.set, options.unset, options.dry_run);
   return done.ok() ? ExitCode::ok : fail_about("topic " + options.name, done.error());

@@ -24,10 +24,10 @@ Result<ScramUsers> describe_users(Session& session) {
   wire::DescribeUserScramCredentialsRequest request;
   request.users.reset();
   TRY_ASSIGN(const auto response, session.call(client::Target::any(), std::move(request)));
-  TRY(status_of_result(response));
+  TRY(client::status_of_result(response));
   ScramUsers users;
   for (const auto& result : response.results) {
-    TRY(status_of_result(result));
+    TRY(client::status_of_result(result));
     for (const auto& info : result.credential_infos)
       users[result.user][static_cast<security::ScramMechanism>(info.mechanism)] = info.iterations;
   }

@@ -1,1 +1,1 @@
-millrace_room(client DEPS base io wire record link)
+millrace_room(client DEPS base io wire record link PRIVATE_LIBS fmt::fmt)

@@ -24,6 +24,10 @@ bool about_topic(ErrorCode code) {
 
 }  // namespace
 
+bool is_temporary(ErrorCode code) {
+  return is_retriable(code) || lost_connection(code);
+}
+
 Client::Client(io::Loop& loop, io::Network& network, const io::Clock& clock, ClientOptions options)
     : loop_(loop), network_(network), clock_(clock), options_(std::move(options)) {
   ASSERT(!options_.bootstrap.empty());
@@ -67,8 +71,7 @@ Status Client::check_admitted(ErrorCode outcome, const std::string& peer) {
 
 bool Client::repeat_later(Retry& retry, const Target& target, ErrorCode code, bool allowed,
                           std::function<void()> again) {
-  if (!allowed || !(is_retriable(code) || lost_connection(code) || code == ErrorCode::not_found))
-    return false;
+  if (!allowed || !(is_temporary(code) || code == ErrorCode::not_found)) return false;
   // No broker has ever been reached: the caller must decide whether to wait for one.
   if (!ever_reached_) return false;
   if (lost_connection(code)) distrust(target, code);
@@ -90,7 +93,7 @@ bool Client::repeat_later(Retry& retry, const Target& target, ErrorCode code, bo
 void Client::distrust(const Target& target, ErrorCode code) {
   switch (target.kind) {
     case Target::Kind::leader:
-      if (is_retriable(code) || lost_connection(code)) view_.forget_topic(target.name);
+      if (is_temporary(code)) view_.forget_topic(target.name);
       break;
     case Target::Kind::group_coordinator:
     case Target::Kind::transaction_coordinator:

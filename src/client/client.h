@@ -76,7 +76,11 @@ struct CallOptions {
   int64_t request_timeout_ms = 0;   // one attempt; 0: ClientOptions::request_timeout_ms
   int16_t version_max = INT16_MAX;  // for callers that lack data which newer versions require
   bool repeat_after_loss = true;    // retry also if the connection broke before the response
+  bool once = false;                // never retry
 };
+
+/// Whether the error is a retriable one of the protocol, or a lost connection.
+bool is_temporary(ErrorCode code);
 
 class Client {
  public:
@@ -133,6 +137,8 @@ class Client {
   /// Drops cached metadata of `target` that the error `code` shows to be outdated; the next use requests them
   /// again.
   void distrust(const Target& target, ErrorCode code);
+  /// Drops the cached metadata of the topic.
+  void forget_topic(const std::string& topic) { view_.forget_topic(topic); }
 
   int64_t now_ms() const { return clock_.now().mono_ms; }
   int64_t wall_ms() const { return clock_.now().wall_ms; }
@@ -182,7 +188,8 @@ class Client {
           [this, life = life(), c](Result<std::shared_ptr<link::BrokerLink>> link) {
             if (life.expired()) return;
             if (!link.ok()) {
-              if (repeat_later(c->retry, c->target, link.code(), true, [this, c] { attempt(c); })) return;
+              if (repeat_later(c->retry, c->target, link.code(), !c->options.once, [this, c] { attempt(c); }))
+                return;
               return c->done(std::move(link).error());
             }
             const Result<int16_t> version = version_for<Request>(**link, c->options);
@@ -206,7 +213,7 @@ class Client {
     if (Status admitted = check_admitted(response.code(), peer); !admitted.ok())
       return c->done(std::move(admitted).error());
     if (!response.ok()) {
-      if (repeat_later(c->retry, c->target, response.code(), c->options.repeat_after_loss,
+      if (repeat_later(c->retry, c->target, response.code(), c->options.repeat_after_loss && !c->options.once,
                        [this, c] { attempt(c); })) {
         return;
       }
@@ -216,7 +223,8 @@ class Client {
     const ErrorCode code = c->error_of ? c->error_of(*response) : ErrorCode::none;
     if (code != ErrorCode::none) {
       distrust(c->target, code);
-      if (is_retriable(code) && repeat_later(c->retry, c->target, code, true, [this, c] { attempt(c); })) {
+      if (is_retriable(code) &&
+          repeat_later(c->retry, c->target, code, !c->options.once, [this, c] { attempt(c); })) {
         return;
       }
     }

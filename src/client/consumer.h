@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "client/client.h"
+#include "client/fetched_batch.h"
 #include "client/group_member.h"
 #include "client/offsets.h"
 #include "client/topic_partition.h"
@@ -37,17 +38,19 @@ struct ConsumerOptions {
   StartAt start = StartAt::end;  // without a committed offset, or when the offset is gone
   bool commit = true;            // in a group: commit offsets
   int64_t commit_interval_ms = 5'000;
+  /// If not zero, the consumer fails with unknown_topic_id instead of reading a topic that was created again.
+  Uuid same_topic_id{};
 };
 
-struct ConsumedRecord {
-  std::string topic;
-  int32_t partition = 0;
-  int64_t offset = 0;
-  int64_t timestamp_ms = -1;
-  record::TimestampType timestamp_type = record::TimestampType::create_time;
-  std::optional<Bytes> key;
-  std::optional<Bytes> value;
-  std::vector<std::pair<std::string, std::optional<Bytes>>> headers;
+/// Reports changes of a group's assignment. Every function is optional, and gets at least one partition.
+struct RebalanceListener {
+  /// These partitions were added. None of their records has been returned yet, so seek() can set the start.
+  std::function<void(const Partitions&)> on_assigned{};
+  /// These partitions return no more records, but their offsets can be committed until `ready` is called. The
+  /// group waits for that, at most rebalance_timeout_ms.
+  std::function<void(const Partitions&, std::function<void()> ready)> on_revoked{};
+  /// Other members may already have these partitions. The consumer joins again when `ready` is called.
+  std::function<void(const Partitions&, std::function<void()> ready)> on_lost{};
 };
 
 class Consumer {
@@ -55,24 +58,38 @@ class Consumer {
   Consumer(Client& client, ConsumerOptions options);
   ~Consumer();
 
-  /// Reads these partitions from these offsets. Replaces the previous assignment.
+  /// Reads these partitions from these offsets, or from kEarliest or kLatest. Replaces the previous assignment.
   void assign(const std::map<TopicPartition, int64_t>& offsets);
   /// Joins a group, which assigns and revokes partitions. Call it once, instead of assign().
-  void subscribe(GroupOptions group);
+  void subscribe(GroupOptions group, RebalanceListener listener = {});
+  /// Drops the partition's prefetched records and continues at `offset`, kEarliest or kLatest.
+  /// Errors: invalid_argument (the partition is not assigned, or the offset is another negative number).
+  Status seek(const TopicPartition& where, int64_t offset);
+  /// A paused partition is not fetched and returns no records, until it is resumed or assigned again. Ignores
+  /// partitions that are not assigned.
+  void pause(const Partitions& which);
+  void resume(const Partitions& which);
 
   /// Returns at most `records_max` records as soon as there are any, or none after `wait_ms`. One poll at a
   /// time (asserted). Errors: the one that ended the group membership; offset_out_of_range with
   /// StartAt::fail; corrupt (a batch with a wrong checksum); unknown_topic_or_partition; authorization. After
   /// an error the consumer cannot be used any more.
   void poll(int64_t wait_ms, size_t records_max, Done<std::vector<ConsumedRecord>> done);
+  /// Like poll(), without copying records. Also returns early, with no batch, if a position has advanced over
+  /// transaction markers or aborted records.
+  void poll_batches(int64_t wait_ms, size_t records_max, Done<std::vector<FetchedBatch>> done);
+  /// Ends a waiting poll with no records.
+  void wake();
 
   /// The next offset of each assigned partition, after the last returned record and any gap that follows it.
   std::map<TopicPartition, int64_t> positions() const;
   /// Whether there is an assignment (perhaps an empty one) and positions() has an offset for each assigned
   /// partition.
-  bool assigned() const { return assigned_; }
+  bool assigned() const;
+  /// The assigned partitions, including those whose position is not known yet.
+  Partitions partitions() const;
   /// A number that changes with every assignment. Positions are reset then, even if the partitions stay the
-  /// same.
+  /// same, unless the group is cooperative.
   uint64_t assignment() const { return assignment_; }
   const GroupMember* member() const { return member_.get(); }
   /// An error that keeps a partition from being read, and how long it has lasted. The consumer keeps
@@ -95,36 +112,66 @@ class Consumer {
 
  private:
   struct Partition {
-    int64_t begun_at = 0;  // the start offset of this assignment
-    int64_t fetch_offset = 0;
-    bool fetching = false;
+    uint64_t version = 0;       // changes when the position is set: responses to earlier requests are ignored
+    int64_t begun_at = 0;       // the offset at which reading started
+    int64_t fetch_offset = -1;  // -1: not known yet
+    std::optional<int64_t> look_up;  // kEarliest, kLatest or kCommitted: must be resolved before fetching
+    bool commit_start = false;       // commit the offset that the lookup finds
+    bool busy = false;               // a fetch or a lookup is in flight
+    bool paused = false;
+    bool revoked = false;
     int32_t bytes_max = 0;
     int64_t not_before_ms = 0;          // the end of the pause after an error
     ErrorCode error = ErrorCode::none;  // why the latest attempts failed, since error_since_ms
     int64_t error_since_ms = 0;
-    std::deque<ConsumedRecord> ready;
+    std::deque<FetchedBatch> ready;
     size_t ready_bytes = 0;
-  };
+    int64_t done_with = -1;  // the next offset, as reported by the reader
+    int64_t committed = -1;
 
-  void drop_assignment();
-  void take_assignment(std::vector<TopicPartition> partitions);
-  void begin_at(std::map<TopicPartition, int64_t> offsets);
+    int64_t position() const { return ready.empty() ? fetch_offset : ready.front().records.front().offset; }
+  };
+  struct Poll {
+    Done<std::vector<FetchedBatch>> done;
+    size_t records_max = 0;
+    bool ends_at_gap = false;
+    io::TimerId timer = 0;
+  };
+  using Versions = std::map<TopicPartition, uint64_t>;
+
+  static constexpr int64_t kCommitted = INT64_MIN;
+  static constexpr int64_t kPauseAfterErrorMs = 200;
+
+  // consumer.cc: assignment, polls, commits
+  void add_partitions(const Partitions& added);
+  void give_up(const Partitions& revoked, std::function<void()> ready);
+  void remove_partitions(const Partitions& removed);
+  void set_position(Partition& p, int64_t offset);
+  void drop_prefetched(Partition& p);
+  void start_poll(int64_t wait_ms, Poll request);
+  void answer_poll();
+  void end_poll(Result<std::vector<FetchedBatch>> result);
+  void fail(Error why);
+  void arm_commit();
+
+  // consumer_fetch.cc: start offsets and records
   void pump();
-  void fetch_from(int32_t leader, std::vector<TopicPartition> partitions);
-  void fetched(uint64_t assignment, const std::vector<TopicPartition>& asked,
-               const std::vector<std::pair<Uuid, std::string>>& names, Result<wire::FetchResponse> response);
-  void take(const TopicPartition& where, Partition& p, const wire::FetchResponse::PartitionData& data);
+  void pump_later(int64_t delay_ms);
+  /// Marks the partitions as busy.
+  Versions begin_request(const Partitions& asked);
+  /// Clears the marks; returns the partitions for which the response is still valid.
+  std::set<TopicPartition> end_request(const Versions& asked);
+  void look_up_committed(const Partitions& asked);
+  void look_up_offsets(const Partitions& asked);
+  void look_for_leader(const std::string& topic);
+  void fetch_from(int32_t leader, Partitions asked);
+  void fetched(const std::set<TopicPartition>& asked, const std::vector<std::pair<Uuid, std::string>>& names,
+               Result<wire::FetchResponse> response);
+  Status take(const TopicPartition& where, Partition& p, const wire::FetchResponse::PartitionData& data);
   /// Adds the fetched records to `ready` and advances fetch_offset. Errors: corrupt, limit_exceeded.
   Status read_batches(const TopicPartition& where, Partition& p,
                       const wire::FetchResponse::PartitionData& data);
-  void reset_offset(const TopicPartition& where, ErrorCode code);
   void note_error(Partition& p, ErrorCode code) const;
-  void pump_later(int64_t delay_ms);
-  void look_for_leader(const std::string& topic);
-  void answer_poll();
-  void fail(Error why);
-  void arm_commit();
-  std::map<TopicPartition, int64_t> uncommitted() const;
 
   Client& client_;
   const ConsumerOptions options_;
@@ -132,20 +179,18 @@ class Consumer {
   std::map<TopicPartition, Partition> partitions_;
   std::map<int32_t, bool> leaders_busy_;
   std::map<std::string, bool> looking_;
-  uint64_t assignment_ = 0;  // counts assignments: responses for older ones are ignored
-  bool assigned_ = false;
-  size_t ready_bytes_ = 0;
+  uint64_t assignment_ = 0;
+  uint64_t last_version_ = 0;
+  bool has_assignment_ = false;
+  bool advanced_ = false;      // a fetch offset has advanced since the last poll ended
   TopicPartition last_given_;  // the partition returned last, as partitions take turns
-  Done<std::vector<ConsumedRecord>> poll_;
-  size_t poll_records_max_ = 0;
-  io::TimerId poll_timer_ = 0;
+  Poll poll_;
   std::optional<Error> failed_;
   bool closed_ = false;
   bool pumping_later_ = false;
 
   std::unique_ptr<GroupMember> member_;
-  std::map<TopicPartition, int64_t> done_with_;  // next offsets, as reported by the reader
-  std::map<TopicPartition, int64_t> committed_;
+  RebalanceListener listener_;
   io::TimerId commit_timer_ = 0;
   std::shared_ptr<void> life_ = std::make_shared<char>();
 };

@@ -45,6 +45,7 @@ class OffsetQuery : public std::enable_shared_from_this<OffsetQuery> {
   }
 
   void ask() {
+    failed_ = Error(ErrorCode::none);
     std::map<int32_t, wire::ListOffsetsRequest> requests;
     for (const auto& [where, timestamp] : missing_) {
       const TopicInfo* topic = client_.view().topic(where.topic);
@@ -71,6 +72,7 @@ class OffsetQuery : public std::enable_shared_from_this<OffsetQuery> {
       request.timeout_ms = static_cast<int32_t>(std::min<int64_t>(left_ms(), INT32_MAX));
       CallOptions options;
       options.timeout_ms = left_ms();
+      options.once = true;  // the next round finds the new leader
       client_.call<wire::ListOffsetsRequest>(
           Target::broker(leader), std::move(request), options, nullptr,
           [self = shared_from_this()](Result<wire::ListOffsetsResponse> response) {
@@ -96,8 +98,9 @@ class OffsetQuery : public std::enable_shared_from_this<OffsetQuery> {
   }
 
   void round_over() {
-    if (failed_.code != ErrorCode::none) return done_(Error(failed_.code, failed_.message));
-    if (missing_.empty() || client_.now_ms() + kRoundPauseMs >= deadline_ms_) return done_(std::move(found_));
+    const bool late = client_.now_ms() + kRoundPauseMs >= deadline_ms_;
+    if (failed_.code != ErrorCode::none && (late || !is_temporary(failed_.code))) return done_(failed_);
+    if (missing_.empty() || late) return done_(std::move(found_));
     // Do not wait for partitions that the topic does not have.
     bool hope = false;
     for (const auto& [where, timestamp] : missing_) {
@@ -150,9 +153,10 @@ void list_offsets(Client& client, std::map<TopicPartition, int64_t> timestamps, 
 
 void fetch_committed(Client& client, const std::string& group,
                      std::optional<std::set<TopicPartition>> partitions, int64_t timeout_ms,
-                     Done<std::map<TopicPartition, CommittedOffset>> done) {
+                     Done<std::map<TopicPartition, CommittedOffset>> done, bool stable) {
   wire::OffsetFetchRequest request;
   request.group_id = group;
+  request.require_stable = stable;
   auto& g = request.groups.emplace_back();
   g.group_id = group;
   if (!partitions) {
@@ -192,34 +196,16 @@ void fetch_committed(Client& client, const std::string& group,
 
 void commit_offsets(Client& client, const GroupIdentity& identity,
                     const std::map<TopicPartition, int64_t>& offsets, int64_t timeout_ms,
-                    Done<std::map<TopicPartition, ErrorCode>> done) {
+                    Done<std::map<TopicPartition, ErrorCode>> done, Purpose purpose) {
   if (offsets.empty()) return done(std::map<TopicPartition, ErrorCode>{});
   wire::OffsetCommitRequest request;
-  request.group_id = identity.group;
-  request.generation_id_or_member_epoch = identity.generation;
-  request.member_id = identity.member_id;
-  request.group_instance_id = identity.instance_id;
-  for (const auto& [where, offset] : offsets) {
-    if (request.topics.empty() || request.topics.back().name != where.topic) {
-      request.topics.emplace_back().name = where.topic;
-    }
-    auto& p = request.topics.back().partitions.emplace_back();
-    p.partition_index = where.partition;
-    p.committed_offset = offset;
-  }
+  fill_offset_commit(request, identity, offsets);
   CallOptions options;
   options.timeout_ms = timeout_ms;
   options.version_max = kLastOffsetsByName;
-  const auto first_error = [](const wire::OffsetCommitResponse& r) {
-    for (const auto& topic : r.topics) {
-      for (const auto& p : topic.partitions) {
-        if (p.error_code != 0) return error_from_wire(p.error_code);
-      }
-    }
-    return ErrorCode::none;
-  };
   client.call<wire::OffsetCommitRequest>(
-      Target::coordinator(identity.group, Purpose::group), std::move(request), options, first_error,
+      Target::coordinator(identity.group, purpose), std::move(request), options,
+      offset_commit_error<wire::OffsetCommitResponse>,
       [done = std::move(done)](Result<wire::OffsetCommitResponse> response) {
         if (!response.ok()) return done(std::move(response).error());
         std::map<TopicPartition, ErrorCode> out;
@@ -229,6 +215,15 @@ void commit_offsets(Client& client, const GroupIdentity& identity,
         }
         done(std::move(out));
       });
+}
+
+Status status_of_commit(const Result<std::map<TopicPartition, ErrorCode>>& result) {
+  if (!result.ok()) return result.error();
+  for (const auto& [where, code] : *result) {
+    if (code != ErrorCode::none)
+      return Error(code, "offsets were not committed: " + std::string(error_name(code)));
+  }
+  return {};
 }
 
 }  // namespace millrace::client

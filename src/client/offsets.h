@@ -36,10 +36,11 @@ struct CommittedOffset {
 };
 
 /// The offsets that the group has committed, for `partitions` or for all (nullopt). Errors: the group's error
-/// code, and as Client::call().
+/// code, and as Client::call(). With `stable`, a partition whose offset is part of an open transaction has the
+/// error unstable_offset_commit (KIP-447).
 void fetch_committed(Client& client, const std::string& group,
                      std::optional<std::set<TopicPartition>> partitions, int64_t timeout_ms,
-                     Done<std::map<TopicPartition, CommittedOffset>> done);
+                     Done<std::map<TopicPartition, CommittedOffset>> done, bool stable = false);
 
 struct GroupIdentity {
   std::string group;
@@ -51,6 +52,36 @@ struct GroupIdentity {
 /// Commits the offsets; the result has an error code for every partition.
 void commit_offsets(Client& client, const GroupIdentity& identity,
                     const std::map<TopicPartition, int64_t>& offsets, int64_t timeout_ms,
-                    Done<std::map<TopicPartition, ErrorCode>> done);
+                    Done<std::map<TopicPartition, ErrorCode>> done, Purpose purpose = Purpose::group);
+/// The first error in a result of commit_offsets().
+Status status_of_commit(const Result<std::map<TopicPartition, ErrorCode>>& result);
+
+/// Fills in an OffsetCommit or a TxnOffsetCommit request.
+void fill_offset_commit(auto& request, const GroupIdentity& identity,
+                        const std::map<TopicPartition, int64_t>& offsets) {
+  request.group_id = identity.group;
+  request.generation_id_or_member_epoch = identity.generation;
+  request.member_id = identity.member_id;
+  request.group_instance_id = identity.instance_id;
+  for (const auto& [where, offset] : offsets) {
+    if (request.topics.empty() || request.topics.back().name != where.topic) {
+      request.topics.emplace_back().name = where.topic;
+    }
+    auto& p = request.topics.back().partitions.emplace_back();
+    p.partition_index = where.partition;
+    p.committed_offset = offset;
+  }
+}
+
+/// The first error code in the response to such a request.
+template <class Response>
+ErrorCode offset_commit_error(const Response& r) {
+  for (const auto& topic : r.topics) {
+    for (const auto& p : topic.partitions) {
+      if (p.error_code != 0) return error_from_wire(p.error_code);
+    }
+  }
+  return ErrorCode::none;
+}
 
 }  // namespace millrace::client

@@ -9,14 +9,11 @@ namespace millrace::client {
 namespace {
 
 constexpr int16_t kLastProduceByName = 12;  // later versions have only topic ids
+constexpr int16_t kLastProduceWithoutAdding =
+    11;  // later versions add partitions to the transaction (KIP-890)
 constexpr int32_t kBatchRecordsMax = 1'000'000;
 
-Result<int64_t> read_answer(const wire::ProduceResponse& response, int32_t partition) {
-  if (response.responses.size() != 1 || response.responses[0].partition_responses.size() != 1 ||
-      response.responses[0].partition_responses[0].index != partition) {
-    return Error(ErrorCode::corrupt, "the answer to Produce is about other partitions");
-  }
-  const auto& p = response.responses[0].partition_responses[0];
+Result<int64_t> base_offset_of(const wire::ProduceResponse::PartitionProduceResponse& p) {
   const ErrorCode code = error_from_wire(p.error_code);
   if (code == ErrorCode::none || code == ErrorCode::duplicate_sequence_number) return p.base_offset;
   std::string why;
@@ -30,25 +27,72 @@ Result<int64_t> read_answer(const wire::ProduceResponse& response, int32_t parti
   return Error(code, why.empty() ? std::string(error_name(code)) : why);
 }
 
+/// Since version 13 the response has only the topic id, so `topic_id` must be the one that was sent.
+Result<int64_t> read_answer(const wire::ProduceResponse& response, const TopicPartition& where,
+                            const Uuid& topic_id) {
+  for (const auto& topic : response.responses) {
+    if (topic.name.empty() ? topic.topic_id != topic_id : topic.name != where.topic) continue;
+    for (const auto& p : topic.partition_responses) {
+      if (p.index == where.partition) return base_offset_of(p);
+    }
+  }
+  return Error(ErrorCode::corrupt, "the answer to Produce is about other partitions");
+}
+
+/// The result refers to `headers`.
+RecordView view_of(const ProducerRecord& r, std::vector<record::Header>& headers) {
+  for (const auto& [key, value] : r.headers) headers.push_back({as_bytes(key), value});
+  return {r.topic, r.partition, r.key, r.value, headers, r.timestamp_ms};
+}
+
+ProducerRecord copy_of(const RecordView& r) {
+  const auto copy = [](const record::OptionalBytes& b) {
+    return b ? std::optional(to_bytes(*b)) : std::nullopt;
+  };
+  ProducerRecord out{std::string(r.topic), r.partition, copy(r.key), copy(r.value), {}, r.timestamp_ms};
+  for (const record::Header& h : r.headers) out.headers.emplace_back(as_text(h.key), copy(h.value));
+  return out;
+}
+
 }  // namespace
 
 Producer::Producer(Client& client, ProducerOptions options)
-    : client_(client), options_(options), sticky_(options.seed) {
-  ASSERT(!options_.idempotent || options_.acks == -1);
+    : client_(client),
+      options_(std::move(options)),
+      sticky_(options_.seed),
+      metadata_since_ms_(client.now_ms()) {
+  if (!options_.transactional_id.empty())
+    transactions_ =
+        std::make_unique<Transactions>(client, options_.transactional_id, options_.transaction_timeout_ms);
+  ASSERT(options_.acks == -1 || (!options_.idempotent && !transactions_));
 }
 
-void Producer::send(ProducerRecord record, Done<Delivery> done) {
+void Producer::send(const ProducerRecord& record, Done<Delivery> done) {
+  std::vector<record::Header> headers;
+  send_view(view_of(record, headers), std::move(done));
+}
+
+void Producer::send_view(RecordView record, Done<Delivery> done) {
+  if (transactions_) {
+    if (Status writable = transactions_->writable(); !writable.ok()) return done(std::move(writable).error());
+  }
+  Item item{std::move(done),
+            (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0)};
   ++outstanding_;
-  held_bytes_ += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+  held_bytes_ += item.bytes;
   if (record.timestamp_ms < 0) record.timestamp_ms = client_.wall_ms();
-  const std::string topic = record.topic;
-  const auto pending = unresolved_.find(topic);
-  const TopicInfo* known = pending == unresolved_.end() ? client_.view().topic(topic) : nullptr;
-  if (known != nullptr) return place(*known, std::move(record), std::move(done));
+  placing_.topic = record.topic;
   // Queued behind waiting records of the topic, so that records with the same key keep their order.
-  const bool first = pending == unresolved_.end();
-  unresolved_[topic].push_back({std::move(record), std::move(done)});
+  const bool first = !unresolved_.contains(placing_.topic);
+  const TopicInfo* known = first ? client_.view().topic(placing_.topic) : nullptr;
+  if (known != nullptr && (!record.partition || known->partition(*record.partition) != nullptr)) {
+    place(*known, record, std::move(item));
+    return pump();
+  }
+  const std::string topic(record.topic);
+  unresolved_[topic].push_back({copy_of(record), std::move(item)});
   if (!first) return;
+  client_.forget_topic(topic);  // the partition may be new
   client_.with_topic(topic, options_.create_topics, options_.delivery_timeout_ms,
                      [this, life = std::weak_ptr<void>(life_), topic](Result<TopicInfo> info) {
                        if (!life.expired()) resolved(topic, info);
@@ -59,247 +103,331 @@ void Producer::resolved(const std::string& topic, const Result<TopicInfo>& info)
   std::vector<Waiting> waiting = std::move(unresolved_[topic]);
   unresolved_.erase(topic);
   for (Waiting& w : waiting) {
+    std::vector<record::Header> headers;
     if (info.ok()) {
-      place(*info, std::move(w.record), std::move(w.done));
-      continue;
+      place(*info, view_of(w.record, headers), std::move(w.item));
+    } else {
+      finish_item(w.item, info.error());
     }
-    Item item{std::move(w.done),
-              (w.record.key ? w.record.key->size() : 0) + (w.record.value ? w.record.value->size() : 0)};
-    finish_item(item, Error(info.error().code, info.error().message));
   }
-  if (!flushes_.empty()) send_all();
-  tell_waiters();
+  if (!flushes_.empty()) return send_all();
+  proceed();
 }
 
-void Producer::place(const TopicInfo& topic, ProducerRecord record, Done<Delivery> done) {
-  Item item{std::move(done),
-            (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0)};
-  const bool sticky = !record.partition && !record.key;
-  int32_t number = 0;
-  if (topic.partitions.empty()) {
-    finish_item(item,
-                Error(ErrorCode::unknown_topic_or_partition, "topic " + topic.name + " has no partitions"));
-    return;
+void Producer::place(const TopicInfo& topic, const RecordView& record, Item item) {
+  if (topic.partitions.empty() || (record.partition && topic.partition(*record.partition) == nullptr)) {
+    return finish_item(
+        item, Error(ErrorCode::unknown_topic_or_partition, "topic " + topic.name + " has no partition " +
+                                                               std::to_string(record.partition.value_or(0))));
   }
+  TopicPartition& where = placing_;
+  where.topic = topic.name;
   if (record.partition) {
-    number = *record.partition;
-    if (topic.partition(number) == nullptr) {
-      finish_item(item, Error(ErrorCode::unknown_topic_or_partition,
-                              "topic " + topic.name + " has no partition " + std::to_string(number)));
-      return;
-    }
+    where.partition = *record.partition;
   } else if (record.key) {
-    number = partition_of_key(*record.key, static_cast<int32_t>(topic.partitions.size()));
+    where.partition = partition_of_key(*record.key, static_cast<int32_t>(topic.partitions.size()));
   } else {
-    number = sticky_.current(topic);
+    where.partition = sticky_.current(topic);
   }
-
-  std::vector<record::Header> headers;
-  headers.reserve(record.headers.size());
-  for (const auto& [key, value] : record.headers) {
-    headers.push_back({as_bytes(key), value ? record::OptionalBytes(*value) : std::nullopt});
-  }
-  const record::OptionalBytes key = record.key ? record::OptionalBytes(*record.key) : std::nullopt;
-  const record::OptionalBytes value = record.value ? record::OptionalBytes(*record.value) : std::nullopt;
-  const size_t size = record::BatchBuilder::record_size_max(key, value, headers);
-
-  const TopicPartition where{topic.name, number};
+  const size_t size = record::BatchBuilder::record_size_max(record.key, record.value, record.headers);
   Partition& p = partitions_[where];
   if (p.gathering && (p.gathering->builder.size() + size > options_.batch_bytes_max ||
                       p.gathering->builder.count() >= kBatchRecordsMax)) {
     close_batch(where, p);
-    if (sticky) {
-      place(topic, std::move(record), std::move(item.done));
-      return pump(where);  // last, as it may run callbacks that make `topic` invalid
-    }
+    return place(topic, record, std::move(item));  // without a key, in another partition
   }
   if (!p.gathering) {
-    record::BatchOptions b;
-    b.codec = options_.codec;
-    b.level = options_.level;
-    p.gathering = std::make_unique<Batch>(Batch{record::BatchBuilder(b), {}, 0});
-    p.gathering->deadline_ms = client_.deadline_after(options_.delivery_timeout_ms);
+    const record::BatchOptions b{.codec = options_.codec, .level = options_.level};
+    p.gathering = std::make_unique<Batch>(
+        Batch{record::BatchBuilder(b), {}, client_.deadline_after(options_.delivery_timeout_ms), where});
   }
-  p.gathering->builder.append(record.timestamp_ms, key, value, headers);
+  p.gathering->builder.append(record.timestamp_ms, record.key, record.value, record.headers);
   p.gathering->items.push_back(std::move(item));
   if (p.gathering->builder.size() >= options_.batch_bytes_max) close_batch(where, p);
-  if (!p.full.empty()) return pump(where);
-  if (p.lingering) return;
+  if (p.full.empty() && !p.lingering) linger(where, p);
+}
+
+void Producer::linger(const TopicPartition& where, Partition& p) {
   p.lingering = true;
-  client_.loop().call_after(options_.linger_ms, [this, life = std::weak_ptr<void>(life_), where] {
+  const bool timer_runs = !lingering_.empty();
+  lingering_.insert(where);
+  if (timer_runs) return;
+  client_.loop().call_after(options_.linger_ms, [this, life = std::weak_ptr<void>(life_)] {
     if (life.expired()) return;
-    Partition& late = partitions_[where];
-    late.lingering = false;
-    // While a batch is in flight, the next one continues to gather.
-    if (!late.sending) close_batch(where, late);
-    pump(where);
+    for (const TopicPartition& due : std::exchange(lingering_, {})) {
+      Partition& late = partitions_[due];
+      late.lingering = false;
+      // While a batch is in flight, the next one continues to gather.
+      if (!late.sending) close_batch(due, late);
+    }
+    proceed();
   });
 }
 
 void Producer::close_batch(const TopicPartition& where, Partition& p) {
   if (!p.gathering) return;
   p.full.push_back(std::move(p.gathering));
+  if (!p.sending) queued_.insert(where);
   sticky_.advance(where.topic);
 }
 
-void Producer::pump(const TopicPartition& where) {
-  Partition& p = partitions_[where];
-  if (p.sending || p.full.empty()) return;
-  if (options_.idempotent && !have_producer_id()) return;
-  transmit(where, p);
+void Producer::pump() {
+  if (queued_.empty() || preparing_) return;
+  if (transactions_) {
+    if (!have_transaction()) return;
+  } else if (options_.idempotent && (producer_id_ < 0 || renew_id_)) {
+    if (sending_ == 0) request_producer_id();
+    return;
+  }
+  struct OpenRequest {
+    size_t index = 0;
+    size_t bytes = 0;
+  };
+  std::vector<Batches> requests;
+  std::map<int32_t, OpenRequest> by_leader;
+  const std::weak_ptr<void> life = life_;
+  for (const TopicPartition& where : std::exchange(queued_, {})) {
+    Partition& p = partitions_[where];
+    const std::shared_ptr<Batch> batch = std::move(p.full.front());
+    p.full.pop_front();
+    p.sending = true;
+    ++sending_;
+    if (const Status sealed = seal(*batch, p); !sealed.ok()) {
+      client_.loop().post([this, life, batch, sealed] {
+        if (!life.expired()) answered({batch}, sealed.error());
+      });
+      continue;
+    }
+    const TopicInfo* topic = client_.view().topic(where.topic);
+    if (topic != nullptr) batch->topic_id = topic->id;
+    const PartitionInfo* info = topic == nullptr ? nullptr : topic->partition(where.partition);
+    const int32_t leader = info == nullptr ? -1 : info->leader;
+    OpenRequest& request = by_leader[leader];
+    if (leader < 0 || request.bytes == 0 ||
+        request.bytes + batch->sealed.size() > options_.request_bytes_max) {
+      request = {requests.size(), 0};
+      requests.emplace_back();
+    }
+    request.bytes += batch->sealed.size();
+    requests[request.index].push_back(batch);
+  }
+  for (const Batches& batches : requests) {
+    transmit(batches);
+    if (life.expired()) return;
+  }
+  if (client_.now_ms() - metadata_since_ms_ < options_.metadata_max_age_ms) return;
+  metadata_since_ms_ = client_.now_ms();
+  for (const auto& [where, p] : partitions_) client_.forget_topic(where.topic);
 }
 
-void Producer::transmit(const TopicPartition& where, Partition& p) {
-  std::shared_ptr<Batch> batch = std::move(p.full.front());
-  p.full.pop_front();
-  p.sending = true;
-  ++sending_;
-  Result<Bytes> built = batch->builder.build(codecs_);
-  if (!built.ok()) return settle(where, batch, std::move(built).error());
-  if (options_.idempotent) {
-    const Result<record::BatchView> view = record::BatchView::parse(*built);
-    ASSERT(view.ok());
-    record::BatchHeader header = record::BatchHeader::of(*view);
+Status Producer::seal(Batch& batch, Partition& p) {
+  TRY_ASSIGN(Bytes built, batch.builder.build(codecs_));
+  if (producer_id_ >= 0) {
+    record::BatchHeader header = record::BatchHeader::of(*record::BatchView::parse(built));
     header.producer_id = ProducerId(producer_id_);
     header.producer_epoch = ProducerEpoch(producer_epoch_);
+    header.transactional = transactions_ != nullptr;
     header.base_sequence = p.next_sequence;
-    p.next_sequence = record::advance_sequence(p.next_sequence, static_cast<int32_t>(batch->items.size()));
-    record::seal_batch(*built, header);
+    p.next_sequence = record::advance_sequence(p.next_sequence, static_cast<int32_t>(batch.items.size()));
+    record::seal_batch(built, header);
   }
+  batch.sealed = Slice(std::move(built));
+  return {};
+}
 
-  const TopicInfo* topic = client_.view().topic(where.topic);
+// The client retries a request with one batch. A request with several is sent once, because its partitions may
+// have different leaders afterwards.
+void Producer::transmit(const Batches& batches) {
   wire::ProduceRequest request;
   request.acks = options_.acks;
   request.timeout_ms = static_cast<int32_t>(std::min<int64_t>(options_.request_timeout_ms, INT32_MAX));
-  auto& t = request.topic_data.emplace_back();
-  t.name = where.topic;
-  if (topic != nullptr) t.topic_id = topic->id;
-  auto& d = t.partition_data.emplace_back();
-  d.index = where.partition;
-  d.records.payload.append(Slice(std::move(built).value()));
-  if (options_.acks == 0) return transmit_without_answer(where, std::move(request), std::move(batch));
-
-  CallOptions options;
-  options.timeout_ms = std::max<int64_t>(1, batch->deadline_ms - client_.now_ms());
-  options.request_timeout_ms = options_.request_timeout_ms;
-  if (t.topic_id.is_zero()) options.version_max = kLastProduceByName;
-  client_.call<wire::ProduceRequest>(
-      Target::leader(where.topic, where.partition), std::move(request), options,
-      [partition = where.partition](const wire::ProduceResponse& r) {
-        return read_answer(r, partition).code();
-      },
-      [this, life = std::weak_ptr<void>(life_), where, batch](Result<wire::ProduceResponse> response) {
-        if (life.expired()) return;
-        if (!response.ok()) return settle(where, batch, std::move(response).error());
-        settle(where, batch, read_answer(*response, where.partition));
-      });
+  CallOptions options{
+      .timeout_ms = INT64_MAX, .request_timeout_ms = options_.request_timeout_ms, .once = batches.size() > 1};
+  for (const auto& batch : batches) {
+    if (request.topic_data.empty() || request.topic_data.back().name != batch->where.topic) {
+      request.topic_data.emplace_back().name = batch->where.topic;
+      request.topic_data.back().topic_id = batch->topic_id;
+    }
+    auto& data = request.topic_data.back().partition_data.emplace_back();
+    data.index = batch->where.partition;
+    data.records.payload.append(batch->sealed);
+    if (batch->topic_id.is_zero()) options.version_max = kLastProduceByName;
+    options.timeout_ms = std::clamp<int64_t>(batch->deadline_ms - client_.now_ms(), 1, options.timeout_ms);
+  }
+  if (transactions_) {
+    request.transactional_id = options_.transactional_id;
+    options.version_max = kLastProduceWithoutAdding;
+  }
+  const Target target = Target::leader(batches[0]->where.topic, batches[0]->where.partition);
+  const auto done = [this, life = std::weak_ptr<void>(life_),
+                     batches](const Result<wire::ProduceResponse>& r) {
+    if (!life.expired()) answered(batches, r);
+  };
+  if (options_.acks == 0) {
+    return client_.send_only(target, std::move(request), options, [done](const Status& sent) {
+      if (!sent.ok()) return done(sent.error());
+      done(wire::ProduceResponse{});
+    });
+  }
+  const auto error_of = [first = batches[0]](const wire::ProduceResponse& r) {
+    return read_answer(r, first->where, first->topic_id).code();
+  };
+  client_.call(target, std::move(request), options, error_of, done);
 }
 
-void Producer::transmit_without_answer(const TopicPartition& where, wire::ProduceRequest request,
-                                       std::shared_ptr<Batch> batch) {
-  CallOptions options;
-  options.timeout_ms = std::max<int64_t>(1, batch->deadline_ms - client_.now_ms());
-  if (request.topic_data[0].topic_id.is_zero()) options.version_max = kLastProduceByName;
-  client_.send_only<wire::ProduceRequest>(Target::leader(where.topic, where.partition), std::move(request),
-                                          options,
-                                          [this, life = std::weak_ptr<void>(life_), where, batch](Status s) {
-                                            if (life.expired()) return;
-                                            if (!s.ok()) return settle(where, batch, std::move(s).error());
-                                            settle(where, batch, int64_t{-1});
-                                          });
+void Producer::answered(const Batches& batches, const Result<wire::ProduceResponse>& response) {
+  Batches again;
+  for (const auto& batch : batches) {
+    Result<int64_t> outcome = int64_t{-1};
+    if (!response.ok()) {
+      outcome = response.error();
+    } else if (options_.acks != 0) {
+      outcome = read_answer(*response, batch->where, batch->topic_id);
+    }
+    if (is_temporary(outcome.code())) client_.forget_topic(batch->where.topic);
+    if (is_temporary(outcome.code()) && batches.size() > 1 && client_.now_ms() < batch->deadline_ms) {
+      again.push_back(batch);
+    } else {
+      settle(*batch, outcome);
+    }
+  }
+  const std::weak_ptr<void> life = life_;
+  for (const auto& batch : again) {
+    transmit({batch});
+    if (life.expired()) return;
+  }
+  proceed();
 }
 
-bool Producer::have_producer_id() {
-  if (producer_id_ >= 0 && !renew_id_) return true;
-  if (asking_id_ || (renew_id_ && sending_ > 0)) return false;
-  asking_id_ = true;
+void Producer::request_producer_id() {
+  preparing_ = true;
   wire::InitProducerIdRequest request;
   request.transactional_id.reset();
   request.transaction_timeout_ms = INT32_MAX;
-  CallOptions options;
-  options.timeout_ms = options_.delivery_timeout_ms;
   client_.call<wire::InitProducerIdRequest>(
-      Target::any(), std::move(request), options,
+      Target::any(), std::move(request), {.timeout_ms = options_.delivery_timeout_ms},
       [](const wire::InitProducerIdResponse& r) { return error_from_wire(r.error_code); },
       [this, life = std::weak_ptr<void>(life_)](Result<wire::InitProducerIdResponse> response) {
-        if (!life.expired()) id_arrived(response);
+        if (life.expired()) return;
+        preparing_ = false;
+        if (!response.ok()) {
+          fail_queued(response.error());
+        } else if (const ErrorCode code = error_from_wire(response->error_code); code != ErrorCode::none) {
+          fail_queued(Error(code, "InitProducerId: " + std::string(error_name(code))));
+        } else {
+          use_producer_id(response->producer_id, response->producer_epoch);
+        }
+        proceed();
       });
+}
+
+void Producer::use_producer_id(int64_t id, int16_t epoch) {
+  producer_id_ = id;
+  producer_epoch_ = epoch;
+  renew_id_ = false;
+  for (auto& [where, p] : partitions_) p.next_sequence = 0;
+}
+
+bool Producer::have_transaction() {
+  if (const Status writable = transactions_->writable(); !writable.ok()) {
+    fail_queued(writable.error());
+    return false;
+  }
+  if (producer_id_ != transactions_->producer_id() || producer_epoch_ != transactions_->producer_epoch())
+    use_producer_id(transactions_->producer_id(), transactions_->producer_epoch());
+  Partitions added;
+  for (const TopicPartition& where : queued_) {
+    if (!transactions_->contains(where)) added.push_back(where);
+  }
+  if (added.empty()) return true;
+  preparing_ = true;
+  transactions_->add_partitions(added, [this] {
+    preparing_ = false;
+    proceed();
+  });
   return false;
 }
 
-void Producer::id_arrived(const Result<wire::InitProducerIdResponse>& response) {
-  asking_id_ = false;
-  Error failed(ErrorCode::none);
-  if (!response.ok()) {
-    failed = Error(response.error().code, response.error().message);
-  } else if (response->error_code != 0) {
-    failed.code = error_from_wire(response->error_code);
-    failed.message = "InitProducerId: " + std::string(error_name(failed.code));
-  } else {
-    producer_id_ = response->producer_id;
-    producer_epoch_ = response->producer_epoch;
-    renew_id_ = false;
-    for (auto& [where, p] : partitions_) p.next_sequence = 0;
-  }
-  std::vector<TopicPartition> ready;
-  for (const auto& [where, p] : partitions_) {
-    if (!p.full.empty() && !p.sending) ready.push_back(where);
-  }
-  for (const TopicPartition& where : ready) {
-    if (failed.code == ErrorCode::none) {
-      pump(where);
-      continue;
-    }
-    for (auto& batch : std::exchange(partitions_[where].full, {})) {
-      for (Item& item : batch->items) finish_item(item, Error(failed.code, failed.message));
-    }
-  }
-  tell_waiters();
+void Producer::init_transactions(Done<void> done) {
+  ASSERT(transactions_ != nullptr);
+  transactions_->init(std::move(done));
 }
 
-void Producer::settle(const TopicPartition& where, const std::shared_ptr<Batch>& batch,
-                      Result<int64_t> base_offset) {
-  Partition& p = partitions_[where];
-  p.sending = false;
-  --sending_;
+void Producer::send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets,
+                            Done<void> done) {
+  ASSERT(transactions_ != nullptr);
+  ++outstanding_;
+  transactions_->send_offsets(group, std::move(offsets), [this, done = std::move(done)](const Status& sent) {
+    --outstanding_;
+    const std::weak_ptr<void> life = life_;
+    done(sent);
+    if (!life.expired()) tell_waiters();
+  });
+}
+
+void Producer::end_transaction(bool commit, Done<void> done) {
+  ASSERT(transactions_ != nullptr);
+  flush([this, commit, done = std::move(done)] {
+    if (outstanding_ > 0) return end_transaction(commit, done);  // sent by the callback of an earlier flush()
+    commit ? transactions_->commit(done) : transactions_->abort(done);
+  });
+}
+
+void Producer::fail_queued(const Error& why) {
+  Batches failed;
+  for (const TopicPartition& where : queued_) {
+    Partition& p = partitions_[where];
+    close_batch(where, p);
+    for (auto& batch : std::exchange(p.full, {})) failed.push_back(std::move(batch));
+  }
+  queued_.clear();
+  for (const auto& batch : failed) {
+    for (Item& item : batch->items) finish_item(item, why);
+  }
+}
+
+void Producer::settle(Batch& batch, const Result<int64_t>& base_offset) {
   if (!base_offset.ok()) renew_id_ = true;  // the broker may or may not have used its sequence numbers
   int64_t offset = base_offset.ok() ? *base_offset : -1;
-  for (Item& item : batch->items) {
+  for (Item& item : batch.items) {
     if (base_offset.ok()) {
-      finish_item(item, Delivery{where.partition, offset});
+      finish_item(item, Delivery{batch.where.partition, offset});
       if (offset >= 0) ++offset;
     } else {
-      finish_item(item, Error(base_offset.error().code, base_offset.error().message));
+      finish_item(item, base_offset.error());
     }
   }
-  if (p.full.empty() && !p.lingering) close_batch(where, p);
-  if (renew_id_ && options_.idempotent) {
-    if (sending_ == 0) (void)have_producer_id();  // all partitions wait for the id; id_arrived() continues
-  } else {
-    pump(where);
-  }
-  tell_waiters();
+  Partition& p = partitions_[batch.where];
+  p.sending = false;
+  --sending_;
+  if (p.full.empty() && !p.lingering) close_batch(batch.where, p);
+  if (!p.full.empty()) queued_.insert(batch.where);
 }
 
 void Producer::finish_item(Item& item, Result<Delivery> outcome) {
   --outstanding_;
   held_bytes_ -= item.bytes;
+  if (transactions_ && !outcome.ok()) transactions_->note(outcome.error());
   item.done(std::move(outcome));
 }
 
 void Producer::flush(std::function<void()> done) {
   flushes_.push_back(std::move(done));
   send_all();
-  tell_waiters();
 }
 
 void Producer::send_all() {
-  std::vector<TopicPartition> all;
   for (auto& [where, p] : partitions_) {
-    close_batch(where, p);
-    all.push_back(where);
+    p.lingering = false;
+    if (!p.sending) close_batch(where, p);  // else settle() closes it
   }
-  for (const TopicPartition& where : all) pump(where);
+  proceed();
+}
+
+void Producer::proceed() {
+  const std::weak_ptr<void> life = life_;
+  pump();
+  if (!life.expired()) tell_waiters();
 }
 
 void Producer::when_below(size_t bytes, std::function<void()> done) {

@@ -31,6 +31,20 @@ Bytes encode_blob(int16_t version, const Blob& blob) {
   return writer.take_bytes();
 }
 
+void add_by_topic(const Partitions& partitions, auto& out) {
+  std::map<std::string, std::vector<int32_t>> by_topic;
+  for (const TopicPartition& p : partitions) by_topic[p.topic].push_back(p.partition);
+  for (auto& [topic, numbers] : by_topic) out.push_back({topic, std::move(numbers)});
+}
+
+Partitions flattened(const auto& topics) {
+  Partitions out;
+  for (const auto& topic : topics) {
+    for (const int32_t p : topic.partitions) out.push_back({topic.topic, p});
+  }
+  return out;
+}
+
 }  // namespace
 
 Assignment assign_range(std::vector<MemberSubscription> members,
@@ -65,37 +79,31 @@ Assignment assign_range(std::vector<MemberSubscription> members,
   return out;
 }
 
-Bytes encode_subscription(const std::vector<std::string>& topics) {
+Bytes encode_subscription(const std::vector<std::string>& topics, const Partitions& owned,
+                          int32_t generation) {
   wire::ConsumerProtocolSubscription s;
   s.topics = topics;
-  return encode_blob(1, s);
+  add_by_topic(owned, s.owned_partitions);
+  s.generation_id = generation;
+  return encode_blob(owned.empty() ? int16_t{1} : int16_t{2}, s);
 }
 
-Result<std::vector<std::string>> decode_subscription(ByteView blob) {
+Result<MemberSubscription> decode_subscription(ByteView blob) {
   TRY_ASSIGN(wire::ConsumerProtocolSubscription s, decode_blob<wire::ConsumerProtocolSubscription>(blob));
-  return std::move(s.topics);
+  return MemberSubscription{"", std::nullopt, std::move(s.topics), flattened(s.owned_partitions),
+                            s.generation_id};
 }
 
 Bytes encode_assignment(const std::vector<TopicPartition>& partitions) {
-  std::map<std::string, std::vector<int32_t>> by_topic;
-  for (const TopicPartition& p : partitions) by_topic[p.topic].push_back(p.partition);
   wire::ConsumerProtocolAssignment a;
-  for (auto& [topic, numbers] : by_topic) {
-    auto& entry = a.assigned_partitions.emplace_back();
-    entry.topic = topic;
-    entry.partitions = std::move(numbers);
-  }
+  add_by_topic(partitions, a.assigned_partitions);
   return encode_blob(1, a);
 }
 
 Result<std::vector<TopicPartition>> decode_assignment(ByteView blob) {
-  std::vector<TopicPartition> out;
-  if (blob.empty()) return out;
+  if (blob.empty()) return Partitions{};
   TRY_ASSIGN(wire::ConsumerProtocolAssignment a, decode_blob<wire::ConsumerProtocolAssignment>(blob));
-  for (const auto& topic : a.assigned_partitions) {
-    for (const int32_t p : topic.partitions) out.push_back({topic.topic, p});
-  }
-  return out;
+  return flattened(a.assigned_partitions);
 }
 
 }  // namespace millrace::client

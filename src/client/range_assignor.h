@@ -22,6 +22,8 @@ struct MemberSubscription {
   std::string member_id;
   std::optional<std::string> instance_id;
   std::vector<std::string> topics;
+  Partitions owned{};       // what the member keeps during a cooperative rebalance
+  int32_t generation = -1;  // in which it got `owned`
 };
 
 using Assignment = std::map<std::string, std::vector<TopicPartition>>;  // by member id
@@ -30,9 +32,10 @@ using Assignment = std::map<std::string, std::vector<TopicPartition>>;  // by me
 Assignment assign_range(std::vector<MemberSubscription> members,
                         const std::map<std::string, int32_t>& partition_counts);
 
-Bytes encode_subscription(const std::vector<std::string>& topics);
-/// The topics of a member's subscription blob. Errors: corrupt.
-Result<std::vector<std::string>> decode_subscription(ByteView blob);
+Bytes encode_subscription(const std::vector<std::string>& topics, const Partitions& owned = {},
+                          int32_t generation = -1);
+/// The blob does not contain the member's ids. Errors: corrupt.
+Result<MemberSubscription> decode_subscription(ByteView blob);
 Bytes encode_assignment(const std::vector<TopicPartition>& partitions);
 /// An empty blob is an empty assignment. Errors: corrupt.
 Result<std::vector<TopicPartition>> decode_assignment(ByteView blob);

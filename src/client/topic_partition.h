@@ -4,6 +4,7 @@
 #include <compare>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace millrace::client {
 
@@ -12,6 +13,8 @@ struct TopicPartition {
   int32_t partition = 0;
   auto operator<=>(const TopicPartition&) const = default;
 };
+
+using Partitions = std::vector<TopicPartition>;
 
 inline std::string to_string(const TopicPartition& tp) {
   return tp.topic + "-" + std::to_string(tp.partition);

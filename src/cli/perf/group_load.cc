@@ -32,15 +32,16 @@ class Crowd {
     g.topics = {options_.topic};
     g.heartbeat_interval_ms = options_.heartbeat_ms;
     client::GroupMember::Events events;
-    events.on_giving_up = [raw](const std::function<void()>& ready) {
+    events.on_giving_up = [raw](const client::Partitions&, const std::function<void()>& ready) {
       if (raw->stopped_ns == 0) raw->stopped_ns = now_ns();
       raw->assigned = -1;
       ready();
     };
-    events.on_lost = [this, raw] {
+    events.on_lost = [this, raw](const std::function<void()>& ready) {
       if (raw->stopped_ns == 0) raw->stopped_ns = now_ns();
       raw->assigned = -1;
       ++losses_;
+      ready();
     };
     events.on_assigned = [this, raw](const std::vector<client::TopicPartition>& mine) {
       raw->assigned = static_cast<int64_t>(mine.size());

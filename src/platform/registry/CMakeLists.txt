@@ -1,1 +1,1 @@
-millrace_room(registry DEPS serde http service client)
+millrace_room(registry DEPS serde http service client blocking)

@@ -131,7 +131,7 @@ TEST_CASE("the range assignor deals as Kafka's does") {
 
 TEST_CASE("group protocol blobs") {
   const std::vector<std::string> topics = {"a", "b"};
-  CHECK(*decode_subscription(encode_subscription(topics)) == topics);
+  CHECK(decode_subscription(encode_subscription(topics))->topics == topics);
   const std::vector<TopicPartition> partitions = {{"a", 0}, {"a", 3}, {"b", 1}};
   const Bytes blob = encode_assignment(partitions);
   CHECK(*decode_assignment(blob) == partitions);

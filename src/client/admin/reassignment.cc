@@ -1,4 +1,4 @@
-#include "cli/reassignment.h"
+#include "client/admin/reassignment.h"
 
 #include <fmt/format.h>
 
@@ -6,24 +6,22 @@
 #include <map>
 #include <set>
 
-#include "cli/terminal.h"
 #include "wire/messages/alter_partition_reassignments.h"
 #include "wire/messages/elect_leaders.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 namespace {
 
 constexpr int64_t kLookEveryMs = 100;
 // If the replicas differ from the target for so long, the move was cancelled or replaced by another command.
 // Before that, the metadata may be outdated.
 constexpr int64_t kDisplacedMs = 5'000;
-constexpr size_t kComplaintsMax = 20;
 
 enum class Stage : uint8_t { pending, moving, done, failed };
 
 struct Item {
   const PartitionMove* move = nullptr;
-  client::TopicPartition partition;
+  TopicPartition partition;
   Stage stage = Stage::pending;
   int64_t astray_since_ms = -1;
   Error error{ErrorCode::none};
@@ -50,16 +48,16 @@ AlterRequest alter_request(const std::vector<Item*>& items, bool cancel) {
 }
 
 /// The result for each partition. Error: that of the whole request.
-Result<std::map<client::TopicPartition, Error>> alter(Session& session, const std::vector<Item*>& items,
-                                                      bool cancel) {
+Result<std::map<TopicPartition, Error>> alter(Session& session, const std::vector<Item*>& items,
+                                              bool cancel) {
   TRY_ASSIGN(const AlterResponse answer,
-             session.call<AlterRequest>(client::Target::any(), alter_request(items, cancel)));
+             session.call<AlterRequest>(Target::any(), alter_request(items, cancel)));
   if (answer.error_code != 0)
     return Error(error_from_wire(answer.error_code), answer.error_message.value_or(""));
-  std::map<client::TopicPartition, Error> out;
+  std::map<TopicPartition, Error> out;
   for (const auto& t : answer.responses) {
     for (const auto& p : t.partitions) {
-      out.emplace(client::TopicPartition{t.name, p.partition_index},
+      out.emplace(TopicPartition{t.name, p.partition_index},
                   Error(error_from_wire(p.error_code), p.error_message.value_or("")));
     }
   }
@@ -69,7 +67,7 @@ Result<std::map<client::TopicPartition, Error>> alter(Session& session, const st
 /// Updates the stage of a move from the present state of the cluster.
 void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
   if (item.stage == Stage::done || item.stage == Stage::failed) return;
-  const client::TopicInfo* topic = state.view.topic(item.partition.topic);
+  const TopicInfo* topic = state.view.topic(item.partition.topic);
   if (topic == nullptr) {
     if (state.view.topic_error(item.partition.topic) == ErrorCode::unknown_topic_or_partition)
       item.stage = Stage::done;
@@ -84,7 +82,7 @@ void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
       return;
     }
   } else {
-    const client::PartitionInfo* p = topic->partition(item.partition.partition);
+    const PartitionInfo* p = topic->partition(item.partition.partition);
     if (p != nullptr && p->replicas == item.move->to) {
       item.stage = Stage::done;
       return;
@@ -101,7 +99,8 @@ void look_at(Item& item, const ClusterState& state, int64_t now_ms) {
 }  // namespace
 
 Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>& moves,
-                             const MoveLimits& limits) {
+                             const MoveLimits& limits,
+                             const std::function<void(const std::string&)>& progress) {
   std::vector<Item> items;
   std::set<std::string> names;
   for (const PartitionMove& m : moves) {
@@ -162,19 +161,19 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
   }
 }
 
-Result<std::vector<std::pair<client::TopicPartition, Error>>> cancel_moves(
-    Session& session, const std::vector<client::TopicPartition>& partitions) {
+Result<std::vector<std::pair<TopicPartition, Error>>> cancel_moves(
+    Session& session, const std::vector<TopicPartition>& partitions) {
   std::vector<Item> items;
   std::vector<Item*> all;
   items.reserve(partitions.size());
-  for (const client::TopicPartition& p : partitions) {
+  for (const TopicPartition& p : partitions) {
     items.push_back({nullptr, p});
     all.push_back(&items.back());
   }
   TRY_ASSIGN(const auto said, patiently(session, session.mono_ms() + session.timeout_ms(),
                                         [&] { return alter(session, all, true); }));
-  std::vector<std::pair<client::TopicPartition, Error>> out;
-  for (const client::TopicPartition& p : partitions) {
+  std::vector<std::pair<TopicPartition, Error>> out;
+  for (const TopicPartition& p : partitions) {
     const auto at = said.find(p);
     out.emplace_back(p, at == said.end() ? Error(ErrorCode::none) : at->second);
   }
@@ -182,7 +181,7 @@ Result<std::vector<std::pair<client::TopicPartition, Error>>> cancel_moves(
 }
 
 Result<std::vector<Election>> elect_leaders(Session& session,
-                                            const std::optional<std::vector<client::TopicPartition>>& which,
+                                            const std::optional<std::vector<TopicPartition>>& which,
                                             bool unclean, int64_t deadline_mono_ms) {
   constexpr int8_t kUnclean = 1;
   const auto ask = [&]() -> Result<std::vector<Election>> {
@@ -191,14 +190,13 @@ Result<std::vector<Election>> elect_leaders(Session& session,
     request.topic_partitions.reset();
     if (which) {
       request.topic_partitions.emplace();
-      for (const client::TopicPartition& p : *which) {
+      for (const TopicPartition& p : *which) {
         if (request.topic_partitions->empty() || request.topic_partitions->back().topic != p.topic)
           request.topic_partitions->push_back({p.topic, {}});
         request.topic_partitions->back().partitions.push_back(p.partition);
       }
     }
-    TRY_ASSIGN(const auto answer,
-               session.call<wire::ElectLeadersRequest>(client::Target::any(), std::move(request)));
+    TRY_ASSIGN(const auto answer, session.call<wire::ElectLeadersRequest>(Target::any(), std::move(request)));
     if (answer.error_code != 0) return Error(error_from_wire(answer.error_code));
     std::vector<Election> out;
     for (const auto& t : answer.replica_election_results) {
@@ -212,22 +210,4 @@ Result<std::vector<Election>> elect_leaders(Session& session,
   return patiently(session, deadline_mono_ms, ask);
 }
 
-ExitCode complain_about(const MoveReport& report, int64_t timeout_ms) {
-  ExitCode code = ExitCode::ok;
-  size_t told = 0;
-  for (const auto& [partition, error] : report.failed) {
-    if (code == ExitCode::ok) code = exit_code_of(error);
-    if (told++ < kComplaintsMax) (void)fail_about(client::to_string(partition), error);
-  }
-  if (told > kComplaintsMax) complain(fmt::format("and {} more failed", told - kComplaintsMax));
-  if (report.unfinished > 0) {
-    complain(
-        fmt::format("{} partitions have not been moved within {} s; moves that have started continue: repeat "
-                    "the command to wait for them, or see \"millrace partition list --reassigning\"",
-                    report.unfinished, timeout_ms / 1000));
-    if (code == ExitCode::ok) code = ExitCode::unfinished;
-  }
-  return code;
-}
-
-}  // namespace millrace::cli
+}  // namespace millrace::client

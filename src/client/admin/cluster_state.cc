@@ -1,4 +1,4 @@
-#include "cli/cluster_state.h"
+#include "client/admin/cluster_state.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +8,7 @@
 #include "wire/messages/describe_quorum.h"
 #include "wire/messages/list_partition_reassignments.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 namespace {
 
 constexpr const char* kMetadataTopic = "__cluster_metadata";
@@ -33,7 +33,7 @@ Layout ClusterState::layout() const {
   Layout out;
   for (const auto& [id, b] : brokers) out.brokers[id] = {b.rack.value_or(""), b.alive};
   for (const auto& [name, topic] : view.topics()) {
-    for (const client::PartitionInfo& p : topic.partitions) {
+    for (const PartitionInfo& p : topic.partitions) {
       const auto move = moves.find({name, p.id});
       std::vector<int32_t> replicas = move == moves.end() ? p.replicas : move->second.target();
       if (!replicas.empty()) out.partitions.push_back({name, p.id, std::move(replicas)});
@@ -86,7 +86,7 @@ Result<std::map<int32_t, BrokerState>> read_brokers(Session& session) {
   wire::DescribeClusterRequest request;
   request.include_fenced_brokers = true;
   TRY_ASSIGN(const auto answer,
-             session.call<wire::DescribeClusterRequest>(client::Target::any(), std::move(request)));
+             session.call<wire::DescribeClusterRequest>(Target::any(), std::move(request)));
   if (answer.error_code != 0) return told(answer.error_code, answer.error_message);
   std::map<int32_t, BrokerState> out;
   for (const auto& b : answer.brokers) {
@@ -100,8 +100,8 @@ Result<std::map<int32_t, BrokerState>> read_brokers(Session& session) {
 Result<OngoingMoves> read_moves(Session& session) {
   wire::ListPartitionReassignmentsRequest request;
   request.topics.reset();  // all
-  TRY_ASSIGN(const auto answer, session.call<wire::ListPartitionReassignmentsRequest>(client::Target::any(),
-                                                                                      std::move(request)));
+  TRY_ASSIGN(const auto answer,
+             session.call<wire::ListPartitionReassignmentsRequest>(Target::any(), std::move(request)));
   if (answer.error_code != 0) return told(answer.error_code, answer.error_message);
   OngoingMoves out;
   for (const auto& t : answer.topics) {
@@ -114,8 +114,7 @@ Result<OngoingMoves> read_moves(Session& session) {
 Result<QuorumState> read_quorum(Session& session) {
   wire::DescribeQuorumRequest request;
   request.topics.push_back({kMetadataTopic, {{0}}});
-  TRY_ASSIGN(const auto answer,
-             session.call<wire::DescribeQuorumRequest>(client::Target::any(), std::move(request)));
+  TRY_ASSIGN(const auto answer, session.call<wire::DescribeQuorumRequest>(Target::any(), std::move(request)));
   if (answer.error_code != 0) return told(answer.error_code, answer.error_message);
   if (answer.topics.empty() || answer.topics[0].partitions.empty())
     return Error(ErrorCode::corrupt, "the broker's response is empty");
@@ -146,4 +145,4 @@ Result<ClusterState> read_cluster(Session& session, std::optional<std::vector<st
   return out;
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

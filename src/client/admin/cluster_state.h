@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "base/uuid.h"
-#include "cli/placement_plan.h"
-#include "cli/session.h"
+#include "client/admin/placement_plan.h"
+#include "client/session.h"
 #include "client/topic_partition.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 
 struct BrokerState {
   io::Endpoint endpoint;
@@ -29,11 +29,11 @@ struct OngoingMove {
   std::vector<int32_t> target() const;
 };
 
-using OngoingMoves = std::map<client::TopicPartition, OngoingMove>;
+using OngoingMoves = std::map<TopicPartition, OngoingMove>;
 
 struct ClusterState {
   std::map<int32_t, BrokerState> brokers;
-  client::ClusterView view;
+  ClusterView view;
   OngoingMoves moves;
 
   /// The placement of all replicas. A partition that is being moved is listed with its target replicas.
@@ -83,4 +83,4 @@ auto patiently(Session& session, int64_t deadline_mono_ms, F f) -> decltype(f())
   }
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

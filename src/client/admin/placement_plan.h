@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 
 struct PlacementBroker {
   std::string rack;   // empty: none
@@ -61,4 +61,4 @@ Result<std::vector<PartitionMove>> plan_drain(const Layout& layout, int32_t leav
 /// Replicas on brokers that are not alive are not moved.
 std::vector<PartitionMove> plan_rebalance(const Layout& layout);
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

@@ -7,13 +7,13 @@
 #include <string>
 #include <vector>
 
-#include "cli/session.h"
 #include "client/offsets.h"
+#include "client/session.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 
-using GroupOffsets = std::map<client::TopicPartition, client::CommittedOffset>;
-using PartitionOffsets = std::map<client::TopicPartition, client::OffsetAt>;
+using GroupOffsets = std::map<TopicPartition, CommittedOffset>;
+using PartitionOffsets = std::map<TopicPartition, OffsetAt>;
 
 struct GroupDescription {
   struct Member {
@@ -21,7 +21,7 @@ struct GroupDescription {
     std::optional<std::string> instance_id;
     std::string client_id;
     std::string client_host;
-    std::vector<client::TopicPartition> partitions;
+    std::vector<TopicPartition> partitions;
   };
   std::string type;  // classic, consumer, share or streams
   std::string state;
@@ -30,19 +30,29 @@ struct GroupDescription {
   std::vector<Member> members;
   GroupOffsets offsets;  // the committed offsets; of a share group, the start offsets
   /// Share groups only: the lag that the broker reports. It excludes records acknowledged out of order.
-  std::map<client::TopicPartition, int64_t> lags;
+  std::map<TopicPartition, int64_t> lags;
 
   /// The lag of a partition that is in `offsets` and has the high watermark `end`.
-  int64_t lag(const client::TopicPartition& where, int64_t end) const;
+  int64_t lag(const TopicPartition& where, int64_t end) const;
 };
 
+struct GroupListing {
+  std::string state;  // empty if the broker does not report it; `type` likewise
+  std::string type;
+  std::string protocol_type;
+  int32_t coordinator = -1;
+};
+
+/// The groups by id; if `state` is not empty, only those in that state. Fails if any coordinator fails.
+Result<std::map<std::string, GroupListing>> list_groups(Session& session, const std::string& state = "");
 /// Errors: group_id_not_found, the coordinator's other codes, and those of Session::call().
 Result<GroupDescription> describe_group(Session& session, const std::string& group);
-/// All committed offsets of the group. Errors: as client::fetch_committed().
+/// All committed offsets of the group. Errors: as fetch_committed().
 Result<GroupOffsets> committed_of(Session& session, const std::string& group);
-/// Runs client::list_offsets() and waits for the result.
-Result<PartitionOffsets> offsets_at(Session& session,
-                                    const std::map<client::TopicPartition, int64_t>& timestamps,
+/// Runs list_offsets() and waits for the result.
+Result<PartitionOffsets> offsets_at(Session& session, const std::map<TopicPartition, int64_t>& timestamps,
                                     bool read_committed = false);
+/// Like offsets_at(), but leaves out partitions of deleted topics, whose committed offsets exist a while longer.
+Result<PartitionOffsets> offsets_of_existing(Session& session, std::map<TopicPartition, int64_t> timestamps);
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

@@ -1,13 +1,14 @@
-#include "cli/group_description.h"
+#include "client/admin/group_description.h"
 
 #include "client/range_assignor.h"
 #include "wire/messages/consumer_group_describe.h"
 #include "wire/messages/describe_groups.h"
 #include "wire/messages/describe_share_group_offsets.h"
+#include "wire/messages/list_groups.h"
 #include "wire/messages/share_group_describe.h"
 #include "wire/messages/streams_group_describe.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 namespace {
 
 /// Sends a request about one group to its coordinator and returns that group's part of the response.
@@ -18,7 +19,7 @@ Result<typename decltype(Response::groups)::value_type> ask_about_group(Session&
   const auto error_of = [](const Response& r) {
     return r.groups.empty() ? ErrorCode::corrupt : error_from_wire(r.groups[0].error_code);
   };
-  TRY_ASSIGN(Response response, session.call(client::Target::coordinator(group), request, error_of));
+  TRY_ASSIGN(Response response, session.call(Target::coordinator(group), request, error_of));
   if (error_of(response) != ErrorCode::none) return Error(error_of(response), "group " + group);
   return std::move(response.groups[0]);
 }
@@ -32,8 +33,8 @@ GroupDescription description_of_type(const std::string& type, const std::string&
   return out;
 }
 
-std::vector<client::TopicPartition> assigned_partitions(const auto& assignment) {
-  std::vector<client::TopicPartition> out;
+std::vector<TopicPartition> assigned_partitions(const auto& assignment) {
+  std::vector<TopicPartition> out;
   for (const auto& topic : assignment.topic_partitions) {
     for (const int32_t p : topic.partitions) out.push_back({topic.topic_name, p});
   }
@@ -49,9 +50,9 @@ Result<GroupDescription> describe_classic_group(Session& session, const std::str
   out.protocol_type = g.protocol_type;
   for (const auto& m : g.members) {
     out.members.push_back({m.member_id, m.group_instance_id, m.client_id, m.client_host, {}});
-    if (g.protocol_type != client::kConsumerProtocolType) continue;
+    if (g.protocol_type != kConsumerProtocolType) continue;
     // An assignment in another format is left out.
-    if (const auto assigned = client::decode_assignment(m.member_assignment); assigned.ok())
+    if (const auto assigned = decode_assignment(m.member_assignment); assigned.ok())
       out.members.back().partitions = *assigned;
   }
   TRY_ASSIGN(out.offsets, committed_of(session, group));
@@ -86,7 +87,7 @@ Result<GroupDescription> describe_share_group(Session& session, const std::strin
   TRY_ASSIGN(const auto offsets, ask_about_group(session, group, all_offsets));
   for (const auto& topic : offsets.topics) {
     for (const auto& p : topic.partitions) {
-      const client::TopicPartition where{topic.topic_name, p.partition_index};
+      const TopicPartition where{topic.topic_name, p.partition_index};
       out.offsets[where].offset = p.error_code == 0 ? p.start_offset : -1;
       if (p.error_code == 0 && p.lag >= 0) out.lags[where] = p.lag;
     }
@@ -133,21 +134,47 @@ Result<GroupDescription> describe_group(Session& session, const std::string& gro
 }
 
 Result<GroupOffsets> committed_of(Session& session, const std::string& group) {
-  return session.wait<GroupOffsets>([&session, group](client::Done<GroupOffsets> done) {
-    client::fetch_committed(session.client(), group, std::nullopt, session.timeout_ms(), std::move(done));
+  return session.wait<GroupOffsets>([&session, group](Done<GroupOffsets> done) {
+    fetch_committed(session.client(), group, std::nullopt, session.timeout_ms(), std::move(done));
   });
 }
 
-Result<PartitionOffsets> offsets_at(Session& session,
-                                    const std::map<client::TopicPartition, int64_t>& timestamps,
+Result<PartitionOffsets> offsets_at(Session& session, const std::map<TopicPartition, int64_t>& timestamps,
                                     bool read_committed) {
-  return session.wait<PartitionOffsets>([&](client::Done<PartitionOffsets> done) {
-    client::list_offsets(session.client(), timestamps, read_committed, session.timeout_ms(), std::move(done));
+  return session.wait<PartitionOffsets>([&](Done<PartitionOffsets> done) {
+    list_offsets(session.client(), timestamps, read_committed, session.timeout_ms(), std::move(done));
   });
 }
 
-int64_t GroupDescription::lag(const client::TopicPartition& where, int64_t end) const {
+Result<PartitionOffsets> offsets_of_existing(Session& session, std::map<TopicPartition, int64_t> timestamps) {
+  std::set<std::string> names;
+  for (const auto& [where, t] : timestamps) names.insert(where.topic);
+  if (names.empty()) return PartitionOffsets{};
+  TRY_ASSIGN(const ClusterView view, session.metadata(std::vector<std::string>(names.begin(), names.end())));
+  std::erase_if(timestamps, [&](const auto& entry) {
+    const TopicInfo* topic = view.topic(entry.first.topic);
+    return topic == nullptr || topic->partition(entry.first.partition) == nullptr;
+  });
+  return offsets_at(session, timestamps);
+}
+
+Result<std::map<std::string, GroupListing>> list_groups(Session& session, const std::string& state) {
+  TRY_ASSIGN(const std::set<int32_t> brokers, session.coordinators("__consumer_offsets"));
+  wire::ListGroupsRequest request;
+  if (!state.empty()) request.states_filter = {state};
+  const auto error_of = [](const wire::ListGroupsResponse& r) { return error_from_wire(r.error_code); };
+  std::map<std::string, GroupListing> out;
+  for (const int32_t id : brokers) {
+    TRY_ASSIGN(const auto response, session.call(Target::broker(id), request, error_of));
+    if (response.error_code != 0) return Error(error_of(response), "groups of broker " + std::to_string(id));
+    for (const auto& g : response.groups)
+      out[g.group_id] = {g.group_state, g.group_type, g.protocol_type, id};
+  }
+  return out;
+}
+
+int64_t GroupDescription::lag(const TopicPartition& where, int64_t end) const {
   return lags.contains(where) ? lags.at(where) : std::max<int64_t>(0, end - offsets.at(where).offset);
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

@@ -5,16 +5,15 @@
 #include <cstdint>
 #include <vector>
 
-#include "cli/cluster_state.h"
+#include "client/admin/cluster_state.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 
 /// Limits the traffic of each broker that receives new replicas, or has the old ones, to `bytes_per_second`.
 Status set_throttle(Session& session, const ClusterState& state, const std::vector<PartitionMove>& moves,
                     int64_t bytes_per_second);
 /// Removes the limit from the topics of `partitions`, and from the brokers once no topic has throttled
 /// replicas. With `and_idle`, the limit is also removed from every topic that has no running moves.
-Status lift_throttle(Session& session, const std::vector<client::TopicPartition>& partitions,
-                     bool and_idle = false);
+Status lift_throttle(Session& session, const std::vector<TopicPartition>& partitions, bool and_idle = false);
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

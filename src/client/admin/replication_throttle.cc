@@ -1,4 +1,4 @@
-#include "cli/replication_throttle.h"
+#include "client/admin/replication_throttle.h"
 
 #include <fmt/format.h>
 
@@ -10,7 +10,7 @@
 #include "wire/messages/describe_configs.h"
 #include "wire/messages/incremental_alter_configs.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 namespace {
 
 constexpr int8_t kTopicType = 2;
@@ -38,7 +38,7 @@ void alter_key(Alter& request, int8_t type, const std::string& name, const char*
 Status send_alter(Session& session, const Alter& request) {
   if (request.resources.empty()) return {};
   TRY_ASSIGN(const auto answer, patiently(session, session.mono_ms() + session.timeout_ms(), [&] {
-               return session.call<Alter>(client::Target::any(), Alter(request));
+               return session.call<Alter>(Target::any(), Alter(request));
              }));
   for (const auto& r : answer.responses) {
     const ErrorCode code = error_from_wire(r.error_code);
@@ -61,7 +61,7 @@ Result<std::set<std::string>> throttled_topics(Session& session, const std::vect
     r.configuration_keys = std::vector<std::string>{kLeaderReplicas, kFollowerReplicas};
   }
   TRY_ASSIGN(const auto answer,
-             session.call<wire::DescribeConfigsRequest>(client::Target::any(), std::move(request)));
+             session.call<wire::DescribeConfigsRequest>(Target::any(), std::move(request)));
   for (const auto& r : answer.results) {
     for (const auto& c : r.configs) {
       if (c.config_source == kTopicSource && !c.value.value_or("").empty()) out.insert(r.resource_name);
@@ -104,9 +104,9 @@ Status set_throttle(Session& session, const ClusterState& state, const std::vect
   return send_alter(session, request);
 }
 
-Status lift_throttle(Session& session, const std::vector<client::TopicPartition>& partitions, bool and_idle) {
+Status lift_throttle(Session& session, const std::vector<TopicPartition>& partitions, bool and_idle) {
   std::set<std::string> names;
-  for (const client::TopicPartition& p : partitions) names.insert(p.topic);
+  for (const TopicPartition& p : partitions) names.insert(p.topic);
   TRY_ASSIGN(const ClusterState state, read_cluster(session));
   std::vector<std::string> all;
   for (const auto& [name, topic] : state.view.topics()) all.push_back(name);
@@ -132,4 +132,4 @@ Status lift_throttle(Session& session, const std::vector<client::TopicPartition>
   return send_alter(session, request);
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

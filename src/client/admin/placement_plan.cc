@@ -1,4 +1,4 @@
-#include "cli/placement_plan.h"
+#include "client/admin/placement_plan.h"
 
 #include <fmt/format.h>
 
@@ -12,7 +12,7 @@
 #include "base/assert.h"
 #include "base/contains.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 namespace {
 
 // How many more partitions are examined for one that also balances the leaders, once one that can be moved is
@@ -332,4 +332,4 @@ std::vector<PartitionMove> plan_rebalance(const Layout& layout) {
   return board.moves();
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

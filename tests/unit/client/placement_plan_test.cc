@@ -1,5 +1,5 @@
 // Plans for emptying a broker and for spreading the load.
-#include "cli/placement_plan.h"
+#include "client/admin/placement_plan.h"
 
 #include <algorithm>
 #include <random>
@@ -7,7 +7,7 @@
 
 #include "support/catch.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 namespace {
 
 Layout brokers_alive(int32_t count, int32_t racks = 0) {
@@ -245,4 +245,4 @@ TEST_CASE("with racks no partition gets into fewer of them") {
 }
 
 }  // namespace
-}  // namespace millrace::cli
+}  // namespace millrace::client

@@ -1,0 +1,66 @@
+#include "client/admin/configs.h"
+
+#include "wire/messages/incremental_alter_configs.h"
+
+namespace millrace::client {
+namespace {
+
+// Resource types and operations in the protocol.
+constexpr int8_t kTopicResource = 2;
+constexpr int8_t kBrokerResource = 4;
+constexpr int8_t kLoggerResource = 8;
+constexpr int8_t kGroupResource = 32;
+constexpr int8_t kSetOperation = 0;
+constexpr int8_t kDeleteOperation = 1;
+
+struct WireResource {
+  int8_t type = 0;
+  std::string name;
+  Target target;
+};
+
+WireResource wire_resource(const ConfigResource& r) {
+  if (!r.topic.empty()) return {kTopicResource, r.topic, Target::any()};
+  if (!r.group.empty()) return {kGroupResource, r.group, Target::any()};
+  if (r.broker_default) return {kBrokerResource, "", Target::any()};
+  // Only the broker itself can answer with its static configuration.
+  return {r.loggers ? kLoggerResource : kBrokerResource, std::to_string(r.broker), Target::broker(r.broker)};
+}
+
+}  // namespace
+
+Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
+    Session& session, const ConfigResource& resource, const std::vector<std::string>& keys) {
+  const WireResource where = wire_resource(resource);
+  wire::DescribeConfigsRequest request;
+  request.include_synonyms = true;
+  auto& r = request.resources.emplace_back();
+  r.resource_type = where.type;
+  r.resource_name = where.name;
+  r.configuration_keys.reset();
+  if (!keys.empty()) r.configuration_keys = keys;
+  TRY_ASSIGN(auto response, session.call(where.target, std::move(request)));
+  if (response.results.empty()) return Error(ErrorCode::corrupt, "the broker's response is empty");
+  TRY(status_of_result(response.results[0]));
+  return std::move(response.results[0]);
+}
+
+Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
+                      bool validate_only) {
+  const WireResource where = wire_resource(resource);
+  wire::IncrementalAlterConfigsRequest request;
+  request.validate_only = validate_only;
+  auto& r = request.resources.emplace_back();
+  r.resource_type = where.type;
+  r.resource_name = where.name;
+  for (const auto& [key, value] : changes) {
+    auto& c = r.configs.emplace_back();
+    c.name = key;
+    c.config_operation = value ? kSetOperation : kDeleteOperation;
+    c.value = value;
+  }
+  TRY(session.change(std::move(request), &wire::IncrementalAlterConfigsResponse::responses, where.target));
+  return {};
+}
+
+}  // namespace millrace::client

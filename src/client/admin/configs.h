@@ -1,0 +1,28 @@
+// Reads and changes the configuration of a topic, a group, one broker, or all brokers.
+#pragma once
+
+#include "client/session.h"
+#include "wire/messages/describe_configs.h"
+
+namespace millrace::client {
+
+/// Set one of `topic`, `broker`, `broker_default` and `group`.
+struct ConfigResource {
+  std::string topic{};
+  int32_t broker = -1;
+  bool broker_default = false;
+  std::string group{};
+  bool loggers = false;  // with `broker`: its log levels
+};
+
+/// Keys with their new values; nullopt restores the default.
+using ConfigChanges = std::vector<std::pair<std::string, std::optional<std::string>>>;
+
+/// The values of `keys` (empty: of all keys), with their synonyms. Errors: the broker's code for the resource.
+Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
+    Session& session, const ConfigResource& resource, const std::vector<std::string>& keys = {});
+/// Applies all changes or none (KIP-339). Errors: the broker's code for the resource.
+Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
+                      bool validate_only = false);
+
+}  // namespace millrace::client

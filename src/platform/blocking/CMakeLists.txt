@@ -1,0 +1,1 @@
+millrace_room(blocking DEPS client net)

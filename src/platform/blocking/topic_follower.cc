@@ -1,0 +1,142 @@
+#include "platform/blocking/topic_follower.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "platform/blocking/consumer.h"
+
+namespace millrace::blocking {
+
+namespace {
+
+constexpr int64_t kFollowPollMs = 1'000;
+constexpr int64_t kFollowRetryMs = 200;
+constexpr int64_t kFollowMetadataAgeMs = 30'000;
+
+}  // namespace
+
+TopicFollower::TopicFollower(const Session& session, std::string topic, Events events)
+    : session_(session.sibling()),
+      topic_(std::move(topic)),
+      events_(std::move(events)),
+      thread_([this] { run(); }) {}
+
+TopicFollower::~TopicFollower() {
+  stop();
+}
+
+void TopicFollower::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    session_->cancel();
+  }
+  changed_.notify_all();
+  if (thread_.joinable()) thread_.join();
+}
+
+void TopicFollower::run() {
+  while (true) {
+    const Status ended = follow();
+    if (session_->cancelled()) return;
+    if (ended.ok()) continue;
+    if (std::exchange(reported_, ended.code()) != ended.code() && events_.on_error)
+      events_.on_error(ended.error());
+    if (ended.code() == ErrorCode::offset_out_of_range) reset();
+    if (!session_->pause(kFollowRetryMs).ok()) return;
+  }
+}
+
+void TopicFollower::reset() {
+  if (applied_.empty()) return;
+  {
+    const std::lock_guard lock(mutex_);
+    caught_up_ = false;
+    applied_.clear();
+  }
+  events_.on_reset();
+}
+
+Status TopicFollower::follow() {
+  TRY_ASSIGN(const client::TopicInfo topic, current_topic(0));
+  if (topic.id != topic_id_) reset();
+  TRY_ASSIGN(Offsets positions, offsets_of(topic, client::kEarliest, 0));
+  TRY_ASSIGN(const Offsets ends, offsets_of(topic, client::kLatest, 0));
+  for (const auto& [where, offset] : applied_) positions[where] = offset;
+  Consumer consumer(*session_,
+                    {.read_committed = true, .start = client::StartAt::fail, .same_topic_id = topic.id});
+  consumer.assign(positions);
+  for (int64_t checked_ms = session_->mono_ms();;) {
+    std::unique_lock lock(mutex_);
+    topic_id_ = topic.id;
+    applied_ = positions;
+    const bool catches_up = reached(ends) && !caught_up_.exchange(true);
+    lock.unlock();
+    if (catches_up && events_.on_caught_up) events_.on_caught_up();
+    changed_.notify_all();
+
+    const bool old = session_->mono_ms() - checked_ms > kFollowMetadataAgeMs;
+    if (old) checked_ms = session_->mono_ms();
+    TRY_ASSIGN(const client::TopicInfo now, old ? current_topic(0) : session_->topic(topic_));
+    if (now.id != topic.id || now.partitions.size() != topic.partitions.size()) return {};
+
+    TRY_ASSIGN(const auto batches, consumer.poll(kFollowPollMs));
+    reported_ = ErrorCode::none;
+    for (const client::FetchedBatch& batch : batches) events_.on_batch(batch);
+    positions = consumer.positions();
+  }
+}
+
+Result<client::TopicInfo> TopicFollower::current_topic(int64_t timeout_ms) {
+  return session_->wait<client::TopicInfo>([&](auto done) {
+    session_->client().forget_topic(topic_);
+    session_->client().with_topic(topic_, false, timeout_ms, std::move(done));
+  });
+}
+
+Result<TopicFollower::Offsets> TopicFollower::offsets_of(const client::TopicInfo& topic, int64_t timestamp,
+                                                         int64_t timeout_ms) {
+  using Found = std::map<client::TopicPartition, client::OffsetAt>;
+  Offsets out;
+  for (const client::PartitionInfo& p : topic.partitions) out[{topic_, p.id}] = timestamp;
+  // The high watermark: an open transaction holds the last stable offset below acknowledged records.
+  const auto ask = [&](client::Done<Found> done) {
+    client::list_offsets(session_->client(), out, false, timeout_ms, std::move(done));
+  };
+  TRY_ASSIGN(const Found found, session_->wait<Found>(ask));
+  for (const auto& [where, at] : found) {
+    if (at.error != ErrorCode::none) return Error(at.error, "no offset for " + to_string(where));
+    out[where] = at.offset;
+  }
+  return out;
+}
+
+bool TopicFollower::reached(const Offsets& ends) const {
+  return std::all_of(ends.begin(), ends.end(), [this](const auto& end) {
+    const auto at = applied_.find(end.first);
+    return at != applied_.end() && at->second >= end.second;
+  });
+}
+
+Status TopicFollower::wait_until(const std::function<bool()>& condition, int64_t timeout_ms) {
+  std::unique_lock lock(mutex_);
+  changed_.wait_for(lock, std::chrono::milliseconds(timeout_ms),
+                    [&] { return condition() || session_->cancelled(); });
+  if (condition()) return {};
+  return Error(session_->cancelled() ? ErrorCode::cancelled : ErrorCode::timed_out,
+               "topic " + topic_ + " has not been read far enough");
+}
+
+Status TopicFollower::wait_for(int32_t partition, int64_t next_offset, int64_t timeout_ms) {
+  const Offsets ends{{{topic_, partition}, next_offset}};
+  return wait_until([&] { return reached(ends); }, timeout_ms);
+}
+
+Status TopicFollower::sync(int64_t timeout_ms) {
+  const int64_t deadline_ms = session_->mono_ms() + timeout_ms;
+  const auto left_ms = [&] { return std::max<int64_t>(1, deadline_ms - session_->mono_ms()); };
+  TRY_ASSIGN(const client::TopicInfo topic, current_topic(left_ms()));
+  TRY_ASSIGN(const Offsets ends, offsets_of(topic, client::kLatest, left_ms()));
+  return wait_until([&] { return topic_id_ == topic.id && reached(ends); }, left_ms());
+}
+
+}  // namespace millrace::blocking
