@@ -49,6 +49,10 @@ class ParsedSchema {
 
   /// Why this schema cannot read data that was written with `writer`; empty if it can.
   virtual std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const = 0;
+  /// The same for compatibilityPolicy=LENIENT, which only JSON Schema has.
+  virtual std::vector<Incompatibility> lenient_incompatibilities(const ParsedSchema& writer) const {
+    return incompatibilities(writer);
+  }
   /// Changes that count as compatible but alter the meaning of values, such as another unit of a timestamp.
   virtual std::vector<Incompatibility> warnings(const ParsedSchema& /*writer*/) const { return {}; }
 

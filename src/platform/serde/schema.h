@@ -69,6 +69,7 @@ struct Field {
   std::optional<std::string> doc{};
   std::vector<std::string> aliases{};
   std::vector<Property> properties{};
+  bool omit_null = false;  ///< JSON has no member for null, because its schema would not allow the value
 };
 
 struct Schema {

@@ -1,0 +1,140 @@
+// JSON Schema behind the interface ParsedSchema.
+#include <mutex>
+
+#include "platform/serde/json_codec.h"
+#include "platform/serde/json_schema/compatibility.h"
+#include "platform/serde/json_schema/model.h"
+#include "platform/serde/json_schema/validation.h"
+
+namespace millrace::serde {
+namespace json_schema {
+namespace {
+
+// Appends valid JSON without white space and needless escapes. Numbers stay as they are written.
+void append_compact(std::string_view json, std::string& out) {
+  std::unique_ptr<Decoder> decoder;
+  Arena arena;
+  for (size_t i = 0; i < json.size(); ++i) {
+    if (json[i] != '"') {
+      if (json[i] > ' ') out += json[i];
+      continue;
+    }
+    const size_t start = i;
+    for (++i; i < json.size() && json[i] != '"';) i += json[i] == '\\' ? 2U : 1U;
+    const std::string_view literal = json.substr(start, i + 1 - start);
+    if (literal.find('\\') == literal.npos) {
+      out += literal;
+      continue;
+    }
+    if (!decoder) decoder = schemaless_json_decoder();
+    const auto text = decoder->decode(as_bytes(literal), arena);
+    out += text ? text_of(*text) : std::string(literal);
+  }
+}
+
+// Keeps its buffers between records.
+class TextValidator {
+ public:
+  Status check(const Graph& graph, ByteView text) {
+    arena_.reset();
+    TRY_ASSIGN(const Value instance, decoder_->decode(text, arena_));
+    return validate_instance(graph, instance, text.size());
+  }
+
+ private:
+  std::unique_ptr<Decoder> decoder_ = schemaless_json_decoder();
+  Arena arena_;
+};
+
+// The model has only the types, so the other keywords are checked on the text.
+class ValidatingEncoder final : public Encoder {
+ public:
+  ValidatingEncoder(const Graph& graph, const Schema& model) : graph_(graph), plain_(json_encoder(model)) {}
+
+  Status encode(Value value, Bytes& out) override {
+    const size_t start = out.size();
+    TRY(plain_->encode(value, out));
+    return validator_.check(graph_, ByteView(out).subspan(start));
+  }
+
+ private:
+  const Graph& graph_;
+  std::unique_ptr<Encoder> plain_;
+  TextValidator validator_;
+};
+
+class ParsedJsonSchema final : public ParsedSchema {
+ public:
+  ParsedJsonSchema(Graph graph, std::string_view text) : graph_(std::move(graph)) {
+    append_compact(text, text_);
+  }
+
+  Format format() const override { return Format::json_schema; }
+  std::string name(MessagePath) const override { return std::string(graph_.root->text("title")); }
+  std::string canonical_text() const override { return text_; }
+  std::string normalized_text() const override { return sorted_text_of(*graph_.root->source); }
+
+  std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const override {
+    return compare_with(writer, Policy::strict);
+  }
+  std::vector<Incompatibility> lenient_incompatibilities(const ParsedSchema& writer) const override {
+    return compare_with(writer, Policy::lenient);
+  }
+
+  Result<const Schema*> model(MessagePath) const override {
+    std::call_once(model_once_, [this] { model_ = to_model(graph_, pool_); });
+    return model_;
+  }
+
+  Result<std::unique_ptr<Decoder>> decoder(const Projection& projection, MessagePath) const override {
+    TRY_ASSIGN(const Schema* schema, model({}));
+    return json_decoder(*schema, projection);
+  }
+
+  Result<std::unique_ptr<Encoder>> encoder(MessagePath) const override {
+    TRY_ASSIGN(const Schema* schema, model({}));
+    return std::unique_ptr<Encoder>(std::make_unique<ValidatingEncoder>(graph_, *schema));
+  }
+
+  Status validate(ByteView data, MessagePath) const override { return TextValidator().check(graph_, data); }
+
+  // A stored record is shown even if it violates the schema, as serializers need not validate.
+  Status to_json(ByteView data, std::string& out, MessagePath) const override {
+    Arena arena;
+    TRY(schemaless_json_decoder()->decode(data, arena));
+    append_compact(as_text(data), out);
+    return {};
+  }
+
+  Status from_json(std::string_view json, Bytes& out, MessagePath) const override {
+    TRY(validate(as_bytes(json), {}));
+    std::string compact;
+    append_compact(json, compact);
+    out.insert(out.end(), compact.begin(), compact.end());
+    return {};
+  }
+
+ private:
+  std::vector<Incompatibility> compare_with(const ParsedSchema& writer, Policy policy) const {
+    if (writer.format() != format())
+      return {{"TYPE_CHANGED", "#/", "the writer's schema is not a JSON Schema"}};
+    return compare_schemas(static_cast<const ParsedJsonSchema&>(writer).graph_, graph_, policy);
+  }
+
+  Graph graph_;
+  std::string text_;
+  // The registry never needs the model, so it is built on first use.
+  mutable std::once_flag model_once_;
+  mutable SchemaPool pool_;
+  mutable Result<const Schema*> model_{nullptr};
+};
+
+}  // namespace
+}  // namespace json_schema
+
+Result<ParsedSchemaPtr> parse_json_schema(std::string_view text, std::span<const Reference> references) {
+  TRY_ASSIGN(json_schema::Graph graph, json_schema::compile(text, references));
+  return ParsedSchemaPtr(std::make_shared<json_schema::ParsedJsonSchema>(std::move(graph), text));
+}
+
+}  // namespace millrace::serde

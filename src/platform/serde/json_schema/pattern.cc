@@ -1,0 +1,97 @@
+#include "platform/serde/json_schema/pattern.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include "base/text.h"
+
+namespace millrace::serde::json_schema {
+namespace {
+
+constexpr size_t kPatternBytesMax = 16 << 10;
+constexpr int64_t kUnicodeClassBytes = 32 << 10;  // in RE2's parser, which max_mem does not limit
+constexpr std::string_view kEcmaSpaces = R"(\t-\r\pZ\x{feff})";
+
+// `rest` starts after the backslash and is not empty.
+std::string translate_escape(std::string_view& rest, bool in_class) {
+  const char letter = rest.front();
+  rest.remove_prefix(1);
+  if (letter == 'u' && rest.starts_with('{')) return "\\x";
+  if (letter == 'u' && rest.size() >= 4) {
+    return fmt::format("\\x{{{}}}", std::exchange(rest, rest.substr(4)).substr(0, 4));
+  }
+  if (letter == 'c' && !rest.empty())
+    return fmt::format("\\x{:02x}", std::exchange(rest, rest.substr(1))[0] & 31);
+  if (letter == 's') return in_class ? fmt::format("{}\\s", kEcmaSpaces) : fmt::format("[{}]", kEcmaSpaces);
+  if (letter == 'S' && !in_class) return fmt::format("[^{}]", kEcmaSpaces);
+  if (letter == 'b' && in_class) return "\\x08";
+  if (letter == 'p' && take_prefix(rest, "{Letter}")) return "\\pL";
+  return {'\\', letter};
+}
+
+std::string in_re2_syntax(std::string_view rest, int64_t& bytes_left) {
+  std::string result;
+  bool in_class = false;
+  while (!rest.empty()) {
+    if (rest.size() > 1 && take_prefix(rest, "\\")) {
+      if (rest[0] == 'p' || rest[0] == 'P') bytes_left -= kUnicodeClassBytes;
+      result += translate_escape(rest, in_class);
+    } else if (!in_class && take_prefix(rest, "[^]")) {
+      result += "(?s:.)";
+    } else if (!in_class && rest.starts_with("(?<") && !rest.starts_with("(?<=") &&
+               !rest.starts_with("(?<!")) {
+      take_until(rest, '>');  // the name of the group
+      result += '(';
+    } else {
+      if (rest[0] == '[' || rest[0] == ']') in_class = rest[0] == '[';
+      result += rest[0];
+      rest.remove_prefix(1);
+    }
+  }
+  return result;
+}
+
+bool is_missing_feature(const RE2& failed) {
+  const RE2::ErrorCode code = failed.error_code();
+  return code == RE2::ErrorBadPerlOp || code == RE2::ErrorBadEscape || code == RE2::ErrorRepeatSize ||
+         code == RE2::ErrorRepeatOp ||
+         (code == RE2::ErrorBadCharRange && failed.error_arg().starts_with('\\')) ||
+         (code == RE2::ErrorBadNamedCapture && failed.error_arg().starts_with("(?<"));
+}
+
+}  // namespace
+
+Result<Pattern> Pattern::compile(std::string_view text, int64_t& bytes_left) {
+  const Error too_large(ErrorCode::limit_exceeded, "the regular expressions of the schema are too large");
+  if (text.size() > kPatternBytesMax) return too_large;
+  const std::string translated = in_re2_syntax(text, bytes_left);
+  RE2::Options options(RE2::Quiet);
+  options.set_never_capture(true);
+  // RE2 fills unused memory with a cache while it matches, so each pattern gets little more than it needs.
+  for (const int64_t bytes : {32 << 10, 256 << 10, 4 << 20}) {
+    bytes_left -= bytes + 64 * std::ssize(translated);
+    if (bytes_left < 0) break;
+    options.set_max_mem(bytes);
+    auto compiled = std::make_shared<const RE2>(translated, options);
+    if (compiled->error_code() == RE2::ErrorPatternTooLarge) continue;
+    if (!compiled->ok() && !is_missing_feature(*compiled)) {
+      return Error(ErrorCode::parse_error,
+                   fmt::format("invalid regular expression: {}", bounded_text(compiled->error())));
+    }
+    Pattern pattern;
+    pattern.text_ = text;
+    if (compiled->ok()) pattern.compiled_ = std::move(compiled);
+    return pattern;
+  }
+  return too_large;
+}
+
+bool Pattern::is_found_in(std::string_view subject) const {
+  return RE2::PartialMatch(re2::StringPiece(subject.data(), subject.size()), *compiled_);
+}
+
+int64_t Pattern::cost(std::string_view subject) const {
+  return (std::ssize(subject) + 1) * compiled_->ProgramSize();
+}
+
+}  // namespace millrace::serde::json_schema

@@ -1,0 +1,302 @@
+#include "platform/serde/json_schema/validation.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace millrace::serde::json_schema {
+namespace {
+
+// A step is about the work of applying one subschema to one value.
+constexpr int64_t kValidationStepsBase = 10'000, kStepsPerSubschema = 16, kStepsPerByte = 32;
+constexpr int64_t kMatchCostPerByte = 100;
+constexpr size_t kValidationDepthMax = 4 * kValueDepthMax;
+
+// For each member or item of a value, whether a keyword has applied a subschema to it. Empty unless
+// "unevaluatedProperties" or "unevaluatedItems" needs it.
+using Evaluated = std::vector<bool>;
+
+class Validator {
+ public:
+  Validator(const Graph& graph, int64_t text_bytes)
+      : steps_left_(kValidationStepsBase + kStepsPerSubschema * std::ssize(graph.nodes) +
+                    kStepsPerByte * text_bytes),
+        match_cost_left_(kMatchCostMax + kMatchCostPerByte * text_bytes) {}
+
+  Status run(const Node& root, Value instance) {
+    const bool valid = check(root, instance);
+    if (!undecided_.empty()) return Error(ErrorCode::invalid_record, undecided_);
+    return valid ? Status() : error_;
+  }
+
+ private:
+  // Ends the validation. "not" and the combinators cannot turn this into a success.
+  bool give_up(std::string_view reason) {
+    if (undecided_.empty()) undecided_ = fmt::format("cannot be validated: {}", reason);
+    steps_left_ = -1;
+    return false;
+  }
+
+  bool spend(size_t steps) {
+    steps_left_ -= static_cast<int64_t>(steps);
+    return steps_left_ >= 0 || give_up("the schema needs too many steps");
+  }
+
+  template <class Message>
+  bool refuse(Message message) {
+    if (trials_ == 0) error_.message = message();
+    return false;
+  }
+
+  bool refuse_in(std::string_view field) {
+    if (trials_ == 0) error_ = in_field(bounded_text(field), std::move(error_));
+    return false;
+  }
+
+  bool matches(const Pattern& pattern, std::string_view text) {
+    if (!spend(4)) return false;
+    if (!pattern.can_match())
+      return give_up(fmt::format("RE2 does not support the pattern {}", bounded_text(pattern.text())));
+    match_cost_left_ -= pattern.cost(text);
+    return match_cost_left_ >= 0 ? pattern.is_found_in(text) : give_up("the patterns need too many steps");
+  }
+
+  // A check whose failure is not the value's error.
+  bool attempt(const Node& node, Value value, Evaluated* outer = nullptr) {
+    ++trials_;
+    const bool valid = check(node, value, outer);
+    --trials_;
+    return valid;
+  }
+
+  // On success, adds what was evaluated to `outer`.
+  bool check(const Node& node, Value value, Evaluated* outer = nullptr) {
+    if (!spend(1)) return false;
+    if (scopes_.size() >= kValidationDepthMax) return give_up("subschemas are nested too deeply");
+    const Types type =
+        node.resource->draft == Draft::v4 && value.kind() == Kind::real ? kFraction : type_of(value);
+    if (!(node.types & type)) {
+      return refuse([&] {
+        return node.types ? fmt::format("expected {}, found {}", types_text(node.types), types_text(type))
+                          : "the schema does not allow it";
+      });
+    }
+    const Node* rest = type == kObject  ? node.object.unevaluated
+                       : type == kArray ? node.array.unevaluated
+                                        : nullptr;
+    Evaluated evaluated;
+    if (rest || (outer && !outer->empty()))
+      evaluated.resize(value.items().size() / (type == kObject ? 2 : 1));
+    scopes_.push_back(node.resource);
+    const bool valid = spend(evaluated.size()) && check_constants(node, value) &&
+                       (!(node.constrained & type) || check_content(node, value, evaluated)) &&
+                       check_references(node, value, evaluated) &&
+                       check_combinators(node, value, evaluated) &&
+                       (!rest || check_unevaluated(*rest, value, evaluated));
+    scopes_.pop_back();
+    for (size_t i = 0; valid && outer && i < outer->size(); ++i) {
+      if (evaluated[i]) (*outer)[i] = true;
+    }
+    return valid;
+  }
+
+  // Checks a member of an object or an item of an array.
+  bool check_child(const Node& node, Value parent, size_t index, Evaluated& evaluated) {
+    if (!evaluated.empty()) evaluated[index] = true;
+    if (parent.kind() == Kind::array) return check(node, parent[index]) || refuse_in(std::to_string(index));
+    return check(node, parent[2 * index + 1]) || refuse_in(parent[2 * index].as_string());
+  }
+
+  bool check_unevaluated(const Node& node, Value parent, Evaluated& evaluated) {
+    for (size_t i = 0; i < evaluated.size(); ++i) {
+      if (!evaluated[i] && !check_child(node, parent, i, evaluated)) return false;
+    }
+    return true;
+  }
+
+  bool check_constants(const Node& node, Value value) {
+    if (!node.enumeration && !node.constant) return true;
+    const std::string identity = identity_of(value);
+    if (!spend(weight_of(value))) return false;
+    if (node.constant && identity != *node.constant) {
+      return refuse([&] { return fmt::format("is not the const {}", bounded_text(*node.constant)); });
+    }
+    return !node.enumeration || node.enumeration->contains(identity) ||
+           refuse([] { return "is not a value of the enum"; });
+  }
+
+  bool check_references(const Node& node, Value value, Evaluated& evaluated) {
+    if (node.ref && !check(*node.ref, value, &evaluated)) return false;
+    const Node* target = node.dynamic_ref;
+    for (size_t i = 0;
+         node.dynamic_anchor && i < scopes_.size() && spend(1 + node.dynamic_anchor->size() / 64); ++i) {
+      const auto found = scopes_[i]->dynamic_anchors.find(*node.dynamic_anchor);
+      if (found == scopes_[i]->dynamic_anchors.end()) continue;
+      target = found->second;
+      break;
+    }
+    return !target || check(*target, value, &evaluated);
+  }
+
+  bool check_combinators(const Node& node, Value value, Evaluated& evaluated) {
+    for (const Node* part : node.all_of) {
+      if (!check(*part, value, &evaluated)) return false;
+    }
+    if (!check_alternatives(node.any_of, false, value, evaluated) ||
+        !check_alternatives(node.one_of, true, value, evaluated))
+      return false;
+    if (node.negated && attempt(*node.negated, value))
+      return refuse([] { return "matches the schema of \"not\""; });
+    if (!node.condition) return true;
+    const Node* branch = attempt(*node.condition, value, &evaluated) ? node.if_true : node.if_false;
+    return !branch || check(*branch, value, &evaluated);
+  }
+
+  bool check_alternatives(const Nodes& branches, bool only_one, Value value, Evaluated& evaluated) {
+    if (branches.empty()) return true;
+    if (!spend(branches.size() / 8)) return false;
+    // If the type leaves one branch, as for an optional field, its error is the most useful one.
+    const auto admits = [type = type_of(value)](const Node* branch) { return (branch->types & type) != 0; };
+    if (std::ranges::count_if(branches, admits) == 1)
+      return check(**std::ranges::find_if(branches, admits), value, &evaluated);
+    size_t matched = 0;
+    for (const Node* branch : branches) {
+      if (attempt(*branch, value, &evaluated)) ++matched;
+      if (matched > 0 && !only_one && evaluated.empty()) break;
+    }
+    if (only_one ? matched == 1 : matched > 0) return true;
+    return refuse([&] {
+      return fmt::format("matches {} of the {} schemas of {}", matched, branches.size(),
+                         only_one ? "oneOf" : "anyOf");
+    });
+  }
+
+  bool check_bounds(const Node& node, Types types, long double number, bool contained = false) {
+    for (const Bound& bound : node.bounds) {
+      const Limit& limit = *bound.limit;
+      if (limit.types != types || limit.counts_contained != contained) continue;
+      if (number == bound.number ? limit.is_exclusive : (number > bound.number) == limit.is_upper) {
+        return refuse([&] { return fmt::format("violates {} {}", limit.keyword, text_of(bound.source)); });
+      }
+    }
+    return true;
+  }
+
+  bool check_content(const Node& node, Value value, Evaluated& evaluated) {
+    if (value.kind() == Kind::map)
+      return check_names(node, value, evaluated) && check_members(node.object, value, evaluated);
+    if (value.kind() == Kind::array)
+      return check_items(node, value, evaluated) && check_contains(node, value, evaluated);
+    if (!spend(weight_of(value))) return false;
+    if (value.kind() == Kind::string) return check_string(node, value.as_string());
+    if (node.multiple_of && !(spend(weight_of(*node.multiple_of)) && is_multiple(value, *node.multiple_of))) {
+      return refuse([&] { return fmt::format("violates multipleOf {}", text_of(*node.multiple_of)); });
+    }
+    return check_bounds(node, kNumber, number_of(value));
+  }
+
+  bool check_string(const Node& node, std::string_view text) {
+    const auto code_points = std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; });
+    if (!check_bounds(node, kString, static_cast<long double>(code_points))) return false;
+    return !node.pattern || matches(*node.pattern, text) || refuse([&] {
+      return fmt::format("does not match the pattern {}", bounded_text(node.pattern->text()));
+    });
+  }
+
+  bool check_required(const Names& names, const std::vector<Member>& members) {
+    for (const std::string_view name : names) {
+      if (!spend(1 + name.size() / 64)) return false;
+      if (!find_sorted(members, name)) return refuse([] { return "is required"; }) || refuse_in(name);
+    }
+    return true;
+  }
+
+  bool check_names(const Node& node, Value value, Evaluated& evaluated) {
+    for (size_t i = 0; i < value.items().size(); i += 2) {
+      if (!spend(weight_of(value[i]))) return false;
+    }
+    const Node::Object& object = node.object;
+    const std::vector<Member> members = sorted_members(value);
+    // Parsers disagree on which of them counts, so consumers could see another value than the validated one.
+    if (2 * members.size() != value.items().size())
+      return give_up("an object has two members of the same name");
+    if (!check_bounds(node, kObject, static_cast<long double>(members.size())) ||
+        !check_required(object.required, members))
+      return false;
+    for (const Member& member : members) {
+      if (object.property_names && !attempt(*object.property_names, Value::string(member.name))) {
+        return refuse([] { return "violates propertyNames"; }) || refuse_in(member.name);
+      }
+      const auto names = object.dependent_required.find(member.name);
+      if (names != object.dependent_required.end() && !check_required(names->second, members)) return false;
+      const auto schema = object.dependent_schemas.find(member.name);
+      if (schema != object.dependent_schemas.end() && !check(*schema->second, value, &evaluated))
+        return false;
+    }
+    return true;
+  }
+
+  bool check_members(const Node::Object& object, Value value, Evaluated& evaluated) {
+    for (size_t i = 0; i < value.items().size() / 2 && spend(0); ++i) {
+      const std::string_view name = value[2 * i].as_string();
+      const auto property = object.properties.find(name);
+      bool known = property != object.properties.end();
+      if (known && !check_child(*property->second, value, i, evaluated)) return false;
+      for (const auto& [pattern, schema] : object.pattern_properties) {
+        if (!matches(*pattern, name)) continue;
+        known = true;
+        if (!check_child(*schema, value, i, evaluated)) return false;
+      }
+      if (!known && object.additional && !check_child(*object.additional, value, i, evaluated)) return false;
+    }
+    return true;
+  }
+
+  bool check_items(const Node& node, Value value, Evaluated& evaluated) {
+    const Node::Array& array = node.array;
+    const size_t count = value.items().size();
+    if (!check_bounds(node, kArray, static_cast<long double>(count))) return false;
+    for (size_t i = 0; i < count; ++i) {
+      const Node* schema = i < array.prefix_items.size() ? array.prefix_items[i] : array.items;
+      if (!schema) break;
+      if (!check_child(*schema, value, i, evaluated)) return false;
+    }
+    std::set<std::string> seen;
+    for (size_t i = 0; array.unique_items && i < count; ++i) {
+      if (!spend(8 + weight_of(value[i]))) return false;
+      if (!seen.insert(identity_of(value[i])).second) return refuse([] { return "violates uniqueItems"; });
+    }
+    return true;
+  }
+
+  bool check_contains(const Node& node, Value value, Evaluated& evaluated) {
+    if (!node.array.contains) return true;
+    const Draft draft = node.resource->draft;
+    size_t matched = 0;
+    for (size_t i = 0; i < value.items().size(); ++i) {
+      if (!attempt(*node.array.contains, value[i])) continue;
+      ++matched;
+      if (!evaluated.empty() && draft == Draft::v2020_12) evaluated[i] = true;
+    }
+    if (matched == 0 && (draft <= Draft::v7 || !node.find("minContains")))
+      return refuse([] { return "has no item that matches \"contains\""; });
+    return check_bounds(node, kArray, static_cast<long double>(matched), true);
+  }
+
+  int64_t steps_left_;
+  int64_t match_cost_left_;
+  int trials_ = 0;                       // the calls of attempt() on the stack
+  std::vector<const Resource*> scopes_;  // of the subschemas on the stack, the outermost first
+  Error error_{ErrorCode::invalid_record};
+  std::string undecided_;
+};
+
+}  // namespace
+
+Status validate_instance(const Graph& graph, Value instance, size_t text_bytes) {
+  return Validator(graph, static_cast<int64_t>(text_bytes)).run(*graph.root, instance);
+}
+
+}  // namespace millrace::serde::json_schema
