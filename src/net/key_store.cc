@@ -148,6 +148,15 @@ Result<KeyStore> parse_key_store(const std::string& name, const std::string& con
   return store;
 }
 
+std::string to_pem(const KeyStore& store) {
+  const std::shared_ptr<BIO> out(BIO_new(BIO_s_mem()), BIO_free);
+  if (store.key) PEM_write_bio_PrivateKey(out.get(), store.key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  for (const auto& certificate : store.certificates) PEM_write_bio_X509(out.get(), certificate.get());
+  std::string text(BIO_ctrl_pending(out.get()), '\0');
+  BIO_read(out.get(), text.data(), static_cast<int>(text.size()));
+  return text;
+}
+
 std::string subject_of(const X509& certificate) {
   const X509_NAME* name = X509_get_subject_name(&certificate);
   std::vector<std::string> parts;

@@ -21,6 +21,9 @@ struct KeyStore {
 Result<KeyStore> parse_key_store(const std::string& name, const std::string& content,
                                  const std::string& password);
 
+/// The key is not encrypted.
+std::string to_pem(const KeyStore& store);
+
 /// The subject as Java writes it (RFC 2253), so that ACLs and mapping rules from Kafka match.
 std::string subject_of(const X509& certificate);
 

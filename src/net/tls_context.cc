@@ -89,10 +89,10 @@ Status set_own_certificate(TlsSetup& setup, TlsRole role) {
   return {};
 }
 
-Status set_trust(const TlsSetup& setup, TlsRole role) {
+Status set_trust(TlsSetup& setup, TlsRole role) {
   const security::TlsConfig& config = setup.config;
   SSL_CTX* openssl = setup.openssl.get();
-  const bool server = role == TlsRole::server;
+  const bool server = role != TlsRole::client;
   if (server && config.client_auth == security::ClientAuth::none) return {};
   const bool required = config.client_auth == security::ClientAuth::required;
   SSL_CTX_set_verify(openssl, SSL_VERIFY_PEER | (required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nullptr);
@@ -105,8 +105,8 @@ Status set_trust(const TlsSetup& setup, TlsRole role) {
   }
   const std::string name =
       config.truststore_location.empty() ? "ssl.truststore.certificates" : config.truststore_location;
-  TRY_ASSIGN(const KeyStore trusted, parse_key_store(name, setup.trusted_bytes, config.truststore_password));
-  for (const auto& certificate : trusted.certificates) {
+  TRY_ASSIGN(setup.trusted, parse_key_store(name, setup.trusted_bytes, config.truststore_password));
+  for (const auto& certificate : setup.trusted.certificates) {
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(openssl), certificate.get()) != 1 ||
         (server && SSL_CTX_add_client_CA(openssl, certificate.get()) != 1)) {
       return bad_tls(name + ": " + take_openssl_error());
@@ -117,8 +117,16 @@ Status set_trust(const TlsSetup& setup, TlsRole role) {
   return {};
 }
 
+int choose_http_version(SSL*, const uint8_t** chosen, uint8_t* size, const uint8_t* offered,
+                        unsigned offered_size, void*) {
+  static constexpr uint8_t kVersions[] = "\x02h2\x08http/1.1";
+  const int outcome = SSL_select_next_proto(const_cast<uint8_t**>(chosen), size, kVersions,
+                                            sizeof(kVersions) - 1, offered, offered_size);
+  return outcome == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
 Status complete_setup(TlsSetup& setup, TlsRole role) {
-  SSL_CTX* openssl = SSL_CTX_new(role == TlsRole::server ? TLS_server_method() : TLS_client_method());
+  SSL_CTX* openssl = SSL_CTX_new(role != TlsRole::client ? TLS_server_method() : TLS_client_method());
   if (openssl == nullptr) return bad_tls("OpenSSL: " + take_openssl_error());
   setup.openssl.reset(openssl, SSL_CTX_free);
   SSL_CTX_set_security_level(openssl, kSecurityLevel);
@@ -129,6 +137,7 @@ Status complete_setup(TlsSetup& setup, TlsRole role) {
   SSL_CTX_set_num_tickets(openssl, 0);
   SSL_CTX_set_mode(openssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
   SSL_CTX_set_max_cert_list(openssl, kPeerChainBytesMax);
+  if (role == TlsRole::http_server) SSL_CTX_set_alpn_select_cb(openssl, &choose_http_version, nullptr);
   TRY(set_versions_and_suites(openssl, setup.config));
   TRY(set_own_certificate(setup, role));
   TRY_ASSIGN(setup.principals, security::PrincipalMapping::parse(setup.config.principal_rules));
@@ -192,6 +201,12 @@ bool TlsContext::names_host(const std::string& host) const {
   X509* own = current->own.certificates[0].get();
   if (const int found = X509_check_ip_asc(own, host.c_str(), 0); found >= 0) return found == 1;
   return X509_check_host(own, host.data(), host.size(), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+}
+
+TlsPem TlsContext::pem() const {
+  const std::shared_ptr<const TlsSetup> current = setup();
+  return {to_pem({current->own.key, {}}), to_pem({nullptr, current->own.certificates}),
+          to_pem({nullptr, current->trusted.certificates})};
 }
 
 void TlsContext::note_failure(const std::string& peer, const Error& why) {

@@ -15,12 +15,20 @@
 
 namespace millrace::net {
 
-enum class TlsRole : uint8_t { server, client };
+/// An http_server is a server that also negotiates HTTP/2 or HTTP/1.1 by ALPN (RFC 7301).
+enum class TlsRole : uint8_t { server, client, http_server };
 
 struct CertificateFacts {
   std::string subject;        // as in RFC 2253
   int64_t not_before_ms = 0;  // since 1970
   int64_t not_after_ms = 0;
+};
+
+/// Unencrypted PEM. Empty: not configured.
+struct TlsPem {
+  std::string key;
+  std::string chain;
+  std::string trusted;
 };
 
 struct TlsSetup;
@@ -39,6 +47,8 @@ class TlsContext {
   std::vector<CertificateFacts> chain() const;
   /// Whether a peer that connects to `host`, a name or an address, finds it in the own certificate.
   bool names_host(const std::string& host) const;
+  /// For a library that makes its own TLS connections.
+  TlsPem pem() const;
   uint64_t handshakes() const { return handshakes_; }
   uint64_t failed_handshakes() const { return failed_handshakes_; }
 

@@ -74,7 +74,7 @@ struct TlsSession::Transport {
 TlsSession::TlsSession(std::shared_ptr<TlsContext> context, int socket, BufferPool& pool,
                        const std::string& host)
     : context_(std::move(context)), socket_(socket), pool_(&pool) {
-  if (context_->role_ == TlsRole::server) return;
+  if (context_->role_ != TlsRole::client) return;
   start();
   SSL_set_connect_state(ssl_);
   if (Address address; !Address::parse(host, 0, address))
@@ -127,7 +127,7 @@ Result<bool> TlsSession::handshake() {
 
 Status TlsSession::name_client() {
   const X509* certificate = SSL_get0_peer_certificate(ssl_);
-  if (context_->role_ != TlsRole::server || certificate == nullptr) return {};
+  if (context_->role_ == TlsRole::client || certificate == nullptr) return {};
   const std::string subject = subject_of(*certificate);
   std::optional<std::string> name = setup_->principals.name_of(subject);
   if (!name) return fail("ssl.principal.mapping.rules gives no name for '" + subject + "'");

@@ -14,6 +14,7 @@ struct TlsSetup {
   std::string trusted_bytes;
 
   KeyStore own;
+  KeyStore trusted;
   security::PrincipalMapping principals;
   std::shared_ptr<SSL_CTX> openssl;
 };
