@@ -1,2 +1,1 @@
-millrace_room(http DEPS base security io net LIBS nlohmann_json::nlohmann_json
-  PRIVATE_LIBS websockets::websockets OpenSSL::SSL ZLIB::ZLIB)
+millrace_room(http DEPS base security io net PRIVATE_LIBS nghttp2::nghttp2 ZLIB::ZLIB)

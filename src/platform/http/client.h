@@ -21,6 +21,7 @@ struct ClientConfig {
   int64_t timeout_ms = 30'000;       // of a whole request; 0: none
   size_t body_bytes_max = 64 << 20;  // of a response that is not streamed, after decompression
   bool http2 = false;                // also without TLS ("prior knowledge")
+  bool use_proxy = false;            // that of the variables http_proxy and https_proxy
 };
 
 struct ClientRequest {
@@ -37,6 +38,7 @@ struct ClientRequest {
 };
 
 /// Thread-safe. Keeps connections open between requests. Speaks only http and https and follows no redirects.
+/// A request is sent once more if a reused connection closes without any response.
 class Client {
  public:
   explicit Client(ClientConfig config = {});

@@ -34,6 +34,7 @@ struct ServerEnvironment {
   std::shared_ptr<ServerMetrics> metrics{};
   /// A loop that runs until the server has stopped. If null, the server starts its own thread.
   net::LoopThread* loop = nullptr;
+  size_t connections_max = SIZE_MAX;  // the descriptors that the process can spare
 };
 
 class Server {

@@ -22,7 +22,7 @@ struct ListenerUrl {
 struct Limits {
   size_t header_bytes_max = 16 << 10;
   size_t body_bytes_max = 16 << 20;     // after decompression; not for streamed bodies
-  size_t memory_bytes_max = 256 << 20;  // of all request bodies, and again of all unsent responses
+  size_t memory_bytes_max = 256 << 20;  // of all requests, and again of all unsent responses
   size_t connections_max = 10'000;
   size_t threads = 8;  // for blocking handlers; started by the first one
   size_t queued_max = 1'000;
@@ -38,14 +38,13 @@ struct ServerConfig {
   // If one of these is set, each request needs such a login or a client certificate.
   bool basic_login = false;
   bool bearer_login = false;
-  /// Names that the Host header may have, or "*". IP addresses, localhost, names without a dot and the hosts of
-  /// `listeners` are always allowed, and so is every name with TLS or a login.
+  /// Names that the Host header may have besides local and private ones (docs/http.md), or "*".
   std::vector<std::string> allowed_hosts{};
   std::vector<std::string> cors_origins{};  // or "*"; empty: CORS is off
   std::string cors_methods = "GET,POST,HEAD";
   std::string cors_headers = "X-Requested-With,Content-Type,Accept,Origin,Authorization";
   bool compression = true;
-  bool access_log = false;  // the line for each request has the level info, not debug
+  bool access_log = false;  // one line for each request
   Limits limits{};
 
   bool needs_login() const { return basic_login || bearer_login; }

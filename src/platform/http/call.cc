@@ -1,0 +1,365 @@
+#include "platform/http/call.h"
+
+#include "base/text.h"
+#include "platform/http/browser_rules.h"
+#include "platform/http/syntax.h"
+
+namespace millrace::http {
+namespace {
+
+constexpr size_t kBacklogBytesMax = 64 << 20;
+constexpr size_t kCompressBytesMin = 4 << 10;
+constexpr size_t kCompressBytesMax = 64 << 20;
+constexpr int kClientLeft = 499;  // as in nginx; never sent
+constexpr std::string_view kWrongBodyType =
+    "The body must have a JSON type, such as Content-Type: application/json";
+constexpr std::string_view kBodyTooLarge = "The body is larger than http.body.max.bytes";
+// A handler that forwards another server's response must not repeat these.
+constexpr std::string_view kServersOwnHeaders[] = {
+    "connection", "content-length",    "content-type",          "date",
+    "keep-alive", "transfer-encoding", "x-content-type-options"};
+
+size_t memory_of(const Fields& fields) {
+  size_t bytes = 0;
+  for (const auto& field : fields) bytes += sizeof(field) + field.first.size() + field.second.size();
+  return bytes;
+}
+
+}  // namespace
+
+Call::Call(Connection& connection, StreamId id, Request request)
+    : connection_(connection),
+      front_(connection.front()),
+      mailbox_(front_.mailbox()),
+      id_(id),
+      begun_ns_(front_.runtime().clock.mono_ns()),
+      compression_(front_.config().compression),
+      request_(std::move(request)),
+      waiting_since_ms_(begun_ns_ / 1'000'000) {}
+
+Call::~Call() {
+  mailbox_->request_bytes -= held_bytes_;
+}
+
+// From the headers to the handler.
+
+void Call::start(bool has_body) {
+  input_.ended = !has_body;
+  const ServerConfig& config = front_.config();
+  if (std::ranges::count(request_.headers, "host", &Fields::value_type::first) > 1)
+    return refuse(400, "There is more than one Host");
+  if (!is_host_allowed(config, request_)) return refuse(403, "This host name is not in http.allowed.hosts");
+  if (!is_origin_allowed(config, request_))
+    return refuse(403, "This origin is not in access.control.allow.origin");
+  if (is_preflight(request_)) return send_whole({204});
+  Router::Match match = front_.router().match(request_);
+  route_ = match.route;
+  if (!hold(sizeof(Call) + request_.target.size() + memory_of(request_.headers) +
+            memory_of(request_.path_params) + memory_of(request_.query_params)))
+    return;
+  const bool certified =
+      request_.credentials.kind == Credentials::Kind::certificate && request_.header("authorization").empty();
+  if (!config.needs_login() || certified || (route_ != nullptr && route_->open)) return admit(match);
+  log_in(std::move(match));
+}
+
+void Call::log_in(Router::Match match) {
+  request_.credentials = parse_credentials(front_.config(), request_.header("authorization"));
+  if (request_.credentials.kind == Credentials::Kind::none) return challenge();
+  front_.logins().check(request_, [this, self = shared_from_this(), match](const Result<Identity>& identity) {
+    if (closed_) return;
+    if (identity.code() == ErrorCode::permission_denied) return challenge();
+    if (!identity.ok()) return refuse(503, "The login cannot be checked now");
+    request_.principal = identity->principal;
+    admit(match);
+  });
+}
+
+void Call::challenge() {
+  Fields headers;
+  const std::string realm = " realm=" + json_quoted(front_.api().name);
+  if (front_.config().basic_login) headers.emplace_back("www-authenticate", "Basic" + realm);
+  if (front_.config().bearer_login) headers.emplace_back("www-authenticate", "Bearer" + realm);
+  refuse(401, "Unauthorized", headers);
+}
+
+void Call::admit(const Router::Match& match) {
+  if (route_ == nullptr) {
+    if (match.status == 405) return refuse(405, "HTTP 405 Method Not Allowed", {{"allow", match.allowed}});
+    return refuse(match.status, match.status == 404 ? "HTTP 404 Not Found" : "The URL is malformed");
+  }
+  if (input_.ended && input_.bytes.empty()) return dispatch();
+
+  const uint64_t length = parse_unsigned(request_.header("content-length")).value_or(0);
+  if ((length > 0 || route_->streams_body) && !is_body_type_allowed(front_.api(), request_))
+    return refuse(415, kWrongBodyType);
+  if (length > front_.limits().body_bytes_max && !route_->streams_body) return refuse(413, kBodyTooLarge);
+  const std::string coding = lower_case(request_.header("content-encoding"));
+  if (coding == "gzip") {
+    if (!hold(Gunzip::kStateBytes)) return;
+    input_.gunzip = std::make_unique<Gunzip>();
+  } else if (!coding.empty() && coding != "identity") {
+    return refuse(415, "The only supported Content-Encoding is gzip");
+  }
+  if (lower_case(request_.header("expect")) == "100-continue") connection_.framing().send_continue(id_);
+  if (closed_) return;
+  if (route_->streams_body) return dispatch();
+  stage_ = Stage::body;
+  collect_body();
+}
+
+bool Call::hold(size_t bytes) {
+  held_bytes_ += bytes;
+  if ((mailbox_->request_bytes += bytes) <= front_.limits().memory_bytes_max) return true;
+  refuse(503, "The requests in progress exceed http.memory.max.bytes");
+  return false;
+}
+
+void Call::on_body(std::string_view piece, bool last) {
+  if (!hold(piece.size())) return;
+  input_.bytes += piece;
+  input_.ended = last;
+  if (stage_ == Stage::body) return collect_body();
+  feed_reader();
+}
+
+std::optional<std::string> Call::take_input() {
+  const size_t before = input_.bytes.size();
+  std::string piece;
+  if (input_.gunzip) {
+    std::string_view rest = input_.bytes;
+    if (!input_.gunzip->step(rest, piece) || (piece.empty() && input_.ended && !input_.gunzip->complete())) {
+      refuse(400, "The body is not valid gzip");
+      return std::nullopt;
+    }
+    input_.bytes = std::string(rest);
+  } else {
+    piece.swap(input_.bytes);
+  }
+  const size_t taken = before - input_.bytes.size();
+  held_bytes_ -= taken;
+  mailbox_->request_bytes -= taken;
+  if (taken > 0) connection_.framing().release(id_, taken);
+  if (closed_) return std::nullopt;
+  return piece;
+}
+
+void Call::collect_body() {
+  while (auto piece = take_input()) {
+    if (piece->empty()) return input_.ended ? dispatch() : void();
+    if (request_.body.size() + piece->size() > front_.limits().body_bytes_max)
+      return refuse(413, kBodyTooLarge);
+    if (request_.body.empty() && !is_body_type_allowed(front_.api(), request_))
+      return refuse(415, kWrongBodyType);
+    if (!hold(piece->size())) return;
+    request_.body += *piece;
+  }
+}
+
+void Call::feed_reader() {
+  if (!input_.reader) return;
+  auto piece = take_input();
+  if (!piece) return;
+  const bool last = input_.ended && input_.bytes.empty() && (!input_.gunzip || input_.gunzip->complete());
+  if (piece->empty() && !last) return;
+  waiting_since_ms_ = front_.now_ms();
+  guarded([&] { std::exchange(input_.reader, nullptr)(std::move(*piece), last); });
+}
+
+void Call::read(std::function<void(std::string, bool)> got) {
+  post([this, reader = std::move(got)]() mutable {
+    input_.reader = std::move(reader);
+    waiting_since_ms_ = front_.now_ms();
+    feed_reader();
+  });
+}
+
+void Call::dispatch() {
+  stage_ = Stage::handler;
+  waiting_since_ms_ = front_.now_ms();
+  if (route_->blocking) return offload(route_->blocking);
+  guarded([this] {
+    if (route_->deferred) return route_->deferred(shared_from_this());
+    send_whole(compressed(route_->immediate(request_)));
+  });
+}
+
+void Call::offload(Handler handler) {
+  const bool queued = front_.runtime().handlers([this, self = shared_from_this(), run = std::move(handler)] {
+    if (!closed_) guarded([&] { respond(run(request_)); });
+  });
+  if (!queued) refuse(503, "More than request.queue.capacity requests are waiting");
+}
+
+void Call::post(std::function<void()> f) {
+  mailbox_->post([self = shared_from_this(), run = std::move(f)] {
+    if (!self->closed_) run();
+  });
+}
+
+void Call::guarded(const std::function<void()>& f) {
+  try {
+    f();
+  } catch (const std::exception& failure) {
+    post([this, what = bounded_text(failure.what())] {
+      front_.trace().error("{} {} failed: {}", route_->method, route_->path, json_quoted(what));
+      refuse(500, "Internal Server Error");
+    });
+  }
+}
+
+// The response.
+
+void Call::respond(Response response) {
+  post([this, whole = compressed(std::move(response))]() mutable {
+    if (output_.status == 0) send_whole(std::move(whole));
+  });
+}
+
+void Call::respond_blocking(Handler handler) {
+  post([this, run = std::move(handler)]() mutable { offload(std::move(run)); });
+}
+
+Response Call::compressed(Response response) const {
+  if (!compression_ || response.body.size() < kCompressBytesMin || response.body.size() > kCompressBytesMax)
+    return response;
+  response.headers.emplace_back("vary", "accept-encoding");
+  if (preference_for(request_.header("accept-encoding"), "gzip").weight > 0) {
+    response.body = gzip(response.body);
+    response.headers.emplace_back("content-encoding", "gzip");
+  }
+  return response;
+}
+
+void Call::send_whole(Response response) {
+  send_head(response, Framing::Body::sized);
+  if (closed_) return;
+  output_.body_bytes = response.body.size();
+  close();
+  connection_.framing().send_body(id_, std::move(response.body), true);
+}
+
+void Call::send_head(Response& head, Framing::Body body) {
+  Fields& headers = head.headers;
+  for (auto& header : headers) header.first = lower_case(header.first);
+  std::erase_if(headers, [](const auto& h) {
+    return !is_token(h.first) || !is_field_value(h.second) ||
+           std::ranges::count(kServersOwnHeaders, h.first) > 0;
+  });
+  headers.reserve(headers.size() + 4);
+  headers.emplace_back("date", front_.date());
+  const bool has_content = head.status != 204 && head.status != 304;
+  if (has_content) {
+    const bool typed = !head.content_type.empty() && is_field_value(head.content_type);
+    headers.emplace_back("content-type", typed ? head.content_type : front_.api().content_type);
+    headers.emplace_back("x-content-type-options", "nosniff");
+    if (body == Framing::Body::sized)
+      headers.emplace_back("content-length", std::to_string(head.body.size()));
+  }
+  add_cors_headers(front_.config(), request_, headers);
+  output_.status = head.status;
+  if (!has_content || request_.method == "HEAD") {
+    body = Framing::Body::none;
+    close();
+  }
+  connection_.framing().send_head(id_, head.status, headers, body);
+}
+
+void Call::begin(Response head) {
+  std::string first = std::exchange(head.body, {});
+  post([this, head]() mutable {
+    if (output_.status == 0) send_head(head, Framing::Body::streamed);
+  });
+  write(std::move(first));
+}
+
+bool Call::write(std::string piece) {
+  const size_t size = piece.size();
+  const size_t ahead = output_.backlog_bytes.fetch_add(size);
+  if (size > 0) {
+    post([this, ahead, bytes = std::move(piece)]() mutable {
+      if (output_.status == 0 || ahead > kBacklogBytesMax) return refuse(500, "Internal Server Error");
+      output_.body_bytes += bytes.size();
+      output_.framed_bytes += bytes.size();
+      connection_.framing().send_body(id_, std::move(bytes), false);
+    });
+  }
+  return !closed_ && ahead + size <= kWindowBytes;
+}
+
+void Call::on_sent() {
+  if ((output_.backlog_bytes -= std::exchange(output_.framed_bytes, 0)) > kWindowBytes) return;
+  wake_writers();
+  for (const auto& ready : std::exchange(output_.waiting, {})) guarded(ready);
+}
+
+void Call::when_writable(std::function<void()> ready) {
+  post([this, callback = std::move(ready)] {
+    if (output_.backlog_bytes <= kWindowBytes) return guarded(callback);
+    output_.waiting.push_back(callback);
+  });
+}
+
+bool Call::wait_writable() {
+  std::unique_lock lock(writable_mutex_);
+  writable_.wait(lock, [this] { return closed_ || output_.backlog_bytes <= kWindowBytes; });
+  return !closed_;
+}
+
+void Call::wake_writers() {
+  const std::lock_guard lock(writable_mutex_);
+  writable_.notify_all();
+}
+
+void Call::end() {
+  post([this] {
+    if (output_.status == 0) return send_whole({});
+    close();
+    connection_.framing().send_body(id_, "", true);
+  });
+}
+
+// The end.
+
+void Call::check_deadline(int64_t now_ms) {
+  const int64_t waited_ms = now_ms - waiting_since_ms_;
+  const Limits& limits = front_.limits();
+  if (stage_ == Stage::body || input_.reader) {
+    if (waited_ms >= (input_.reader ? limits.idle_ms : limits.request_ms))
+      refuse(408, "The body did not arrive in time");
+  } else if (output_.status == 0 && waited_ms >= limits.handler_ms) {
+    refuse(503, "The request timed out; it may still take effect");
+  }
+}
+
+void Call::refuse(int status, std::string_view why, const Fields& headers) {
+  if (closed_) return;
+  if (output_.status != 0) {
+    output_.status = status;
+    close();
+    return connection_.framing().abort(id_);
+  }
+  Response response = front_.api().refusal(status, why);
+  response.headers.insert(response.headers.end(), headers.begin(), headers.end());
+  send_whole(std::move(response));
+}
+
+void Call::on_close(std::function<void()> closed) {
+  mailbox_->post([this, self = shared_from_this(), callback = std::move(closed)] {
+    if (closed_) return guarded(callback);
+    on_close_.push_back(callback);
+  });
+}
+
+void Call::close() {
+  if (closed_.exchange(true)) return;
+  front_.record(request_, route_, output_.status != 0 ? output_.status : kClientLeft, output_.body_bytes,
+                begun_ns_);
+  connection_.remove_call(id_);
+  input_.reader = nullptr;
+  output_.waiting.clear();
+  wake_writers();
+  for (const auto& callback : std::exchange(on_close_, {})) guarded(callback);
+}
+
+}  // namespace millrace::http

@@ -1,0 +1,103 @@
+#include "platform/http/connection.h"
+
+#include "platform/http/call.h"
+
+namespace millrace::http {
+
+Connection::Connection(Front& front, std::unique_ptr<io::Stream> stream, bool tls)
+    : front_(front),
+      stream_(std::move(stream)),
+      tls_(tls),
+      idle_since_ms_(front.now_ms()),
+      taken_at_ms_(idle_since_ms_) {
+  expect_request();
+  stream_->set_handler(this);
+}
+
+Connection::~Connection() {
+  stream_->set_handler(nullptr);
+  close(false);
+  for (const auto& entry : std::exchange(calls_, {})) entry.second->close();
+}
+
+size_t Connection::on_bytes(MutableByteView bytes) {
+  const std::string_view text = as_text(bytes);
+  if (!framing_) {
+    constexpr std::string_view kPreface = "PRI ";  // RFC 9113, section 3.4
+    if (text.size() < kPreface.size()) return 0;
+    framing_ = text.starts_with(kPreface) ? make_http2(*this) : make_http1(*this);
+  }
+  return framing_->receive(text);
+}
+
+std::shared_ptr<Call> Connection::add_call(StreamId id, Request request) {
+  request.peer = stream_->peer().host;
+  request.tls = tls_;
+  if (std::string name = stream_->certified_name(); !name.empty()) {
+    request.principal = security::Principal::user(name);
+    request.credentials = {Credentials::Kind::certificate, std::move(name)};
+  }
+  return calls_[id] = std::make_shared<Call>(*this, id, std::move(request));
+}
+
+std::shared_ptr<Call> Connection::call(StreamId id) const {
+  const auto found = calls_.find(id);
+  return found != calls_.end() ? found->second : nullptr;
+}
+
+void Connection::remove_call(StreamId id) {
+  calls_.erase(id);
+  idle_since_ms_ = front_.now_ms();
+  deadline_ms_ = idle_since_ms_ + front_.limits().idle_ms;
+}
+
+void Connection::send(std::string bytes) {
+  if (!bytes.empty() && !closing_) {
+    given_bytes_ += bytes.size();
+    const auto owner = std::make_shared<const std::string>(std::move(bytes));
+    stream_->send(Payload(Slice(owner, as_bytes(*owner))));
+  }
+  count_unsent();
+}
+
+void Connection::on_drained() {
+  if (framing_) framing_->on_drained();
+  count_unsent();
+}
+
+void Connection::count_unsent() {
+  const size_t unsent = dropped_ || !framing_ ? 0 : stream_->unsent_bytes() + framing_->buffered_bytes();
+  front_.count_unsent(std::exchange(counted_bytes_, unsent), unsent);
+}
+
+void Connection::expect_request() {
+  deadline_ms_ = std::min(deadline_ms_, front_.now_ms() + front_.limits().request_ms);
+}
+
+void Connection::check_deadlines(int64_t now_ms) {
+  const size_t unsent = stream_->unsent_bytes();
+  const uint64_t taken = given_bytes_ - unsent;
+  if (std::exchange(taken_bytes_, taken) != taken || unsent == 0) taken_at_ms_ = now_ms;
+  if (now_ms - taken_at_ms_ > front_.limits().request_ms) return close(false);
+  if (idle_since_ms() != kNoDeadline && now_ms >= deadline_ms_) {
+    drain();
+    return close(true);
+  }
+  const auto running = calls_;  // a call that fails removes itself
+  for (const auto& entry : running) entry.second->check_deadline(now_ms);
+  if (framing_) framing_->check_deadlines(now_ms);
+}
+
+void Connection::drain() {
+  if (!framing_) return close(false);
+  framing_->drain();
+}
+
+void Connection::close(bool flush) {
+  closing_ = true;
+  dropped_ |= !flush;
+  stream_->close(flush);
+  count_unsent();
+}
+
+}  // namespace millrace::http

@@ -1,0 +1,64 @@
+// One accepted connection: its calls, its time limits and its unsent bytes. The first bytes choose the protocol.
+// Used on the server's loop.
+#pragma once
+
+#include "platform/http/framing.h"
+#include "platform/http/front.h"
+
+namespace millrace::http {
+
+class Call;
+
+class Connection final : private io::StreamHandler {
+ public:
+  Connection(Front& front, std::unique_ptr<io::Stream> stream, bool tls);
+  ~Connection() override;
+
+  void check_deadlines(int64_t now_ms);
+  void drain();
+  /// The connection is destroyed later, from the loop.
+  void close(bool flush);
+  bool closing() const { return closing_; }
+  /// kNoDeadline while a request or a response is in progress.
+  int64_t idle_since_ms() const {
+    return calls_.empty() && counted_bytes_ == 0 ? idle_since_ms_ : kNoDeadline;
+  }
+  /// The unsent bytes, as last reported to the Front.
+  size_t counted_bytes() const { return counted_bytes_; }
+
+  // For the framing and the calls.
+  Front& front() { return front_; }
+  Framing& framing() { return *framing_; }
+  io::Stream& stream() { return *stream_; }
+  std::shared_ptr<Call> add_call(StreamId id, Request request);
+  /// Null if the call has closed.
+  std::shared_ptr<Call> call(StreamId id) const;
+  void remove_call(StreamId id);
+  /// Also reports Framing::buffered_bytes(); `bytes` may be empty for that.
+  void send(std::string bytes);
+  bool congested() const { return stream_->unsent_bytes() >= kWindowBytes; }
+  /// The connection is closed unless a call starts within Limits::request_ms.
+  void expect_request();
+
+ private:
+  size_t on_bytes(MutableByteView bytes) override;
+  void on_drained() override;
+  void on_closed(const Status&) override { front_.forget(this); }
+  void count_unsent();
+
+  Front& front_;
+  const std::unique_ptr<io::Stream> stream_;
+  const bool tls_;
+  std::unique_ptr<Framing> framing_;  // null before the first bytes
+  std::map<StreamId, std::shared_ptr<Call>> calls_;
+  int64_t idle_since_ms_;
+  int64_t deadline_ms_ = kNoDeadline;  // applies while the connection is idle
+  uint64_t given_bytes_ = 0;           // to the stream, in total
+  uint64_t taken_bytes_ = 0;           // of those by the client, as of `taken_at_ms_`
+  int64_t taken_at_ms_;
+  size_t counted_bytes_ = 0;
+  bool closing_ = false;
+  bool dropped_ = false;  // closed without a flush
+};
+
+}  // namespace millrace::http

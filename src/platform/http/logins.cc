@@ -1,0 +1,85 @@
+#include "platform/http/logins.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "security/crypto.h"
+
+namespace millrace::http {
+namespace {
+
+constexpr size_t kRememberedLoginsMax = 10'000;
+constexpr size_t kLoginChecksMax = 256;
+constexpr ptrdiff_t kLoginChecksPerPeerMax = 32;
+
+}  // namespace
+
+Credentials parse_credentials(const ServerConfig& config, std::string_view authorization) {
+  const std::string scheme = lower_case(take_until(authorization, ' '));
+  const std::string_view text = trim(authorization);
+  if (scheme == "bearer" && config.bearer_login && !text.empty())
+    return {Credentials::Kind::bearer, "", std::string(text)};
+  if (scheme != "basic" || !config.basic_login) return {};
+  const Bytes decoded = security::from_base64(text).value_or(Bytes());
+  std::string_view password = as_text(decoded);
+  const std::string_view user = take_until(password, ':');
+  // NUL separates the fields of SASL PLAIN.
+  if (user.empty() || password.empty() || std::ranges::count(decoded, 0) > 0) return {};
+  return {Credentials::Kind::basic, std::string(user), std::string(password)};
+}
+
+Logins::Logins(std::string service, const ServerEnvironment& environment, io::Loop& loop,
+               const io::Clock& clock, std::shared_ptr<Mailbox> mailbox, Offload offload)
+    : service_(std::move(service)),
+      authenticator_(environment.authenticator),
+      loop_(loop),
+      clock_(clock),
+      mailbox_(std::move(mailbox)),
+      offload_(std::move(offload)),
+      audit_(environment.trace) {}
+
+void Logins::check(const Request& request, Done done) {
+  const std::string key(
+      as_text(security::digest(security::Hash::sha256, as_bytes(request.header("authorization")))));
+  if (const auto known = remembered_.find(key); known != remembered_.end()) {
+    const Now now = clock_.now();
+    if (now.mono_ms < known->second.until_ms && now.wall_ms < known->second.identity.expiry_ms)
+      return done(known->second.identity);
+    remembered_.erase(known);
+  }
+  if (!checks_.contains(key)) {
+    const auto work = [this, key, mailbox = mailbox_, verify = authenticator_,
+                       credentials = request.credentials] {
+      mailbox->post([this, key, outcome = verify(credentials)] { checked(key, outcome); });
+    };
+    const auto of_peer =
+        std::ranges::count_if(checks_, [&](const auto& c) { return c.second.peer == request.peer; });
+    if (checks_.size() >= kLoginChecksMax || of_peer >= kLoginChecksPerPeerMax || !offload_(work))
+      return done(ErrorCode::limit_exceeded);
+    checks_[key] = {request.peer, request.credentials.user, {}};
+  }
+  checks_[key].waiting.push_back(std::move(done));
+}
+
+void Logins::checked(const std::string& key, const Result<Identity>& outcome) {
+  const Check& ended = checks_[key];
+  const int64_t now_ms = clock_.now().mono_ms;
+  const std::string_view mechanism = ended.claimed_user.empty() ? "BEARER" : "BASIC";
+  if (!outcome.ok()) {
+    audit_.failed_login(now_ms, {ended.claimed_user, ended.peer, service_}, mechanism,
+                        outcome.error().message);
+    loop_.call_after(kFailureDelayMs, mailbox_->while_open([this, key, outcome] { answer(key, outcome); }));
+    return;
+  }
+  audit_.login(now_ms, {outcome->principal.text, ended.peer, service_}, mechanism);
+  if (remembered_.size() >= kRememberedLoginsMax) remembered_.erase(remembered_.begin());
+  remembered_[key] = {*outcome, now_ms + kRememberMs};
+  answer(key, outcome);
+}
+
+void Logins::answer(const std::string& key, const Result<Identity>& outcome) {
+  const auto ended = checks_.extract(key);
+  for (const Done& done : ended.mapped().waiting) done(outcome);
+}
+
+}  // namespace millrace::http

@@ -1,0 +1,54 @@
+// Basic (RFC 7617) and bearer (RFC 6750) login. HTTP repeats the credentials in each request and a check takes
+// milliseconds, so requests share a running check, and a success is remembered. Used on the server's loop.
+#pragma once
+
+#include <map>
+
+#include "io/clock.h"
+#include "platform/http/mailbox.h"
+#include "platform/http/server.h"
+#include "security/audit_log.h"
+
+namespace millrace::http {
+
+/// Parses an Authorization header. The kind is `none` if it is malformed or `config` has no such login.
+Credentials parse_credentials(const ServerConfig& config, std::string_view authorization);
+
+class Logins {
+ public:
+  static constexpr int64_t kRememberMs = 10'000;
+  static constexpr int64_t kFailureDelayMs = 100;
+  using Done = std::function<void(const Result<Identity>&)>;
+
+  Logins(std::string service, const ServerEnvironment& environment, io::Loop& loop, const io::Clock& clock,
+         std::shared_ptr<Mailbox> mailbox, Offload offload);
+  /// Checks Request::credentials. `done` may run at once. Errors: the Authenticator's, limit_exceeded.
+  void check(const Request& request, Done done);
+
+ private:
+  struct Remembered {
+    Identity identity;
+    int64_t until_ms = 0;  // monotonic
+  };
+  struct Check {
+    std::string peer;
+    std::string claimed_user;  // empty for a token
+    std::vector<Done> waiting;
+  };
+
+  void checked(const std::string& key, const Result<Identity>& outcome);
+  void answer(const std::string& key, const Result<Identity>& outcome);
+
+  const std::string service_;
+  const Authenticator authenticator_;
+  io::Loop& loop_;
+  const io::Clock& clock_;
+  const std::shared_ptr<Mailbox> mailbox_;
+  const Offload offload_;
+  security::AuditLog audit_;
+  // By the hash of the Authorization header.
+  std::map<std::string, Remembered> remembered_;
+  std::map<std::string, Check> checks_;
+};
+
+}  // namespace millrace::http

@@ -1,0 +1,89 @@
+#include "platform/http/message.h"
+
+#include <fmt/core.h>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "platform/http/syntax.h"
+
+namespace millrace::http {
+
+std::optional<std::string_view> find_field(const Fields& fields, std::string_view name) {
+  for (const auto& [key, value] : fields) {
+    if (key == name) return value;
+  }
+  return std::nullopt;
+}
+
+bool Request::flag(std::string_view name) const {
+  return lower_case(query(name).value_or("")) == "true";
+}
+
+std::string Request::media_type() const {
+  std::string_view type = header("content-type");
+  return lower_case(trim(take_until(type, ';')));
+}
+
+std::optional<std::string_view> Request::negotiate(const std::vector<std::string_view>& offered) const {
+  const std::string_view accepted = header("accept");
+  std::optional<std::string_view> chosen;
+  Preference best;
+  for (const std::string_view type : offered) {
+    if (accepted.empty()) return type;
+    const Preference preference = preference_for(accepted, type);
+    if (preference.weight > 0 && preference > best) {
+      best = preference;
+      chosen = type;
+    }
+  }
+  return chosen;
+}
+
+std::string Request::base_url() const {
+  return std::string(tls ? "https://" : "http://").append(find_field(headers, "host").value_or("localhost"));
+}
+
+Response error_response(int status, int error_code, std::string_view message) {
+  return {status, fmt::format("{{\"error_code\":{},\"message\":{}}}", error_code, json_quoted(message))};
+}
+
+std::string json_quoted(std::string_view text) {
+  const bool valid = is_utf8(as_bytes(text));
+  std::string out = "\"";
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (c == '"' || c == '\\') out += '\\';
+    if (byte < 0x20) {
+      out += fmt::format("\\u{:04x}", byte);
+    } else {
+      out += byte < 0x80 || valid ? c : '?';
+    }
+  }
+  return out + '"';
+}
+
+std::string percent_encode(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    if (is_alphanumeric_or(c, "-._~")) {
+      out += c;
+    } else {
+      out += fmt::format("%{:02X}", static_cast<unsigned char>(c));
+    }
+  }
+  return out;
+}
+
+std::optional<std::string> percent_decode(std::string_view text) {
+  std::string out;
+  for (size_t at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
+    const auto byte = parse_unsigned(text.substr(at + 1, 2), 16);
+    if (!byte || text.size() < at + 3) return std::nullopt;
+    out.append(text.substr(0, at)).push_back(static_cast<char>(*byte));
+    text.remove_prefix(at + 3);
+  }
+  out += text;
+  return out;
+}
+
+}  // namespace millrace::http

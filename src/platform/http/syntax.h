@@ -1,0 +1,46 @@
+// The small grammars of RFC 9110, section 5.
+#pragma once
+
+#include <algorithm>
+#include <charconv>
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace millrace::http {
+
+inline bool is_alphanumeric_or(char c, std::string_view others) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+         others.find(c) != std::string_view::npos;
+}
+
+/// A method, or the name of a header.
+inline bool is_token(std::string_view text) {
+  return !text.empty() &&
+         std::ranges::all_of(text, [](char c) { return is_alphanumeric_or(c, "-!#$%&'*+.^_`|~"); });
+}
+
+/// Whether `text` has no control character other than a tab.
+inline bool is_field_value(std::string_view text) {
+  return std::ranges::all_of(text, [](unsigned char c) { return (c >= ' ' && c != 0x7f) || c == '\t'; });
+}
+
+/// Accepts only digits: no sign, prefix or blank.
+inline std::optional<uint64_t> parse_unsigned(std::string_view text, int base = 10) {
+  uint64_t value = 0;
+  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  if (failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+struct Preference {
+  double weight = 0;  // 0: not acceptable
+  int exactness = 0;  // higher for a name than for a wildcard
+  auto operator<=>(const Preference&) const = default;
+};
+
+/// `accepted` is the value of Accept or Accept-Encoding.
+Preference preference_for(std::string_view accepted, std::string_view offered);
+
+}  // namespace millrace::http
