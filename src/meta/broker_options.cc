@@ -1,4 +1,4 @@
-// Broker keys, sorted by name. Kafka does not have admin.listener, cluster.id, log.dirs.free.bytes.min,
+// Broker keys, sorted by name. Kafka does not have admin.*, cluster.id, log.dirs.free.bytes.min,
 // log.durability, log.level, log.scrub.*, log.validation and loops. The others have Kafka's names and
 // defaults, except for the defaults of min.insync.replicas (depends on the number of replicas here) and
 // log.dir.
@@ -27,6 +27,11 @@ const OptionDef kBrokerOptions[] = {
      .doc =
          "Address of the HTTP listener for metrics and health; empty switches it off. Unset: localhost:9644, "
          "or the next port that is free."},
+    {.name = "admin.security.protocol",
+     .type = ConfigType::string,
+     .default_value = "PLAINTEXT",
+     .doc = "PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL for admin.listener, whose name in other keys is "
+            "METRICS. With SASL, /metrics needs a user's password or token."},
     {.name = "advertised.listeners",
      .type = ConfigType::string,
      .doc = "Addresses given to clients, as name://host:port pairs; a listener that is not listed here "

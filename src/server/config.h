@@ -85,6 +85,9 @@ class ServerConfig {
   std::vector<std::string> log_dirs;
   /// The HTTP address for metrics and health; nullopt: switched off.
   std::optional<HostPort> admin_listener;
+  // From admin.security.protocol.
+  std::optional<security::TlsConfig> admin_tls;
+  bool admin_login = false;
   /// The number of event loops that serve clients; 0: one per core.
   uint32_t loops = 0;
   uint32_t recovery_threads = 1;  // per data directory

@@ -276,8 +276,6 @@ class ConfigLoader {
     derive_node();
     derive_quorum();
     derive_authorizer();
-    derive_listeners();
-    derive_directories();
     const std::optional<std::string>& admin = config_.value("admin.listener").text;
     if (admin && !admin->empty()) {
       Result<HostPort> address = parse_host_port(*admin);
@@ -287,6 +285,8 @@ class ConfigLoader {
         fault_at("admin.listener", fmt::format("admin.listener: {}", address.error().message));
       }
     }
+    derive_listeners();
+    derive_directories();
     config_.loops = static_cast<uint32_t>(config_.number("loops"));
     config_.recovery_threads = static_cast<uint32_t>(config_.number("num.recovery.threads.per.data.dir"));
     config_.log_level = trace_level(config_.text("log.level"));
@@ -466,7 +466,7 @@ class ConfigLoader {
                fmt::format("inter.broker.listener.name: no client listener is called {}", *inter_broker));
     }
     for (const auto& [name, origin] : listener_keys_) {
-      if (find_listener(config_.listeners, name) == nullptr &&
+      if (name != kAdminListenerName && find_listener(config_.listeners, name) == nullptr &&
           find_listener(config_.controller_listeners, name) == nullptr) {
         note(TraceLevel::warn,
              fmt::format("{}: no listener is called {}; the key has no effect", origin, name));

@@ -40,6 +40,11 @@ bool authenticates(const Listener& listener) {
   return listener.protocol != SecurityProtocol::plaintext;
 }
 
+bool may_be_anonymous(const ServerConfig& config, const Listener& listener) {
+  return std::ranges::any_of(config.list(kAllowKey),
+                             [&](const std::string& name) { return is_called(listener, name); });
+}
+
 void check_exposure(ServerConfig& config, const Listener& listener, bool for_nodes,
                     SecurityFindings& findings) {
   if (is_loopback(listener.address.host) || authenticates(listener)) return;
@@ -47,10 +52,7 @@ void check_exposure(ServerConfig& config, const Listener& listener, bool for_nod
       fmt::format("listener {} ({}) has no authentication: everyone who can reach it {}", listener.name,
                   listener.address.to_string(),
                   for_nodes ? "can act as a node of the cluster" : "is accepted as a client");
-  const bool allowed =
-      !for_nodes && std::ranges::any_of(config.list(kAllowKey),
-                                        [&](const std::string& name) { return is_called(listener, name); });
-  if (allowed || is_named_for_kafka(config, listener)) {
+  if ((!for_nodes && may_be_anonymous(config, listener)) || is_named_for_kafka(config, listener)) {
     config.exposures.push_back(exposure);
     findings.warnings.push_back(exposure);
     return;
@@ -61,6 +63,28 @@ void check_exposure(ServerConfig& config, const Listener& listener, bool for_nod
                   exposure,
                   for_nodes ? fmt::format("{} does not apply to controller listeners", kAllowKey)
                             : fmt::format("To accept the risk, set {}={}", kAllowKey, listener.name)));
+}
+
+void secure_admin_listener(ServerConfig& config, SecurityFindings& findings) {
+  const auto protocols =
+      parse_protocol_map(fmt::format("{}:{}", kAdminListenerName, config.text("admin.security.protocol")));
+  if (!protocols.ok())
+    return findings.faults.push_back(
+        "admin.security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+  Listener admin{kAdminListenerName, *config.admin_listener, protocols->at(kAdminListenerName), {}};
+  read_tls(config, admin, findings);
+  config.admin_tls = admin.tls;
+  config.admin_login =
+      admin.protocol == SecurityProtocol::sasl_plaintext || admin.protocol == SecurityProtocol::sasl_ssl;
+  // A node that is open to anonymous peers already needs no second consent for its metrics.
+  if (is_loopback(admin.address.host) || authenticates(admin) || !config.exposures.empty()) return;
+  const std::string exposure =
+      fmt::format("admin.listener ({}) has no authentication: everyone who can reach it can read the metrics",
+                  admin.address.to_string());
+  if (may_be_anonymous(config, admin)) return findings.warnings.push_back(exposure);
+  findings.faults.push_back(fmt::format(
+      "{}. Set admin.security.protocol=SASL_SSL, or bind it to localhost. To accept the risk, set {}={}",
+      exposure, kAllowKey, admin.name));
 }
 
 /// Kafka replicates on the inter-broker listener, Millrace on the controller listener. A configuration from Kafka
@@ -97,6 +121,7 @@ void secure_listeners(ServerConfig& config, SecurityFindings& findings) {
       check_exposure(config, listener, listeners == &config.controller_listeners, findings);
     }
   }
+  if (config.admin_listener) secure_admin_listener(config, findings);
   check_replication(config, findings);
 }
 

@@ -49,6 +49,9 @@ struct Listener {
 /// "listener.name.<listener>.<key>" in lower case: the key that overrides `key` for one listener.
 std::string listener_key(std::string_view listener, std::string_view key);
 
+/// The name of admin.listener in listener.name.* keys and in allow.unauthenticated.listeners.
+inline constexpr char kAdminListenerName[] = "METRICS";
+
 inline constexpr size_t kListenersMax = 64;
 
 /// "host:port", "[::1]:port" or ":port"; port 0 lets the system choose. Error: invalid_config.

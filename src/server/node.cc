@@ -13,6 +13,7 @@
 #include "broker/credentials.h"
 #include "io/local_file.h"
 #include "millrace/version.h"
+#include "server/http_logins.h"
 
 namespace millrace::server {
 namespace {
@@ -26,6 +27,7 @@ constexpr size_t kInternalConnectionsMax = 10'000;
 constexpr std::chrono::milliseconds kGiveUpCheck{50};
 constexpr std::chrono::milliseconds kPortPatience{1'000};
 constexpr std::chrono::milliseconds kPortStep{20};
+constexpr std::chrono::milliseconds kUsersPatience{5'000};
 constexpr uint16_t kAdminPortsTried = 100;
 // Requests may use 1/kRequestShare of the available memory, unless queued.max.request.bytes is set.
 constexpr uint64_t kRequestShare = 4;
@@ -76,13 +78,14 @@ Status open_listener(const Listener& l, const Listen& listen) {
                "listener " + l.name + "://" + l.address.to_string() + ": " + opened.error().message);
 }
 
-std::string json_string(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char c : text) {
-    if (c == '"' || c == '\\') quoted += '\\';
-    quoted += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
-  }
-  return quoted + '"';
+http::ServerConfig admin_server_config(const ServerConfig& config, const HostPort& at) {
+  return {.listeners = {{config.admin_tls.has_value(), {at.host, at.port}}},
+          .tls = config.admin_tls.value_or(security::TlsConfig()),
+          .basic_login = config.admin_login,
+          .bearer_login = config.admin_login,
+          .allowed_hosts = {"*"},  // Prometheus uses any name, and no route changes anything
+          .compression = false,    // it would delay the control loop
+          .limits = {.body_bytes_max = 1 << 10, .connections_max = 64}};
 }
 
 }  // namespace
@@ -149,7 +152,7 @@ Status Node::start(const std::function<bool()>& give_up) {
     return status;
   }
   if (!status.ok()) {
-    stop_admin();
+    if (admin_) admin_->stop();
     server_->close_listeners();
     // The broker was not stopped. The loops stop before the disk's threads, so that they give the disk no new
     // work.
@@ -252,8 +255,8 @@ meta::ConfigValues Node::settings_in_force(const broker::BrokerConfig& config) c
   std::string advertised;
   for (const meta::Endpoint& e : config.advertised) join(advertised, e.name, e.host, e.port);
   if (!advertised.empty()) settings["advertised.listeners"] = std::move(advertised);
-  if (admin_ && admin_->bound().port != config_.admin_listener->port)
-    settings["admin.listener"] = HostPort{config_.admin_listener->host, admin_->bound().port}.to_string();
+  if (admin_ && admin_at()->port != config_.admin_listener->port)
+    settings["admin.listener"] = HostPort{config_.admin_listener->host, admin_at()->port}.to_string();
   return settings;
 }
 
@@ -320,26 +323,30 @@ Status Node::listen_internal() {
 
 Status Node::listen_admin() {
   if (!config_.admin_listener) return {};
-  admin_ = std::make_unique<AdminHttp>(*network_, *control_);
-  admin_->route("/metrics", [this] { return metrics(); });
-  admin_->route("/health", [this] { return health(); });
+  http::Api api{"admin"};
+  api.routes.push_back(
+      {"GET", "/metrics", "Metrics for Prometheus.", [this](const auto&) { return metrics(); }});
+  api.routes.push_back(
+      {"GET", "/health", "Whether the node serves.", [this](const auto&) { return health(); }});
+  api.routes.back().open = true;  // the probes of orchestrators do not log in
+  http::ServerEnvironment environment = http_environment();
+  environment.loop = control_.get();
   HostPort at = *config_.admin_listener;
-  const auto listen = [&] { return admin_->listen({at.host, at.port}); };
-  if (config_.value("admin.listener").source != ConfigSource::default_value) {
-    const Status listening = listen_patiently(listen);
-    if (listening.ok()) return {};
-    return Error(listening.code(), "admin.listener " + at.to_string() + ": " + listening.error().message);
-  }
+  const auto listen = [&]() -> Status {
+    auto started = http::Server::start(admin_server_config(config_, at), api, environment);
+    if (!started.ok())
+      return Error(started.code(), "admin." + started.error().message);  // "listener URL: ..."
+    admin_ = std::move(*started);
+    return {};
+  };
+  if (config_.value("admin.listener").source != ConfigSource::default_value) return listen_patiently(listen);
   // This port is a default, not a setting. If another node on this machine uses it, try the next ones.
   Status listening = listen();
   for (uint16_t i = 1; i < kAdminPortsTried && listening.code() == ErrorCode::already_exists; ++i) {
     ++at.port;
     listening = listen();
   }
-  if (!listening.ok()) {
-    return Error(listening.code(),
-                 "admin.listener " + config_.admin_listener->to_string() + ": " + listening.error().message);
-  }
+  TRY(listening);
   if (at != *config_.admin_listener) {
     trace_.info("admin.listener {} is taken: metrics and health are at {}",
                 config_.admin_listener->to_string(), at.to_string());
@@ -347,32 +354,32 @@ Status Node::listen_admin() {
   return {};
 }
 
-HttpReply Node::metrics() const {
-  if (!server_->serving() && !ending_) return {503, "text/plain; charset=utf-8", "starting\n"};
-  return {200, "text/plain; version=0.0.4; charset=utf-8", metrics_.expose()};
+http::Response Node::metrics() const {
+  if (!server_->serving() && !ending_) return {503, "starting\n", "text/plain; charset=utf-8"};
+  return {200, metrics_.expose() + http_metrics_->expose(), http::kPrometheusType};
 }
 
-void Node::stop_admin() {
-  if (!admin_) return;
-  std::promise<void> closed;
-  control_->post([&closed, admin = admin_.get()] {
-    admin->stop();
-    closed.set_value();
-  });
-  closed.get_future().wait();
+http::ServerEnvironment Node::http_environment() {
+  const auto authenticator = [this](const http::Credentials& caller) -> Result<http::Identity> {
+    const auto seen = server_->serving() ? view(kUsersPatience) : nullptr;
+    if (seen == nullptr) return Error(ErrorCode::timed_out, "the node does not serve");
+    return authenticate_in_node(caller, logins_.listeners(), server_->broker().config(), *seen->image,
+                                clock_.now().wall_ms);
+  };
+  return {.trace = trace_, .authenticator = authenticator, .metrics = http_metrics_};
 }
 
-HttpReply Node::health() const {
+http::Response Node::health() const {
   const auto told = [this](int code, std::string_view status, const std::string& reason) {
-    std::string body = "{\"status\":" + json_string(status);
-    if (!reason.empty()) body += ",\"reason\":" + json_string(reason);
+    std::string body = "{\"status\":" + http::json_quoted(status);
+    if (!reason.empty()) body += ",\"reason\":" + http::json_quoted(reason);
     std::vector<std::string> listed = warnings();
-    for (std::string& warning : listed) warning = json_string(warning);
+    for (std::string& warning : listed) warning = http::json_quoted(warning);
     if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
-    return HttpReply{code, "application/json", body + "}\n"};
+    return http::Response{code, body + "}\n"};
   };
   // One failed data directory is enough for 503: the partitions in it cannot be served.
-  if (ending_) return {503, "application/json", "{\"status\":\"stopping\"}\n"};
+  if (ending_) return {503, "{\"status\":\"stopping\"}\n"};
   if (!server_->serving()) {
     return told(503, "starting",
                 "waiting for " + (has_broker_ ? server_->broker().waiting_for() : "its listeners"));
@@ -394,8 +401,7 @@ void Node::announce() const {
     trace_.info("listener {}://{}:{}, clients are told {}:{}", config_.listeners[i].name, at.host, at.port,
                 told.host, told.port);
   }
-  if (admin_)
-    trace_.info("admin http://{}:{} (/metrics, /health)", admin_->bound().host, admin_->bound().port);
+  if (admin_) trace_.info("admin {} (/metrics, /health)", admin_->bound().front().to_string());
   for (const std::string& d : config_.log_dirs) trace_.info("data directory {}", d);
   const std::string durability = config_.text("log.durability");
   trace_.info("durability {}: {}", durability,
@@ -413,7 +419,7 @@ std::vector<std::pair<std::string, io::Endpoint>> Node::bound() const {
 
 std::optional<io::Endpoint> Node::admin_at() const {
   if (!admin_) return std::nullopt;
-  return admin_->bound();
+  return admin_->bound().front().endpoint;
 }
 
 void Node::register_process_metrics() {
@@ -535,8 +541,8 @@ std::shared_ptr<const broker::View> Node::view(std::chrono::milliseconds timeout
   return outcome.wait_for(timeout) == std::future_status::ready ? outcome.get() : nullptr;
 }
 
-std::optional<HttpReply> Node::ask_health(std::chrono::milliseconds timeout) {
-  auto reply = std::make_shared<std::promise<HttpReply>>();
+std::optional<http::Response> Node::ask_health(std::chrono::milliseconds timeout) {
+  auto reply = std::make_shared<std::promise<http::Response>>();
   auto outcome = reply->get_future();
   control_->post([this, reply] { reply->set_value(health()); });
   if (outcome.wait_for(timeout) != std::future_status::ready) return std::nullopt;
@@ -572,7 +578,7 @@ Status Node::stop() {
   std::promise<Status> done;
   server_->broker().stop([&done](Status s) { done.set_value(std::move(s)); });
   const Status status = done.get_future().get();
-  stop_admin();
+  if (admin_) admin_->stop();
   // The loops stop before the disk: work that they would still give it is dropped, and nothing waits for it.
   loops_->stop();
   control_->stop();

@@ -21,7 +21,8 @@
 #include "link/request_memory.h"
 #include "net/asio_loop.h"
 #include "net/tcp_network.h"
-#include "server/admin_http.h"
+#include "platform/http/server.h"
+#include "platform/http/server_metrics.h"
 #include "server/config.h"
 #include "server/listener_networks.h"
 #include "server/node_logins.h"
@@ -71,7 +72,7 @@ class Node {
   /// does not answer within `timeout`; a paused node never does.
   std::shared_ptr<const broker::View> view(std::chrono::milliseconds timeout);
   /// The response of /health, also during start(). nullopt if the node does not answer within `timeout`.
-  std::optional<HttpReply> ask_health(std::chrono::milliseconds timeout);
+  std::optional<http::Response> ask_health(std::chrono::milliseconds timeout);
   /// The control loop and the loops that serve clients.
   std::vector<io::Loop*> all_loops();
 
@@ -79,6 +80,8 @@ class Node {
   std::vector<std::pair<std::string, io::Endpoint>> bound() const;
   /// Address of metrics and health; nullopt if they are switched off. After start().
   std::optional<io::Endpoint> admin_at() const;
+  /// For an HTTP server that stops before the node: the cluster's users, and a place in the node's /metrics.
+  http::ServerEnvironment http_environment();
   const std::string& cluster_id() const { return server_->broker().cluster_id(); }
 
  private:
@@ -87,9 +90,8 @@ class Node {
   Status wait_for_broker(const std::function<bool()>& give_up);
   Status listen_internal();
   Status listen_admin();
-  HttpReply health() const;
-  HttpReply metrics() const;
-  void stop_admin();
+  http::Response health() const;
+  http::Response metrics() const;
   Status run_start(const std::function<bool()>& give_up);
   void announce() const;
   void register_process_metrics();
@@ -114,11 +116,12 @@ class Node {
   std::unique_ptr<io::PosixDisk> disk_;
   std::unique_ptr<net::LoopGroup> loops_;
   std::unique_ptr<net::LoopThread> control_;
-  std::unique_ptr<net::TcpNetwork> network_;  // of the admin listener
+  std::unique_ptr<net::TcpNetwork> network_;  // for a node without a controller listener
   std::unique_ptr<ListenerNetworks> networks_;
   NodeLogins logins_;
   std::unique_ptr<broker::BrokerServer> server_;  // listeners as in config_.listeners, then the internal ones
-  std::unique_ptr<AdminHttp> admin_;
+  const std::shared_ptr<http::ServerMetrics> http_metrics_ = std::make_shared<http::ServerMetrics>();
+  std::unique_ptr<http::Server> admin_;  // runs on the control loop, where gauges may be read
   std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};

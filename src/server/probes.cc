@@ -4,6 +4,8 @@
 
 #include <cerrno>
 
+#include "net/tls_context.h"
+#include "platform/http/client.h"
 #include "server/config.h"
 #include "server/process_exit.h"
 
@@ -11,22 +13,23 @@ namespace millrace::server {
 namespace {
 
 constexpr timeval kProbeTimeout{3, 0};
-constexpr size_t kHealthBytesMax = 64 * 1024;
 
-/// The HTTP response, with its head.
-Result<std::string> request_health(const DaemonOptions& options) {
+Result<http::Response> request_health(const DaemonOptions& options) {
   TRY_ASSIGN(const ServerConfig config, load_daemon_config(options));
   if (!config.admin_listener) return Error(ErrorCode::invalid_config, "admin.listener is switched off");
   HostPort at = *config.admin_listener;
   if (is_wildcard(at.host)) at.host = "127.0.0.1";
-  TRY_ASSIGN(const net::SocketDescriptor connection, connect_to(at));
-  constexpr std::string_view kGet = "GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-  if (::send(connection.get(), kGet.data(), kGet.size(), MSG_NOSIGNAL) < 0)
-    return net::socket_error(errno, at.to_string());
-  std::string response(kHealthBytesMax, '\0');
-  const ssize_t size = ::recv(connection.get(), response.data(), response.size(), MSG_WAITALL);
-  if (size <= 0) return Error(ErrorCode::timed_out, at.to_string() + " does not answer");
-  response.resize(static_cast<size_t>(size));
+  http::ClientConfig client{.timeout_ms = kProbeTimeout.tv_sec * 1000};
+  if (config.admin_tls) {
+    // Trusts the node's own certificate, which need not name this address.
+    TRY_ASSIGN(const auto context, net::TlsContext::load(*config.admin_tls, net::TlsRole::server));
+    const net::TlsPem own = context->pem();
+    client.tls = {
+        .key_pem = own.key, .certificate_pem = own.chain, .trusted_pem = own.chain, .verify_host = false};
+  }
+  const std::string url = fmt::format("http{}://{}/health", config.admin_tls ? "s" : "", at.to_string());
+  Result<http::Response> response = http::Client(client).send({.url = url});
+  if (!response.ok()) return Error(response.code(), url + ": " + response.error().message);
   return response;
 }
 
@@ -46,14 +49,13 @@ Result<net::SocketDescriptor> connect_to(const HostPort& at) {
 }
 
 int run_health(const DaemonOptions& options) {
-  const Result<std::string> response = request_health(options);
+  const Result<http::Response> response = request_health(options);
   if (!response.ok()) {
     fmt::print(stderr, "millrace: {}\n", response.error().message);
     return kExitFailed;
   }
-  if (const size_t head = response->find("\r\n\r\n"); head != std::string::npos)
-    fmt::print("{}", response->substr(head + 4));
-  return response->starts_with("HTTP/1.1 200 ") ? 0 : kExitFailed;
+  fmt::print("{}", response->body);
+  return response->status == 200 ? 0 : kExitFailed;
 }
 
 }  // namespace millrace::server

@@ -60,7 +60,7 @@ void ServiceNotifier::reloaded(const Status& outcome) {
 
 std::string ServiceNotifier::status_line() {
   if (!socket_) return {};
-  const std::optional<HttpReply> reply = node_.ask_health(interval_);
+  const std::optional<http::Response> reply = node_.ask_health(interval_);
   const auto health = nlohmann::json::parse(reply ? reply->body : "", nullptr, false);
   if (!health.is_object()) return "busy";
   std::string line = health.value("status", "");

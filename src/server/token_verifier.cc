@@ -5,9 +5,23 @@
 
 #include "base/text.h"
 #include "io/local_file.h"
-#include "server/https_get.h"
+#include "platform/http/client.h"
 
 namespace millrace::server {
+namespace {
+
+Result<std::string> download_keys(const OauthSettings& settings, const std::atomic<bool>& cancelled) {
+  const http::Client https({.tls = {.truststore_location = settings.ca_path},
+                            .timeout_ms = 10'000,
+                            .body_bytes_max = 1 << 20,
+                            .use_proxy = true});
+  TRY_ASSIGN(const http::Response response, https.send({.url = settings.jwks_url, .cancelled = &cancelled}));
+  if (response.status != 200)
+    return Error(ErrorCode::io_error, fmt::format("HTTP status {}", response.status));
+  return response.body;
+}
+
+}  // namespace
 
 TokenVerifier::~TokenVerifier() {
   {
@@ -42,8 +56,8 @@ Result<security::JwtClaims> TokenVerifier::verify(std::string_view token, int64_
 Result<security::JwtKeys> TokenVerifier::read_keys() const {
   std::string_view path = settings_.jwks_url;
   const bool local = take_prefix(path, "file://") || take_prefix(path, "file:");
-  TRY_ASSIGN(const std::string text, local ? io::read_local_file(std::string(path))
-                                           : https_get(settings_.jwks_url, settings_.ca_path, stopping_));
+  TRY_ASSIGN(const std::string text,
+             local ? io::read_local_file(std::string(path)) : download_keys(settings_, stopping_));
   return security::JwtKeys::parse(text);
 }
 

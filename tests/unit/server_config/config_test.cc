@@ -438,7 +438,11 @@ TEST_CASE("roles") {
 }
 
 TEST_CASE("the admin listener") {
-  CHECK(*good("admin.listener=:8000").admin_listener == HostPort{"", 8000});
+  CHECK(contains(fault("admin.listener=:8000"), "allow.unauthenticated.listeners=METRICS"));
+  CHECK(contains(fault("admin.security.protocol=BASIC"), "admin.security.protocol"));
+  CHECK(good("admin.listener=:8000\nadmin.security.protocol=SASL_PLAINTEXT").admin_login);
+  CHECK(*good("admin.listener=:8000\nallow.unauthenticated.listeners=METRICS").admin_listener ==
+        HostPort{"", 8000});
   CHECK_FALSE(good("admin.listener=").admin_listener.has_value());
   CHECK(contains(fault("admin.listener=here"), "test.properties:1: admin.listener"));
 }
