@@ -37,6 +37,7 @@ void Membership::join() {
   if (state_ == State::stopped) return;
   state_ = State::joining;
   ++joins_;
+  rejoin_wanted_ = false;
   wire::JoinGroupRequest request;
   request.group_id = options_.group;
   request.session_timeout_ms = options_.session_timeout_ms;
@@ -144,12 +145,13 @@ void Membership::beat() {
         if (code != ErrorCode::none && code != ErrorCode::rebalance_in_progress)
           return failed(Error(code, "group " + options_.group + ": " + std::string(error_name(code))));
         arm_heartbeat();
-        if (code == ErrorCode::rebalance_in_progress) return rejoin();
+        if (code == ErrorCode::rebalance_in_progress || rejoin_wanted_) return rejoin();
         if (protocol_.on_heartbeat) protocol_.on_heartbeat();
       });
 }
 
 void Membership::rejoin() {
+  rejoin_wanted_ = true;
   if (state_ != State::stable) return;
   state_ = State::giving_up;
   protocol_.on_rebalance([this, life = std::weak_ptr<void>(life_), joins = joins_] {

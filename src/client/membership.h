@@ -64,7 +64,7 @@ class Membership {
   ~Membership();
 
   void start() { join(); }
-  /// Joins again if the member is stable. The group rebalances if this member leads or its offers have changed.
+  /// Joins again, after the running rebalance if there is one. The group rebalances if this member leads or its offers have changed.
   void rejoin();
   /// Stops the member. A dynamic member leaves the group; a static member stays until its session expires.
   void leave(std::function<void()> done);
@@ -98,6 +98,7 @@ class Membership {
   uint64_t joins_ = 0;  // callbacks from before the latest join are ignored
   bool leads_ = false;
   bool assigned_ = false;
+  bool rejoin_wanted_ = false;
   int64_t silent_since_ms_ = -1;
   io::TimerId heartbeat_ = 0;
   std::shared_ptr<void> life_ = std::make_shared<char>();

@@ -76,7 +76,11 @@ Status Transactions::writable() const {
 }
 
 void Transactions::note(const Status& outcome) {
-  if (failure_.ok()) failure_ = outcome;
+  if (!failure_.ok()) return;
+  failure_ = outcome;
+  // From commit(), timed_out means that the commit is in doubt.
+  if (outcome.code() == ErrorCode::timed_out)
+    failure_ = Error(ErrorCode::request_timed_out, outcome.error().message);
 }
 
 void Transactions::reset() {

@@ -1,6 +1,6 @@
 # include/millrace/cluster.h as others use it: in a test beside this repository's client, and from a project that knows
 # nothing but what is installed.
-add_executable(test_cluster failover_test.cc)
+add_executable(test_cluster failover_test.cc client_test.cc client_group_test.cc)
 target_link_libraries(test_cluster PRIVATE millrace_embedded millrace_cli catch_main millrace_warnings)
 millrace_unoptimized(test_cluster)
 add_test(NAME cluster.embedding COMMAND test_cluster)
