@@ -1,0 +1,56 @@
+#include "platform/serde/arena.h"
+
+#include <algorithm>
+
+namespace millrace::serde {
+
+std::span<Value> Arena::copy(std::span<const Value> items) {
+  const auto result = values(items.size());
+  std::ranges::copy(items, result.begin());
+  return result;
+}
+
+Value Arena::bytes(ByteView data) {
+  const auto result = allocate(data.size());
+  std::copy(data.begin(), data.end(), result.begin());
+  return Value::bytes(result);
+}
+
+Value Arena::clone(Value value) {
+  const auto cloned_items = [&] {
+    const auto items = copy(value.items());
+    for (Value& item : items) item = clone(item);
+    return items;
+  };
+  if (value.is_wide_decimal()) return Value::wide_decimal(bytes(value.as_bytes()).as_bytes(), value.scale());
+  switch (value.kind()) {
+    case Kind::string:
+      return string(value.as_string());
+    case Kind::bytes:
+      return bytes(value.as_bytes());
+    case Kind::array:
+      return Value::array(cloned_items());
+    case Kind::map:
+      return Value::map(cloned_items());
+    case Kind::record:
+      return Value::record(cloned_items());
+    case Kind::variant:
+      return variant(value.branch(), clone(value.content()));
+    default:
+      return value;
+  }
+}
+
+void Arena::reset() {
+  if (blocks_.size() > 1) blocks_.erase(blocks_.begin(), blocks_.end() - 1);
+  used_bytes_ = 0;
+}
+
+void Arena::grow(size_t size) {
+  constexpr size_t kFirstBlockBytes = 256;
+  block_bytes_ = std::max(size, blocks_.empty() ? kFirstBlockBytes : 2 * block_bytes_);
+  blocks_.push_back(std::make_unique_for_overwrite<uint8_t[]>(block_bytes_));
+  used_bytes_ = 0;
+}
+
+}  // namespace millrace::serde

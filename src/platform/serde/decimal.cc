@@ -1,0 +1,160 @@
+#include "platform/serde/decimal.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cstdlib>
+
+#include "base/endian.h"
+#include "base/text.h"
+
+namespace millrace::serde {
+
+namespace {
+
+constexpr size_t kDecimalBytesMax = 416;  // holds kDecimalDigitsMax digits and a sign
+constexpr size_t kInt64Digits = 18;
+
+Error decimal_too_long() {
+  return {ErrorCode::invalid_record, fmt::format("a decimal has more than {} digits", kDecimalDigitsMax)};
+}
+
+ByteView without_sign_extension(ByteView number) {
+  while (number.size() > 1 && number[0] == (number[1] < 0x80 ? 0 : 0xff)) number = number.subspan(1);
+  return number;
+}
+
+void multiply_and_add(MutableByteView number, unsigned factor, unsigned carry) {
+  for (size_t i = number.size(); i-- > 0; carry >>= 8) {
+    carry += number[i] * factor;
+    number[i] = static_cast<uint8_t>(carry);
+  }
+}
+
+void negate_bytes(MutableByteView number) {
+  for (uint8_t& byte : number) byte = static_cast<uint8_t>(~byte);
+  multiply_and_add(number, 1, 1);
+}
+
+/// An unscaled value in base 10.
+struct DecimalDigits {
+  bool negative = false;
+  std::string digits;  // without leading zeros, so empty for 0
+
+  void trim() { digits.erase(0, digits.find_first_not_of('0')); }
+};
+
+DecimalDigits digits_of(Value decimal) {
+  DecimalDigits number;
+  if (decimal.is_wide_decimal()) {
+    constexpr uint64_t kBillion = 1'000'000'000;
+    Bytes rest = to_bytes(decimal.as_bytes());
+    number.negative = rest[0] >= 0x80;
+    if (number.negative) negate_bytes(rest);
+    while (std::ranges::any_of(rest, [](uint8_t byte) { return byte != 0; })) {
+      uint64_t remainder = 0;
+      for (uint8_t& byte : rest) {
+        remainder = remainder << 8 | byte;
+        byte = static_cast<uint8_t>(remainder / kBillion);
+        remainder %= kBillion;
+      }
+      number.digits = fmt::format("{:09}{}", remainder, number.digits);
+    }
+  } else {
+    const auto bits = static_cast<uint64_t>(decimal.unscaled());
+    number.negative = decimal.unscaled() < 0;
+    number.digits = std::to_string(number.negative ? 0 - bits : bits);
+  }
+  number.trim();
+  return number;
+}
+
+Result<Value> from_digits(const DecimalDigits& number, int64_t scale, Arena& arena) {
+  if (std::ssize(number.digits) > kDecimalDigitsMax || std::abs(scale) > kDecimalDigitsMax)
+    return decimal_too_long();
+  if (number.digits.size() <= kInt64Digits) {
+    int64_t magnitude = 0;
+    for (const char digit : number.digits) magnitude = magnitude * 10 + (digit - '0');
+    return Value::decimal(number.negative ? -magnitude : magnitude, static_cast<int16_t>(scale));
+  }
+  const auto bytes = arena.allocate(number.digits.size() / 2 + 1);
+  std::ranges::fill(bytes, uint8_t{0});
+  for (const char digit : number.digits) multiply_and_add(bytes, 10, static_cast<unsigned>(digit - '0'));
+  if (number.negative) negate_bytes(bytes);
+  return decimal_from_bytes(bytes, static_cast<int16_t>(scale));
+}
+
+}  // namespace
+
+Result<Value> decimal_from_bytes(ByteView unscaled, int16_t scale) {
+  unscaled = without_sign_extension(unscaled);
+  if (unscaled.size() > kDecimalBytesMax || std::abs(scale) > kDecimalDigitsMax) return decimal_too_long();
+  if (unscaled.size() > sizeof(int64_t)) return Value::wide_decimal(unscaled, scale);
+  uint64_t bits = !unscaled.empty() && unscaled[0] >= 0x80 ? UINT64_MAX : 0;
+  for (const uint8_t byte : unscaled) bits = bits << 8 | byte;
+  return Value::decimal(static_cast<int64_t>(bits), scale);
+}
+
+ByteView decimal_to_bytes(Value decimal, Arena& arena) {
+  if (decimal.is_wide_decimal()) return decimal.as_bytes();
+  const auto bytes = arena.allocate(sizeof(int64_t));
+  store_be(bytes.data(), decimal.unscaled());
+  return without_sign_extension(bytes);
+}
+
+Result<Value> decimal_from_text(std::string_view text, Arena& arena) {
+  std::string_view rest = text;
+  const auto take_minus = [&] { return !take_prefix(rest, "+") && take_prefix(rest, "-"); };
+  const auto take_digits = [&] {
+    const auto digits = rest.substr(0, rest.find_first_not_of("0123456789"));
+    rest.remove_prefix(digits.size());
+    return digits;
+  };
+  DecimalDigits number;
+  number.negative = take_minus();
+  number.digits = take_digits();
+  const auto fraction = take_prefix(rest, ".") ? take_digits() : std::string_view();
+  number.digits += fraction;
+  int64_t scale = std::ssize(fraction);
+  bool valid = !number.digits.empty();
+  if (valid && (take_prefix(rest, "e") || take_prefix(rest, "E"))) {
+    const bool minus = take_minus();
+    const auto digits = take_digits();
+    int32_t exponent = 0;
+    valid = std::from_chars(digits.data(), digits.data() + digits.size(), exponent).ec == std::errc();
+    scale += minus ? exponent : -exponent;
+  }
+  if (!valid || !rest.empty())
+    return Error(ErrorCode::invalid_record, "expected decimal, found " + bounded_text(text));
+  number.trim();
+  return from_digits(number, scale, arena);
+}
+
+std::string decimal_to_text(Value decimal) {
+  const DecimalDigits number = digits_of(decimal);
+  const auto places = static_cast<size_t>(std::abs(decimal.scale()));
+  std::string text(number.negative ? "-" : "");
+  if (decimal.scale() <= 0)
+    return number.digits.empty() ? "0" : text.append(number.digits).append(places, '0');
+  if (number.digits.size() <= places) text.append(places + 1 - number.digits.size(), '0');
+  text += number.digits;
+  text.insert(text.size() - places, 1, '.');
+  return text;
+}
+
+Result<Value> fit_decimal(const Schema& schema, Value decimal, Arena& arena) {
+  DecimalDigits number = digits_of(decimal);
+  const int16_t scale = schema.scale.value_or(decimal.scale());
+  int shift = number.digits.empty() ? 0 : scale - decimal.scale();
+  for (; shift < 0 && number.digits.back() == '0'; ++shift) number.digits.pop_back();
+  if (shift < 0 || (schema.precision > 0 && std::ssize(number.digits) + shift > schema.precision)) {
+    return Error(ErrorCode::invalid_record, fmt::format("{} does not fit decimal({}, {})",
+                                                        decimal_to_text(decimal), schema.precision, scale));
+  }
+  if (scale == decimal.scale()) return decimal;
+  number.digits.append(static_cast<size_t>(shift), '0');
+  return from_digits(number, scale, arena);
+}
+
+}  // namespace millrace::serde

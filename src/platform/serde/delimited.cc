@@ -1,0 +1,132 @@
+#include "platform/serde/delimited.h"
+
+#include <fmt/format.h>
+
+#include "base/text.h"
+#include "platform/serde/scalar_text.h"
+
+namespace millrace::serde {
+
+namespace {
+
+Status check_delimited(const Schema& schema, char delimiter) {
+  if (delimiter == '"' || delimiter == '\r' || delimiter == '\n')
+    return Error(ErrorCode::invalid_argument, "the delimiter must not be a quote or a line break");
+  if (schema.type != Type::record) return Error(ErrorCode::invalid_argument, "delimited text needs a record");
+  for (const Field& field : schema.fields) {
+    const Type type = field.schema->non_null().type;
+    if (type == Type::array || type == Type::map || type == Type::record || type == Type::variant ||
+        type == Type::any) {
+      return in_field(field.name, {ErrorCode::invalid_argument,
+                                   fmt::format("delimited text has no type {}", type_name(type))});
+    }
+  }
+  return {};
+}
+
+class DelimitedDecoder final : public Decoder {
+ public:
+  DelimitedDecoder(const Schema& schema, const Projection& projection, char delimiter)
+      : fields_(schema.fields), delimiter_(delimiter) {
+    for (const Field& field : fields_) wanted_.push_back(projection.select(field.name) != nullptr);
+  }
+
+  Result<Value> decode(ByteView data, Arena& arena) override {
+    std::string_view rest = as_text(data);
+    if (rest.ends_with('\n')) rest.remove_suffix(rest.ends_with("\r\n") ? 2 : 1);
+    const auto values = arena.values(fields_.size());
+    for (size_t i = 0; i < fields_.size(); ++i) {
+      if (i > 0 && !take_prefix(rest, {&delimiter_, 1})) return wrong_count("fewer");
+      const auto value = read_column(rest, i, arena);
+      if (!value) return in_field(fields_[i].name, value.error());
+      values[i] = *value;
+    }
+    if (!rest.empty()) return wrong_count("more");
+    return Value::record(values);
+  }
+
+ private:
+  Result<Value> read_column(std::string_view& rest, size_t index, Arena& arena) {
+    const bool quoted = take_prefix(rest, "\"");
+    std::string_view text;
+    if (quoted) {
+      if (!unquote(rest)) return Error(ErrorCode::invalid_record, "a quoted column must end with its quote");
+      text = unquoted_;
+    } else {
+      text = rest.substr(0, rest.find(delimiter_));
+      rest.remove_prefix(text.size());
+    }
+    if (!wanted_[index]) return Value();
+    const Schema& schema = *fields_[index].schema;
+    const Schema& scalar = schema.non_null();
+    const bool empty_string = quoted && (scalar.kind() == Kind::string || scalar.kind() == Kind::bytes);
+    if (text.empty() && !empty_string && schema.nullable()) return Value();
+    return scalar_from_text(scalar, text, arena);
+  }
+
+  bool unquote(std::string_view& rest) {
+    unquoted_.clear();
+    while (rest.find('"') != rest.npos) {
+      unquoted_ += take_until(rest, '"');
+      if (!take_prefix(rest, "\"")) return rest.empty() || rest.front() == delimiter_;
+      unquoted_ += '"';
+    }
+    return false;
+  }
+
+  Error wrong_count(std::string_view found) const {
+    return {ErrorCode::invalid_record, fmt::format("expected {} columns, found {}", fields_.size(), found)};
+  }
+
+  const std::vector<Field>& fields_;
+  const char delimiter_;
+  std::vector<bool> wanted_;
+  std::string unquoted_;
+};
+
+class DelimitedEncoder final : public Encoder {
+ public:
+  DelimitedEncoder(const Schema& schema, char delimiter) : schema_(schema), delimiter_(delimiter) {}
+
+  Status encode(Value value, Bytes& out) override {
+    TRY(check_shape(schema_, value));
+    for (size_t i = 0; i < schema_.fields.size(); ++i) {
+      const Field& field = schema_.fields[i];
+      if (i > 0) out.push_back(static_cast<uint8_t>(delimiter_));
+      if (value[i].is_null() && field.schema->nullable()) continue;
+      const Schema& scalar = field.schema->non_null();
+      if (auto status = check_shape(scalar, value[i]); !status) return in_field(field.name, status.error());
+      text_.clear();
+      append_scalar(scalar, value[i], text_);
+      const bool quoted =
+          text_.empty() || text_.find_first_of(std::string{delimiter_, '"', '\r', '\n'}) != text_.npos;
+      if (quoted) out.push_back('"');
+      for (const uint8_t byte : as_bytes(text_)) {
+        if (byte == '"') out.push_back(byte);
+        out.push_back(byte);
+      }
+      if (quoted) out.push_back('"');
+    }
+    return {};
+  }
+
+ private:
+  const Schema& schema_;
+  const char delimiter_;
+  std::string text_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<Decoder>> delimited_decoder(const Schema& schema, const Projection& projection,
+                                                   char delimiter) {
+  TRY(check_delimited(schema, delimiter));
+  return {std::make_unique<DelimitedDecoder>(schema, projection, delimiter)};
+}
+
+Result<std::unique_ptr<Encoder>> delimited_encoder(const Schema& schema, char delimiter) {
+  TRY(check_delimited(schema, delimiter));
+  return {std::make_unique<DelimitedEncoder>(schema, delimiter)};
+}
+
+}  // namespace millrace::serde

@@ -1,0 +1,16 @@
+// Delimited text (ksqlDB's DELIMITED): one line of RFC 4180 for a record of scalars. An empty column is null,
+// and "" is the empty string. Scalars are written as scalar_text.h describes.
+#pragma once
+
+#include <memory>
+
+#include "platform/serde/codec.h"
+
+namespace millrace::serde {
+
+// INVALID_ARGUMENT unless `schema` is a record of scalars, or if the delimiter is a quote or a line break.
+Result<std::unique_ptr<Decoder>> delimited_decoder(const Schema& schema, const Projection& projection = {},
+                                                   char delimiter = ',');
+Result<std::unique_ptr<Encoder>> delimited_encoder(const Schema& schema, char delimiter = ',');
+
+}  // namespace millrace::serde
