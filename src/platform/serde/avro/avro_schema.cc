@@ -1,0 +1,68 @@
+// The ParsedSchema of Avro.
+
+#include "platform/serde/avro/binary.h"
+#include "platform/serde/avro/json_encoding.h"
+#include "platform/serde/avro/printer.h"
+#include "platform/serde/avro/resolution.h"
+#include "platform/serde/json_codec.h"
+
+namespace millrace::serde {
+
+namespace {
+
+class AvroSchema final : public ParsedSchema {
+ public:
+  explicit AvroSchema(avro::Document document) : document_(std::move(document)), root_(*document_.root) {}
+
+  Format format() const override { return Format::avro; }
+  std::string name(MessagePath) const override { return root_.name; }
+  std::string canonical_text() const override { return avro::registry_text(document_); }
+  std::string normalized_text() const override { return avro::normalized_registry_text(document_); }
+
+  std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const override {
+    return compare_with(writer).errors;
+  }
+  std::vector<Incompatibility> warnings(const ParsedSchema& writer) const override {
+    return compare_with(writer).warnings;
+  }
+
+  Result<const Schema*> model(MessagePath) const override { return &root_; }
+  Result<std::unique_ptr<Decoder>> decoder(const Projection& projection, MessagePath) const override {
+    return avro::binary_decoder(root_, root_, projection);
+  }
+  Result<std::unique_ptr<Encoder>> encoder(MessagePath) const override { return avro::binary_encoder(root_); }
+
+  Status validate(ByteView data, MessagePath) const override { return avro::validate_binary(root_, data); }
+
+  Status to_json(ByteView data, std::string& out, MessagePath) const override {
+    Arena arena;
+    TRY_ASSIGN(const Value value, avro::binary_decoder(root_, root_)->decode(data, arena));
+    return avro::write_json(root_, value, out);
+  }
+
+  Status from_json(std::string_view json, Bytes& out, MessagePath) const override {
+    Arena arena;
+    ValueBudget budget(json.size());
+    TRY_ASSIGN(const Value untyped, schemaless_json_decoder()->decode(as_bytes(json), arena));
+    TRY_ASSIGN(const Value value, avro::read_json(root_, untyped, arena, budget));
+    return avro::binary_encoder(root_)->encode(value, out);
+  }
+
+ private:
+  avro::Verdict compare_with(const ParsedSchema& writer) const {
+    if (writer.format() == Format::avro) return avro::compare(root_, **writer.model());
+    return {{Incompatibility{"SCHEMA_TYPE_MISMATCH", "/", "the writer's schema is not an Avro schema"}}, {}};
+  }
+
+  const avro::Document document_;
+  const Schema& root_;
+};
+
+}  // namespace
+
+Result<ParsedSchemaPtr> parse_avro(std::string_view text, std::span<const Reference> references) {
+  TRY_ASSIGN(avro::Document document, avro::parse_document(text, references));
+  return {std::make_shared<const AvroSchema>(std::move(document))};
+}
+
+}  // namespace millrace::serde

@@ -1,0 +1,127 @@
+// The writing half of binary.h.
+
+#include <algorithm>
+#include <bit>
+
+#include "base/varint.h"
+#include "platform/serde/avro/binary.h"
+#include "platform/serde/decimal.h"
+#include "platform/serde/value_budget.h"
+
+namespace millrace::serde::avro {
+
+namespace {
+
+void put_long(int64_t number, Bytes& out) {
+  uint8_t bytes[kMaxVarint64];
+  const size_t size = encode_varint(zigzag(number), bytes);
+  for (size_t i = 0; i < size; ++i) out.push_back(bytes[i]);
+}
+
+void put_size(size_t size, Bytes& out) {
+  put_long(static_cast<int64_t>(size), out);
+}
+
+template <class Bits>
+void put_little_endian(Bits bits, Bytes& out) {
+  for (size_t i = 0; i < sizeof(Bits); ++i) out.push_back(static_cast<uint8_t>(bits >> (8 * i)));
+}
+
+class BinaryEncoder final : public Encoder {
+ public:
+  explicit BinaryEncoder(const Schema& root) : root_(root) {}
+
+  Status encode(Value value, Bytes& out) override {
+    scratch_.reset();
+    return write(root_, value, out, 0);
+  }
+
+ private:
+  Status write(const Schema& schema, Value value, Bytes& out, int depth) {
+    if (depth > kValueDepthMax) return ValueBudget::error();
+    if (schema.type == Type::variant) {
+      const auto branch = branch_of(schema, value);
+      if (!branch) return type_mismatch(schema, kind_name(value.kind()));
+      put_size(*branch, out);
+      return write(*schema.fields[*branch].schema, value.content(), out, depth + 1);
+    }
+    TRY(check_shape(schema, value));
+    switch (schema.type) {
+      case Type::boolean:
+        out.push_back(value.as_boolean() ? 1 : 0);
+        break;
+      case Type::int32:
+      case Type::int64:
+        put_long(value.as_integer(), out);
+        break;
+      case Type::float32:
+        put_little_endian(std::bit_cast<uint32_t>(static_cast<float>(value.as_real())), out);
+        break;
+      case Type::float64:
+        put_little_endian(std::bit_cast<uint64_t>(value.as_real()), out);
+        break;
+      case Type::string:
+      case Type::bytes:
+      case Type::fixed: {
+        TRY_ASSIGN(const ByteView content, content_of_value(schema, value, scratch_));
+        if (schema.type != Type::fixed) put_size(content.size(), out);
+        out.insert(out.end(), content.begin(), content.end());
+        break;
+      }
+      case Type::enumeration: {
+        const auto index = schema.find(value.as_string());
+        if (!index) return type_mismatch(schema, value.as_string());
+        put_size(*index, out);
+        break;
+      }
+      case Type::array:
+      case Type::map:
+        return write_items(schema, value.items(), out, depth + 1);
+      case Type::record:
+        for (size_t i = 0; i < schema.fields.size(); ++i) {
+          const Status status = write(*schema.fields[i].schema, value[i], out, depth + 1);
+          if (!status) return in_field(schema.fields[i].name, status.error());
+        }
+        break;
+      default:
+        ASSERT(schema.type == Type::null);
+    }
+    return {};
+  }
+
+  Status write_items(const Schema& schema, std::span<const Value> items, Bytes& out, int depth) {
+    const bool is_map = schema.type == Type::map;
+    if (!items.empty()) put_size(is_map ? items.size() / 2 : items.size(), out);
+    for (size_t i = 0; i < items.size(); ++i) {
+      TRY(write(is_map && i % 2 == 0 ? *schema.key : *schema.element, items[i], out, depth));
+    }
+    put_size(0, out);
+    return {};
+  }
+
+  const Schema& root_;
+  Arena scratch_;
+};
+
+}  // namespace
+
+std::unique_ptr<Encoder> binary_encoder(const Schema& schema) {
+  return std::make_unique<BinaryEncoder>(schema);
+}
+
+Result<ByteView> content_of_value(const Schema& schema, Value value, Arena& arena) {
+  if (value.kind() != Kind::decimal) return value.as_bytes();
+  // A decimal in the right scale passes with any precision, so that all that was read can be written.
+  if (value.scale() != schema.scale) {
+    TRY_ASSIGN(value, fit_decimal(schema, value, arena));
+  }
+  const ByteView shortest = decimal_to_bytes(value, arena);
+  if (schema.type != Type::fixed) return shortest;
+  if (shortest.size() > schema.size) return type_mismatch(schema, decimal_to_text(value));
+  const auto padded = arena.allocate(schema.size);
+  std::ranges::fill(padded, static_cast<uint8_t>(shortest[0] < 0x80 ? 0 : 0xff));
+  std::ranges::copy_backward(shortest, padded.end());
+  return ByteView(padded);
+}
+
+}  // namespace millrace::serde::avro

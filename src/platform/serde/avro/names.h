@@ -1,0 +1,33 @@
+// Avro's names for types and logical types (specification 1.12).
+#pragma once
+
+#include "platform/serde/schema.h"
+
+namespace millrace::serde::avro {
+
+/// "int", "record", "union", ...
+std::string_view keyword_of(Type type);
+std::optional<Type> primitive_named(std::string_view keyword);
+
+/// Empty for Logical::none.
+std::string_view keyword_of(Logical logical);
+/// Logical::none if the keyword is unknown or is not defined for the type of `schema`.
+Logical logical_named(std::string_view keyword, const Schema& schema);
+
+inline bool is_named(Type type) {
+  return type == Type::record || type == Type::enumeration || type == Type::fixed;
+}
+/// The full name or the keyword. It identifies a branch of a union.
+inline std::string_view label_of(const Schema& schema) {
+  return is_named(schema.type) ? std::string_view(schema.name) : keyword_of(schema.type);
+}
+
+inline std::string_view simple_name(std::string_view full_name) {
+  return full_name.substr(full_name.rfind('.') + 1);
+}
+inline std::string_view namespace_of(std::string_view full_name) {
+  const size_t dot = full_name.rfind('.');
+  return full_name.substr(0, dot == full_name.npos ? 0 : dot);
+}
+
+}  // namespace millrace::serde::avro

@@ -1,0 +1,23 @@
+// The texts and fingerprints of an Avro schema.
+#pragma once
+
+#include "platform/serde/avro/parser.h"
+#include "platform/serde/json_document.h"
+
+namespace millrace::serde::avro {
+
+/// What Confluent's registry stores: the text of Java's Schema.toString(), with imported types by name.
+std::string registry_text(const Document& document);
+/// The same with sorted aliases and properties, as for normalize=true.
+std::string normalized_registry_text(const Document& document);
+/// Compact JSON with Java's escapes and numbers.
+std::string property_text(const Json& json);
+
+/// The specification's Parsing Canonical Form, which includes imported types.
+std::string parsing_canonical_form(const Schema& schema);
+
+enum class Fingerprint : uint8_t { crc64, md5, sha256 };
+/// CRC-64-AVRO is little-endian, as in the single-object encoding. Fails if OpenSSL has the hash disabled.
+Result<Bytes> fingerprint(Fingerprint algorithm, std::string_view canonical_form);
+
+}  // namespace millrace::serde::avro
