@@ -1,0 +1,289 @@
+// JSON Schema. Texts have single quotes in the place of double quotes.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <fstream>
+
+#include "platform/serde/json_codec.h"
+#include "platform/serde/json_schema/model.h"
+#include "platform/serde/json_schema/validation.h"
+#include "support/catch.h"
+
+namespace millrace::serde::json_schema {
+namespace {
+
+std::string requoted(std::string text) {
+  std::ranges::replace(text, '\'', '"');
+  return text;
+}
+
+template <class T>
+std::string outcome(const Result<T>& result) {
+  return result ? "ok" : result.error().message;
+}
+
+void check_mentions(const std::string& text, const std::string& part) {
+  INFO(text);
+  CHECK(text.find(part) != text.npos);
+}
+
+ParsedSchemaPtr schema_of(const std::string& text, const std::vector<Reference>& references = {}) {
+  const auto schema = parse_json_schema(requoted(text), references);
+  REQUIRE(outcome(schema) == "ok");
+  return *schema;
+}
+
+std::string validation_of(const std::string& schema, const std::string& value) {
+  return outcome(schema_of(schema)->validate(as_bytes(requoted(value))));
+}
+
+std::string broken_rules(const std::string& writer, const std::string& reader) {
+  std::string rules;
+  for (const auto& found : schema_of(reader)->incompatibilities(*schema_of(writer)))
+    rules.append(rules.empty() ? "" : " ").append(found.rule);
+  return rules;
+}
+
+std::string file_text(const std::filesystem::path& path) {
+  std::ifstream file(path);
+  std::string text;
+  std::getline(file, text, '\0');
+  return text;
+}
+
+// Each definition uses the next one twice, so there are 2^levels paths to `leaf`.
+std::string doubling(const std::string& keyword, int levels, const std::string& leaf,
+                     const std::string& root = "'$ref':'#/$defs/0'") {
+  std::string text = "{" + root + ",'$defs':{";
+  for (int i = 0; i < levels; ++i)
+    text += fmt::format("'{0}':{{'{1}':[{{'$ref':'#/$defs/{2}'}},{{'$ref':'#/$defs/{2}','title':''}}]}},", i,
+                        keyword, i + 1);
+  return text + fmt::format("'{}':{}}}}}", levels, leaf);
+}
+
+TEST_CASE("JSON Schema: the official test suite") {
+  const std::filesystem::path suite = "/usr/share/json-schema-test-suite";
+  for (const auto& [name, draft] :
+       std::map<std::string, Draft>{{"draft4", Draft::v4}, {"draft6", Draft::v6}, {"draft7", Draft::v7}}) {
+    // The suite's package depends on the one with the meta-schemas.
+    std::vector<Reference> references{
+        {"meta", file_text("/usr/lib/python3/dist-packages/jsonschema/schemas/" + name + ".json")}};
+    for (const std::string remote :
+         {"integer.json", "name.json", "subSchemas.json", "folder/folderInteger.json"})
+      references.push_back({"http://localhost:1234/" + remote, file_text(suite / "remotes" / remote)});
+    int cases = 0;
+    for (const auto& file : std::filesystem::directory_iterator(suite / "tests" / name)) {
+      if (file.is_directory()) continue;  // the optional tests
+      Arena arena;
+      const std::string text = file_text(file.path());
+      const Value groups = *schemaless_json_decoder()->decode(as_bytes(text), arena);
+      for (const Value group : groups.items()) {
+        const std::string schema = sorted_text_of(*group.find("schema"));
+        INFO(name << " " << schema);
+        const auto graph = compile(schema, references, draft);
+        REQUIRE(outcome(graph) == "ok");
+        for (const Value test : group.find("tests")->items()) {
+          INFO(test.find("description")->as_string());
+          CHECK(validate_instance(*graph, *test.find("data"), 0).ok() == test.find("valid")->as_boolean());
+          ++cases;
+        }
+      }
+    }
+    CHECK(cases >= 320);
+  }
+}
+
+TEST_CASE("JSON Schema: keywords of 2019-09 and 2020-12, numbers and patterns") {
+  const char* const rows[][4] = {
+      // draft, keywords, a valid value, an invalid value
+      {"2020-12", "'prefixItems':[{'type':'string'}],'items':false", "['a']", "['a',1]"},
+      {"2020-12", "'$ref':'#n','maximum':5,'$defs':{'a':{'$anchor':'n','minimum':1}}", "5", "6"},
+      {"2020-12", "'contains':{'const':1},'minContains':0,'maxContains':1", "[2]", "[1,1.0]"},
+      {"2020-12", "'contains':{'const':1},'unevaluatedItems':false", "[1]", "[1,2]"},
+      {"2019-09", "'dependentRequired':{'a':['b']}", "{'b':1}", "{'a':1}"},
+      {"2019-09", "'dependentSchemas':{'a':{'maxProperties':1}}", "{'a':1}", "{'a':1,'b':1}"},
+      {"2019-09", "'anyOf':[true,{'properties':{'a':{'const':1}}}],'unevaluatedProperties':false", "{'a':1}",
+       "{'a':2}"},
+      {"2019-09",
+       "'$recursiveAnchor':true,'maxItems':1,'$ref':'t','$defs':{'t':{'$id':'t','$recursiveAnchor':true,"
+       "'items':{'$recursiveRef':'#'}}}",
+       "[[1]]", "[[1,2]]"},
+      {"2020-12",
+       "'$dynamicAnchor':'n','maxItems':1,'$ref':'t','$defs':{'t':{'$id':'t','$dynamicAnchor':'n',"
+       "'items':{'$dynamicRef':'#n'}}}",
+       "[[1]]", "[[1,2]]"},
+      {"2020-12", "'multipleOf':0.01", "19.99", "19.991"},
+      {"2020-12", "'maximum':9007199254740992", "9007199254740992", "9007199254740993"},
+      {"2020-12", "'maximum':18446744073709551615", "18446744073709551615", "1e999"},
+      {"2020-12", R"('pattern':'^(?<x>\\u00e9)[\\s-]\\p{L}$')", "'é ß'", "'e a'"},
+  };
+  for (const auto& row : rows) {
+    const auto schema =
+        fmt::format("{{'$schema':'https://json-schema.org/draft/{}/schema',{}}}", row[0], row[1]);
+    INFO(schema);
+    CHECK(validation_of(schema, row[2]) == "ok");
+    CHECK(validation_of(schema, row[3]) != "ok");
+  }
+}
+
+TEST_CASE("JSON Schema: errors name the place") {
+  const std::string schema =
+      "{'properties':{'a':{'oneOf':[{'type':'null'},{'required':['b'],'properties':{'b':{'minimum':0}}}]}}}";
+  CHECK(validation_of(schema, "{'a':{'b':-1}}") == "field a.b: violates minimum 0");
+  CHECK(validation_of(schema, "{'a':{}}") == "field a.b: is required");
+  const char* const rows[][2] = {
+      {"{'properties':{'age':{'type':'int'}}}", "in 'age': unknown type 'int'"},
+      {"{'required':[1]}", "must list strings"},
+      {"{'minLength':'1'}", "must be integer"},
+      {"{'multipleOf':0}", "positive"},
+      {"{'pattern':'('}", "regular expression"},
+      {"{'$ref':'#'}", "cycle"},
+      {"{'$ref':'#/a/b'}", "does not exist"},
+      {"{'$ref':'file:///a.json'}", "not fetched"},
+      {"{'allOf':[1]}", "object or a boolean"},
+      {"{\n'a'}", "line 2"},
+  };
+  for (const auto& row : rows)
+    check_mentions(outcome(parse_json_schema(requoted(row[0]), {})), requoted(row[1]));
+}
+
+TEST_CASE("JSON Schema: references are found by name and by $id") {
+  const std::vector<Reference> references{{"a.json", requoted("{'$id':'http://x/c/id','type':'integer'}")}};
+  for (const std::string uri : {"a.json", "./a.json#", "../c/id", "/c/id", "//x/c/id"}) {
+    const auto schema = schema_of("{'$id':'http://x/b/root','items':{'$ref':'" + uri + "'}}", references);
+    CHECK(outcome(schema->validate(as_bytes("[1,null]"))) == "field 1: expected integer, found null");
+  }
+}
+
+TEST_CASE("JSON Schema: canonical and normalized text") {
+  const auto schema = schema_of(R"({ 'title': '\u00e9 \\', 'enum': [2, 1.50, {'b': 1e999, 'a': 2}] })");
+  CHECK(schema->canonical_text() == requoted(R"({'title':'é \\','enum':[2,1.50,{'b':1e999,'a':2}]})"));
+  CHECK(schema->normalized_text() == requoted(R"({'enum':[2,1.5,{'a':2,'b':1E999}],'title':'é \\'})"));
+  CHECK(schema->name() == "é \\");
+}
+
+TEST_CASE("JSON Schema: a value that cannot be decided is refused, also under not") {
+  check_mentions(validation_of(doubling("allOf", 20, "true", "'not':{'$ref':'#/$defs/0'}"), "1"),
+                 "too many steps");
+  check_mentions(validation_of("{'not':{'$ref':'#'}}", "1"), "too deeply");
+  check_mentions(validation_of("{'not':{'pattern':'(?=a)'}}", "'a'"), "RE2");
+  check_mentions(validation_of("{'required':['a']}", "{'a':1,'a':2}"), "same name");
+  const std::string letters = "'" + std::string(100'000, 'a') + "!'";
+  check_mentions(validation_of("{'pattern':'^a+$'}", letters), "does not match");
+  check_mentions(validation_of("{'pattern':'a.{900}b'}", letters), "too many steps");
+}
+
+TEST_CASE("JSON Schema: narrowing breaks a rule, and widening does not") {
+  const char* const rows[][3] = {
+      // wide, narrow, rules
+      {"{}", "{'type':'string'}", "TYPE_CHANGED"},
+      {"{'type':'number'}", "{'type':'integer'}", "TYPE_NARROWED"},
+      {"{'type':['null','string']}", "{'type':'string'}", "TYPE_CHANGED"},
+      {"{'type':'string'}", "{'type':'string','enum':['a']}", "TYPE_CHANGED"},
+      {"{'maxLength':5}", "{'maxLength':4,'pattern':'a'}", "MAX_LENGTH_DECREASED PATTERN_ADDED"},
+      {"{'minimum':1}", "{'minimum':2,'maximum':3}", "MAXIMUM_ADDED MINIMUM_INCREASED"},
+      {"{'multipleOf':0.1}", "{'multipleOf':0.3}", "MULTIPLE_OF_EXPANDED"},
+      {"{'type':'integer','enum':[1,2]}", "{'type':'integer','enum':[1]}",
+       "COMBINED_TYPE_SUBSCHEMAS_CHANGED ENUM_ARRAY_NARROWED"},
+      {"{'not':{'type':'integer'}}", "{'not':{'type':'number'}}", "NOT_TYPE_EXTENDED"},
+      {"{'type':['null','string','array']}", "{'type':['string','null']}", "SUM_TYPE_NARROWED"},
+      {"{'allOf':[{'minimum':1}]}", "{'allOf':[{'maximum':2},{'minimum':1}]}", "PRODUCT_TYPE_EXTENDED"},
+      {"{'anyOf':[{'maximum':9},{'maximum':2}]}", "{'oneOf':[{'maximum':1},{'maximum':8}]}",
+       "COMBINED_TYPE_CHANGED"},
+      {"{'type':'object'}", "{'properties':{'a':{'type':'null'}}}",
+       "OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL"},
+      {"{'type':'object'}", "{'additionalProperties':false}", "ADDITIONAL_PROPERTIES_REMOVED"},
+      {"{'properties':{'a':{'default':1}},'required':['a'],'additionalProperties':false}",
+       "{'additionalProperties':false}", "PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL"},
+      {"{'patternProperties':{'^a':{'type':'number'}}}", "{'properties':{'ab':{'type':'integer'}}}",
+       "TYPE_NARROWED PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL"},
+      {"{'properties':{'a':{}}}", "{'properties':{'a':{}},'required':['a']}", "REQUIRED_ATTRIBUTE_ADDED"},
+      {"{'dependencies':{'a':[]}}", "{'dependencies':{'a':['b'],'c':{}}}",
+       "DEPENDENCY_ARRAY_EXTENDED DEPENDENCY_SCHEMA_ADDED"},
+      {"{'type':'array'}", "{'items':{'type':'null'},'uniqueItems':true}", "SCHEMA_ADDED UNIQUE_ITEMS_ADDED"},
+      {"{'items':[{}]}", "{'items':[{},{'type':'null'}]}", "ITEM_ADDED_TO_OPEN_CONTENT_MODEL"},
+      {"{'items':[{},{}]}", "{'items':[{}],'additionalItems':false}",
+       "ITEM_REMOVED_FROM_CLOSED_CONTENT_MODEL ADDITIONAL_ITEMS_REMOVED"},
+      {"{'items':{'$ref':'#'}}", "{'items':{'$ref':'#'},'maxItems':1}", "MAX_ITEMS_ADDED"},
+  };
+  for (const auto& row : rows) {
+    INFO(row[0] << " " << row[1]);
+    CHECK(broken_rules(row[0], row[1]) == row[2]);
+    CHECK(broken_rules(row[1], row[0]) == "");
+  }
+}
+
+TEST_CASE("JSON Schema: a finding names the field, and the lenient policy allows new properties") {
+  const auto writer = schema_of("{'properties':{'a':{'items':{'type':'object'}}}}");
+  const auto reader = schema_of("{'properties':{'a':{'items':{'properties':{'b':{'type':'null'}}}}}}");
+  const auto found = reader->incompatibilities(*writer);
+  REQUIRE(found.size() == 1);
+  CHECK(found[0].path == "#/properties/a/items/properties/b");
+  CHECK(found[0].message.starts_with("field 'a[].b': "));
+  CHECK(reader->lenient_incompatibilities(*writer).empty());
+}
+
+TEST_CASE("JSON Schema: comparison of shared and recursive definitions") {
+  CHECK(broken_rules(doubling("oneOf", 20, "{'const':1}"), doubling("oneOf", 20, "{'const':1}")) == "");
+  CHECK(broken_rules(doubling("oneOf", 20, "{'const':1}"), doubling("oneOf", 20, "{'const':2}"))
+            .ends_with("ENUM_ARRAY_CHANGED"));
+  std::string chain = "{'$ref':'#/0','600':{}";
+  for (int i = 0; i < 600; ++i) chain += fmt::format(",'{}':{{'items':{{'$ref':'#/{}'}}}}", i, i + 1);
+  CHECK(broken_rules(chain + "}", chain + "}") == "SCHEMA_TOO_COMPLEX");
+  // y seems compatible while x is tried for p, and must be compared again for q.
+  const auto schema = [](std::string_view p, int limit) {
+    return fmt::format(
+        "{{'properties':{{'p':{},'q':{{'$ref':'#/y'}}}},'y':{{'items':{{'$ref':'#/x'}}}},"
+        "'x':{{'items':{{'$ref':'#/y'}},'maxItems':{}}}}}",
+        p, limit);
+  };
+  CHECK(broken_rules(schema("{'$ref':'#/x'}", 2), schema("{'anyOf':[{'$ref':'#/x'},true]}", 1)) ==
+        "MAX_ITEMS_DECREASED");
+}
+
+TEST_CASE("JSON Schema: records pass through the model") {
+  const auto schema = schema_of(R"({'title':'Order','required':['id'],'allOf':[{'properties':{'x':{}}}],
+    'properties':{'note':{'type':'string','description':'d'},'id':{'type':'integer','minimum':1,'connect.index':0},
+    'state':{'enum':['a','b'],'default':'b'},'either':{'type':['null','number','string']},'next':{'$ref':'#'}}})");
+  for (const auto& parsed : {schema, schema_of(from_model(**schema->model()))}) {
+    const Schema& model = **parsed->model();
+    REQUIRE(model.fields.size() == 6);
+    CHECK(model.name == "Order");
+    CHECK(model.fields[1].doc == "d");
+    CHECK(model.fields[2].schema->non_null().type == Type::enumeration);
+    CHECK(&model.fields[4].schema->non_null() == &model);
+    const auto rewritten = [&parsed](const std::string& text) {
+      Arena arena;
+      Bytes out;
+      const Status status =
+          (*parsed->encoder())->encode(*(*parsed->decoder())->decode(as_bytes(text), arena), out);
+      return status ? std::string(as_text(out)) : outcome(status);
+    };
+    CHECK(rewritten(requoted("{'either':'s','id':1,'x':[{}]}")) ==
+          requoted("{'id':1,'state':'b','either':'s','x':[{}]}"));
+    CHECK(rewritten(requoted("{'id':0}")) == "field id: violates minimum 1");
+  }
+}
+
+TEST_CASE("JSON Schema: the types of the model survive") {
+  SchemaPool pool;
+  const Schema* small = pool.primitive(Type::int8);
+  for (const Schema* type : std::initializer_list<const Schema*>{
+           small, pool.primitive(Type::float32), pool.primitive(Type::bytes), pool.primitive(Type::any),
+           pool.decimal(10, 2), pool.primitive(Type::int32, Logical::date),
+           pool.primitive(Type::int64, Logical::timestamp_micros), pool.add({.type = Type::fixed, .size = 3}),
+           pool.array(small), pool.map(small, small), pool.map(pool.primitive(Type::string), small),
+           pool.optional(small)}) {
+    INFO(from_model(*type));
+    const auto parsed = schema_of(from_model(*type));
+    const auto essence = [](const Schema& s) {
+      return std::tuple(s.type, s.logical, s.size, s.precision, s.scale, s.fields.size(),
+                        s.key ? s.key->type : Type::null, s.element ? s.element->type : Type::null);
+    };
+    CHECK((essence(**parsed->model()) == essence(*type)));
+  }
+}
+
+}  // namespace
+}  // namespace millrace::serde::json_schema
