@@ -69,8 +69,8 @@ class Feed {
     auto chunk = std::make_shared<std::vector<client::ProducerRecord>>(std::exchange(chunk_, {}));
     chunk_bytes_ = 0;
     const auto waited = session_.wait<int64_t>([this, chunk](client::Done<int64_t> done) {
-      for (client::ProducerRecord& r : *chunk) {
-        producer_->send(std::move(r), [this](Result<client::Delivery> d) { tally_.add(d); });
+      for (const client::ProducerRecord& r : *chunk) {
+        producer_->send(r, [this](Result<client::Delivery> d) { tally_.add(d); });
       }
       producer_->when_below(kHeldBytesMax, [this, done] {
         if (tally_.failed > 0) return done(tally_.first_error);

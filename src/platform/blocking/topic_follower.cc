@@ -13,6 +13,12 @@ constexpr int64_t kFollowPollMs = 1'000;
 constexpr int64_t kFollowRetryMs = 200;
 constexpr int64_t kFollowMetadataAgeMs = 30'000;
 
+// A fetch from a leader that has stopped answering would end only at its timeout.
+bool same_leaders(const client::TopicInfo& a, const client::TopicInfo& b) {
+  return std::equal(a.partitions.begin(), a.partitions.end(), b.partitions.begin(), b.partitions.end(),
+                    [](const auto& x, const auto& y) { return x.leader == y.leader; });
+}
+
 }  // namespace
 
 TopicFollower::TopicFollower(const Session& session, std::string topic, Events events)
@@ -77,7 +83,7 @@ Status TopicFollower::follow() {
     const bool old = session_->mono_ms() - checked_ms > kFollowMetadataAgeMs;
     if (old) checked_ms = session_->mono_ms();
     TRY_ASSIGN(const client::TopicInfo now, old ? current_topic(0) : session_->topic(topic_));
-    if (now.id != topic.id || now.partitions.size() != topic.partitions.size()) return {};
+    if (now.id != topic.id || !same_leaders(now, topic)) return {};
 
     TRY_ASSIGN(const auto batches, consumer.poll(kFollowPollMs));
     reported_ = ErrorCode::none;

@@ -44,7 +44,7 @@ class TopicFollower {
   using Offsets = std::map<client::TopicPartition, int64_t>;
 
   void run();
-  /// Returns after an error, or when the topic's id or number of partitions has changed.
+  /// Returns after an error, or when the topic's id, partitions or leaders have changed.
   Status follow();
   void reset();
   Result<client::TopicInfo> current_topic(int64_t timeout_ms);
