@@ -21,6 +21,7 @@
 #include "base/trace.h"
 #include "security/authorizer.h"
 #include "server/listeners.h"
+#include "server/service_roles.h"
 
 namespace millrace::server {
 
@@ -59,6 +60,9 @@ struct ConfigInputs {
   std::vector<std::string> settings;
   /// Whether `settings` are visible in the process list. They must then contain no secret.
   bool settings_are_visible = false;
+  /// If set, the process runs only this service. All keys but log.level are then the service's, with or
+  /// without its name in front, and so are the variables that begin with its variable_prefix.
+  const ServiceRole* service = nullptr;
 };
 
 class ServerConfig {
@@ -73,6 +77,8 @@ class ServerConfig {
   security::AuthorizerConfig authorizer;
   bool is_broker = true;
   bool is_controller = true;
+  /// False for a service that runs alone.
+  bool is_node() const { return is_broker || is_controller; }
   /// Client listeners, in the order given. At least one if is_broker.
   std::vector<Listener> listeners;
   /// The listeners named in controller.listener.names.
@@ -92,6 +98,12 @@ class ServerConfig {
   uint32_t loops = 0;
   uint32_t recovery_threads = 1;  // per data directory
   TraceLevel log_level = TraceLevel::info;
+
+  // -- used by server::Services
+
+  std::vector<const ServiceRole*> service_roles;
+  /// By the name of the role, also of one that this process does not have.
+  std::map<std::string, ServiceKeys, std::less<>> services;
 
   // -- any key of meta::broker_options()
 
@@ -133,7 +145,8 @@ class ServerConfig {
 Result<ServerConfig> load_config(const ConfigInputs& inputs);
 
 /// The property that an environment variable sets (`KAFKA_LOG_DIRS` -> `log.dirs`); nullopt: none.
-std::optional<std::string> property_of_variable(std::string_view variable);
+std::optional<std::string> property_of_variable(std::string_view variable,
+                                                std::string_view image_prefix = "KAFKA_");
 
 /// The known key that is most similar to `key`, for "did you mean"; empty if none is similar.
 std::string nearest_key(std::string_view key);

@@ -22,7 +22,8 @@ constexpr std::string_view kImageVariables[] = {
 constexpr std::string_view kImagePrefixes[] = {"JMX_", "LOG4J_", "TOOLS_LOG4J_"};
 // Millrace's own variables, read by the command line tool or the container image.
 constexpr std::string_view kMillraceVariables[] = {
-    "BOOTSTRAP", "BOOTSTRAP_SERVERS", "COMMAND_CONFIG", "CONFIG", "DATA", "HOME", "IMAGE", "VERSION"};
+    "BOOTSTRAP", "BOOTSTRAP_SERVERS", "COMMAND_CONFIG", "CONFIG", "DATA", "HOME",
+    "IMAGE",     "SCHEMA_REGISTRY",   "VERSION"};
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
@@ -48,10 +49,10 @@ bool contains(const std::string_view (&names)[N], std::string_view name) {
 
 }  // namespace
 
-std::optional<std::string> property_of_variable(std::string_view variable) {
+std::optional<std::string> property_of_variable(std::string_view variable, std::string_view image_prefix) {
   std::string_view rest = variable;
-  if (rest.starts_with("KAFKA_")) {
-    rest.remove_prefix(6);
+  if (rest.starts_with(image_prefix)) {
+    rest.remove_prefix(image_prefix.size());
     if (contains(kImageVariables, rest) || names_secret_file(variable)) return std::nullopt;
     for (const std::string_view prefix : kImagePrefixes) {
       if (rest.starts_with(prefix)) return std::nullopt;

@@ -29,6 +29,9 @@ constexpr std::string_view kForeignPrefixes[] = {"confluent.", "zookeeper.", "cl
                                                  "config.providers."};
 constexpr std::string_view kMechanismPrefixes[] = {"plain.", "scram-sha-256.", "scram-sha-512.", "gssapi.",
                                                    "oauthbearer."};
+// Of the services' keys, which are not in the option table.
+constexpr std::string_view kSecretSuffixes[] = {".password", ".jaas.config", ".keystore.key",
+                                                ".key.pem",  ".user.info",   ".token"};
 
 template <size_t N>
 bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key) {
@@ -53,6 +56,13 @@ std::string canonical_cluster_id(std::string id) {
   return id;
 }
 
+/// Whether an unknown key may be a line of a private key, which no message must repeat.
+bool may_be_secret_text(std::string_view key) {
+  return key.find('.') == key.npos && key.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != key.npos;
+}
+constexpr std::string_view kContinuationHint =
+    "unknown key; if this line continues a value, end the previous line with \\";
+
 TraceLevel trace_level(std::string_view name) {
   if (name == "debug") return TraceLevel::debug;
   if (name == "warn") return TraceLevel::warn;
@@ -73,9 +83,10 @@ class ConfigLoader {
       config_.values_.emplace(option.name, std::move(value));
     }
     read_file(inputs);
-    read_environment(inputs);
+    inputs.service == nullptr ? read_environment(inputs) : read_service_environment(*inputs.service);
     read_settings(inputs);
-    if (errors_.empty()) derive();
+    if (errors_.empty()) inputs.service == nullptr ? derive() : derive_service(*inputs.service);
+    config_.log_level = trace_level(config_.text("log.level"));
     for (std::string& message : security_.faults) fault(std::move(message));
     for (std::string& message : security_.warnings) note(TraceLevel::warn, std::move(message));
     if (!errors_.empty())
@@ -140,6 +151,21 @@ class ConfigLoader {
     }
   }
 
+  void read_service_environment(const ServiceRole& role) {
+    for (const ImpliedSetting& s : implied_service_settings(*inputs_)) {
+      if (!config_.services[std::string(role.name)].contains(s.key))
+        take(s.key, s.value, ConfigSource::environment, s.variable);
+    }
+    const std::string own = "MILLRACE_" + upper_case(role.name) + "_";
+    for (const std::string_view prefix :
+         {role.variable_prefix, std::string_view(own), std::string_view("MILLRACE_LOG_LEVEL")}) {
+      for (const auto& [name, value] : inputs_->environment) {
+        const std::optional<std::string> key = property_of_variable(name, role.variable_prefix);
+        if (key && name.starts_with(prefix)) take(*key, value, ConfigSource::environment, name);
+      }
+    }
+  }
+
   void read_settings(const ConfigInputs& inputs) {
     for (const std::string& setting : inputs.settings) {
       const size_t equals = setting.find('=');
@@ -156,7 +182,9 @@ class ConfigLoader {
 
   /// The value with its references to files and variables replaced.
   Result<std::string> resolve(std::string_view key, std::string_view raw, ConfigSource source) {
-    const bool secret = meta::is_secret_key(key);
+    const bool secret =
+        meta::is_secret_key(key) ||
+        std::ranges::any_of(kSecretSuffixes, [key](std::string_view end) { return key.ends_with(end); });
     const auto file = [&](const std::string& path) {
       if (secret) check_secret_file(path, source, security_);
       return io::read_local_file(path);
@@ -185,6 +213,7 @@ class ConfigLoader {
     const Result<std::string> resolved = resolve(key, trim(raw), source);
     if (!resolved.ok()) return fault(fmt::format("{}: {}: {}", origin, key, resolved.error().message));
     const std::string& value = *resolved;
+    if (take_service_key(key, value, source, origin)) return;
     if (const meta::OptionDef* option = meta::find_broker_option(key)) {
       if (const Status status = meta::check_option_value(*option, value); !status.ok()) {
         fault(fmt::format("{}: {}", origin, status.error().message));
@@ -205,6 +234,26 @@ class ConfigLoader {
       return;
     }
     refuse(key, source, origin);
+  }
+
+  /// False if `key` is not a key of a service. The service checks the value when it is created.
+  bool take_service_key(std::string_view key, const std::string& value, ConfigSource source,
+                        const std::string& origin) {
+    const ServiceRole* owner = key == "log.level" ? nullptr : inputs_->service;
+    for (const ServiceRole& role : kServiceRoles) {
+      if (!take_prefix(key, fmt::format("{}.", role.name))) continue;
+      owner = &role;
+      break;
+    }
+    if (owner == nullptr) return false;
+    if (source == ConfigSource::file && may_be_secret_text(key)) {
+      fault(fmt::format("{}: {}", origin, kContinuationHint));
+      return true;
+    }
+    config_.services[std::string(owner->name)].insert_or_assign(std::string(key), value);
+    if (owner == inputs_->service && key == "listeners")
+      listeners_named_for_peer_ = origin.starts_with(owner->variable_prefix);
+    return true;
   }
 
   static bool is_understood(std::string_view key) {
@@ -261,11 +310,8 @@ class ConfigLoader {
       note(TraceLevel::warn, fmt::format("{} is ignored: unknown key {}", origin, key));
       return;
     }
-    // Not repeated in the message: it may be a line of a private key.
-    if (near.empty() && key.find('.') == key.npos &&
-        key.find_first_not_of("abcdefghijklmnopqrstuvwxyz") != key.npos)
-      return fault(fmt::format(
-          "{}: unknown key; if this line continues a value, end the previous line with \\", origin));
+    if (near.empty() && may_be_secret_text(key))
+      return fault(fmt::format("{}: {}", origin, kContinuationHint));
     fault(fmt::format("{}: unknown key {}{}", origin, key,
                       near.empty() ? "" : fmt::format("; did you mean {}?", near)));
   }
@@ -289,7 +335,14 @@ class ConfigLoader {
     derive_directories();
     config_.loops = static_cast<uint32_t>(config_.number("loops"));
     config_.recovery_threads = static_cast<uint32_t>(config_.number("num.recovery.threads.per.data.dir"));
-    config_.log_level = trace_level(config_.text("log.level"));
+  }
+
+  void derive_service(const ServiceRole& role) {
+    config_.is_broker = config_.is_controller = false;
+    config_.service_roles = {&role};
+    // A compose file for Confluent's image cannot have our key; see is_named_for_kafka().
+    if (listeners_named_for_peer_)
+      config_.services[std::string(role.name)].emplace("allow.unauthenticated", "true");
   }
 
   void derive_node() {
@@ -314,8 +367,18 @@ class ConfigLoader {
     };
     config_.is_broker = has("broker");
     config_.is_controller = has("controller");
-    if (roles.empty())
-      fault_at("process.roles", "process.roles: a node must be a broker, a controller or both");
+    if (!config_.is_broker && !config_.is_controller) {
+      fault_at("process.roles",
+               "process.roles: a node must be a broker, a controller or both; "
+               "`millrace registry` and `millrace rest` run a service alone");
+    }
+    for (const ServiceRole& role : kServiceRoles) {
+      if (has(role.name)) {
+        config_.service_roles.push_back(&role);
+      } else if (config_.services.contains(role.name)) {
+        note(TraceLevel::warn, fmt::format("{0}.* keys are set, but process.roles lacks {0}", role.name));
+      }
+    }
   }
 
   void derive_authorizer() {
@@ -497,6 +560,7 @@ class ConfigLoader {
   const ConfigInputs* inputs_ = nullptr;
   ServerConfig config_;
   SecurityFindings security_;
+  bool listeners_named_for_peer_ = false;  // by a variable of the image that the service replaces
   std::vector<std::string> errors_;
   std::vector<std::string> ignored_;
   std::vector<std::pair<std::string, std::string>> listener_keys_;  // listener, origin

@@ -10,9 +10,11 @@
 #include "io/posix_host.h"
 #include "server/config.h"
 #include "server/end_signals.h"
+#include "server/image_variables.h"
 #include "server/node.h"
 #include "server/process_exit.h"
 #include "server/service_notify.h"
+#include "server/services.h"
 #include "server/spdlog_sink.h"
 
 namespace millrace::server {
@@ -42,6 +44,15 @@ void serve_until_signal(Node& node, const DaemonOptions& options, const EndSigna
   }
 }
 
+int run_service_alone(const ServerConfig& config, TraceSink* sink, const Trace& trace,
+                      const EndSignals& signals) {
+  for (const ConfigNote& note : config.notes()) trace.warn("{}", note.message);
+  Services services;
+  if (const Status s = services.start(config, {.sink = sink}); !s.ok()) return complain(s.error());
+  while (signals.wait() == SIGHUP) trace.info("SIGHUP is ignored: changed keys need a restart");
+  return 0;
+}
+
 }  // namespace
 
 Result<ServerConfig> load_daemon_config(const DaemonOptions& options) {
@@ -55,7 +66,11 @@ Result<ServerConfig> load_daemon_config(const DaemonOptions& options) {
   inputs.environment = process_environment();
   inputs.settings = options.settings;
   inputs.settings_are_visible = true;
-  return load_config(inputs);
+  inputs.service = options.service != nullptr ? options.service : implied_service(inputs);
+  if (inputs.service != options.service) inputs.file_text = {};  // the image's file is that of a broker
+  TRY_ASSIGN(ServerConfig config, load_config(inputs));
+  TRY(check_services(config));
+  return config;
 }
 
 int run_daemon(const DaemonOptions& options) {
@@ -69,6 +84,8 @@ int run_daemon(const DaemonOptions& options) {
   }
   const std::unique_ptr<TraceSink> sink = make_spdlog_sink();
   const Trace trace(sink.get(), "server", config->log_level);
+  if (!config->is_node()) return run_service_alone(*config, sink.get(), trace, signals);
+  const ServerConfig for_services = config->service_roles.empty() ? ServerConfig() : *config;
   std::atomic<bool> storage_lost{false};
   Node node(std::move(*config), sink.get(), [&storage_lost] {
     storage_lost = true;
@@ -81,14 +98,19 @@ int run_daemon(const DaemonOptions& options) {
   });
   if (!started.ok()) {
     if (started.code() == ErrorCode::cancelled) return storage_lost ? kExitStorage : 0;
-    fmt::print(stderr, "millrace: {}\n", started.error().message);
-    return exit_code_of(started.error());
+    return complain(started.error());
   }
-  service.ready();
-  serve_until_signal(node, options, signals, service, trace);
+  Services services;
+  const Status serving = services.start(for_services, {.sink = sink.get(), .node = &node});
+  if (serving.ok()) {
+    service.ready();
+    serve_until_signal(node, options, signals, service, trace);
+  }
   service.stopping();
+  services.stop();
   const Status stopped = node.stop();
   if (storage_lost) return kExitStorage;
+  if (!serving.ok()) return complain(serving.error());
   return stopped.ok() ? 0 : kExitFailed;
 }
 

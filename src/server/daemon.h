@@ -1,5 +1,5 @@
-// `millrace server`: load the configuration, run a node until SIGTERM or SIGINT. SIGHUP reloads the
-// certificates.
+// `millrace server`, `registry` and `rest`: load the configuration, run a node and its services, or one
+// service alone, until SIGTERM or SIGINT. SIGHUP reloads a node's certificates.
 #pragma once
 
 #include <string>
@@ -10,8 +10,9 @@
 namespace millrace::server {
 
 struct DaemonOptions {
-  std::string config_file;            // empty: defaults
-  std::vector<std::string> settings;  // key=value; override file and environment
+  std::string config_file;               // empty: defaults
+  std::vector<std::string> settings;     // key=value; override file and environment
+  const ServiceRole* service = nullptr;  // runs alone, instead of a node
 };
 
 /// Loads the file, this process's environment and the settings. Errors: as read_config_file(), load_config().

@@ -15,6 +15,7 @@
 #include "server/embedded_cluster.h"
 #include "server/end_signals.h"
 #include "server/process_exit.h"
+#include "server/services.h"
 #include "server/spdlog_sink.h"
 
 namespace millrace::server {
@@ -134,13 +135,25 @@ std::string answer_to(EmbeddedCluster& cluster, std::string_view line) {
   return dev_answer(answered());
 }
 
-int complain(const Error& error) {
-  fmt::print(stderr, "millrace: {}\n", error.message);
-  return exit_code_of(error);
+/// Errors: those of Services::start(), cancelled.
+Status start_dev_services(Services& services, const EmbeddedCluster& cluster, const DevOptions& options,
+                          TraceSink* sink, const EndSignals& signals) {
+  TRY_ASSIGN(const ServerConfig config, cluster.first_config());
+  // They belong to no single broker, so that they outlive `millrace dev kill`.
+  TRY(services.start(config, {.sink = sink,
+                              .bootstrap = cluster.bootstrap_servers(),
+                              .port_offset = options.port - kDevPort,
+                              .any_port_if_taken = true}));
+  const auto deadline = std::chrono::steady_clock::now() + kStartTimeout;
+  while (!services.ready() && std::chrono::steady_clock::now() < deadline) {
+    if (signals.wait(milliseconds(5)) > 0) return Error(ErrorCode::cancelled);
+  }
+  return {};
 }
 
-void announce(EmbeddedCluster& cluster) {
+void announce(EmbeddedCluster& cluster, const Services& services) {
   fmt::print("bootstrap.servers  {}\n", cluster.bootstrap_servers());
+  for (const Services::Running& s : services.running()) fmt::print("{:<19}{}\n", s.role->title, s.url);
   fmt::print("data               {}{}\n", cluster.directory(),
              cluster.temporary() ? " (temporary: removed at the end; --directory DIR keeps it)" : "");
   for (const std::string& at : cluster.admin_addresses())
@@ -166,7 +179,9 @@ int run_dev(const DevOptions& options) {
   embedded.admin_port =
       admin_port > 0 && admin_port + options.brokers <= UINT16_MAX ? static_cast<uint16_t>(admin_port) : 0;
   embedded.directory = options.directory;
-  embedded.settings = options.settings;
+  embedded.settings = {"process.roles=broker,controller"};
+  for (const ServiceRole& role : kServiceRoles) embedded.settings[0].append(",").append(role.name);
+  embedded.settings.insert(embedded.settings.end(), options.settings.begin(), options.settings.end());
   embedded.environment = process_environment();
   embedded.sink = sink.get();
   EmbeddedCluster cluster(embedded);
@@ -175,11 +190,14 @@ int run_dev(const DevOptions& options) {
                                       [&cluster](std::string_view line) { return answer_to(cluster, line); });
   if (!socket.ok()) return complain(socket.error());
   const CurrentCluster current(cluster.directory());
-  const Status opened = cluster.open(kOpenTimeout, [&signals] { return signals.came(); });
+  Status opened = cluster.open(kOpenTimeout, [&signals] { return signals.came(); });
+  Services services;
+  if (opened.ok()) opened = start_dev_services(services, cluster, options, sink.get(), signals);
   if (!opened.ok()) return opened.code() == ErrorCode::cancelled ? 0 : complain(opened.error());
-  announce(cluster);
+  announce(cluster, services);
   signals.wait();
   socket->reset();
+  services.stop();
   const Status closed = cluster.close();
   if (!closed.ok()) (void)complain(closed.error());
   return closed.ok() ? 0 : kExitFailed;

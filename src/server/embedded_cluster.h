@@ -100,6 +100,8 @@ class EmbeddedCluster {
   bool temporary() const { return temporary_; }
   /// host:port of all brokers, separated by commas.
   std::string bootstrap_servers() const;
+  /// The configuration of broker 1. After prepare().
+  Result<ServerConfig> first_config() const { return config_of(*slots_.front()); }
   /// host:port for metrics and health, of the running brokers that have such a port.
   std::vector<std::string> admin_addresses();
   std::vector<BrokerReport> report();

@@ -61,6 +61,15 @@ std::optional<ImpliedSetting> implied_listeners(const ConfigInputs& inputs) {
   return ImpliedSetting{"listeners", fmt::format("{}", fmt::join(items, ",")), variable};
 }
 
+void add_log_level(const ConfigInputs& inputs, std::string_view prefix,
+                   std::vector<ImpliedSetting>& settings) {
+  const std::string variable = fmt::format("{}LOG4J_ROOT_LOGLEVEL", prefix);
+  for (const auto& [theirs, ours] : kLog4jLevels) {
+    if (value_of_variable(inputs, variable) == theirs)
+      settings.push_back({"log.level", std::string(ours), variable});
+  }
+}
+
 void note_older_variables(const ConfigInputs& inputs, std::vector<ConfigNote>& notes) {
   if (!value_of_variable(inputs, "KAFKA_BROKER_ID").empty())
     notes.push_back({TraceLevel::info, "KAFKA_BROKER_ID is the older name of KAFKA_NODE_ID"});
@@ -93,16 +102,35 @@ std::vector<ImpliedSetting> implied_settings(const ConfigInputs& inputs, std::ve
     const std::string rest = java_options.substr(at + kJaasOption.size());
     settings.push_back({"sasl.jaas.file", rest.substr(0, rest.find_first_of(" \t\n\"")), "KAFKA_OPTS"});
   }
-  constexpr const char* kLevelVariable = "KAFKA_LOG4J_ROOT_LOGLEVEL";
-  for (const auto& [theirs, ours] : kLog4jLevels) {
-    if (value_of_variable(inputs, kLevelVariable) == theirs)
-      settings.push_back({"log.level", std::string(ours), kLevelVariable});
-  }
+  add_log_level(inputs, "KAFKA_", settings);
   if (!value_of_variable(inputs, "MILLRACE_IMAGE").empty()) {
     if (auto listeners = implied_listeners(inputs)) settings.push_back(std::move(*listeners));
   }
   note_older_variables(inputs, notes);
   return settings;
+}
+
+std::vector<ImpliedSetting> implied_service_settings(const ConfigInputs& inputs) {
+  const ServiceRole& role = *inputs.service;
+  std::vector<ImpliedSetting> settings;
+  add_log_level(inputs, role.variable_prefix, settings);
+  const std::string host = fmt::format("{}HOST_NAME", role.variable_prefix);
+  if (!value_of_variable(inputs, "MILLRACE_IMAGE").empty() && !value_of_variable(inputs, host).empty())
+    settings.push_back({"listeners", fmt::format("http://0.0.0.0:{}", role.port), host});
+  return settings;
+}
+
+const ServiceRole* implied_service(const ConfigInputs& inputs) {
+  const auto is_set = [&inputs](std::string_view name) { return !value_of_variable(inputs, name).empty(); };
+  if (!is_set("MILLRACE_IMAGE")) return nullptr;
+  for (const std::string key : {"PROCESS_ROLES", "LISTENERS", "ADVERTISED_LISTENERS"}) {
+    if (is_set("KAFKA_" + key) || is_set("MILLRACE_" + key)) return nullptr;
+  }
+  if (inputs.file_text.find("process.roles") != std::string_view::npos) return nullptr;
+  for (const ServiceRole& role : kServiceRoles) {
+    if (is_set(role.bootstrap_variable)) return &role;
+  }
+  return nullptr;
 }
 
 }  // namespace millrace::server

@@ -36,6 +36,14 @@ class NodeCommandLine {
         "SIGHUP reloads the certificates. Exit codes: 0 stopped cleanly, 1 failed, 2 wrong configuration, 3 "
         "data "
         "directory in use or of another node, 4 port in use, 5 all data directories failed");
+    for (const millrace::server::ServiceRole& role : millrace::server::kServiceRoles) {
+      add(app, std::string(role.name), fmt::format("Run the {} alone until SIGTERM", role.title), "")
+          ->footer(
+              fmt::format("Keys and variables ({}*) are those of Confluent's. Exit codes: 0 stopped cleanly, "
+                          "1 failed, 2 wrong configuration, 4 port in use",
+                          role.variable_prefix))
+          ->callback([this, &role] { options_.service = &role; });
+    }
     doctor_ = add(app, "doctor", "Check this machine and a node's configuration, and say what to change",
                   installed);
     doctor_->add_flag("--json", json_, "Print the findings as JSON");
@@ -45,7 +53,7 @@ class NodeCommandLine {
   }
 
   int run() {
-    if (server_->parsed()) return millrace::server::run_daemon(options_);
+    if (server_->parsed() || options_.service != nullptr) return millrace::server::run_daemon(options_);
     if (options_.config_file.empty() && (::access(kInstalledConfig, F_OK) == 0 || errno == EACCES))
       options_.config_file = kInstalledConfig;
     return doctor_->parsed() ? millrace::server::run_doctor(options_, json_)
@@ -58,10 +66,7 @@ class NodeCommandLine {
   CLI::App* add(CLI::App& app, const std::string& name, const std::string& what,
                 const std::string& config_note) {
     CLI::App* command = app.add_subcommand(name, what);
-    command
-        ->add_option("--config", options_.config_file,
-                     "Properties file, with Kafka's key names" + config_note)
-        ->type_name("FILE");
+    command->add_option("--config", options_.config_file, "Properties file" + config_note)->type_name("FILE");
     add_set_option(command, options_.settings);
     return command;
   }

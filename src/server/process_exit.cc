@@ -1,5 +1,7 @@
 #include "server/process_exit.h"
 
+#include <fmt/core.h>
+
 namespace millrace::server {
 
 int exit_code_of(const Error& error) {
@@ -16,6 +18,11 @@ int exit_code_of(const Error& error) {
     default:
       return kExitFailed;
   }
+}
+
+int complain(const Error& error) {
+  fmt::print(stderr, "millrace: {}\n", error.message);
+  return exit_code_of(error);
 }
 
 }  // namespace millrace::server

@@ -13,5 +13,7 @@ constexpr int kExitStorage = 5;    // every data directory failed while serving
 
 /// The exit code for a start that failed with `error`.
 int exit_code_of(const Error& error);
+/// Prints the message to standard error, and returns exit_code_of(error).
+int complain(const Error& error);
 
 }  // namespace millrace::server

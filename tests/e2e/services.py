@@ -82,7 +82,8 @@ class Service(Broker):
         super().__init__(folder, name or role)
         self.command = role
         self.http = Http(f"http://127.0.0.1:{self.port}")
-        self.settings = [f"listeners={self.http.url}", f"bootstrap.servers={bootstrap}", *settings]
+        self.settings = [f"listeners={self.http.url}", f"bootstrap.servers={bootstrap}",
+                         *(s if s.startswith("log.level") else f"{role}.{s}" for s in settings)]
 
     def answers(self):
         return self.http.serves(self.command)
