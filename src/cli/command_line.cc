@@ -22,6 +22,7 @@
 #include "cli/perf/perf_commands.h"
 #include "cli/produce_command.h"
 #include "cli/quota_commands.h"
+#include "cli/schema_commands.h"
 #include "cli/secure_init.h"
 #include "cli/topic_commands.h"
 #include "cli/transaction_commands.h"
@@ -63,6 +64,7 @@ class CommandTable final : public Commands {
     if (const char* e = std::getenv("MILLRACE_BOOTSTRAP"); e != nullptr && *e != '\0')
       context_.connection.bootstrap = e;
     if (const char* e = std::getenv("MILLRACE_COMMAND_CONFIG")) context_.connection.command_config = e;
+    if (const char* e = std::getenv("MILLRACE_SCHEMA_REGISTRY")) context_.registry_urls = e;
   }
 
   bool chosen() const override { return find() != nullptr; }
@@ -123,6 +125,12 @@ class CommandTable final : public Commands {
         ->check(CLI::Range(0.001, 86400.0))
         ->type_name("SECONDS");
     add_output(c);
+  }
+  void add_registry(CLI::App* c) {
+    c->add_option("--schema-registry", context_.registry_urls,
+                  "The schema registry (default: MILLRACE_SCHEMA_REGISTRY, else schema.registry.url of "
+                  "--command-config, else http://localhost:8081)")
+        ->type_name("URL,...");
   }
   /// A command is either a run() that prints its errors itself, or an execute() that returns its error.
   template <class Options>
@@ -219,6 +227,23 @@ void add_resource(CLI::App* c, client::ConfigResource& r) {
       ->type_name("ID")
       ->check(CLI::NonNegativeNumber);
   c->add_flag("--broker-default", r.broker_default, "The defaults for all brokers");
+}
+
+void add_schema_format(CLI::App* c, std::optional<serde::Format>& format, const std::string& lead) {
+  const auto flag = [&](const char* name, const char* title, serde::Format value) {
+    return c->add_flag_callback(name, [&format, value] { format = value; }, lead + title);
+  };
+  CLI::Option* avro = flag("--avro", "Avro", serde::Format::avro);
+  CLI::Option* protobuf = flag("--protobuf", "Protobuf", serde::Format::protobuf)->excludes(avro);
+  flag("--json-schema", "JSON Schema", serde::Format::json_schema)->excludes(avro, protobuf);
+}
+
+void add_record_schemas(CommandTable& table, CLI::App* c, RecordSchemas& schemas,
+                        const std::string& meaning) {
+  table.add_registry(c);
+  c->add_option("--value-schema", schemas.value, meaning)->type_name("FILE|ID|registry");
+  c->add_option("--key-schema", schemas.key, "The same for keys")->type_name("FILE|ID|registry");
+  add_schema_format(c, schemas.format, "Values have a schema (by default from the registry) in ");
 }
 
 // The commands.
@@ -327,6 +352,11 @@ void add_produce(CommandTable& table) {
   c->add_option("--timestamp", o.timestamp_ms,
                 "Timestamp of every record, in Unix milliseconds (default: now)")
       ->type_name("MS");
+  add_record_schemas(table, c, o.schemas,
+                     "Encode JSON values with this schema; a file is registered as TOPIC-value, and registry "
+                     "is the latest version");
+  c->add_option("--message", o.schemas.message, "The Protobuf message of values (default: the first)")
+      ->type_name("NAME");
 }
 
 void add_consume(CommandTable& table) {
@@ -350,6 +380,10 @@ void add_consume(CommandTable& table) {
   format->type_name("FORMAT")->capture_default_str();
   c->add_flag("--read-committed", o.read_committed,
               "Skip aborted transactions, and wait until open ones end");
+  add_record_schemas(
+      table, c, o.schemas,
+      "Print values as JSON; a file or an id is the schema of records that do not name theirs");
+  c->add_flag("--skip-invalid", o.skip_invalid, "Report records that cannot be decoded, and continue");
 }
 
 void add_group(CommandTable& table) {
@@ -571,7 +605,57 @@ void add_secure_init(CommandTable& table) {
   c->add_option("--days", o.days, "Lifetime of the nodes' certificates")
       ->check(CLI::Range(1, 3650))
       ->capture_default_str();
+  c->add_flag("--services", o.services,
+              "First run only: every node also runs the schema registry and the REST proxy, on 8081 and 8082 "
+              "(moved by as much as PORT differs from 9092)");
   c->add_flag("--renew", o.renew, "Give all nodes new keys and certificates");
+}
+
+void add_schema(CommandTable& table) {
+  using Verb = SchemaCommand::Verb;
+  CLI::App* schema = table.family("schema", "Schemas in the schema registry");
+  auto& o = table.make_options<SchemaCommand>();
+  const auto command = [&](Verb verb, const char* name, const char* what) {
+    CLI::App* c = table.broker_command(*schema, name, what, o)->callback([&o, verb] { o.verb = verb; });
+    c->remove_option(c->get_option("-b"));
+    table.add_registry(c);
+    c->add_option("subject", o.subject, "Subject, such as TOPIC-value")
+        ->type_name("SUBJECT")
+        ->check([](const std::string& given) { return std::string(given.empty() ? "it is empty" : ""); })
+        ->required(verb == Verb::add || verb == Verb::check || verb == Verb::remove);
+    return c;
+  };
+  CLI::App* list = command(Verb::list, "list", "Show all subjects, or the versions of one");
+  CLI::App* get = command(Verb::get, "get", "Print a schema; by default the latest version");
+  CLI::App* add = command(Verb::add, "register", "Register a file as the next version");
+  CLI::App* check =
+      command(Verb::check, "check", "Show what a file would break; exit code 5 if it is incompatible");
+  CLI::App* drop =
+      command(Verb::remove, "delete", "Delete a subject or a version; its records stay readable");
+  CLI::App* config =
+      command(Verb::config, "config", "Show or set the compatibility level of a subject or of all");
+  CLI::App* mode = command(Verb::mode, "mode", "Show or set the mode of a subject or of all");
+
+  get->add_option("--id", o.id, "The schema with this id")->type_name("ID")->check(CLI::PositiveNumber);
+  for (CLI::App* c : {list, get}) c->add_flag("--deleted", o.deleted, "Include deleted versions");
+  for (CLI::App* c : {get, check, drop})
+    c->add_option("--version", o.version, "Only this version")->type_name("N")->check(CLI::PositiveNumber);
+  for (CLI::App* c : {add, check}) {
+    c->add_option("file", o.file, "The schema: .avsc, .proto or .json")->required()->type_name("FILE");
+    add_schema_format(c, o.format, "Whatever its name is, the file is ");
+    add_repeated(c, "--reference", o.references,
+                 "A type, import or $ref that is registered under another subject")
+        ->type_name("NAME=SUBJECT[@VERSION]");
+    c->add_flag("--normalize", o.normalize, "Normalize the schema first");
+  }
+  drop->add_flag("--permanent", o.permanent, "Also remove the schemas; their records become unreadable");
+  add_yes(drop, o.yes);
+  config->add_option("--set", o.set, "NONE, or BACKWARD, FORWARD or FULL, each also with _TRANSITIVE")
+      ->type_name("LEVEL");
+  mode->add_option("--set", o.set, "READWRITE, READONLY, READONLY_OVERRIDE or IMPORT")->type_name("MODE");
+  mode->add_flag("--force", o.force, "Set IMPORT although schemas exist");
+  for (CLI::App* c : {config, mode})
+    c->add_flag("--unset", o.unset, "Return to the defaults")->excludes("--set");
 }
 
 void add_user(CommandTable& table) {
@@ -970,6 +1054,7 @@ std::unique_ptr<Commands> add_commands(CLI::App& app) {
   add_topic(*table);
   add_produce(*table);
   add_consume(*table);
+  add_schema(*table);
   add_group(*table);
   add_transaction(*table);
   add_config(*table);

@@ -161,8 +161,30 @@ Result<bool> at_end(Session& session, Reading& reading, const std::optional<Offs
   });
 }
 
-Status read_all(const Consume& options, const RecordFormat& format, Output output, Session& session,
-                Reading& reading, const std::optional<Offsets>& ends) {
+/// Appends a record as the user wants to see it. False if the record is skipped.
+using RecordRenderer = std::function<Result<bool>(client::ConsumedRecord&, std::string& out)>;
+
+Result<RecordRenderer> make_renderer(const Consume& options, const Context& context) {
+  TRY_ASSIGN(const RecordFormat format, RecordFormat::parse(options.format));
+  TRY_ASSIGN(const RecordDecoder decode, make_record_decoder(options.schemas, context));
+  return RecordRenderer(
+      [&options, &context, format, decode](client::ConsumedRecord& r, std::string& out) -> Result<bool> {
+        if (const Status decoded = decode(r); !decoded.ok()) {
+          if (!options.skip_invalid || decoded.code() != ErrorCode::invalid_record) return decoded.error();
+          complain("skipped " + printable(decoded.error().message));
+          return false;
+        }
+        if (context.output == Output::json) {
+          out += record_json(r, {.key = options.schemas.for_keys(), .value = options.schemas.for_values()});
+        } else {
+          format.append(out, r);
+        }
+        return true;
+      });
+}
+
+Status read_all(const Consume& options, const RecordRenderer& render, Session& session, Reading& reading,
+                const std::optional<Offsets>& ends) {
   int64_t left = options.count;
   std::string out;
   bool idle = true;
@@ -174,7 +196,7 @@ Status read_all(const Consume& options, const RecordFormat& format, Output outpu
     }
     const size_t records_max =
         left < 0 ? kPollRecords : std::min<size_t>(kPollRecords, static_cast<size_t>(left));
-    TRY_ASSIGN(const auto records, reading.poll(records_max));
+    TRY_ASSIGN(auto records, reading.poll(records_max));
     idle = records.empty();
     if (const auto trouble = idle ? reading.trouble() : std::nullopt;
         trouble && trouble->for_ms > session.timeout_ms()) {
@@ -186,16 +208,16 @@ Status read_all(const Consume& options, const RecordFormat& format, Output outpu
       told = false;
     }
     out.clear();
-    for (const client::ConsumedRecord& r : records) {
-      if (output == Output::json) {
-        out += record_json(r);
-      } else {
-        format.append(out, r);
+    for (client::ConsumedRecord& r : records) {
+      const Result<bool> rendered = render(r, out);
+      if (!rendered.ok()) {
+        TRY(print(out));
+        return rendered.error();
       }
+      if (*rendered && left > 0) --left;
     }
     TRY(print(out));
     reading.all_printed();
-    if (left > 0) left -= static_cast<int64_t>(records.size());
   }
   reading.all_printed();
   return {};
@@ -204,8 +226,8 @@ Status read_all(const Consume& options, const RecordFormat& format, Output outpu
 }  // namespace
 
 ExitCode run(const Consume& options, const Context& context) {
-  const auto format = RecordFormat::parse(options.format);
-  if (!format.ok()) return fail(format.error());
+  const auto render = make_renderer(options, context);
+  if (!render.ok()) return fail(render.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const auto from =
@@ -263,7 +285,7 @@ ExitCode run(const Consume& options, const Context& context) {
   } else {
     reading.assign(start);
   }
-  const Status done = read_all(options, *format, context.output, **session, reading, ends);
+  const Status done = read_all(options, *render, **session, reading, ends);
   const Status closed = reading.close();
   // A command that follows a topic can only be ended with Ctrl-C, so that is not a failure.
   const bool interrupted = !done.ok() && done.code() == ErrorCode::cancelled;

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "cli/context.h"
+#include "cli/schema_records.h"
 
 namespace millrace::cli {
 
@@ -17,6 +18,8 @@ struct Consume {
   bool exit_at_end = false;
   std::string format = "%s\\n";
   bool read_committed = false;
+  RecordSchemas schemas;
+  bool skip_invalid = false;  // records that cannot be read with a schema
 };
 
 ExitCode run(const Consume& options, const Context& context);

@@ -11,6 +11,8 @@ struct Context {
   Output output = Output::text;
   /// How long commands wait for the operation that they have started.
   int64_t wait_ms = 3'600'000;
+  /// Of the schema registry. Empty: those in the client properties, else http://localhost:8081.
+  std::string registry_urls{};
 };
 
 }  // namespace millrace::cli

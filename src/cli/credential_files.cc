@@ -95,6 +95,8 @@ Result<FileTexts> client_files(const std::string& folder, const ClientAccess& ac
   files["java.properties"] = common + jaas + trust_inline;
   files["librdkafka.properties"] = common + login + trust_by_path;
   files["millrace.properties"] = common + login + trust_inline;
+  if (!access.registry_urls.empty())
+    files["millrace.properties"] += fmt::format("schema.registry.url={}\n", access.registry_urls);
   return files;
 }
 

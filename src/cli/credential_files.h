@@ -28,6 +28,7 @@ struct ClientAccess {
   std::string trusted_pem;  // empty: the CAs of the system
   std::string user;
   std::string password;
+  std::string registry_urls{};  // empty: there is no schema registry
 };
 /// Properties for Java, librdkafka and Millrace, and ca.pem, to be stored in `folder`.
 /// Error: invalid_argument (a value that would need quoting).

@@ -51,15 +51,17 @@ struct Tally {
 /// A producer on the session's loop, which gets its records from the main thread.
 class Feed {
  public:
-  Feed(Session& session, const client::ProducerOptions& options) : session_(session) {
+  Feed(Session& session, const client::ProducerOptions& options, RecordEncoder encode)
+      : session_(session), encode_(std::move(encode)) {
     session_.on_loop([&] { producer_ = std::make_unique<client::Producer>(session_.client(), options); });
   }
   ~Feed() {
     session_.on_loop([this] { producer_.reset(); });
   }
 
-  /// Waits while too much is in flight. Errors: cancelled, the first delivery's failure.
+  /// Waits while too much is in flight. Errors: those of the encoder, cancelled, the first delivery's failure.
   Status add(client::ProducerRecord record) {
+    TRY(encode_(record));
     chunk_bytes_ += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
     chunk_.push_back(std::move(record));
     if (chunk_.size() < kChunkRecords && chunk_bytes_ < kReadBytes) return {};
@@ -99,6 +101,7 @@ class Feed {
 
  private:
   Session& session_;
+  const RecordEncoder encode_;
   std::unique_ptr<client::Producer> producer_;
   Tally tally_;
   std::vector<client::ProducerRecord> chunk_;
@@ -126,8 +129,9 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, int desc
   const auto one = [&](std::string_view line) -> Status {
     ++number;
     auto record = record_of_line(options, line);
-    if (!record.ok()) return Error(record.code(), fmt::format("line {}: {}", number, record.error().message));
-    return feed.add(std::move(record).value());
+    const Status added = record.ok() ? feed.add(std::move(record).value()) : record.error();
+    if (added.code() != ErrorCode::invalid_argument) return added;
+    return Error(added.code(), fmt::format("line {}: {}", number, added.error().message));
   };
   while (true) {
     // What was read is sent before this waits for more: a user may be typing.
@@ -229,6 +233,8 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
 ExitCode run(const Produce& options, const Context& context) {
   const auto p = producer_options(options, context);
   if (!p.ok()) return fail(p.error());
+  const auto encode = make_record_encoder(options.schemas, options.topic, context);
+  if (!encode.ok()) return fail(encode.error());
   int descriptor = STDIN_FILENO;
   if (!options.file.empty()) {
     descriptor = ::open(options.file.c_str(), O_RDONLY | O_CLOEXEC);
@@ -239,7 +245,7 @@ ExitCode run(const Produce& options, const Context& context) {
   }
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  Feed feed(**session, *p);
+  Feed feed(**session, *p, *encode);
   Status done;
   if (options.tombstone && options.has_key) {
     done = feed.add(bare_record(options));

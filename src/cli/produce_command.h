@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "cli/context.h"
+#include "cli/schema_records.h"
 #include "client/producer.h"
 
 namespace millrace::cli {
@@ -26,6 +27,7 @@ struct Produce {
   bool idempotent = false;  // --idempotent; implied by acks=all unless `may_repeat` is set
   bool may_repeat = false;  // --no-idempotent: retries may create duplicates
   int64_t timestamp_ms = -1;
+  RecordSchemas schemas;
 };
 
 ExitCode run(const Produce& options, const Context& context);

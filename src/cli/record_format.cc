@@ -4,6 +4,7 @@
 
 #include "cli/json.h"
 #include "cli/terminal.h"
+#include "platform/serde/json_document.h"
 
 namespace millrace::cli {
 namespace {
@@ -23,8 +24,12 @@ int64_t length_of(const std::optional<Bytes>& bytes) {
   return bytes ? static_cast<int64_t>(bytes->size()) : -1;
 }
 
-void put_bytes(Json& object, const std::string& field, const std::optional<Bytes>& bytes) {
-  if (!bytes) {
+void put_bytes(Json& object, const std::string& field, const std::optional<Bytes>& bytes,
+               bool is_json = false) {
+  if (Result<Json> parsed = bytes && is_json ? serde::parse_json(as_text(*bytes)) : ErrorCode::parse_error;
+      parsed.ok()) {
+    object[field] = std::move(*parsed);
+  } else if (!bytes) {
     object[field] = nullptr;
   } else if (is_utf8(as_text(*bytes))) {
     object[field] = std::string(as_text(*bytes));
@@ -141,7 +146,7 @@ void RecordFormat::append(std::string& out, const client::ConsumedRecord& record
   }
 }
 
-std::string record_json(const client::ConsumedRecord& record) {
+std::string record_json(const client::ConsumedRecord& record, JsonParts embedded) {
   Json object = Json::object();
   object["topic"] = record.topic;
   object["partition"] = record.partition;
@@ -149,8 +154,8 @@ std::string record_json(const client::ConsumedRecord& record) {
   object["timestamp_ms"] = record.timestamp_ms;
   object["timestamp_type"] =
       record.timestamp_type == record::TimestampType::log_append_time ? "log_append_time" : "create_time";
-  put_bytes(object, "key", record.key);
-  put_bytes(object, "value", record.value);
+  put_bytes(object, "key", record.key, embedded.key);
+  put_bytes(object, "value", record.value, embedded.value);
   Json headers = Json::array();
   for (const auto& [key, value] : record.headers) {
     Json header = Json::object();

@@ -28,8 +28,14 @@ class RecordFormat {
   std::vector<Piece> pieces_;
 };
 
+/// The parts of a record that are JSON text, and are embedded as JSON instead of as strings.
+struct JsonParts {
+  bool key = false;
+  bool value = false;
+};
+
 /// One JSON object on a line. Keys and values that are not valid UTF-8 are written in base64, with
 /// "key_encoding" or "value_encoding" set.
-std::string record_json(const client::ConsumedRecord& record);
+std::string record_json(const client::ConsumedRecord& record, JsonParts embedded = {});
 
 }  // namespace millrace::cli

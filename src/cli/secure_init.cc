@@ -49,8 +49,33 @@ listener.name.controller.ssl.principal.mapping.rules=RULE:^CN=node-[0-9]+$/millr
 # Everything is denied unless an ACL allows it.
 authorizer.class.name=standard
 allow.everyone.if.no.acl.found=false
-super.users=User:admin;User:millrace-node
+super.users=User:admin;User:millrace-node{service_user}
 )";
+
+constexpr std::string_view kServiceProperties = R"(
+# Callers of the schema registry and of the REST proxy log in as users of the cluster.
+registry.listeners=https://{registry_bound}
+registry.host.name={host}
+registry.authentication.method=BASIC
+registry.ssl.keystore.location={home}/node.pem
+registry.ssl.truststore.location={home}/ca.pem
+registry.kafkastore.security.protocol=SASL_SSL
+registry.kafkastore.ssl.truststore.location={home}/ca.pem
+registry.kafkastore.sasl.mechanism=SCRAM-SHA-512
+registry.kafkastore.sasl.username=millrace-registry
+registry.kafkastore.sasl.password=${{file:{home}/registry.secret}}
+
+# The proxy has no login of its own: it uses that of each caller.
+rest.listeners=https://{rest_bound}
+rest.authentication.method=BASIC
+rest.ssl.keystore.location={home}/node.pem
+rest.client.security.protocol=SASL_SSL
+rest.client.ssl.truststore.location={home}/ca.pem
+rest.client.sasl.mechanism=SCRAM-SHA-512
+rest.schema.registry.url=https://{registry_address}
+rest.schema.registry.ssl.truststore.location={home}/ca.pem
+)";
+constexpr int kRegistryPortOffset = 8081 - 9092;  // from a node's client port; the proxy has the next port
 
 struct PlannedNode {
   int32_t id = -1;
@@ -64,7 +89,9 @@ struct PlannedNode {
 /// What a later run needs to know. Stored in ca/cluster.properties.
 struct ClusterPlan {
   std::map<int32_t, PlannedNode> nodes;
-  std::map<std::string, std::string> settings;  // node.dir, data.dir, bind
+  std::map<std::string, std::string> settings;  // node.dir, data.dir, bind, services
+
+  bool has_services() const { return settings.contains("services"); }
 };
 
 std::string host_and_port(const std::string& host, int port) {
@@ -148,8 +175,15 @@ Result<ClusterPlan> plan_cluster(const std::string& text, const SecureInit& opti
       plan.settings[p.key] = p.value;
     }
   }
+  if (options.services && text.empty()) plan.settings["services"] = "registry,rest";
+  if (options.services && !plan.has_services())
+    return Error(ErrorCode::invalid_argument,
+                 "--services is for a new cluster; services.md shows how to add them later");
   for (const std::string& given : options.nodes) {
     TRY_ASSIGN(PlannedNode node, parse_planned_node(given));
+    if (plan.has_services() && node.port + kRegistryPortOffset <= 0)
+      return Error(ErrorCode::invalid_argument,
+                   fmt::format("--services needs a PORT above {}", -kRegistryPortOffset));
     TRY(add_to_plan(plan, std::move(node), text.empty()));
   }
   if (plan.nodes.empty()) return Error(ErrorCode::invalid_argument, "name each node with --node HOST");
@@ -169,9 +203,20 @@ std::string node_properties(const ClusterPlan& plan, const PlannedNode& node, co
   const std::string home = setting("node.dir", folder);
   const std::string bound =
       setting("bind", host == "localhost" || security::canonical_address(host) ? host : "");
+  std::string roles = node.voter ? "broker,controller" : "broker";
+  std::string pattern(kNodeProperties);
+  if (plan.has_services()) {
+    roles += ",registry,rest";
+    pattern += kServiceProperties;
+  }
+  const int registry_port = node.port + kRegistryPortOffset;
+  const std::string http_bound = bound.empty() ? "0.0.0.0" : bound;
   return fmt::format(
-      fmt::runtime(kNodeProperties), fmt::arg("id", node.id), fmt::arg("home", home),
-      fmt::arg("roles", node.voter ? "broker,controller" : "broker"),
+      fmt::runtime(pattern), fmt::arg("id", node.id), fmt::arg("home", home), fmt::arg("roles", roles),
+      fmt::arg("host", host), fmt::arg("service_user", plan.has_services() ? ";User:millrace-registry" : ""),
+      fmt::arg("registry_bound", host_and_port(http_bound, registry_port)),
+      fmt::arg("rest_bound", host_and_port(http_bound, registry_port + 1)),
+      fmt::arg("registry_address", host_and_port(host, registry_port)),
       fmt::arg("voters", fmt::join(voters, ",")), fmt::arg("replicas", std::min<size_t>(3, voters.size())),
       fmt::arg("data", setting("data.dir", home == folder ? folder + "/data" : "/var/lib/millrace")),
       fmt::arg("client_bound", host_and_port(bound, node.port)),
@@ -181,23 +226,30 @@ std::string node_properties(const ClusterPlan& plan, const PlannedNode& node, co
 }
 
 /// The files of ca/, without the plan.
-Result<FileTexts> create_cluster_secrets(const std::string& admin_password) {
+Result<FileTexts> create_cluster_secrets(const ClusterPlan& plan, const std::string& admin_password) {
   // A client may trust the CAs of several clusters, so their names must differ.
   TRY_ASSIGN(const CertifiedKey ca, create_authority("Millrace CA " + random_password().substr(0, 8)));
   FileTexts files = {{"ca.key", ca.key}, {"ca.pem", ca.certificate}, {"token.secret", random_password()}};
-  for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
-    const auto credential =
-        security::credential_of_password(mechanism, admin_password, random_bytes(security::kScramSaltBytes),
-                                         security::kScramIterationsDefault);
-    files["users"] += fmt::format("admin={}\n", security::format_scram_credential(mechanism, credential));
+  std::map<std::string, std::string> passwords = {{"admin", admin_password}};
+  if (plan.has_services()) passwords["millrace-registry"] = files["registry.secret"] = random_password();
+  for (const auto& [user, password] : passwords) {
+    for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
+      const auto credential = security::credential_of_password(
+          mechanism, password, random_bytes(security::kScramSaltBytes), security::kScramIterationsDefault);
+      files["users"] +=
+          fmt::format("{}={}\n", user, security::format_scram_credential(mechanism, credential));
+    }
   }
   return files;
 }
 
-Result<FileTexts> read_cluster_secrets(const std::string& root) {
+Result<FileTexts> read_cluster_secrets(const ClusterPlan& plan, const std::string& root) {
   FileTexts files;
   for (const char* name : {"ca.key", "ca.pem", "token.secret", "users"}) {
     TRY_ASSIGN(files[name], io::read_local_file(root + "/ca/" + name));
+  }
+  if (plan.has_services()) {
+    TRY_ASSIGN(files["registry.secret"], io::read_local_file(root + "/ca/registry.secret"));
   }
   return files;
 }
@@ -221,6 +273,7 @@ Status prepare_nodes(const SecureInit& options, const std::string& root, const C
     if (node.added) {
       TRY(check_unused(folder));
       for (const char* shared : {"ca.pem", "token.secret", "users"}) files[shared] = secrets.at(shared);
+      if (plan.has_services()) files["registry.secret"] = secrets.at("registry.secret");
       files["millrace.properties"] = node_properties(plan, node, folder);
     }
     out.report += fmt::format("{}: {} for {}, valid for {} days\n", folder,
@@ -235,12 +288,14 @@ Status prepare_first_run(const std::string& root, const ClusterPlan& plan, const
   TRY(check_unused(root + "/ca"));
   TRY(check_unused(root + "/client"));
   out.folders[root + "/ca"] = secrets;
-  std::vector<std::string> addresses;
+  std::vector<std::string> addresses, registries;
   for (const auto& [id, node] : plan.nodes) {
     if (node.voter) addresses.push_back(host_and_port(node.hosts[0], node.port));
+    if (node.voter && plan.has_services())
+      registries.push_back("https://" + host_and_port(node.hosts[0], node.port + kRegistryPortOffset));
   }
   const ClientAccess admin{fmt::format("{}", fmt::join(addresses, ",")), secrets.at("ca.pem"), "admin",
-                           password};
+                           password, fmt::format("{}", fmt::join(registries, ","))};
   TRY_ASSIGN(out.folders[root + "/client"], client_files(root + "/client", admin));
   const std::string& node_dir = plan.settings.at("node.dir");
   out.report += fmt::format(
@@ -268,7 +323,7 @@ Status execute(const SecureInit& options, const Context&) {
 
   const std::string password = random_password();
   TRY_ASSIGN(const FileTexts secrets,
-             first_run ? create_cluster_secrets(password) : read_cluster_secrets(root));
+             first_run ? create_cluster_secrets(plan, password) : read_cluster_secrets(plan, root));
   InitOutput out;
   TRY(prepare_nodes(options, root, plan, secrets, out));
   if (first_run) TRY(prepare_first_run(root, plan, secrets, password, out));

@@ -70,7 +70,8 @@ Result<FileTexts> prepare_client_dir(const UserPassword& options, const std::str
                  "--client-dir needs a PEM trust store that has only certificates");
   if (options.create) TRY(check_unused(options.client_dir));
   TRY(write_private_files(options.client_dir, {}));
-  return client_files(options.client_dir, {own.bootstrap, trusted, options.name, password});
+  return client_files(options.client_dir,
+                      {own.bootstrap, trusted, options.name, password, own.registry_urls});
 }
 
 // A request may name a user only once, so each mechanism needs its own.
@@ -111,7 +112,7 @@ Status execute(const UserPassword& options, const Context& context) {
   // After a failure the password is printed, too. Otherwise administrators could lose their own login.
   if (!done.ok()) complain("the new password may be in effect in spite of the following error");
   Table table({{"user", "USER"}, {"password", "PASSWORD"}});
-  table.add({options.name, password});
+  table.add({options.name, password, own.registry_urls});
   if (generated && (files.empty() || !done.ok())) TRY(print(table.render(context.output)));
   return done;
 }

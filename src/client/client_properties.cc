@@ -64,6 +64,9 @@ Result<ClientProperties> client_properties_of(PropertyValues values, const secur
   ClientProperties out;
   out.bootstrap = text_of("bootstrap.servers");
   out.client_id = text_of("client.id");
+  out.registry_urls = text_of("schema.registry.url");
+  out.registry_user_info =
+      value_of("schema.registry.basic.auth.user.info").value_or(text_of("basic.auth.user.info"));
   if (transport == "SSL") {
     TRY_ASSIGN(out.tls, security::tls_config_of(value_of));
   }

@@ -18,6 +18,8 @@ struct ClientProperties {
   std::string client_id;                       // empty if not set
   std::optional<security::TlsConfig> tls;      // set for SSL and SASL_SSL
   std::optional<security::LoginConfig> login;  // set for SASL_PLAINTEXT and SASL_SSL
+  std::string registry_urls{};                 // schema.registry.url
+  std::string registry_user_info{};            // basic.auth.user.info: "user:password"
 };
 
 /// `sources` resolves references such as ${env:NAME}, and reads the token that a `file:` URL in

@@ -1,0 +1,38 @@
+// `millrace schema`: the subjects of a schema registry, Millrace's or another. See docs/schemas-cli.md.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "cli/context.h"
+#include "platform/serde/parsed_schema.h"
+
+namespace millrace::cli {
+
+struct SchemaCommand {
+  enum class Verb : uint8_t { list, get, add, check, remove, config, mode };
+
+  Verb verb = Verb::list;
+  std::string subject;  // config, mode: empty for the whole registry
+  int32_t version = 0;  // 0: the latest (get), all (remove), those that the level covers (check)
+  int32_t id = 0;       // get: instead of the subject
+  bool deleted = false;
+  // add, check
+  std::string file;
+  std::optional<serde::Format> format;
+  std::vector<std::string> references;  // NAME=SUBJECT[@VERSION]
+  bool normalize = false;
+  // remove
+  bool permanent = false;
+  bool yes = false;
+  // config, mode
+  std::string set;
+  bool unset = false;
+  bool force = false;
+};
+
+/// `check` fails with policy_violation if the registry would refuse the schema as incompatible.
+Status execute(const SchemaCommand& options, const Context& context);
+
+}  // namespace millrace::cli

@@ -1,0 +1,37 @@
+// Records with schemas for `produce` and `consume`: the user writes and reads JSON.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "cli/context.h"
+#include "client/consumer.h"
+#include "client/producer.h"
+#include "platform/serde/parsed_schema.h"
+
+namespace millrace::cli {
+
+struct RecordSchemas {
+  // A file, a schema id, or "registry". Empty: plain bytes, except for values if `format` is set.
+  std::string key;
+  std::string value;
+  std::optional<serde::Format> format;  // of values
+  std::string message;                  // of values in Protobuf; empty: the first of the schema
+
+  bool for_keys() const { return !key.empty(); }
+  bool for_values() const { return !value.empty() || format.has_value(); }
+};
+
+/// Replaces the JSON in a record by its encoding. Error: invalid_argument.
+using RecordEncoder = std::function<Status(client::ProducerRecord&)>;
+/// Registers schema files under the topic's subjects. "registry" selects the latest version.
+Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
+                                          const Context& context);
+
+/// Replaces key and value by JSON. Errors: invalid_record, and those of the registry.
+using RecordDecoder = std::function<Status(client::ConsumedRecord&)>;
+/// Each record is read with the schema that it names. A file or an id applies to records that name none.
+Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const Context& context);
+
+}  // namespace millrace::cli
