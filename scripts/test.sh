@@ -197,6 +197,8 @@ if [ -n "$release" ]; then
     if [ -n "$zoo" ]; then
       run client-zoo scripts/client_zoo
       run zoo-logins tests/e2e/zoo_logins.py
+      suite zoo-registry build/zoo/venv/bin/python tests/e2e/zoo_registry.py
+      run mission scripts/mission
       run messages scripts/check_messages --msgc build/release/msgc --jar build/zoo/java/clients-4/kafka-clients-*.jar
       run messages-self scripts/check_messages --msgc build/release/msgc --self-test \
         --jar build/zoo/java/clients-4/kafka-clients-*.jar

@@ -7,7 +7,6 @@ import http.client
 import json
 import re
 import subprocess
-import tempfile
 import threading
 import urllib.parse
 
@@ -15,6 +14,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from certificates import Authority
 from cluster_under_test import Cluster, Loopback
+from debian_package import unpacked
 from harness import (BINARY, JOIN_GROUP, OWN_ENVIRONMENT, ROOT, Broker, array, blob, eventually, free_ports, i32, text)
 
 RULES = ROOT / "config/prometheus-alerts.yml"
@@ -22,13 +22,8 @@ MINUTE_MS = 500  # the length of a minute in the rules under test
 
 
 def program(name):
-    """`prometheus` or `promtool`. The package is only unpacked, because installing it starts a service on all addresses."""
-    home = ROOT / "build/prometheus"
-    if not home.exists():
-        with tempfile.TemporaryDirectory(dir=home.parent) as folder:
-            subprocess.run(["sh", "-ec", "apt-get download -q prometheus || { apt-get update -q; apt-get download -q prometheus; }\n"
-                            "dpkg-deb -x prometheus_*.deb files; mv files/usr/bin ../prometheus"], cwd=folder, check=True)
-    return str(home / name)
+    """`prometheus` or `promtool`."""
+    return str(unpacked("prometheus", "usr/bin") / name)
 
 
 class Prometheus:

@@ -3,9 +3,10 @@
 import base64
 import http.client
 import json
+import subprocess
 import urllib.parse
 
-from harness import Broker, eventually, free_ports
+from harness import BINARY, OWN_ENVIRONMENT, Broker, eventually, free_ports
 
 READY_PATH = {"registry": "/subjects", "rest": "/topics"}
 
@@ -73,6 +74,14 @@ def start_platform(folder, roles=("registry", "rest"), settings=(), name="broker
                          roles)
     node.settings += settings
     return await_services(node.start())
+
+
+def millrace(node, *words, given=""):
+    """Runs a command against a node with a registry: (exit code, both outputs)."""
+    addresses = {"MILLRACE_BOOTSTRAP": f"127.0.0.1:{node.port}", "MILLRACE_SCHEMA_REGISTRY": node.registry.url}
+    done = subprocess.run([BINARY, *map(str, words)], input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          encoding="utf-8", timeout=120, env={**OWN_ENVIRONMENT, **addresses})
+    return done.returncode, done.stdout
 
 
 class Service(Broker):

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""Each registry client of the zoo writes a record in each format, and reads those of all others. Then confluent-kafka's client
+manages the registry. Writes the section "Schema registry" for `scripts/client_zoo --write-docs`.
+
+usage: build/zoo/venv/bin/python zoo_registry.py      after scripts/client_zoo --install-only
+"""
+
+import json
+import re
+import tempfile
+
+import confluent_kafka
+from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, SchemaRegistryError
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.serialization import MessageField, SerializationContext
+from google.rpc.error_details_pb2 import BadRequest
+from google.type.datetime_pb2 import DateTime
+
+from harness import Checks, batch
+from registry_clients import FORMATS, PROGRAMS, SOURCE, CommandLine, Program, Proxy, zoo
+from services import millrace, start_platform
+
+checks = Checks()
+PREFIX_ONLY = ("kafkajs", "franz-go", "java")
+NPM = json.loads((SOURCE / "package.json").read_text())["dependencies"]
+LEGEND = f"""## Schema registry
+
+Each writer registers the schema and writes a record. Each reader fetches the schema and must find the same values
+(`tests/e2e/zoo_registry.py`). A cell lists the formats that work: **A**vro, **P**rotobuf, **J**SON Schema.
+
+- python: confluent-kafka {confluent_kafka.version()}. As python-header it puts the schema's GUID into a record header, where
+  {", ".join(PREFIX_ONLY)} do not look for it.
+- confluent-js: @confluentinc/schemaregistry {NPM["@confluentinc/schemaregistry"]}.
+- kafkajs: @kafkajs/confluent-schema-registry {NPM["@kafkajs/confluent-schema-registry"]}.
+- franz-go: its package sr {re.search(r"pkg/sr v(.+)", (SOURCE / "../go/go.mod").read_text())[1]}.
+- java: kafka-clients and Apache Avro with a small serializer of the tests. Confluent's Java serializers are not on Maven Central
+  and are **not tested**.
+- .NET is **not tested**.
+- millrace: `millrace produce` and `consume`. rest: the REST proxy.
+"""
+
+
+def exchange(node, clients, topic, form, cells):
+    assert millrace(node, "topic", "create", topic)[0] == 0
+    payments = {name: (f"{name}-€", n + 0.25) for n, name in enumerate(clients)}
+    for name, client in clients.items():
+        client.write(topic, form, payments[name])
+    for reader, client in clients.items():
+        with checks.group(f"{FORMATS[form]}: {reader} reads"):
+            for writer, found in zip(payments, client.read(topic, form, len(payments)), strict=True):
+                if writer != "python-header" or reader not in PREFIX_ONLY:
+                    works = checks.equal(f"{FORMATS[form]}: {writer} to {reader}", found, payments[writer])
+                    cells[writer][reader].append(FORMATS[form][0] if works else "FAIL")
+    checks.equal(f"{FORMATS[form]}: all have registered one version", node.registry.get(f"/subjects/{topic}-value/versions"), (200, [1]))
+
+
+def imports(node):
+    """Generated messages that import other files, and that are nested in another message."""
+    for topic, message, shown in (("times", DateTime(year=2020, utc_offset={"seconds": 60}), {"year": 2020, "utcOffset": "60s"}),
+                                  ("nested", BadRequest.FieldViolation(field="x"), {"field": "x"})):
+        context = SerializationContext(topic, MessageField.VALUE)
+        writing, reading = (SchemaRegistryClient({"url": node.registry.url}) for _ in range(2))
+        data = ProtobufSerializer(type(message), writing, {"skip.known.types": False})(message, context)
+        checks.equal(f"{topic}: python reads", ProtobufDeserializer(type(message), schema_registry_client=reading)(data, context), message)
+        millrace(node, "topic", "create", topic)
+        with node.connect() as c:
+            checks.becomes(f"{topic}: stored", lambda: c.produce(topic, batch([data]))[0], 0)
+        printed = millrace(node, "consume", topic, "--protobuf", "-n", 1)[1]
+        checks.that(f"{topic}: millrace reads", shown.items() <= json.loads(printed).items(), printed)
+
+
+def management(client):
+    def refusal(call, *arguments):
+        try:
+            return call(*arguments)
+        except SchemaRegistryError as error:
+            return error.http_status_code, error.error_code
+
+    def order(*more):
+        return Schema(json.dumps({"type": "record", "name": "Order", "fields": [{"name": "paid", "type": "zoo.Payment"}, *more]}),
+                      "AVRO", [SchemaReference("zoo.Payment", "avsc-value", 1)])
+
+    first, breaking = client.register_schema("order", order()), order({"name": "n", "type": "int"})
+    client.clear_caches()
+    checks.equal("lookup_schema", client.lookup_schema("order", order()).schema_id, first)
+    checks.equal("get_latest_version", client.get_latest_version("order").schema.references, order().references)
+    checks.equal("get_referenced_by", client.get_referenced_by("avsc-value", 1), [first])
+    checks.equal("get_subjects_by_schema_id", client.get_subjects_by_schema_id(first), ["order"])
+    checks.equal("get_schema_types", sorted(client.get_schema_types()), ["AVRO", "JSON", "PROTOBUF"])
+    checks.equal("test_compatibility", [client.test_compatibility("order", s) for s in (order(), breaking)], [True, False])
+    checks.equal("an incompatible schema", refusal(client.register_schema, "order", breaking)[0], 409)
+    checks.equal("a referenced schema stays", refusal(client.delete_subject, "avsc-value"), (422, 42206))
+    client.set_compatibility("order", "FORWARD")
+    checks.equal("get_compatibility", [client.get_compatibility("order"), client.get_compatibility()], ["FORWARD", "BACKWARD"])
+    client.register_schema("order", breaking)
+    checks.equal("get_versions", client.get_versions("order"), [1, 2])
+    client.update_mode("order", "READONLY")
+    checks.equal("update_mode", refusal(client.delete_version, "order", 2), (422, 42205))
+    client.delete_mode("order")
+    checks.equal("delete_version", client.delete_version("order", 2), 2)
+    checks.equal("delete_subject", client.delete_subject("order"), [1])
+    checks.equal("get_subjects", ["order" in client.get_subjects(deleted=deleted) for deleted in (False, True)], [False, True])
+    checks.equal("an unknown id", refusal(client.get_schema, 9999), (404, 40403))
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder, start_platform(folder) as node:
+        clients = {**{name: Program(name, node) for name in PROGRAMS}, "millrace": CommandLine(node), "rest": Proxy(node.rest)}
+        cells = {writer: {reader: [] for reader in clients} for writer in clients}
+        for form in FORMATS:
+            with checks.group(FORMATS[form]):
+                exchange(node, {n: c for n, c in clients.items() if n != "java" or form == "avsc"}, form, form, cells)
+        with checks.group("imports"):
+            imports(node)
+        with checks.group("management"):
+            management(SchemaRegistryClient({"url": node.registry.url}))
+        checks.equal("the node stops", node.stop(), 0)
+    rows = [["writer \\ reader", *clients], ["---"] * (len(clients) + 1),
+            *([writer, *(" ".join(cell) or "n/a" for cell in row.values())] for writer, row in cells.items())]
+    zoo["REGISTRY"].write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in rows)]))
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()

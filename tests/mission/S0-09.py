@@ -1,0 +1,36 @@
+"""Any language, "REST proxy if not": curl exchanges records with a native client
+
+scripts/client_zoo covers the native clients of Java, Go, C, Python and JavaScript.
+"""
+
+import json
+import subprocess
+
+from harness import eventually
+from services import millrace
+
+OPEN = ".NET"
+V2, JSON = "application/vnd.kafka.v2+json", "application/vnd.kafka.json.v2+json"
+
+
+def output(*command, given=""):
+    return subprocess.run(command, input=given, stdout=subprocess.PIPE, text=True, check=True, timeout=60).stdout
+
+
+def curl(*arguments):
+    return json.loads(output("curl", "-sSf", *arguments) or "null")
+
+
+def run(checks, node):
+    kcat = ("kcat", "-b", f"127.0.0.1:{node.port}", "-t", "greetings")
+    millrace(node, "topic", "create", "greetings")
+    curl(f"{node.rest.url}/topics/greetings", "-H", f"Content-Type: {JSON}", "-d", '{"records":[{"value":{"from":"curl"}}]}')
+    checks.equal("kcat reads what curl wrote", output(*kcat, "-C", "-c1"), '{"from":"curl"}\n')
+    output(*kcat, "-P", given='{"from":"kcat"}\n')
+    instance = curl(f"{node.rest.url}/consumers/greeters", "-H", f"Content-Type: {V2}",
+                    "-d", '{"format":"json","auto.offset.reset":"earliest"}')["base_uri"]
+    curl(f"{instance}/subscription", "-H", f"Content-Type: {V2}", "-d", '{"topics":["greetings"]}')
+    records = []
+    eventually(lambda: records.extend(curl(f"{instance}/records", "-H", f"Accept: {JSON}")) or len(records) >= 2, 60)
+    checks.equal("curl reads both", [r["value"]["from"] for r in records], ["curl", "kcat"])
+    curl("-X", "DELETE", instance)

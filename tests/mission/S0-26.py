@@ -1,0 +1,24 @@
+"""The registry stores, returns and compares Avro, Protobuf and JSON Schema"""
+
+from registry_clients import SOURCE
+
+OPEN = "CSV, which is a format of streaming SQL"
+# The schema type, and two replacements in the schema of a payment: a compatible and an incompatible one.
+CHANGES = {
+    "avsc": ("AVRO", ('"double"', '["null", "double"]'), ('"double"', '"string"')),
+    "proto": ("PROTOBUF", ("= 2;", "= 2; string note = 3;"), ("double", "string")),
+    "json": ("JSON", ('["id", "amount"]', '["id"]'), ('"number"', '"string"')),
+}
+
+
+def run(checks, node):
+    for form, (kind, good, bad) in CHANGES.items():
+        text, versions = (SOURCE / f"payment.{form}").read_text(), f"/subjects/formats-{form}/versions"
+        number = node.registry.post(versions, {"schemaType": kind, "schema": text})[1]["id"]
+        stored = node.registry.get(f"/schemas/ids/{number}")[1]
+        checks.that(f"{kind} is returned", stored.get("schemaType", "AVRO") == kind and "amount" in stored["schema"], stored)
+        for change, expected in ((bad, (False, 409)), (good, (True, 200))):
+            body = {"schemaType": kind, "schema": text.replace(*change)}
+            verdict = node.registry.post(f"/compatibility{versions}/latest", body)[1]["is_compatible"]
+            checks.equal(f"{kind}: {change[0]} becomes {change[1]}", (verdict, node.registry.post(versions, body)[0]), expected)
+        checks.equal(f"{kind} has two versions", node.registry.get(versions), (200, [1, 2]))
