@@ -12,6 +12,7 @@ import argparse
 import shutil
 import subprocess
 import tempfile
+import time
 
 import users
 from cluster_under_test import Cluster, network
@@ -23,6 +24,8 @@ from rolling import Applications
 
 PREVIOUS = "fc52d450c982df44a0def182087dc04147e1c7c2"  # the last revision whose highest level is 0
 CONTROLLER_ONLY = 4
+# librdkafka reports that all brokers are down if they restart faster than it reconnects (reconnect.backoff.max.ms).
+CALM_SECONDS = 10
 
 
 def build_previous():
@@ -50,6 +53,8 @@ class Upgrade:
             return all(len(replicas) == len(isr) for _, partitions in topics for _, _, _, replicas, isr, _ in partitions)
         self.checks.that(f"{what}: all replicas are in sync", code == 0 and eventually(lambda: node.healthy() and in_sync(), 60, 0.2), node.log()[-800:])
         self.checks.equal(f"{what}: each broker creates a topic", [b.create(self.cluster.next_topic("made"), 1) for b in self.brokers], [0] * 3)
+        if node in self.brokers:
+            time.sleep(CALM_SECONDS)
 
     def set_quotas(self):
         return found([users.set_quota(b.connect(30), {"user": "ann"}, 1000) for b in self.brokers if b.binary == BINARY], "ErrorCode")
