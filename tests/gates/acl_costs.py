@@ -2,6 +2,7 @@
 """What remembered authorization decisions add to a request: the instructions of costs.py without an authorizer, and with one
 and 10,000 ACLs. Needs a release build. Offset commits are left out, because their count varies by more than the limit."""
 import pathlib
+import statistics
 import tempfile
 
 import costs  # first: it adds tests/e2e to the path
@@ -19,10 +20,12 @@ def add_acls(broker):
 
 
 def instructions(*how):
-    figures = {}
-    with tempfile.TemporaryDirectory() as name:
-        costs.callgrind(pathlib.Path(name), REQUESTS, figures, *how)
-    return figures
+    """The median of several countings: timers that come due make single ones vary by about 2 %."""
+    countings = [{} for _ in range(costs.COUNTINGS)]
+    for figures in countings:
+        with tempfile.TemporaryDirectory() as name:
+            costs.callgrind(pathlib.Path(name), REQUESTS, figures, *how)
+    return {key: statistics.median(figures[key] for figures in countings) for key in countings[0]}
 
 
 def main():
