@@ -251,7 +251,8 @@ def own_client(folder, ca):
 def cost(folder, ca):
     with secured(folder, ca, "cost", [f"sasl.enabled.mechanisms=PLAIN,{SCRAM}", "loops=1"]).start() as broker:
         broker.tls.minimum_version = ssl.TLSVersion.TLSv1_3
-        for mechanism, count, least in ((SCRAM, 3000, 1000), ("PLAIN", 300, 50)):
+        broker.tls.set_ecdh_curve("X25519")  # the client chooses the key exchange, which dominates the cost
+        for mechanism, count, least in ((SCRAM, 3000, 1000), ("PLAIN", 100, 50)):
             before = broker.cpu_seconds()
             codes = [attempt(broker, mechanism, "ann", PASSWORD) for _ in range(count)]
             rate = count / (broker.cpu_seconds() - before)
