@@ -24,7 +24,7 @@ from rolling import Applications
 
 PREVIOUS = "fc52d450c982df44a0def182087dc04147e1c7c2"  # the last revision whose highest level is 0
 CONTROLLER_ONLY = 4
-# librdkafka reports that all brokers are down if they restart faster than it reconnects (reconnect.backoff.max.ms).
+# The pause between restarts that docs/upgrades.md advises.
 CALM_SECONDS = 10
 
 
