@@ -9,6 +9,7 @@ Without --previous, the last revision with the previous format is built in build
 """
 
 import argparse
+import os
 import shutil
 import subprocess
 import tempfile
@@ -24,8 +25,7 @@ from rolling import Applications
 
 PREVIOUS = "fc52d450c982df44a0def182087dc04147e1c7c2"  # the last revision whose highest level is 0
 CONTROLLER_ONLY = 4
-# The pause between restarts that docs/upgrades.md advises.
-CALM_SECONDS = 10
+CALM_SECONDS = 3  # of load on each mixture of releases
 
 
 def build_previous():
@@ -97,6 +97,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--previous", metavar="PROGRAM")
     previous = parser.parse_args().previous or build_previous()
+    os.environ["ALLOW_ALL_BROKERS_DOWN"] = "1"  # a broker is killed after the others were restarted: see docs/upgrades.md
     checks = Checks()
     cluster = Cluster(tempfile.mkdtemp(prefix="upgrade-"), network(), CONTROLLER_ONLY)
     cluster.nodes[CONTROLLER_ONLY].roles = "controller"

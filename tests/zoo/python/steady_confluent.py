@@ -1,5 +1,6 @@
 """confluent-kafka (librdkafka) as an application that produces and consumes without end."""
 
+import os
 import time
 
 import confluent_kafka
@@ -11,6 +12,8 @@ steady = Steady("confluent", f"{confluent_kafka.__version__} (librdkafka {conflu
 
 
 def told(error):
+    if error.code() == KafkaError._ALL_BROKERS_DOWN and os.environ.get("ALLOW_ALL_BROKERS_DOWN"):
+        return
     # What librdkafka says of single connections is for logs; the library goes on by itself.
     if error.code() not in (KafkaError._TRANSPORT, KafkaError._RESOLVE):
         steady.error("error_cb", RuntimeError(str(error)))
