@@ -226,6 +226,7 @@ if [ -n "$release" ]; then
       suite kafka-exchange build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
       suite client-metrics build/zoo/venv/bin/python tests/e2e/client_metrics.py
       suite admin-client python3 tests/e2e/admin_client.py
+      suite avro-java tests/avro/compare
       suite kafka-platform build/zoo/venv/bin/python tests/e2e/kafka_platform.py
       suite kafka-streams build/zoo/venv/bin/python tests/e2e/kafka_streams.py
     else

@@ -16,7 +16,7 @@ struct JsonOptions {
 };
 
 /// Unknown members are skipped. An absent field has its default, or is null if it is nullable. A variant
-/// takes the first branch that fits. With Type::any, integers beyond int64 become decimals.
+/// takes the branch that fits and skips the fewest members. With Type::any, integers beyond int64 become decimals.
 std::unique_ptr<Decoder> json_decoder(const Schema& schema, const Projection& projection = {},
                                       JsonOptions options = {});
 /// Reads Type::any.

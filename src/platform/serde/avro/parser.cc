@@ -144,6 +144,7 @@ class SchemaParser {
   Result<std::string> full_name(std::string_view name, std::string_view space) {
     std::string full = qualified(name, space);
     if (full.size() > kNameBytesMax) return invalid("the name '{}' is too long", full);
+    if (full.starts_with('.')) return invalid("the namespace of '{}' starts with a dot", full);
     TRY(count_parts(full.size() / 128));
     return full;
   }
@@ -208,7 +209,7 @@ class SchemaParser {
     return schema;
   }
 
-  // Namespaces are not checked: Java did not before 1.12, and many registered schemas have a hyphen there.
+  // A namespace can have any characters: older Java versions allowed that, and such schemas are registered.
   Status parse_named(const Json& json, std::string_view space, Schema& schema) {
     TRY_ASSIGN(const std::string name, required_string(json, "name"));
     TRY(check_identifier(simple_name(name)));

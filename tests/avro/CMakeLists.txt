@@ -1,0 +1,5 @@
+# Millrace's side of tests/avro/compare.
+add_executable(millrace-avro-probe probe_main.cc)
+target_link_libraries(millrace-avro-probe PRIVATE millrace_serde millrace_warnings)
+millrace_unoptimized(millrace-avro-probe)
+add_dependencies(programs millrace-avro-probe)

@@ -1,0 +1,101 @@
+// Plain JSON, JSON documents, delimited text and Kafka's primitives.
+#include <nlohmann/json.hpp>
+
+#include "platform/serde/delimited.h"
+#include "platform/serde/json_document.h"
+#include "platform/serde/primitive.h"
+#include "unit/serde/results.h"
+
+namespace millrace::serde::testing {
+namespace {
+
+struct PlainRow {
+  SchemaPool pool;
+  const Schema* text = pool.primitive(Type::string);
+  const Schema& row = *pool.record("Row", {{"id", pool.primitive(Type::int8)},
+                                           {"note", pool.optional(text)},
+                                           {"price", pool.decimal(25, 2), Value::decimal(100, 2)}});
+};
+
+TEST_CASE("plain json: without a schema all valid text is read, and nothing else") {
+  const auto decoder = schemaless_json_decoder();
+  for (const char* json :
+       {"",   " ",   "1,2",  "1],[2",   "1][2",     "1]",      "[1",         "[1,]",    "[1 2]", "{",
+        "}",  "{}}", "[{]}", "{\"a\"}", "{\"a\":}", "{1:2}",   "{\"a\":1,}", "01",      "1.",    "-",
+        "1e", "1x",  "nul",  "truex",   "\"",       "\"a\":1", "\"\\x\"",    "\"\xff\""}) {
+    INFO(json);
+    CHECK(decoded(*decoder, json).starts_with("invalid JSON"));
+  }
+  for (const char* json :
+       {"null", "-7", "1.0E-10", "18446744073709551616", R"({"a\n":[true,{},[],"ä\u001F"]})"})
+    CHECK(decoded(*decoder, json) == json);
+  CHECK(decoded(*decoder, " [ 1 , null\n] ") == "[1,null]");
+  CHECK(decoded(*decoder, std::string(300, '[') + std::string(300, ']')).ends_with("too many elements"));
+}
+
+TEST_CASE_METHOD(PlainRow, "plain json: fields, defaults, projections and coercion") {
+  const auto strict = json_decoder(row);
+  CHECK(decoded(*strict, R"({"x":[{"id":3}],"id":1.0})") == "[1,null,1.00]");
+  CHECK(decoded(*strict, R"({"price":12345678901234567890.1,"id":1})") == "[1,null,12345678901234567890.10]");
+  CHECK(decoded(*strict, R"({"id":128})") == "field id: expected int8, found 128");
+  CHECK(decoded(*strict, R"({"id":"1"})") == "field id: expected int8, found a string");
+  CHECK(decoded(*strict, R"({"ID":1})") == "field id: expected int8, found nothing");
+  CHECK(decoded(*strict, R"({"price":0.001})") == "field price: 0.001 does not fit decimal(25, 2)");
+  CHECK(decoded(*json_decoder(row, {.fields = {{.name = "note"}}}), R"({"id":"x","note":"n"})") ==
+        R"([null,"n",null])");
+  CHECK(decoded(*json_decoder(row, {}, {.ignore_case = true, .coerce = true}),
+                R"({"NOTE":{"a":[1]} ,"Id":"1"})") == R"([1,"{\"a\":[1]}",1.00])");
+}
+
+TEST_CASE_METHOD(PlainRow, "plain json: a variant takes the branch that loses least") {
+  const Schema either{
+      .type = Type::variant,
+      .fields = {{"", pool.record("Empty", {})}, {"", &row}, {"", text}, {"", pool.array(text)}}};
+  CHECK(decoded(*json_decoder(*pool.array(&either)), R"([{"id":1},{"x":1},"s",["t"],{}])") ==
+        R"([[1,null,1.00],[],"s",["t"],[]])");
+  CHECK(decoded(*json_decoder(either), "[1]") == "expected union, found a value that fits no branch");
+}
+
+TEST_CASE("json document: order is kept and limits hold") {
+  CHECK(dump_json(must(parse_json(R"({"b":1,"a":[2,{}],"b":[3],"c":null})"))) ==
+        R"({"b":[3],"a":[2,{}],"c":null})");
+  CHECK(parse_json("[[]]", {.depth_max = 2}).ok());
+  CHECK(parse_json("[[[]]]", {.depth_max = 2}).code() == ErrorCode::limit_exceeded);
+  CHECK(parse_json(R"({"a":1,"b":2})", {.members_max = 1}).code() == ErrorCode::limit_exceeded);
+  CHECK(parse_json("[1,2]", {.values_max = 2}).code() == ErrorCode::limit_exceeded);
+  CHECK(refusal(parse_json("{} x")).starts_with("invalid JSON: parse error at line 1, column 4"));
+}
+
+TEST_CASE_METHOD(PlainRow, "delimited: quotes, nulls and the number of columns") {
+  const auto decoder = must(delimited_decoder(row));
+  for (const char* line : {"1,,0.50", "1,\"\",0.50", "-1,\"a,\"\"\n\",0.00"}) {
+    CHECK(encoded(**delimited_encoder(row), must(decoder->decode(as_bytes(line), pool.arena()))) == line);
+  }
+  CHECK(decoded(*decoder, "\"1\",,2\r\n") == "[1,null,2.00]");
+  CHECK(decoded(*decoder, "1,a") == "expected 3 columns, found fewer");
+  CHECK(decoded(*decoder, "1,a,2,") == "expected 3 columns, found more");
+  CHECK(decoded(*decoder, "1,\"a,2") == "field note: a quoted column must end with its quote");
+  CHECK(decoded(**delimited_decoder(row, {.fields = {{.name = "note"}}}, '\t'), "x\ta,b\ty") ==
+        R"([null,"a,b",null])");
+  CHECK_FALSE(delimited_encoder(*pool.record("", {{"nested", &row}})).ok());
+}
+
+TEST_CASE("primitives: the bytes of Kafka's serializers") {
+  const auto check = [](Type type, Value value, std::string_view bytes) {
+    const Schema schema{.type = type};
+    Arena arena;
+    CHECK(encoded(**primitive_encoder(schema), value) == bytes);
+    CHECK(must(must(primitive_decoder(schema))->decode(as_bytes(bytes), arena)) == value);
+    CHECK(must(primitive_decoder(schema))->decode(as_bytes("odd"), arena).ok() == (type == Type::string));
+  };
+  check(Type::boolean, Value::boolean(true), "\1");
+  check(Type::int16, Value::integer(-2), "\xff\xfe");
+  check(Type::int32, Value::integer(0x01020304), "\1\2\3\4");
+  check(Type::int64, Value::integer(-2), "\xff\xff\xff\xff\xff\xff\xff\xfe");
+  check(Type::float32, Value::real(static_cast<double>(0.1f)), "\x3d\xcc\xcc\xcd");
+  check(Type::float64, Value::real(0.1), "\x3f\xb9\x99\x99\x99\x99\x99\x9a");
+  check(Type::string, Value::string("key"), "key");
+}
+
+}  // namespace
+}  // namespace millrace::serde::testing
