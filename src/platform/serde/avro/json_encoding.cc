@@ -15,7 +15,7 @@ namespace {
 
 class AvroJsonWriter final : public JsonWriter {
  public:
-  using JsonWriter::JsonWriter;
+  AvroJsonWriter(std::string& out, bool is_default) : JsonWriter(out), is_default_(is_default) {}
 
  private:
   Status write_binary(const Schema& schema, Value value) override {
@@ -30,7 +30,7 @@ class AvroJsonWriter final : public JsonWriter {
   }
 
   Status write_branch(const Schema& branch, Value content, int depth) override {
-    if (branch.type == Type::null) return write(branch, content, depth);
+    if (is_default_ || branch.type == Type::null) return write(branch, content, depth);
     out_ += '{';
     append_json_string(label_of(branch), out_);
     out_ += ':';
@@ -39,6 +39,7 @@ class AvroJsonWriter final : public JsonWriter {
     return {};
   }
 
+  const bool is_default_;
   Arena scratch_;
 };
 
@@ -185,7 +186,11 @@ class AvroJsonReader {
 }  // namespace
 
 Status write_json(const Schema& schema, Value value, std::string& out) {
-  return AvroJsonWriter(out).write(schema, value);
+  return AvroJsonWriter(out, false).write(schema, value);
+}
+
+Status write_default(const Schema& schema, Value value, std::string& out) {
+  return AvroJsonWriter(out, true).write(schema, value);
 }
 
 Result<Value> read_json(const Schema& schema, Value json, Arena& arena, ValueBudget& budget) {

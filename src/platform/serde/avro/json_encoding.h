@@ -8,6 +8,8 @@
 namespace millrace::serde::avro {
 
 Status write_json(const Schema& schema, Value value, std::string& out);
+/// The default of a field, in which a union has no wrapper.
+Status write_default(const Schema& schema, Value value, std::string& out);
 
 /// `json` is a value of Type::any; the result can refer to it. Absent fields get their defaults, and unknown
 /// members are an error.

@@ -5,6 +5,17 @@
 
 namespace millrace::serde::avro {
 
+/// The members of a type and of a field that are not copied to its properties.
+inline constexpr std::string_view kTypeAttributes[] = {"type",   "name",    "namespace", "doc",    "aliases",
+                                                       "fields", "symbols", "items",     "values", "size"};
+inline constexpr std::string_view kFieldAttributes[] = {"name", "type", "doc", "aliases", "order"};
+
+/// Java accepts letters of all scripts, so all characters beyond ASCII pass.
+inline bool is_name_character(char c) {
+  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
+         (c & 0x80) != 0;
+}
+
 /// "int", "record", "union", ...
 std::string_view keyword_of(Type type);
 std::optional<Type> primitive_named(std::string_view keyword);

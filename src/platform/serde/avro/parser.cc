@@ -22,21 +22,15 @@ constexpr size_t kNameBytesMax = 1024;
 /// Types, fields, symbols, aliases and properties of a schema and its references.
 constexpr size_t kPartsMax = 200'000;
 
-using Keys = std::initializer_list<std::string_view>;
-
 /// `pattern` has one {} for `subject`, which comes from the schema text.
 Error invalid(std::string_view pattern, std::string_view subject) {
   return {ErrorCode::parse_error, fmt::format(fmt::runtime(pattern), bounded_text(subject))};
 }
 
-/// Java accepts letters of all scripts, so all characters beyond ASCII pass.
 Status check_identifier(std::string_view name) {
-  const auto letter = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' || (c & 0x80) != 0;
-  };
-  const auto letter_or_digit = [&](char c) { return letter(c) || (c >= '0' && c <= '9'); };
   if (name.size() > kNameBytesMax) return invalid("the name '{}' is too long", name);
-  if (!name.empty() && letter(name[0]) && std::ranges::all_of(name, letter_or_digit)) return {};
+  if (!name.empty() && (name[0] < '0' || name[0] > '9') && std::ranges::all_of(name, is_name_character))
+    return {};
   return invalid("the name '{}' must start with a letter or _ and have only letters, digits and _", name);
 }
 
@@ -173,9 +167,7 @@ class SchemaParser {
       return look_up(keyword, space);
     }
     schema->doc = string_member(json, "doc");
-    TRY(add_properties(
-        json, {"type", "name", "namespace", "doc", "aliases", "fields", "symbols", "items", "values", "size"},
-        schema->properties));
+    TRY(add_properties(json, kTypeAttributes, schema->properties));
     set_logical_type(json, *schema);
     return schema;
   }
@@ -278,7 +270,7 @@ class SchemaParser {
     } else if (order != "ascending") {
       return invalid("the order '{}' is not ascending, descending or ignore", order);
     }
-    return add_properties(json, {"name", "type", "doc", "aliases", "order"}, field.properties);
+    return add_properties(json, kFieldAttributes, field.properties);
   }
 
   Result<std::vector<std::string>> parse_aliases(const Json& json, std::string_view space) {
@@ -295,7 +287,8 @@ class SchemaParser {
     return aliases;
   }
 
-  Status add_properties(const Json& json, Keys reserved, std::vector<Property>& properties) {
+  Status add_properties(const Json& json, std::span<const std::string_view> reserved,
+                        std::vector<Property>& properties) {
     for (const auto& [key, value] : json.get_ref<const Json::object_t&>()) {
       if (std::find(reserved.begin(), reserved.end(), key) == reserved.end())
         properties.push_back({key, property_text(value)});
