@@ -3,3 +3,6 @@ add_executable(millrace-avro-probe probe_main.cc)
 target_link_libraries(millrace-avro-probe PRIVATE millrace_serde millrace_warnings)
 millrace_unoptimized(millrace-avro-probe)
 add_dependencies(programs millrace-avro-probe)
+
+add_executable(millrace-serde-speed speed_main.cc)
+target_link_libraries(millrace-serde-speed PRIVATE millrace_serde millrace_warnings)
