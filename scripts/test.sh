@@ -189,6 +189,7 @@ if [ -n "$release" ]; then
   run groups tests/e2e/groups.py
   run authentication tests/e2e/authentication.py
   run authorization tests/e2e/authorization.py
+  run service-roles tests/e2e/service_roles.py
   run users tests/e2e/users.py
   run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py

@@ -1,0 +1,177 @@
+#!/usr/bin/env python3
+"""The ways to run the schema registry and the REST proxy (docs/services.md), and the commands of docs/schemas-cli.md."""
+
+import contextlib
+import json
+import os
+import pathlib
+import re
+import socket
+import ssl
+import subprocess
+import tempfile
+import types
+
+from harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, eventually, free_ports
+from registry_clients import SOURCE, Proxy
+from services import Http, Service, millrace, start_platform, with_services
+
+checks = Checks()
+PAYMENT = '{"id":"p","amount":1.5}'
+REGISTRY_OFFSET = 8081 - 9092
+
+
+def expect(node, words, code=0, pattern="", given=""):
+    found = millrace(node, *words.split(), given=given)
+    checks.that(f"{words}: {code} {pattern!r}", found[0] == code and re.search(pattern, found[1]), found)
+
+
+def schema_commands(node):
+    def record(file, **fields):
+        pathlib.Path(file).write_text(json.dumps({"type": "record", "name": "R", "fields": [{"name": n, **f} for n, f in fields.items()]}))
+
+    record("1.avsc")
+    record("2.avsc", n={"type": "int", "default": 0})
+    record("3.avsc", n={"type": "int"})
+    record("order", paid={"type": "zoo.Payment"})
+    for words, code, pattern in (
+            ("register a/b 1.avsc", 0, "version 1, id 1"), ("register a/b 2.avsc --json", 0, '"version": 2'),
+            ("list", 0, "^a/b$"), ("list a/b", 0, r"2 +2 +AVRO"), ("get a/b", 0, '"default": 0'), ("get --id 1", 0, r'"fields": \[\]'),
+            ("get a/b --version 9", 4, ""), ("get", 2, "either"),
+            ("check a/b 3.avsc", 0, "is compatible"), ("check a/b 3.avsc --version 1 --json", 5, '"kind": "backward"'),
+            ("config a/b --set backward_transitive", 0, ""), ("config a/b", 0, "^BACKWARD_TRANSITIVE$"), ("config", 0, "^BACKWARD$"),
+            ("check a/b 3.avsc", 5, "cannot read records of version 1:"), ("register a/b 3.avsc", 5, ""),
+            ("check a/b payment.proto", 5, "not compatible"), (f"check a/b 1.avsc --schema-registry {node.rest.url}", 4, ""),
+            ("config a/b --unset", 0, "^BACKWARD$"), ("config --set sideways", 2, ""),
+            ("mode a/b --set readonly", 0, ""), ("delete a/b", 2, ""), ("mode a/b --unset", 0, "^READWRITE$"),
+            ("delete a/b --version 1", 0, r"\[1\]"), ("get a/b --version 1 --deleted", 0, "fields"),
+            ("delete a/b --permanent", 0, ""), ("list --deleted", 0, "^$"), ("delete a/b --permanent", 4, ""),
+            ("register pay payment.avsc", 0, ""), ("register order order", 2, "name the format"),
+            ("register order order --avro --reference zoo.Payment=pay", 0, "version 1"),
+            ("check order order --avro --reference zoo.Payment=pay@1", 0, "is compatible")):
+        expect(node, f"schema {words}", code, pattern)
+    checks.that("an invalid schema fails the check of a new subject", millrace(node, "schema", "check", "new", "order", "--avro")[0] != 0)
+
+
+def records(node):
+    pathlib.Path("key.avsc").write_text('"long"')
+    expect(node, "produce t --avro", 4, "t-value", PAYMENT)
+    expect(node, "produce t --key-schema key.avsc --key-separator | --value-schema payment.proto", given=f"7|{PAYMENT}")
+    expect(node, "produce t --protobuf", 2, "1 records were delivered.*\n.*line 2: the value does not fit", PAYMENT + '\n{"id":[]}')
+    expect(node, "produce t --protobuf --key-schema registry --tombstone --key 7")
+    pathlib.Path("untagged").write_bytes(b"\x0a\x03raw")
+    expect(node, "produce t --file untagged")
+    expect(node, "consume t --protobuf --key-schema registry --json -n 3", 0, f'(?s)"key":7,"value":{PAYMENT}.*"key":7,"value":null')
+    expect(node, "consume t --protobuf --exit-at-end", 5, f"(?s){PAYMENT}.*the value at offset 3 of t-0")
+    expect(node, "consume t --protobuf --exit-at-end --skip-invalid", 0, "skipped the value at offset 3")
+    expect(node, "consume t --value-schema payment.proto --exit-at-end", 0, f'(?s){PAYMENT}.*"id":"raw"')
+
+
+def refusals(node):
+    for setting, code, words in (("registry.listeners=http://192.0.2.1:8081", 2, "allow.unauthenticated"),
+                                 ("rest.producer.linger.ms=soon", 2, "rest: producer.linger.ms"),
+                                 ("registry.kafkastore.security.protocol=SSL", 2, "no SSL listener"),
+                                 ("process.roles=rest", 2, "millrace rest"),
+                                 (f"rest.listeners={node.rest.url}", 4, "rest.listeners")):
+        other = with_services(Broker(node.folder, "refused"))
+        found = other.run_to_end(60, more=[setting])
+        checks.that(f"{setting} is refused", found[0] == code and words in found[1] and other.directory.exists() == (code == 4), found)
+
+
+def alone(node):
+    bootstrap = f"PLAINTEXT://127.0.0.1:{node.port}"
+    for role, prefix, brokers, path, item in (("registry", "SCHEMA_REGISTRY_", "KAFKASTORE_BOOTSTRAP_SERVERS", "/subjects", "pay"),
+                                              ("rest", "KAFKA_REST_", "BOOTSTRAP_SERVERS", "/topics", "t")):
+        with Service(node.folder, role, bootstrap) as service:
+            variables = {prefix + "LISTENERS": service.http.url, prefix + brokers: bootstrap, prefix + "NO_SUCH": "1"}
+            service.start(arguments=["--config", ROOT / f"config/{role}.properties"], environment=variables)
+            checks.that(f"{role}: variables override the example file", item in service.http.get(path)[1])
+            checks.equal(f"{role}: SIGTERM", service.stop(), 0)
+            checks.that(f"{role}: only the unknown key is reported", "keys without effect: no.such\n" in service.log(), service.log())
+
+            def health():
+                return subprocess.run([BINARY, "health"], env={**OWN_ENVIRONMENT, **variables}, capture_output=True).returncode
+
+            variables["MILLRACE_IMAGE"], service.command = "1", "server"
+            checks.equal(f"{role}: the image's health check fails while it is down", health(), 1)
+            service.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
+            checks.becomes(f"{role}: the image's command starts it", health, 0)
+
+
+def dev(folder):
+    port = free_port_groups(1)[0]
+    with socket.create_server(("127.0.0.1", port + REGISTRY_OFFSET)), Broker(folder, "dev") as process:
+        process.command = "dev"
+        process.spawn(["--port", str(port)], {"XDG_RUNTIME_DIR": folder, "TMPDIR": folder})
+        eventually(lambda: "Ctrl-C" in process.log(), 60)
+        registry, rest = (Http(re.search(rf"^{title}  +(\S+)", process.log(), re.M)[1]) for title in ("schema registry", "REST proxy"))
+        checks.equal("dev moves the proxy's port with --port", rest.port, port + REGISTRY_OFFSET + 1)
+        Proxy(rest).write("d", "avsc", ("p", 1))
+        checks.equal("the proxy finds a registry whose usual port was taken", registry.get("/subjects"), (200, ["d-value"]))
+        checks.equal("dev stops", process.stop(), 0)
+
+
+def free_port_groups(count):
+    """Client ports for which the ports of nodes, registry and proxy are free as well."""
+    ports = []
+    with contextlib.ExitStack() as held:
+        while len(ports) < count:
+            port, = free_ports(1)
+            with contextlib.suppress(OSError):
+                for offset in (0, 1, REGISTRY_OFFSET, REGISTRY_OFFSET + 1):
+                    held.enter_context(socket.create_server(("127.0.0.1", port + offset)))
+                ports.append(port)
+    return ports
+
+
+def secure(folder):
+    ports = free_port_groups(2)
+    cli = types.SimpleNamespace(port=ports[0], registry=Http(""))
+    admin = "--command-config s/client/millrace.properties"
+    expect(cli, "secure-init s --services" + "".join(f" --node 127.0.0.1:{port}" for port in ports))
+    tls = ssl.create_default_context(cafile="s/client/ca.pem")
+
+    def http(port, user=None):
+        login = user and (user[0], re.search("sasl.password=(.*)", pathlib.Path(user[1], "millrace.properties").read_text())[1])
+        return Http(f"https://127.0.0.1:{port + REGISTRY_OFFSET}", login, tls)
+
+    with Broker(folder, "one") as one, Broker(folder, "two") as two:
+        for n, node in enumerate((one, two), 1):
+            node.spawn(["--config", f"s/node-{n}/millrace.properties", "--set", "admin.listener="])
+        for port in ports:
+            registry = http(port, ("admin", "s/client"))
+            checks.that("a secure node serves", eventually(lambda: http(port + 1).serves("rest") and registry.get("/subjects")[0] == 200, 60),
+                        one.log()[-1500:])
+            checks.equal("but no anonymous caller", [http(port).get("/subjects")[0], http(port + 1).get("/topics")[0]], [401, 401])
+            expect(cli, f"schema register at-{port} payment.avsc {admin} --schema-registry {registry.url}", 0, "version 1, id 1")
+        expect(cli, f"topic create paid {admin}")
+        Proxy(http(ports[1] + 1, ("admin", "s/client"))).write("paid", "avsc", ("p", 1.5))
+        expect(cli, f"consume paid --avro -n 1 {admin}", 0, PAYMENT)
+        expect(cli, f"user create ann --client-dir ann {admin}")
+        checks.becomes("a new user's file names the registry",
+                       lambda: millrace(cli, "schema", "get", "--id", 1, "--command-config", "ann/millrace.properties")[0], 0, 60)
+        checks.becomes("the proxy shows her no topic", lambda: http(ports[0] + 1, ("ann", "ann")).get("/topics"), (200, []), 60)
+        checks.that("all keys have an effect, and no secret is logged",
+                    not re.search("without effect|" + pathlib.Path("s/ca/registry.secret").read_text(), one.log()), one.log()[-1500:])
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder, start_platform(folder) as node:
+        os.chdir(folder)
+        for schema in SOURCE.glob("payment.*"):
+            os.symlink(schema, schema.name)
+        for part in (schema_commands, records, refusals, alone):
+            with checks.group(part.__name__):
+                part(node)
+        checks.equal("the node stops", node.stop(), 0)
+        checks.equal("each service has logged its address", re.findall(r"(?:schema registry|REST proxy) on (\S+)", node.log()),
+                     [node.registry.url, node.rest.url])
+        expect(node, "schema check pay payment.avsc", 3, "--schema-registry")
+        for part in (dev, secure):
+            with checks.group(part.__name__):
+                part(folder)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()

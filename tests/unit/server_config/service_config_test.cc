@@ -1,0 +1,53 @@
+#include "support/catch.h"
+
+#include "server/config.h"
+#include "server/image_variables.h"
+
+namespace millrace::server {
+
+TEST_CASE("the keys of services stay out of the broker's configuration") {
+  ConfigInputs inputs;
+  inputs.file_text = "process.roles=rest,broker,controller,registry\nregistry.kafkastore.sasl.password=x";
+  inputs.environment = {{"KAFKA_REST_LISTENERS", "http://0.0.0.0:1"}};
+  const Result<ServerConfig> config = load_config(inputs);
+  REQUIRE(config.ok());
+  CHECK(config->service_roles == std::vector{&kServiceRoles[0], &kServiceRoles[1]});
+  CHECK(config->services.at("rest") == ServiceKeys{{"listeners", "http://0.0.0.0:1"}});
+  CHECK(config->given().size() == 1);
+
+  inputs.settings_are_visible = true;
+  for (const char* secret :
+       {"registry.kafkastore.sasl.password=x", "rest.schema.registry.basic.auth.user.info=a:b"}) {
+    inputs.settings = {secret};
+    CHECK(load_config(inputs).code() == ErrorCode::invalid_config);
+  }
+}
+
+TEST_CASE("only the variables of the replaced image open a service to the network") {
+  ConfigInputs inputs;
+  inputs.service = &kServiceRoles[0];
+  const auto keys = [&inputs] { return load_config(inputs)->services.at("registry"); };
+  inputs.environment = {{"SCHEMA_REGISTRY_HOST_NAME", "r"},
+                        {"SCHEMA_REGISTRY_PORT", "tcp://10.0.0.1:8081"},
+                        {"KAFKA_LISTENERS", "x"}};
+  CHECK(keys() == ServiceKeys{{"host.name", "r"}});
+  inputs.environment.emplace_back("MILLRACE_IMAGE", "1");
+  CHECK(keys().at("listeners") == "http://0.0.0.0:8081");
+  CHECK(keys().at("allow.unauthenticated") == "true");
+  inputs.settings = {"allow.unauthenticated=false"};
+  CHECK(keys().at("allow.unauthenticated") == "false");
+  inputs.settings = {"listeners=http://0.0.0.0:1"};
+  CHECK_FALSE(keys().contains("allow.unauthenticated"));
+}
+
+TEST_CASE("the image runs a service only if no broker is configured") {
+  ConfigInputs inputs;
+  inputs.environment = {{"KAFKA_REST_BOOTSTRAP_SERVERS", "b:1"}};
+  CHECK(implied_service(inputs) == nullptr);
+  inputs.environment.emplace_back("MILLRACE_IMAGE", "1");
+  CHECK(implied_service(inputs) == &kServiceRoles[1]);
+  inputs.environment.emplace_back("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://b:1");
+  CHECK(implied_service(inputs) == nullptr);
+}
+
+}  // namespace millrace::server
