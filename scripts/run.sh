@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Installs what is missing, builds the release binary and starts one broker on localhost:9092.
+# Installs what is missing, builds the release binary and starts one broker on localhost:9092, with the schema registry on port
+# 8081 and the REST proxy on 8082.
 #
 # usage: scripts/run.sh [--build-only] [arguments for `millrace server`...]
 #   e.g. scripts/run.sh --set log.level=debug
+#        scripts/run.sh --set process.roles=broker,controller      (only the broker)
 # Data:  $MILLRACE_DATA, or ${XDG_DATA_HOME:-~/.local/share}/millrace. Stop it with Ctrl-C.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)

@@ -13,6 +13,7 @@ import sys
 
 ROLES = {"broker.properties", "combined.properties", "controller.properties", "dev.properties"}
 WHOLE = {"combined.properties", "broker.properties", "dev.properties"}  # hold every key that is used
+SERVICES = {"registry.properties", "rest.properties"}  # tests/e2e/service_roles.py runs these
 KEY = re.compile(r"^(#?)([a-z][a-z0-9.-]*)=(.*)$")
 
 
@@ -48,7 +49,7 @@ def main():
         for synonym in option["synonyms"]:
             expect(synonym["name"] in options, f"{option['name']}: its synonym {synonym['name']} is not in the table")
 
-    files = {p.name for p in (root / "config").glob("*.properties")}
+    files = {p.name for p in (root / "config").glob("*.properties")} - SERVICES
     expect(files == ROLES, f"config/ holds {sorted(files)}, expected {sorted(ROLES)}")
     for name in sorted(files & ROLES):
         seen = set()
