@@ -1,0 +1,228 @@
+#include "platform/serde/protobuf/datum.h"
+
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver_util.h>
+#include <google/protobuf/wire_format.h>
+
+#include "base/text.h"
+#include "base/utf8.h"
+#include "base/varint.h"
+#include "platform/serde/value_budget.h"
+
+namespace millrace::serde::protobuf {
+namespace {
+
+using Wire = pb::internal::WireFormatLite;
+
+constexpr const char* kTypeHost = "type.googleapis.com";
+
+Error bad_datum(std::string_view why) {
+  return {ErrorCode::invalid_record, std::string(why)};
+}
+
+// Walks over an encoded message without building it. A dynamic message takes memory for all its fields, even
+// if it is encoded in two bytes, so their number is limited in proportion to the input.
+class WireCheck {
+ public:
+  WireCheck(size_t bytes, bool for_json) : budget_(bytes), for_json_(for_json) {}
+
+  /// `type` is null for an unknown group. `group`: the field number that ends the message; 0: `in` ends it.
+  Status message(const pb::Descriptor* type, ByteView& in, int depth = 1, int group = 0) {
+    if (depth > kMessageDepthMax) return bad_datum("messages are nested too deeply");
+    if (type != nullptr) TRY(charge(*type));
+    const bool is_any = for_json_ && type != nullptr && type->full_name() == "google.protobuf.Any";
+    ByteView any_parts[2];  // type URL and value
+    while (!in.empty()) {
+      TRY_ASSIGN(const uint64_t tag, varint(in, kMaxVarint32));
+      const auto number = static_cast<int>(tag >> 3);
+      const auto wire = static_cast<int>(tag & 7);
+      if (number == 0) return malformed();
+      if (wire == Wire::WIRETYPE_END_GROUP) return number == group ? Status() : malformed();
+      const pb::FieldDescriptor* known = type == nullptr ? nullptr : find(*type, number);
+      Result<ByteView> content = field(known, number, wire, in, depth);
+      if (!content.ok()) return known ? in_field(known->name(), content.error()) : content.error();
+      if (is_any && number <= 2) {
+        if (any_parts[number - 1].data() != nullptr) return malformed();
+        any_parts[number - 1] = *content;
+      }
+    }
+    if (group != 0) return malformed();
+    if (!is_any) return {};
+    const std::string_view url = as_text(any_parts[0]);
+    const std::string name(url.substr(url.rfind('/') + 1));
+    return message(type->file()->pool()->FindMessageTypeByName(name), any_parts[1], depth + 1);
+  }
+
+ private:
+  static Error malformed() { return bad_datum("malformed or truncated Protobuf data"); }
+
+  static const pb::FieldDescriptor* find(const pb::Descriptor& type, int number) {
+    const pb::FieldDescriptor* own = type.FindFieldByNumber(number);
+    return own != nullptr ? own : type.file()->pool()->FindExtensionByNumber(&type, number);
+  }
+
+  static Result<uint64_t> varint(ByteView& in, size_t bytes_max) {
+    uint64_t value = 0;
+    const size_t size = decode_varint(in, bytes_max, value);
+    if (size == 0) return malformed();
+    in = in.subspan(size);
+    return value;
+  }
+
+  static Result<ByteView> take(ByteView& in, uint64_t size) {
+    if (size > in.size()) return malformed();
+    return std::exchange(in, in.subspan(size)).first(size);
+  }
+
+  Status charge(const pb::Descriptor& type) {
+    if (type.options().message_set_wire_format()) return bad_datum("MessageSet is not supported");
+    auto cost = static_cast<size_t>(type.field_count());
+    for (int i = 0; for_json_ && i < type.field_count(); ++i) {
+      const pb::FieldDescriptor& f = *type.field(i);
+      const size_t text = f.cpp_type() == f.CPPTYPE_STRING ? f.default_value_string().size() : 0;
+      cost += 1 + (f.json_name().size() + text) / sizeof(Value);
+    }
+    return budget_.take(cost, 0) ? Status() : ValueBudget::error();
+  }
+
+  // Returns the content of a field that has a length.
+  Result<ByteView> field(const pb::FieldDescriptor* known, int number, int wire, ByteView& in, int depth) {
+    if (known != nullptr) {
+      if (wire != pb::internal::WireFormat::WireTypeForFieldType(known->type()) &&
+          !(known->is_packable() && wire == Wire::WIRETYPE_LENGTH_DELIMITED))
+        return bad_datum(std::string("wrong wire type for ") + known->type_name());
+      if (for_json_ && (known->is_extension() || wire == Wire::WIRETYPE_START_GROUP))
+        return bad_datum("groups and extensions cannot be converted to JSON");
+    }
+    const pb::Descriptor* nested = known == nullptr ? nullptr : known->message_type();
+    switch (wire) {
+      case Wire::WIRETYPE_VARINT:
+        TRY(varint(in, kMaxVarint64));
+        return ByteView();
+      case Wire::WIRETYPE_FIXED32:
+        return take(in, 4);
+      case Wire::WIRETYPE_FIXED64:
+        return take(in, 8);
+      case Wire::WIRETYPE_START_GROUP:
+        TRY(message(nested, in, depth + 1, number));
+        return ByteView();
+      case Wire::WIRETYPE_LENGTH_DELIMITED:
+        break;
+      default:
+        return malformed();
+    }
+    TRY_ASSIGN(const uint64_t size, varint(in, kMaxVarint32));
+    TRY_ASSIGN(const ByteView content, take(in, size));
+    if (known != nullptr && known->type() == known->TYPE_STRING && !is_utf8(content))
+      return bad_datum("the string is not UTF-8");
+    if (known != nullptr && known->is_map() && nested->map_value()->message_type() != nullptr)
+      TRY(charge(*nested->map_value()->message_type()));  // an entry gets a value even if it has none
+    if (ByteView rest = content; nested != nullptr) TRY(message(nested, rest, depth + 1));
+    return content;
+  }
+
+  ValueBudget budget_;
+  const bool for_json_;
+};
+
+// Calls one of libprotobuf's JSON converters as convert(resolver, type URL).
+template <class Convert>
+Status run_converter(const File& file, const pb::Descriptor& type, Convert convert) try {
+  if (file.redefines_well_known_types())
+    return bad_datum("JSON is not supported for a schema that defines types in google.protobuf");
+  const pb::LogSilencer silence;
+  const std::unique_ptr<pb::util::TypeResolver> resolver(
+      pb::util::NewTypeResolverForDescriptorPool(kTypeHost, type.file()->pool()));
+  const pb::util::Status status = convert(resolver.get(), kTypeHost + ('/' + type.full_name()));
+  if (status.ok()) return {};
+  std::string_view why(status.message().data(), status.message().size());
+  take_prefix(why, ": ");
+  return bad_datum(take_until(why, '\n'));
+} catch (const pb::FatalException& failure) {
+  return bad_datum(failure.message());
+}
+
+Result<std::string> in_standard_order(const File& file, const pb::Descriptor& type, ByteView data) {
+  const std::unique_ptr<pb::Message> message = file.new_message(type);
+  TRY(parse_datum(data, *message));
+  return serialize_datum(*message);
+}
+
+// The converter also accepts strings in single quotes.
+Status check_json_depth(std::string_view json) {
+  int depth = 0;
+  char quote = 0;
+  for (size_t i = 0; i < json.size(); ++i) {
+    const char c = json[i];
+    if (quote != 0) {
+      if (c == '\\') ++i;
+      if (c == quote) quote = 0;
+    } else if (c == '"' || c == '\'') {
+      quote = c;
+    } else if (c == '}' || c == ']') {
+      --depth;
+    } else if ((c == '{' || c == '[') && ++depth > kValueDepthMax) {
+      return bad_datum("the JSON is nested too deeply");
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Status parse_datum(ByteView data, pb::Message& message) {
+  if (data.size() > INT32_MAX) return bad_datum("the message is too large");
+  ByteView rest = data;
+  TRY(WireCheck(data.size(), false).message(message.GetDescriptor(), rest));
+  if (!message.ParsePartialFromArray(data.data(), static_cast<int>(data.size())))
+    return bad_datum("malformed Protobuf data");
+  if (message.IsInitialized()) return {};
+  // The list of all missing fields can be much larger than the record.
+  constexpr size_t kExplainedBytesMax = 4096;
+  return bad_datum("required fields are missing" +
+                   (data.size() <= kExplainedBytesMax ? ": " + message.InitializationErrorString() : ""));
+}
+
+std::string serialize_datum(const pb::Message& message) {
+  std::string data;
+  {
+    pb::io::StringOutputStream sink(&data);
+    pb::io::CodedOutputStream stream(&sink);
+    stream.SetSerializationDeterministic(true);
+    message.SerializePartialToCodedStream(&stream);
+  }
+  return data;
+}
+
+Status datum_to_json(const File& file, const pb::Descriptor& type, ByteView data, std::string& out) {
+  // The converter needs the items of a field next to each other.
+  TRY_ASSIGN(const std::string ordered, in_standard_order(file, type, data));
+  ByteView rest = as_bytes(ordered);
+  TRY(WireCheck(data.size(), true).message(&type, rest));
+  pb::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  std::string json;
+  TRY(run_converter(file, type, [&](pb::util::TypeResolver* resolver, const std::string& url) {
+    return pb::util::BinaryToJsonString(resolver, url, ordered, &json, options);
+  }));
+  if (json.empty()) return bad_datum("the message has no JSON form");
+  out += json;
+  return {};
+}
+
+Status datum_from_json(const File& file, const pb::Descriptor& type, std::string_view json, Bytes& out) {
+  if (!trim(json).starts_with('{')) return bad_datum("expected a JSON object");
+  TRY(check_json_depth(json));
+  std::string binary;
+  TRY(run_converter(file, type, [&](pb::util::TypeResolver* resolver, const std::string& url) {
+    return pb::util::JsonToBinaryString(resolver, url, {json.data(), json.size()}, &binary);
+  }));
+  // The converter writes fields in the order of the JSON, but equal keys of records need equal bytes.
+  TRY_ASSIGN(const std::string ordered, in_standard_order(file, type, as_bytes(binary)));
+  out.insert(out.end(), ordered.begin(), ordered.end());
+  return {};
+}
+
+}  // namespace millrace::serde::protobuf

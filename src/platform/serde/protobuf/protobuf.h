@@ -1,0 +1,14 @@
+// What a Protobuf schema offers beyond ParsedSchema. See docs/data-model.md.
+#pragma once
+
+#include "platform/serde/parsed_schema.h"
+
+namespace millrace::serde {
+
+/// The FileDescriptorProto in base64, for the registry's format=serialized. `schema` must be Protobuf.
+std::string serialized_protobuf(const ParsedSchema& schema);
+
+/// The message indexes of a message of the file. Error: INVALID_ARGUMENT, also for a schema of another format.
+Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, const std::string& full_name);
+
+}  // namespace millrace::serde
