@@ -1,0 +1,127 @@
+#include "platform/serde/framing.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/endian.h"
+#include "base/varint.h"
+
+namespace millrace::serde {
+namespace {
+
+constexpr uint8_t kIdMagic = 0;
+constexpr uint8_t kGuidMagic = 1;
+constexpr int32_t kMessageIndexesMax = 100;
+
+bool follows_hyphen(size_t guid_byte) {
+  return guid_byte == 4 || guid_byte == 6 || guid_byte == 8 || guid_byte == 10;
+}
+
+void append_message_index(int64_t index, Bytes& out) {
+  uint8_t buffer[kMaxVarint64];
+  for (const uint8_t byte : ByteView(buffer, encode_varint(zigzag(index), buffer))) out.push_back(byte);
+}
+
+Result<int32_t> take_message_index(ByteView& in, int32_t max) {
+  uint64_t raw = 0;
+  const size_t size = decode_varint(in, kMaxVarint32, raw);
+  if (size == 0 || unzigzag(raw) < 0 || unzigzag(raw) > max)
+    return Error(ErrorCode::invalid_record, "malformed Protobuf message indexes");
+  in = in.subspan(size);
+  return static_cast<int32_t>(unzigzag(raw));
+}
+
+}  // namespace
+
+std::string_view part_name(RecordPart part) {
+  return part == RecordPart::key ? "key" : "value";
+}
+
+std::string_view schema_header_name(RecordPart part) {
+  return part == RecordPart::key ? "__key_schema_id" : "__value_schema_id";
+}
+
+std::string tag_text(const SchemaTag& tag) {
+  const Uuid* guid = std::get_if<Uuid>(&tag);
+  if (guid == nullptr) return std::to_string(std::get<int32_t>(tag));
+  std::string text;
+  for (size_t i = 0; i < guid->bytes.size(); ++i) {
+    if (follows_hyphen(i)) text += '-';
+    for (const int shift : {4, 0}) text += "0123456789abcdef"[guid->bytes[i] >> shift & 15];
+  }
+  return text;
+}
+
+std::optional<Uuid> guid_from_text(std::string_view text) {
+  if (text.size() != 36) return std::nullopt;
+  Uuid guid;
+  const char* at = text.data();
+  for (size_t i = 0; i < guid.bytes.size(); ++i, at += 2) {
+    if (follows_hyphen(i) && *at++ != '-') return std::nullopt;
+    if (std::from_chars(at, at + 2, guid.bytes[i], 16).ptr != at + 2) return std::nullopt;
+  }
+  return guid;
+}
+
+void append_tag(const SchemaTag& tag, Format format, MessagePath message, Bytes& out) {
+  if (const Uuid* guid = std::get_if<Uuid>(&tag)) {
+    out.push_back(kGuidMagic);
+    for (const uint8_t byte : guid->bytes) out.push_back(byte);
+  } else {
+    out.push_back(kIdMagic);
+    for (const int shift : {24, 16, 8, 0})
+      out.push_back(static_cast<uint8_t>(std::get<int32_t>(tag) >> shift));
+  }
+  if (format != Format::protobuf) return;
+  if (message.size() == 1 && message[0] == 0) message = {};
+  append_message_index(std::ssize(message), out);
+  for (const int32_t index : message) append_message_index(index, out);
+}
+
+Result<Frame> Frame::read(ByteView data, std::optional<ByteView> header) {
+  const ByteView in = header.value_or(data);
+  Frame frame;
+  if (header) frame.untagged_data_ = data;
+  if (in.size() > sizeof(int32_t) && in[0] == kIdMagic) {
+    frame.tag_ = load_be<int32_t>(&in[1]);
+    frame.after_tag_ = in.subspan(1 + sizeof(int32_t));
+  } else if (in.size() > sizeof(Uuid) && in[0] == kGuidMagic) {
+    std::copy_n(&in[1], sizeof(Uuid), frame.tag_.emplace<Uuid>().bytes.begin());
+    frame.after_tag_ = in.subspan(1 + sizeof(Uuid));
+  } else {
+    return Error(ErrorCode::invalid_record,
+                 header ? "malformed schema id header" : "no schema id (unknown magic byte, or too short)");
+  }
+  return frame;
+}
+
+Result<ByteView> Frame::payload(Format format, std::vector<int32_t>& message) const {
+  message.clear();
+  ByteView rest = after_tag_;
+  if (format == Format::protobuf) {
+    TRY_ASSIGN(const int32_t count, take_message_index(rest, kMessageIndexesMax));
+    message.resize(static_cast<size_t>(count));
+    for (int32_t& index : message) {
+      TRY_ASSIGN(index, take_message_index(rest, INT32_MAX));
+    }
+  }
+  return untagged_data_.value_or(rest);
+}
+
+std::optional<SubjectStrategy> subject_strategy_from_name(std::string_view name) {
+  name.remove_prefix(name.rfind('.') + 1);
+  if (name == "TopicNameStrategy") return SubjectStrategy::topic_name;
+  if (name == "RecordNameStrategy") return SubjectStrategy::record_name;
+  if (name == "TopicRecordNameStrategy") return SubjectStrategy::topic_record_name;
+  return std::nullopt;
+}
+
+std::string subject_name(SubjectStrategy strategy, std::string_view topic, RecordPart part,
+                         std::string_view record_name) {
+  if (strategy == SubjectStrategy::record_name) return std::string(record_name);
+  return fmt::format("{}-{}", topic, strategy == SubjectStrategy::topic_name ? part_name(part) : record_name);
+}
+
+}  // namespace millrace::serde
