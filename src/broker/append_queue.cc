@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/handler_context.h"
 #include "broker/pending_produce.h"
+#include "broker/schema_table.h"
 
 namespace millrace::broker {
 namespace {
@@ -45,22 +47,56 @@ void AppendQueue::submit(Call&& call, wire::ProduceRequest& request, const Statu
 void AppendQueue::add(const meta::Topic* known, int32_t index, const wire::Records& records, Now now) {
   Produce& produce = requests_.back().produce;
   const uint64_t tag = produce.add_partition(index);
-  const PartitionRef* p = known == nullptr ? nullptr : produce.call().view().partition(known->id, index);
+  const View& view = produce.call().view();
+  const PartitionRef* p = known == nullptr ? nullptr : view.partition(known->id, index);
+  if (p != nullptr && (!view.schema_policies.empty() || !schema_waits_.empty())) [[unlikely]] {
+    // Batches can still wait after the topic's validation was turned off.
+    if (view.schema_policies.find(known->id) != nullptr ||
+        schema_waits_.contains({produce.call().connection().id, (*p)->topic_id()}))
+      return add_with_schemas(*known, tag, records, now);
+  }
   // Records that are too large are refused below, not copied.
   if (p != nullptr && !(*p)->gate().awake_for(loop_) && !records.null &&
       records.view.size() <= (*p)->config()->validation.max_message_bytes) {
-    requests_.back().held.push_back({*p, tag, to_bytes(records.view)});
-    return produce.on_held(tag, records.view.size());
+    return hold(*p, tag, records.view, false);
   }
   const std::optional<AcceptedBatch> batch = produce.accept(known, tag, records, now);
   if (!batch) return;
   ASSERT(known != nullptr);
-  if (batch->what.bytes <= TickAppends::kBatchBytesMax) return collect(known->id, index, *batch);
-  if (appends_.holds(known->id, index)) {
-    append_collected();  // they arrived earlier, and one of them may be refused
-    if (produce.refuse_if_behind(tag, records.view)) return;
+  place(known->id, index, *batch, now);
+}
+
+// The batch is checked even if it must be held anyway: the table then prepares the schemas that it names.
+void AppendQueue::add_with_schemas(const meta::Topic& topic, uint64_t tag, const wire::Records& records,
+                                   Now now) {
+  Produce& produce = requests_.back().produce;
+  const std::optional<AcceptedBatch> batch = produce.accept(&topic, tag, records, now);
+  if (!batch) return;
+  const SchemaVerdict verdict = produce.check_schemas(topic.id, *batch, false);
+  if (verdict == SchemaVerdict::refused) return;
+  const std::pair sender(produce.call().connection().id, batch->partition->topic_id());
+  if (verdict == SchemaVerdict::undecided || schema_waits_.contains(sender)) {
+    schema_waits_.insert(sender);
+    return hold(batch->partition, tag, records.view, true);
   }
-  append_alone(produce, *batch, now);
+  if (!batch->partition->gate().awake_for(loop_)) return hold(batch->partition, tag, records.view, false);
+  place(topic.id, produce.partition_of(tag), *batch, now);
+}
+
+void AppendQueue::hold(const PartitionRef& partition, uint64_t tag, ByteView records, bool awaits_schemas) {
+  requests_.back().held.push_back(
+      {.partition = partition, .tag = tag, .records = to_bytes(records), .awaits_schemas = awaits_schemas});
+  requests_.back().produce.on_held(tag, records.size());
+}
+
+inline void AppendQueue::place(const Uuid& topic, int32_t index, const AcceptedBatch& batch, Now now) {
+  if (batch.what.bytes <= TickAppends::kBatchBytesMax) return collect(topic, index, batch);
+  Produce& produce = requests_.back().produce;
+  if (appends_.holds(topic, index)) {
+    append_collected();  // they arrived earlier, and one of them may be refused
+    if (produce.refuse_if_behind(batch.what.tag, batch.valid.bytes)) return;
+  }
+  append_alone(produce, batch, now);
 }
 
 void AppendQueue::collect(const Uuid& topic, int32_t index, const AcceptedBatch& batch) {
@@ -119,11 +155,40 @@ void AppendQueue::finish(Request& request) {
   for (const Held& h : request.held) pending->expect_held(h.tag, number_of(h.records));
   pending->await_commits();
   for (Held& h : request.held) {
-    auto kept = std::make_shared<Held>(std::move(h));
-    const auto go_on = [pending, kept](const Status& ready) { append_held(*pending, *kept, ready); };
-    if (kept->partition->gate().wake(loop_, go_on)) go_on({});
+    if (h.awaits_schemas) {
+      next_refresh_.push_back({pending, std::move(h)});
+    } else {
+      await_partition(pending, std::move(h));
+    }
   }
   pending->start_timeout();
+  refresh_schemas();
+}
+
+void AppendQueue::refresh_schemas() {
+  if (next_refresh_.empty() || !this_refresh_.empty()) return;
+  this_refresh_.swap(next_refresh_);
+  SchemaTable& table = *this_refresh_.front().pending->produce().call().broker().environment().schemas;
+  table.refresh(loop_, [weak = weak_from_this()](const Status& status) {
+    if (const auto self = weak.lock()) self->on_schemas_refreshed(status);
+  });
+}
+
+void AppendQueue::on_schemas_refreshed(const Status& status) {
+  for (SchemaWait& wait : this_refresh_) {
+    const std::pair sender(wait.pending->produce().call().connection().id, wait.held.partition->topic_id());
+    wait.held.refreshed = status;
+    await_partition(wait.pending, std::move(wait.held));
+    schema_waits_.erase(schema_waits_.find(sender));
+  }
+  this_refresh_.clear();
+  refresh_schemas();
+}
+
+void AppendQueue::await_partition(const std::shared_ptr<PendingProduce>& pending, Held held) {
+  auto kept = std::make_shared<Held>(std::move(held));
+  const auto go_on = [pending, kept](const Status& ready) { append_held(*pending, *kept, ready); };
+  if (kept->partition->gate().wake(loop_, go_on)) go_on({});
 }
 
 // `ready` is an error if the partition's log could not be opened.
@@ -136,7 +201,16 @@ void AppendQueue::append_held(PendingProduce& pending, Held& held, const Status&
     const Now now = produce.call().now();
     const meta::Topic* known = produce.find_topic(held.tag);
     const wire::Records records{MutableByteView(held.records)};
-    if (const auto batch = produce.accept(known, held.tag, records, now)) append_alone(produce, *batch, now);
+    if (const auto batch = produce.accept(known, held.tag, records, now)) {
+      const SchemaVerdict verdict = produce.check_schemas(known->id, *batch, held.refreshed.ok());
+      if (verdict == SchemaVerdict::passed) append_alone(produce, *batch, now);
+      if (verdict == SchemaVerdict::undecided) {
+        // All producers retry after NOT_ENOUGH_REPLICAS, and know that nothing was written.
+        produce.refuse(
+            held.tag, held.records, ErrorCode::not_enough_replicas,
+            "schema validation is not ready. " + (held.refreshed.ok() ? "" : held.refreshed.error().message));
+      }
+    }
   } else {
     produce.refuse(held.tag, held.records, ready.code(), ready.error().message);
   }

@@ -3,7 +3,8 @@
 //
 //   held       The partition cannot append now: its log must be opened first, its leadership is moving to
 //              another broker, or its log is moving to another directory. The batch is copied, and is
-//              validated and appended when the partition is ready.
+//              validated and appended when the partition is ready. A batch that names an unknown schema is
+//              also held, until the schema table has been refreshed (broker/schema_table.h).
 //   collected  The batch is small. It is appended at the end of the loop's current iteration (the "tick"), in
 //              one write with the other batches for its partition (broker/tick_appends.h).
 //
@@ -11,6 +12,7 @@
 // answered, or becomes a PendingProduce if its reply has to wait. Used only on its loop.
 #pragma once
 
+#include <set>
 #include <vector>
 
 #include "broker/produce.h"
@@ -38,6 +40,12 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
     PartitionRef partition;
     uint64_t tag;
     Bytes records;
+    Status refreshed = ErrorCode::not_found;  // the result of SchemaTable::refresh(), if it was awaited
+    bool awaits_schemas = false;
+  };
+  struct SchemaWait {
+    std::shared_ptr<PendingProduce> pending;
+    Held held;
   };
   struct Request {
     Produce produce;
@@ -49,19 +57,28 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
     ProducedBatch batch;
   };
 
-  // add() and collect() handle a batch of the last request in requests_.
+  // These functions handle a batch of the last request in requests_.
   void add(const meta::Topic* known, int32_t index, const wire::Records& records, Now now);
+  void add_with_schemas(const meta::Topic& topic, uint64_t tag, const wire::Records& records, Now now);
+  void hold(const PartitionRef& partition, uint64_t tag, ByteView records, bool awaits_schemas);
+  void place(const Uuid& topic, int32_t index, const AcceptedBatch& batch, Now now);
   void collect(const Uuid& topic, int32_t index, const AcceptedBatch& batch);
 
   void append_collected();
   void finish(Request& request);
+  void refresh_schemas();
+  void on_schemas_refreshed(const Status& status);
+  void await_partition(const std::shared_ptr<PendingProduce>& pending, Held held);
   static void append_held(PendingProduce& pending, Held& held, const Status& ready);
 
   io::Loop& loop_;
   TickAppends appends_;
   std::vector<Ticket> tickets_;  // one for each batch in appends_
   std::vector<Request> requests_;
-  std::vector<Request> spare_;  // empty; kept for its memory
+  std::vector<Request> spare_;                             // empty; kept for its memory
+  std::vector<SchemaWait> this_refresh_;                   // not empty while a refresh runs
+  std::vector<SchemaWait> next_refresh_;                   // batches that arrived after that refresh began
+  std::multiset<std::pair<uint64_t, Uuid>> schema_waits_;  // connection and topic of the batches in both
   bool scheduled_ = false;
 };
 

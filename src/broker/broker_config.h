@@ -29,6 +29,8 @@ class ClientLogin;
 
 namespace millrace::broker {
 
+class SchemaTable;
+
 struct BrokerEnvironment {
   std::vector<io::Loop*> loops;  // data loops; requests run to completion here
   io::Loop* control_loop = nullptr;
@@ -39,6 +41,7 @@ struct BrokerEnvironment {
   io::Random* random = nullptr;
   const io::Host* host = nullptr;
   MetricsRegistry* metrics = nullptr;
+  SchemaTable* schemas = nullptr;  // null: schemas are not validated
   Trace trace;
   TraceLevels* trace_levels = nullptr;  // the adjustable log levels of `trace`; null: they cannot change
   /// Returns the latest lines of the program log, on any thread. May be empty.

@@ -30,8 +30,8 @@ class BrokerRequests : public std::enable_shared_from_this<BrokerRequests> {
   explicit BrokerRequests(LoopState& state) : state_(state) {}
 
   /// `done` is called once, on this loop, never from within send(). Errors: broker_not_available (nothing was
-  /// sent); closed, timed_out and others of the connection (the request may still be executed). The response
-  /// must not contain record batches.
+  /// sent); closed, timed_out and others of the connection (the request may still be executed). Record batches
+  /// in the response are valid only during the call of `done`.
   template <class Request>
   void send(BrokerId to, int16_t version, const Request& request, int64_t timeout_ms,
             std::function<void(Result<typename Request::Response>)> done) {

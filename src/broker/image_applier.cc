@@ -12,6 +12,7 @@
 #include "broker/peers.h"
 #include "broker/replica_moves.h"
 #include "broker/replication.h"
+#include "broker/schema_table.h"
 #include "broker/topic_settings.h"
 #include "broker/view_publisher.h"
 
@@ -20,6 +21,17 @@ namespace {
 
 constexpr int64_t kDepartedMs = 10'000;  // View::names
 constexpr const char* kPutAside = ".stray";
+
+void update_schema_policies(const meta::Delta& delta, View& view) {
+  for (const Uuid& id : delta.topics) {
+    const meta::Topic* topic = view.image->topic(id);
+    if (auto policy = topic == nullptr ? nullptr : schema_policy_of(*view.image, topic->name)) {
+      view.schema_policies.insert_or_assign(id, std::move(policy));
+    } else {
+      view.schema_policies.erase(id);
+    }
+  }
+}
 
 }  // namespace
 
@@ -402,6 +414,8 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
     next->hosted.insert_or_assign(id, std::move(hosted));
   }
   for (const Uuid& id : change->gone) next->hosted.erase(id);
+  if (env_.schemas != nullptr) update_schema_policies(change->delta, *next);
+  if (!next->schema_policies.empty() && membership_.is_registered(*next->image)) env_.schemas->prepare();
   note_departures(*change, *next);
   note_addresses(*change);
   // Changes from before the registration are history, which the node replays at its start.

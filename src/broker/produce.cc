@@ -7,6 +7,7 @@
 #include "broker/handler_context.h"
 #include "broker/internal_topics.h"
 #include "broker/leader_hints.h"
+#include "broker/schema_table.h"
 
 namespace millrace::broker {
 namespace {
@@ -25,6 +26,12 @@ ProducePartition produce_refused(int32_t index, ErrorCode code, std::string mess
   r.log_append_time_ms = -1;
   r.log_start_offset = -1;
   if (!message.empty()) r.error_message = std::move(message);
+  return r;
+}
+
+ProducePartition records_refused(int32_t index, const Error& why, std::vector<record::RecordError>& errors) {
+  ProducePartition r = produce_refused(index, why.code, why.message);
+  for (record::RecordError& e : errors) r.record_errors.push_back({e.batch_index, std::move(e.message)});
   return r;
 }
 
@@ -113,10 +120,7 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   Result<record::ValidatedBatch> valid = record::validate(records.view, rules, now, codecs, &record_errors);
   inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
   if (!valid.ok()) {
-    ProducePartition r = produce_refused(index, valid.code(), valid.error().message);
-    for (record::RecordError& e : record_errors)
-      r.record_errors.push_back({e.batch_index, std::move(e.message)});
-    fail(tag, std::move(r));
+    fail(tag, records_refused(index, valid.error(), record_errors));
     return std::nullopt;
   }
   const MutableByteView batch = valid->bytes;
@@ -141,6 +145,25 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   const ProducedBatch what{tag, batch.size(), static_cast<uint32_t>(view->record_count()),
                            BatchNumber::of(*view)};
   return AcceptedBatch{*partition, std::move(*valid), what, view->last_offset_delta()};
+}
+
+SchemaVerdict Produce::check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh) {
+  const std::shared_ptr<const SchemaPolicy>* policy = call_.view().schema_policies.find(topic);
+  if (policy == nullptr) return SchemaVerdict::passed;
+  record::Codecs& codecs = call_.loop_state().codecs;
+  const uint64_t inflated_before = codecs.inflated_bytes();
+  const Result<record::OpenedBatch> opened =
+      record::OpenedBatch::open(*record::BatchView::parse(batch.valid.bytes), codecs,
+                                batch.partition->config()->validation.inflated_max);
+  inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
+  std::vector<record::RecordError> errors;
+  const Status checked = opened.ok()
+                             ? call_.broker().environment().schemas->check(**policy, *opened, fresh, errors)
+                             : Error(ErrorCode::invalid_record, opened.error().message);
+  if (checked.ok()) return SchemaVerdict::passed;
+  if (checked.code() == ErrorCode::not_found) return SchemaVerdict::undecided;
+  fail(batch.what.tag, records_refused(partition_of(batch.what.tag), checked.error(), errors));
+  return SchemaVerdict::refused;
 }
 
 std::nullopt_t Produce::refuse(uint64_t tag, ByteView records, ErrorCode code, std::string message) {

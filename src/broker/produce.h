@@ -52,6 +52,8 @@ struct AwaitedCommit {
   partition::Awaited what;
 };
 
+enum class SchemaVerdict : uint8_t { passed, refused, undecided };
+
 class Produce {
  public:
   Produce(Call&& call, const wire::ProduceRequest& request);
@@ -83,6 +85,9 @@ class Produce {
   /// and the response has the error.
   std::optional<AcceptedBatch> accept(const meta::Topic* known, uint64_t tag, const wire::Records& records,
                                       Now now);
+  /// Checks an accepted batch against the schema policy of its topic, if there is one. For a refused batch the
+  /// response has the error. See SchemaTable::check() for `fresh`.
+  SchemaVerdict check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh);
   /// Refuses a batch. If the error is temporary, the producer's next batches are refused, too
   /// (broker/refused_batches.h). Always returns nullopt, so that accept() can return the result.
   std::nullopt_t refuse(uint64_t tag, ByteView records, ErrorCode code, std::string message = {});

@@ -27,6 +27,7 @@ struct HostedTopic {
 };
 
 struct Coordinators;
+struct SchemaPolicy;
 
 struct View {
   std::shared_ptr<const meta::Image> image;
@@ -46,6 +47,8 @@ struct View {
   /// Brokers whose connection was refused or lost; the controller has not confirmed their failure yet.
   std::vector<Gone> gone;
   PersistentMap<Uuid, std::shared_ptr<const HostedTopic>> hosted;
+  /// Only of the topics that validate schemas.
+  PersistentMap<Uuid, std::shared_ptr<const SchemaPolicy>> schema_policies;
 
   /// The broker; nullptr if it is fenced or does not answer.
   const meta::Broker* live_broker(BrokerId id) const {

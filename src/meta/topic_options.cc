@@ -1,5 +1,5 @@
 // Topic keys, sorted by name. Defaults are Kafka's, except for min.insync.replicas, which depends on the
-// number of replicas here. Kafka does not have `durability` and `validation`.
+// number of replicas here. Kafka does not have `durability`, `validation` and `confluent.*`.
 #include <iterator>
 #include <limits>
 
@@ -63,6 +63,15 @@ std::string check_throttled_replicas(std::string_view value) {
   return "";
 }
 
+constexpr std::string_view kTopicNameStrategy = "io.confluent.kafka.serializers.subject.TopicNameStrategy";
+
+std::string check_subject_strategy(std::string_view value) {
+  const std::string_view name = value.substr(value.rfind('.') + 1);
+  if (name == "TopicNameStrategy" || name == "RecordNameStrategy" || name == "TopicRecordNameStrategy")
+    return "";
+  return "must be TopicNameStrategy, RecordNameStrategy or TopicRecordNameStrategy";
+}
+
 constexpr OptionScope kTopic = OptionScope::topic;
 
 const OptionDef kTopicOptions[] = {
@@ -108,6 +117,44 @@ const OptionDef kTopicOptions[] = {
      .max = 22,
      .scope = kTopic,
      .synonyms = kZstdLevel},
+    {.name = "confluent.key.schema.validation",
+     .type = ConfigType::string,
+     .default_value = "false",
+     .doc = "true refuses a record whose key does not name a schema that is registered under its subject. "
+            "strict also refuses a key that is not valid for that schema.",
+     .allowed = "false,true,strict",
+     .scope = kTopic,
+     .millrace_only = true},
+    {.name = "confluent.key.subject.name.strategy",
+     .type = ConfigType::string,
+     .default_value = kTopicNameStrategy,
+     .doc = "How schema validation derives the subject of a key: TopicNameStrategy, RecordNameStrategy or "
+            "TopicRecordNameStrategy, with or without the Java package.",
+     .check = check_subject_strategy,
+     .scope = kTopic,
+     .millrace_only = true},
+    {.name = "confluent.schema.validation.context.name",
+     .type = ConfigType::string,
+     .default_value = "default",
+     .doc = "The context of the schema registry in which schema validation looks up ids and subjects.",
+     .scope = kTopic,
+     .millrace_only = true},
+    {.name = "confluent.value.schema.validation",
+     .type = ConfigType::string,
+     .default_value = "false",
+     .doc = "true refuses a record whose value does not name a schema that is registered under its subject. "
+            "strict also refuses a value that is not valid for that schema.",
+     .allowed = "false,true,strict",
+     .scope = kTopic,
+     .millrace_only = true},
+    {.name = "confluent.value.subject.name.strategy",
+     .type = ConfigType::string,
+     .default_value = kTopicNameStrategy,
+     .doc = "How schema validation derives the subject of a value: TopicNameStrategy, RecordNameStrategy or "
+            "TopicRecordNameStrategy, with or without the Java package.",
+     .check = check_subject_strategy,
+     .scope = kTopic,
+     .millrace_only = true},
     {.name = "delete.retention.ms",
      .type = ConfigType::int64,
      .default_value = "86400000",

@@ -14,6 +14,7 @@
 #include "io/local_file.h"
 #include "millrace/version.h"
 #include "server/http_logins.h"
+#include "server/schema_follower.h"
 
 namespace millrace::server {
 namespace {
@@ -154,6 +155,7 @@ Status Node::start(const std::function<bool()>& give_up) {
   if (!status.ok()) {
     if (admin_) admin_->stop();
     server_->close_listeners();
+    schemas_->stop();
     // The broker was not stopped. The loops stop before the disk's threads, so that they give the disk no new
     // work.
     loops_->stop();
@@ -273,6 +275,10 @@ void Node::make_server() {
   environment.random = &random_;
   environment.host = &host_;
   environment.metrics = &metrics_;
+  schemas_ = std::make_unique<SchemaFollower>(
+      config_.text("schema.validation.topic"), loops_->at(0),
+      [this]() -> broker::LoopState& { return server_->broker().loop_state(0); }, trace_.named("schemas"));
+  environment.schemas = schemas_.get();
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
   environment.recent_log = [this] { return recent_log_.text(); };
@@ -569,6 +575,7 @@ Status Node::stop() {
     });
     closed.get_future().wait();
   }
+  schemas_->stop();
   std::promise<void> cut;
   control_->post([this, &cut] {
     server_->close_internal_connections();

@@ -30,6 +30,8 @@
 
 namespace millrace::server {
 
+class SchemaFollower;
+
 /// Settings for a node that shares its process with other nodes.
 struct Neighbourhood {
   size_t nodes = 1;  // number of nodes in this process; they share its file descriptors
@@ -123,6 +125,7 @@ class Node {
   const std::shared_ptr<http::ServerMetrics> http_metrics_ = std::make_shared<http::ServerMetrics>();
   std::unique_ptr<http::Server> admin_;  // runs on the control loop, where gauges may be read
   std::atomic<bool> has_broker_{false};  // atomic: /health may read it while the broker is being created
+  std::unique_ptr<SchemaFollower> schemas_;
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};
   std::shared_ptr<Standstill> standstill_;  // while paused

@@ -523,6 +523,11 @@ class FetchRun final : public partition::DataWaiter,
     e.known_offsets = e.offsets.log_end > Offset(0) || fetched.ok();
     e.error = fetched.code();
     if (!fetched.ok()) return;
+    // The broker's own request has no socket to send file regions to, so its records are read into memory.
+    if (fetched->bytes > 0 && call_.connection().listener == kOwnListener) [[unlikely]] {
+      *fetched = {};
+      fetched->cold = true;
+    }
     if (fetched->cold && !held_back) {
       e.cold_limit = std::max<size_t>(limit, 1);
       e.cold_exceeds = may_exceed;
