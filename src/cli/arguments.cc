@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <charconv>
-#include <ctime>
 #include <limits>
 #include <optional>
+
+#include "platform/serde/iso_time.h"
 
 namespace millrace::cli {
 namespace {
@@ -17,74 +18,6 @@ std::optional<int64_t> whole_number(std::string_view text) {
   if (text.empty() || parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
     return std::nullopt;
   return out;
-}
-
-/// Removes exactly `digits` digits from the front of `text` and returns their value; nullopt: they are not
-/// there.
-std::optional<int> take_digits(std::string_view& text, size_t digits) {
-  if (text.size() < digits) return std::nullopt;
-  int out = 0;
-  for (size_t i = 0; i < digits; ++i) {
-    if (text[i] < '0' || text[i] > '9') return std::nullopt;
-    out = out * 10 + (text[i] - '0');
-  }
-  text.remove_prefix(digits);
-  return out;
-}
-
-bool take(std::string_view& text, char c) {
-  if (text.empty() || text.front() != c) return false;
-  text.remove_prefix(1);
-  return true;
-}
-
-std::optional<int64_t> calendar_time(std::string_view text) {
-  std::tm t{};
-  const auto year = take_digits(text, 4);
-  if (!year || !take(text, '-')) return std::nullopt;
-  const auto month = take_digits(text, 2);
-  if (!month || !take(text, '-')) return std::nullopt;
-  const auto day = take_digits(text, 2);
-  if (!day || *month < 1 || *month > 12 || *day < 1 || *day > 31) return std::nullopt;
-  t.tm_year = *year - 1900;
-  t.tm_mon = *month - 1;
-  t.tm_mday = *day;
-  int64_t ms = 0;
-  int64_t zone_minutes = 0;
-  if (take(text, 'T') || take(text, ' ')) {
-    const auto hour = take_digits(text, 2);
-    if (!hour || !take(text, ':')) return std::nullopt;
-    const auto minute = take_digits(text, 2);
-    if (!minute || *hour > 23 || *minute > 59) return std::nullopt;
-    t.tm_hour = *hour;
-    t.tm_min = *minute;
-    if (take(text, ':')) {
-      const auto second = take_digits(text, 2);
-      if (!second || *second > 59) return std::nullopt;
-      t.tm_sec = *second;
-      if (take(text, '.')) {
-        const auto fraction = take_digits(text, 3);
-        if (!fraction) return std::nullopt;
-        ms = *fraction;
-      }
-    }
-    if (!text.empty() && (text.front() == '+' || text.front() == '-')) {
-      const int sign = text.front() == '+' ? 1 : -1;
-      text.remove_prefix(1);
-      const auto hours = take_digits(text, 2);
-      if (!hours || !take(text, ':')) return std::nullopt;
-      const auto minutes = take_digits(text, 2);
-      if (!minutes || *hours > 14 || *minutes > 59) return std::nullopt;
-      zone_minutes = sign * (*hours * 60 + *minutes);
-    } else {
-      (void)take(text, 'Z');
-    }
-  }
-  if (!text.empty()) return std::nullopt;
-  const int day_before = t.tm_mday;
-  const std::time_t seconds = ::timegm(&t);
-  if (t.tm_mday != day_before) return std::nullopt;  // the 31st of a month that has 30 days
-  return (static_cast<int64_t>(seconds) - zone_minutes * 60) * 1000 + ms;
 }
 
 std::optional<int64_t> unit_ms(char unit) {
@@ -111,7 +44,7 @@ Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms) {
     if (unit && count && *count >= 0 && *count <= wall_now_ms / *unit) return wall_now_ms - *count * *unit;
   } else if (const auto ms = whole_number(text); ms && text.size() != 4) {
     return *ms;
-  } else if (const auto calendar = calendar_time(text)) {
+  } else if (const auto calendar = serde::parse_iso_time(text)) {
     return *calendar;
   }
   return Error(

@@ -6,7 +6,8 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <ctime>
+
+#include "platform/serde/iso_time.h"
 
 namespace millrace::cli {
 
@@ -176,11 +177,7 @@ std::string base64(std::string_view bytes) {
 
 std::string utc_time(int64_t unix_ms) {
   if (unix_ms < 0) return "-";
-  const std::time_t seconds = unix_ms / 1000;
-  std::tm t{};
-  if (::gmtime_r(&seconds, &t) == nullptr || t.tm_year > 8099) return std::to_string(unix_ms);
-  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z", t.tm_year + 1900, t.tm_mon + 1, t.tm_mday,
-                     t.tm_hour, t.tm_min, t.tm_sec, unix_ms % 1000);
+  return serde::iso_time(unix_ms);
 }
 
 }  // namespace millrace::cli

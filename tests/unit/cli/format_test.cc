@@ -111,12 +111,14 @@ TEST_CASE("times as people write them") {
   CHECK(*parse_time("2023-11-14T22:13:20", 0) == kNow);
   CHECK(*parse_time("2023-11-14 22:13", 0) == kNow - 20'000);
   CHECK(*parse_time("2023-11-14T22:13:20.123Z", 0) == kNow + 123);
+  CHECK(*parse_time("2023-11-14T22:13:20.1Z", 0) == kNow + 100);
+  CHECK(*parse_time("2023-11-14T22:13:20.123456Z", 0) == kNow + 123);
   CHECK(*parse_time("2023-11-15T00:13:20+02:00", 0) == kNow);
   CHECK(*parse_time("2024-02-29", 0) == 1'709'164'800'000);
   CHECK(*parse_time("-2d", kNow) == kNow - 172'800'000);
   CHECK(*parse_time("0", kNow) == 0);
   for (const char* bad : {"", "2023", "2023-13-01", "2023-02-29", "2023-11-14T", "2023-11-14T25:00",
-                          "2023-11-14T22:13:61", "2023-11-14T22:13:20.1Z", "2023-11-14T22:13:20+2",
+                          "2023-11-14T22:13:61", "2023-11-14T22:13:20.Z", "2023-11-14T22:13:20+2",
                           "2023-11-14x", "-", "-m", "-5", "-5y", "--5m", "-99999999999d", "now"}) {
     CAPTURE(bad);
     CHECK(parse_time(bad, kNow).code() == ErrorCode::invalid_argument);
