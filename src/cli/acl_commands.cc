@@ -6,10 +6,7 @@
 #include <set>
 
 #include "cli/table.h"
-#include "security/acl.h"
-#include "wire/messages/create_acls.h"
-#include "wire/messages/delete_acls.h"
-#include "wire/messages/describe_acls.h"
+#include "client/admin/acls.h"
 
 namespace millrace::cli {
 namespace {
@@ -109,35 +106,12 @@ Result<std::vector<AclFilter>> chosen_filters(const AclCommand& o) {
   return out;
 }
 
-template <class WireFilter>
-void put_acl_filter(const AclFilter& filter, WireFilter& out) {
-  out.resource_type_filter = static_cast<int8_t>(filter.resource_type);
-  out.resource_name_filter = filter.resource_name;
-  out.pattern_type_filter = static_cast<int8_t>(filter.pattern_type);
-  out.principal_filter = filter.principal;
-  out.host_filter = filter.host;
-  out.operation = static_cast<int8_t>(filter.operation);
-  out.permission_type = static_cast<int8_t>(filter.permission);
-}
-
-template <class Pattern, class Entry>
-Acl acl_of_response(const Pattern& pattern, const Entry& entry) {
-  return {static_cast<AclResource>(pattern.resource_type),
-          pattern.resource_name,
-          static_cast<PatternType>(pattern.pattern_type),
-          entry.principal,
-          entry.host,
-          static_cast<AclOperation>(entry.operation),
-          static_cast<Permission>(entry.permission_type)};
-}
-
 Result<std::set<Acl>> add_acls(Session& session, const std::vector<AclFilter>& filters, bool dry_run) {
   std::set<Acl> acls;
   for (const AclFilter& f : filters) {
     acls.insert(Acl{f.resource_type, *f.resource_name, f.pattern_type, *f.principal, f.host.value_or("*"),
                     f.operation, f.permission});
   }
-  wire::CreateAclsRequest request;
   for (const Acl& acl : acls) {
     // Such an entry would be stored, but it would never match a topic.
     if (acl.resource_type == AclResource::topic && acl.resource_name.ends_with('*') &&
@@ -146,46 +120,14 @@ Result<std::set<Acl>> add_acls(Session& session, const std::vector<AclFilter>& f
                    "use either '*' alone, or --prefix with a name that has no '*'");
     if (const Status valid = security::check(acl); !valid.ok())
       return Error(ErrorCode::invalid_argument, valid.error().message);
-    auto& creation = request.creations.emplace_back();
-    creation.resource_type = static_cast<int8_t>(acl.resource_type);
-    creation.resource_name = acl.resource_name;
-    creation.resource_pattern_type = static_cast<int8_t>(acl.pattern_type);
-    creation.principal = acl.principal;
-    creation.host = acl.host;
-    creation.operation = static_cast<int8_t>(acl.operation);
-    creation.permission_type = static_cast<int8_t>(acl.permission);
   }
-  if (!dry_run) TRY(session.change(std::move(request), &wire::CreateAclsResponse::results));
-  return acls;
-}
-
-Result<std::set<Acl>> list_acls(Session& session, const std::vector<AclFilter>& filters) {
-  std::set<Acl> acls;
-  for (const AclFilter& filter : filters) {
-    wire::DescribeAclsRequest request;
-    put_acl_filter(filter, request);
-    TRY_ASSIGN(const auto response, session.call(client::Target::any(), std::move(request)));
-    TRY(client::status_of_result(response));
-    for (const auto& resource : response.resources) {
-      for (const auto& entry : resource.acls) acls.insert(acl_of_response(resource, entry));
-    }
-  }
+  if (!dry_run) TRY(client::create_acls(session, acls));
   return acls;
 }
 
 Result<std::set<Acl>> remove_acls(Session& session, const std::vector<AclFilter>& filters, bool yes) {
   TRY(confirm(yes, "removing ACLs (--dry-run shows them)"));
-  wire::DeleteAclsRequest request;
-  for (const AclFilter& filter : filters) put_acl_filter(filter, request.filters.emplace_back());
-  TRY_ASSIGN(const auto results,
-             session.change(std::move(request), &wire::DeleteAclsResponse::filter_results));
-  std::set<Acl> acls;
-  for (const auto& result : results) {
-    for (const auto& entry : result.matching_acls) {
-      TRY(client::status_of_result(entry));
-      acls.insert(acl_of_response(entry, entry));
-    }
-  }
+  TRY_ASSIGN(std::set<Acl> acls, client::delete_acls(session, filters));
   if (acls.empty()) return Error(ErrorCode::not_found, "no ACL matches; is --prefix or --deny missing?");
   return acls;
 }
@@ -197,7 +139,8 @@ Status execute(const AclCommand& options, const Context& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   const auto perform = [&] {
     if (options.action == AclCommand::Action::add) return add_acls(*session, filters, options.dry_run);
-    if (options.action == AclCommand::Action::list || options.dry_run) return list_acls(*session, filters);
+    if (options.action == AclCommand::Action::list || options.dry_run)
+      return client::describe_acls(*session, filters);
     return remove_acls(*session, filters, options.yes);
   };
   TRY_ASSIGN(const std::set<Acl> acls, perform());

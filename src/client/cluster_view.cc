@@ -18,6 +18,8 @@ void ClusterView::update(const wire::MetadataResponse& response, bool all) {
   }
   controller_id_ = response.controller_id;
   if (response.cluster_id) cluster_id_ = *response.cluster_id;
+  constexpr size_t kTopicErrorsMax = 1'000;  // a service asks for any name that its callers send
+  if (topic_errors_.size() > kTopicErrorsMax) topic_errors_.clear();
   if (all) {
     topics_.clear();
     topic_errors_.clear();

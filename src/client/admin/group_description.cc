@@ -65,6 +65,7 @@ Result<GroupDescription> describe_consumer_group(Session& session, const std::st
   TRY_ASSIGN(const auto g, ask_about_group(session, group, request));
   GroupDescription out = description_of_type("consumer", g.group_state, g.assignor_name);
   for (const auto& m : g.members) {
+    if (m.member_type == 0) out.has_classic_members = true;  // KIP-1099
     out.members.push_back(
         {m.member_id, m.instance_id, m.client_id, m.client_host, assigned_partitions(m.assignment)});
   }

@@ -28,7 +28,8 @@ struct GroupDescription {
   std::string protocol_type;
   std::string assignor;
   std::vector<Member> members;
-  GroupOffsets offsets;  // the committed offsets; of a share group, the start offsets
+  bool has_classic_members = false;  // a group of the type `consumer` during its migration
+  GroupOffsets offsets;              // the committed offsets; of a share group, the start offsets
   /// Share groups only: the lag that the broker reports. It excludes records acknowledged out of order.
   std::map<TopicPartition, int64_t> lags;
 

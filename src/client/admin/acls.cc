@@ -1,0 +1,82 @@
+#include "client/admin/acls.h"
+
+#include "wire/messages/create_acls.h"
+#include "wire/messages/delete_acls.h"
+#include "wire/messages/describe_acls.h"
+
+namespace millrace::client {
+namespace {
+
+using security::Acl;
+using security::AclFilter;
+
+template <class WireFilter>
+void put_acl_filter(const AclFilter& filter, WireFilter& out) {
+  out.resource_type_filter = static_cast<int8_t>(filter.resource_type);
+  out.resource_name_filter = filter.resource_name;
+  out.pattern_type_filter = static_cast<int8_t>(filter.pattern_type);
+  out.principal_filter = filter.principal;
+  out.host_filter = filter.host;
+  out.operation = static_cast<int8_t>(filter.operation);
+  out.permission_type = static_cast<int8_t>(filter.permission);
+}
+
+template <class Pattern, class Entry>
+Acl acl_of_response(const Pattern& pattern, const Entry& entry) {
+  return {static_cast<security::ResourceType>(pattern.resource_type),
+          pattern.resource_name,
+          static_cast<security::PatternType>(pattern.pattern_type),
+          entry.principal,
+          entry.host,
+          static_cast<security::Operation>(entry.operation),
+          static_cast<security::Permission>(entry.permission_type)};
+}
+
+}  // namespace
+
+Status create_acls(Session& session, const std::set<Acl>& acls) {
+  wire::CreateAclsRequest request;
+  for (const Acl& acl : acls) {
+    auto& creation = request.creations.emplace_back();
+    creation.resource_type = static_cast<int8_t>(acl.resource_type);
+    creation.resource_name = acl.resource_name;
+    creation.resource_pattern_type = static_cast<int8_t>(acl.pattern_type);
+    creation.principal = acl.principal;
+    creation.host = acl.host;
+    creation.operation = static_cast<int8_t>(acl.operation);
+    creation.permission_type = static_cast<int8_t>(acl.permission);
+  }
+  TRY(session.change(std::move(request), &wire::CreateAclsResponse::results));
+  return {};
+}
+
+Result<std::set<Acl>> describe_acls(Session& session, const std::vector<AclFilter>& filters) {
+  std::set<Acl> acls;
+  for (const AclFilter& filter : filters) {
+    wire::DescribeAclsRequest request;
+    put_acl_filter(filter, request);
+    TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
+    TRY(status_of_result(response));
+    for (const auto& resource : response.resources) {
+      for (const auto& entry : resource.acls) acls.insert(acl_of_response(resource, entry));
+    }
+  }
+  return acls;
+}
+
+Result<std::set<Acl>> delete_acls(Session& session, const std::vector<AclFilter>& filters) {
+  wire::DeleteAclsRequest request;
+  for (const AclFilter& filter : filters) put_acl_filter(filter, request.filters.emplace_back());
+  TRY_ASSIGN(const auto results,
+             session.change(std::move(request), &wire::DeleteAclsResponse::filter_results));
+  std::set<Acl> acls;
+  for (const auto& result : results) {
+    for (const auto& entry : result.matching_acls) {
+      TRY(status_of_result(entry));
+      acls.insert(acl_of_response(entry, entry));
+    }
+  }
+  return acls;
+}
+
+}  // namespace millrace::client

@@ -1,0 +1,18 @@
+// Creates, finds and deletes ACLs (KIP-140). Each function fails with the first error that the broker reports;
+// other ACLs of the call may have been changed.
+#pragma once
+
+#include "client/session.h"
+#include "security/acl.h"
+
+namespace millrace::client {
+
+Status create_acls(Session& session, const std::set<security::Acl>& acls);
+/// The ACLs that match any of the filters.
+Result<std::set<security::Acl>> describe_acls(Session& session,
+                                              const std::vector<security::AclFilter>& filters);
+/// Returns the deleted ACLs.
+Result<std::set<security::Acl>> delete_acls(Session& session,
+                                            const std::vector<security::AclFilter>& filters);
+
+}  // namespace millrace::client
