@@ -48,6 +48,17 @@ Settings::Values Settings::with_prefix(std::string_view prefix) const {
 }
 
 Result<client::ClientProperties> Settings::brokers(std::string_view prefix) const {
+  return read_brokers(prefix, {});
+}
+
+Result<client::ClientProperties> Settings::brokers_for_callers(std::string_view prefix) const {
+  return read_brokers(prefix, {{"sasl.mechanisms", "SCRAM-SHA-512"},
+                               {"sasl.username", "-"},
+                               {"sasl.password", "-"},
+                               {"sasl.oauthbearer.token", "-"}});
+}
+
+Result<client::ClientProperties> Settings::read_brokers(std::string_view prefix, Values sasl_defaults) const {
   const std::string stem(prefix);
   Values keys;
   for (const char* subject : {"security.protocol", "client.id", "ssl.", "sasl."}) {
@@ -64,6 +75,7 @@ Result<client::ClientProperties> Settings::brokers(std::string_view prefix) cons
     }
     addresses.append(addresses.empty() ? "" : ",").append(address);
   }
+  if (keys.contains("security.protocol")) keys.merge(sasl_defaults);
   Result<client::ClientProperties> parsed = client::client_properties_of(
       std::move(keys), {io::read_local_file, [](const std::string&) { return std::nullopt; }});
   if (parsed.ok()) return parsed;

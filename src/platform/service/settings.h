@@ -34,6 +34,9 @@ class Settings {
   /// addresses are those of `<prefix>bootstrap.servers`, else of `bootstrap.servers`, else localhost:9092; a
   /// leading "PLAINTEXT://" or the like is removed.
   Result<client::ClientProperties> brokers(std::string_view prefix) const;
+  /// The same for connections that log in as an HTTP caller. SASL needs no credentials; only the mechanism of
+  /// the result's `login` has a meaning (default: SCRAM-SHA-512).
+  Result<client::ClientProperties> brokers_for_callers(std::string_view prefix) const;
   /// The listeners, their TLS and their login. Anonymous callers are accepted off loopback only with
   /// allow.unauthenticated=true.
   Result<http::ServerConfig> http_server() const;
@@ -42,6 +45,8 @@ class Settings {
   std::vector<std::string> unread() const;
 
  private:
+  Result<client::ClientProperties> read_brokers(std::string_view prefix, Values sasl_defaults) const;
+
   Values values_;
   mutable std::set<std::string, std::less<>> read_;
 };
