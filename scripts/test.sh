@@ -176,6 +176,7 @@ if [ -n "$release" ]; then
   run durability tests/e2e/durability.py
   run ends tests/e2e/ends.py
   run bad-input tests/e2e/bad_input.py
+  run registry-bad-input tests/e2e/registry_bad_input.py
   run quotas tests/e2e/quotas.py
   run records tests/e2e/records.py
   run cli tests/e2e/cli.py

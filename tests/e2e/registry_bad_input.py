@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Schemas of all three formats that are too deep, too large, cyclic or expensive, and malformed requests. The registry
+refuses or handles each with bounded CPU time and memory, and keeps what was registered."""
+
+import itertools
+import json
+import select
+import socket
+import tempfile
+
+from harness import Checks
+from services import await_services, start_platform
+
+CPU_SECONDS_MAX = 10  # for one request; unlike elapsed time, it does not depend on other processes
+MEMORY_MB_MAX = 500
+INVALID = (422, 42201)
+PROTO = 'syntax = "proto3"; '
+
+checks = Checks()
+subjects = (f"subject-{n}" for n in itertools.count())
+
+
+def register(node, kind, schema, subject=None, references=(), **more):
+    """(status, error code). `references` are subjects, whose version 1 is used under the same name."""
+    before = node.cpu_seconds()
+    status, answer = node.registry.post(f"/subjects/{subject or next(subjects)}/versions", {
+        "schemaType": kind, "schema": schema if isinstance(schema, str) else json.dumps(schema),
+        "references": [{"name": name, "subject": name, "version": 1} for name in references], **more})
+    used = node.cpu_seconds() - before
+    if used > CPU_SECONDS_MAX or len(answer.get("message", "")) > 1 << 20:
+        checks.that("the work and the answer are bounded", False, f"{used:.1f} s, {len(str(answer))} bytes")
+    return status, answer.get("error_code")
+
+
+def record(name, types):
+    return {"type": "record", "name": name, "fields": [{"name": f"f{i}", "type": t} for i, t in enumerate(types)]}
+
+
+def using(kind, name, others):
+    """A schema that defines `name` and refers to each of `others`."""
+    if kind == "PROTOBUF":
+        fields = "".join(f"{other} f{i} = {i + 1};" for i, other in enumerate(others))
+        return PROTO + "".join(f'import "{other}";' for other in others) + f"message {name} {{ {fields} }}"
+    return record(name, others) if kind == "AVRO" else {"title": name, "properties": {other: {"$ref": other} for other in others}}
+
+
+def invalid_schemas(node):
+    deep = 250
+    for kind, what, schema in [
+            ("AVRO", "nested arrays", '{"type":"array","items":' * deep + '"int"' + "}" * deep),
+            ("AVRO", "too many attributes", {"type": "int", **{f"a{i}": 0 for i in range(10_001)}}),
+            ("AVRO", "a fixed of 2^40 bytes", {"type": "fixed", "name": "F", "size": 1 << 40}),
+            ("PROTOBUF", "nested messages", PROTO + "message M {" * deep + "}" * deep),
+            ("PROTOBUF", "nested options", PROTO + "option (o) = " + "{ a " * deep + "}" * deep + ";"),
+            ("PROTOBUF", "an import of a local file", PROTO + 'import "/etc/hostname"; message M {}'),
+            ("JSON", "nested subschemas", '{"not":' * deep + "{}" + "}" * deep),
+            ("JSON", "too many subschemas", {"anyOf": [{}] * 51_000}),
+            ("JSON", "a cycle of $ref", {"$ref": "#/a", "a": {"$ref": "#"}}),
+            ("JSON", "a growing base URI", ('{"$id":"' + "a" * 100 + '/","not":') * 30 + "{}" + "}" * 30),
+            ("JSON", "a pattern with a huge program", {"pattern": r"\p{L}{1000}"}),
+            ("JSON", "too many patterns", {"anyOf": [{"pattern": str(i)} for i in range(3000)]})]:
+        checks.equal(f"{kind}: {what}", register(node, kind, schema), INVALID)
+    for kind in "AVRO", "PROTOBUF", "JSON":
+        for text in "{", "\0", '"é':
+            checks.equal(f"{kind}: {text!r}", register(node, kind, text), INVALID)
+
+
+def huge_schemas(node):
+    text = "x" * (9 << 20)
+    for kind, schema in ("AVRO", {"type": "int", "doc": text}), ("JSON", {"title": text}), ("PROTOBUF", f"{PROTO}// {text}"):
+        checks.equal(f"{kind}: 9 MiB", register(node, kind, schema)[0], {413, 422})
+    checks.equal("larger than a record of _schemas", register(node, "JSON", {"title": text[:2 << 20]})[0], 422)
+
+
+def shared_types(node):
+    """Each level uses the next one twice. The innermost type then changes."""
+    levels = 20
+
+    def versions(leaf):
+        avro = record("R0", [leaf["AVRO"]])
+        for i in range(levels):
+            avro = record(f"R{i + 1}", [avro, f"R{i}"])
+        messages = "".join(f"message M{i} {{ M{i + 1} a = 1; M{i + 1} b = 2; }}" for i in range(levels))
+        choices = {str(i): {"oneOf": [{"$ref": f"#/{i + 1}", "title": title} for title in "ab"]} for i in range(levels)}
+        return {"AVRO": avro, "PROTOBUF": f"{PROTO}{messages} message M{levels} {{ {leaf['PROTOBUF']} a = 1; }}",
+                "JSON": {"$ref": "#/0", **choices, str(levels): {"type": leaf["JSON"]}}}
+
+    first = versions({"AVRO": "int", "PROTOBUF": "int32", "JSON": "integer"})
+    for kind, second in versions(dict.fromkeys(first, "string")).items():
+        checks.equal(f"{kind}: 2^{levels} paths to a change",
+                     [register(node, kind, schema, f"shared-{kind}")[0] for schema in (first[kind], second)], [200, 409])
+    wide = [{"oneOf": [{"const": n} for n in numbers]} for numbers in (range(3000), range(3000, 0, -1))]
+    checks.equal("JSON: 3000 x 3000 alternatives", [register(node, "JSON", schema, "wide")[0] for schema in wide], [200, 409])
+
+
+def references(node):
+    for number, kind in enumerate(["AVRO", "PROTOBUF", "JSON"]):
+        def add(name, others, kind=kind, **more):
+            return register(node, kind, using(kind, name, others), name, others, **more)
+
+        a, b, *ladder = [f"{kind}{i}" for i in range(32)]
+        checks.equal(f"{kind}: a reference to itself", add(a, [a]), INVALID)
+        checks.equal(f"{kind}: references that share references",
+                     all(add(name, ladder[:i][-2:])[0] == 200 for i, name in enumerate(ladder)), True)
+        checks.equal(f"{kind}: a chain", [add(a, [])[0], add(b, [a])[0]], [200, 200])
+        checks.equal(f"{kind}: its end cannot be deleted", node.registry.delete(f"/subjects/{a}")[0], 422)
+        node.registry.put(f"/mode/{a}?force=true", {"mode": "IMPORT"})
+        checks.equal(f"{kind}: an import cannot close the cycle", add(a, [b], id=10_000 * (number + 1), version=1)[0], 422)
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        url = f"http://127.0.0.1:{server.getsockname()[1]}/schema"
+        checks.equal("a $ref to a URL", register(node, "JSON", {"$schema": url, "$ref": url}), INVALID)
+        checks.that("is not fetched", not select.select([server], [], [], 0)[0])
+
+
+def malformed_requests(node):
+    """Each member has each kind of value. Some are valid; none is an error of the server."""
+    odd = [None, True, -1, 1 << 31, 1 << 70, 1.5, "", "\0", [], [None], [{}], {"properties": 1, "tags": [1], "domainRules": [1]},
+           [{"name": 1, "subject": [], "version": "x"}]]
+    broken = [b"", b"null", b"[]", b"{", b"\xff", b'{"schema":"\\ud800"}', b"[" * 300 + b"]" * 300]
+    schema_keys = ["schema", "schemaType", "references", "id", "version", "metadata", "ruleSet"]
+    config_keys = ["compatibility", "alias", "normalize", "compatibilityGroup", "defaultMetadata", "overrideRuleSet"]
+    for method, path, keys in [("POST", "/subjects/odd/versions", schema_keys), ("POST", "/subjects/odd", schema_keys),
+                               ("POST", "/compatibility/subjects/odd/versions", schema_keys),
+                               ("PUT", "/config/odd", config_keys), ("PUT", "/mode/odd", ["mode"])]:
+        bodies = broken + [{"schema": '"int"', key: value} for key in keys for value in odd]
+        checks.equal(f"{method} {path}", [body for body in bodies if node.registry.call(method, path, body)[0] >= 500], [])
+    parts = ["0", "-2", "2147483648", "9" * 30, "%00", "%ff", "%", ":", ":.", ":.:", ":*:", ":.a", "a" * 3000]
+    paths = ["/schemas/ids/{}", "/schemas/guids/{}", "/schemas/ids/1?subject={}", "/subjects/{}/versions", "/config/{}",
+             "/subjects/kept/versions/{}", "/schemas?offset={0}&limit={0}", "/subjects?subjectPrefix={}", "/contexts/{}/subjects"]
+    checks.equal("odd paths", [(path, part) for path in paths for part in parts
+                               if node.registry.get(path.format(part))[0] >= 500], [])
+    checks.equal("odd subjects", [part for part in parts if register(node, "AVRO", '"int"', part)[0] >= 500], [])
+    for name, alias in ("ping", "pong"), ("pong", "ping"):
+        node.registry.put(f"/config/{name}", {"alias": alias})
+    checks.equal("a cycle of aliases", node.registry.get("/subjects/ping/versions")[0], 404)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder, start_platform(folder, ["registry"]) as node:
+        checks.equal("a valid schema", register(node, "AVRO", '"string"', "kept")[0], 200)
+        for part in invalid_schemas, huge_schemas, shared_types, references, malformed_requests:
+            with checks.group(part.__name__):
+                part(node)
+        with checks.group("afterwards"):
+            checks.that("it still serves", node.registry.serves("registry"), node.log()[-2000:])
+            peak = node.memory_mb("VmHWM")
+            checks.that(f"at most {peak:.0f} MB of memory, and {node.cpu_seconds():.1f} s of CPU", peak < MEMORY_MB_MAX)
+            everything = "/schemas?subjectPrefix=:*:&deleted=true"
+            before = node.registry.get(everything)
+            checks.equal("SIGTERM: exit code 0", node.stop(), 0)
+            await_services(node.start())
+            checks.that("a restart finds the same schemas", before[0] == 200 and node.registry.get(everything) == before)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
