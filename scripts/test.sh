@@ -185,6 +185,7 @@ if [ -n "$release" ]; then
   run service tests/e2e/service.py
   run listening tests/e2e/listening.py
   run tls tests/e2e/tls.py
+  run http_listeners tests/e2e/http_listeners.py
   run cluster tests/e2e/cluster.py
   run secure-cluster tests/e2e/secure_cluster.py
   run groups tests/e2e/groups.py
