@@ -29,6 +29,7 @@ constexpr std::chrono::milliseconds kGiveUpCheck{50};
 constexpr std::chrono::milliseconds kPortPatience{1'000};
 constexpr std::chrono::milliseconds kPortStep{20};
 constexpr std::chrono::milliseconds kUsersPatience{5'000};
+constexpr size_t kAdminConnectionsMax = 64;
 constexpr uint16_t kAdminPortsTried = 100;
 // Requests may use 1/kRequestShare of the available memory, unless queued.max.request.bytes is set.
 constexpr uint64_t kRequestShare = 4;
@@ -45,6 +46,17 @@ meta::SecurityProtocol protocol_of(SecurityProtocol p) {
       return meta::SecurityProtocol::sasl_ssl;
   }
   return meta::SecurityProtocol::plaintext;
+}
+
+struct DescriptorShares {
+  uint64_t broker = 0;
+  uint64_t each_service = 0;  // for HTTP connections
+};
+
+DescriptorShares share_descriptors(const ServerConfig& config, io::Host& host, const Neighbourhood& around) {
+  const uint64_t all = host.descriptor_limit() / around.nodes;
+  if (config.service_roles.empty()) return {all, kAdminConnectionsMax};
+  return {all - all / 3, std::max<uint64_t>(all / 3 / config.service_roles.size(), 1)};
 }
 
 size_t descriptors_for_files(uint64_t limit, size_t connections) {
@@ -79,6 +91,23 @@ Status open_listener(const Listener& l, const Listen& listen) {
                "listener " + l.name + "://" + l.address.to_string() + ": " + opened.error().message);
 }
 
+/// One read from a connection can contain thousands of requests. This route runs `answer` only a limited number
+/// of times in a tick, because the same loop runs the metadata quorum.
+http::Route admin_route(io::Loop& loop, const char* path, const char* summary,
+                        const std::function<http::Response()>& answer) {
+  const auto enqueue = [&loop, answer,
+                        waiting = std::make_shared<size_t>()](const http::ExchangePtr& exchange) {
+    if (*waiting == kAdminConnectionsMax)
+      return exchange->respond(http::error_response(429, 429, "Too many requests"));
+    ++*waiting;
+    loop.post([answer, waiting, exchange] {
+      --*waiting;
+      if (!exchange->is_closed()) exchange->respond(answer());
+    });
+  };
+  return {.method = "GET", .path = path, .summary = summary, .deferred = enqueue};
+}
+
 http::ServerConfig admin_server_config(const ServerConfig& config, const HostPort& at) {
   return {.listeners = {{config.admin_tls.has_value(), {at.host, at.port}}},
           .tls = config.admin_tls.value_or(security::TlsConfig()),
@@ -86,7 +115,7 @@ http::ServerConfig admin_server_config(const ServerConfig& config, const HostPor
           .bearer_login = config.admin_login,
           .allowed_hosts = {"*"},  // Prometheus uses any name, and no route changes anything
           .compression = false,    // it would delay the control loop
-          .limits = {.body_bytes_max = 1 << 10, .connections_max = 64}};
+          .limits = {.body_bytes_max = 1 << 10, .connections_max = kAdminConnectionsMax}};
 }
 
 }  // namespace
@@ -111,7 +140,7 @@ Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storag
   const size_t loop_count = config_.loops != 0 ? config_.loops : host_.cores();
   const auto connections_max = static_cast<size_t>(config_.number("max.connections"));
   disk_ = std::make_unique<io::PosixDisk>(io::PosixDiskOptions{
-      descriptors_for_files(host_.descriptor_limit() / neighbourhood_.nodes,
+      descriptors_for_files(share_descriptors(config_, host_, neighbourhood_).broker,
                             connections_max / neighbourhood_.nodes),
       std::clamp(config_.recovery_threads * config_.log_dirs.size(), kDiskThreadsMin, kDiskThreadsMax)});
   control_ = std::make_unique<net::LoopThread>(net::LoopOptions{"control", 0});
@@ -295,7 +324,7 @@ void Node::make_server() {
   };
   // Data files take precedence over connections: a file that cannot be opened counts as a disk failure.
   // Clients get no more than descriptors_for_files() leaves, so the reserve stays free for other nodes.
-  const uint64_t descriptors = host_.descriptor_limit() / neighbourhood_.nodes;
+  const uint64_t descriptors = share_descriptors(config_, host_, neighbourhood_).broker;
   const uint64_t sockets = descriptors - std::min(descriptors, kDescriptorReserve + kFilesMin);
   options.connections_max = std::max<size_t>(std::min(sockets, descriptors / 2), 1);
   options.internal_connections_max = kInternalConnectionsMax;
@@ -329,11 +358,9 @@ Status Node::listen_internal() {
 
 Status Node::listen_admin() {
   if (!config_.admin_listener) return {};
-  http::Api api{"admin"};
-  api.routes.push_back(
-      {"GET", "/metrics", "Metrics for Prometheus.", [this](const auto&) { return metrics(); }});
-  api.routes.push_back(
-      {"GET", "/health", "Whether the node serves.", [this](const auto&) { return health(); }});
+  http::Api api{"admin",
+                {admin_route(*control_, "/metrics", "Metrics for Prometheus.", [this] { return metrics(); }),
+                 admin_route(*control_, "/health", "Whether the node serves.", [this] { return health(); })}};
   api.routes.back().open = true;  // the probes of orchestrators do not log in
   http::ServerEnvironment environment = http_environment();
   environment.loop = control_.get();
@@ -372,7 +399,10 @@ http::ServerEnvironment Node::http_environment() {
     return authenticate_in_node(caller, logins_.listeners(), server_->broker().config(), *seen->image,
                                 clock_.now().wall_ms);
   };
-  return {.trace = trace_, .authenticator = authenticator, .metrics = http_metrics_};
+  return {.trace = trace_,
+          .authenticator = authenticator,
+          .metrics = http_metrics_,
+          .connections_max = share_descriptors(config_, host_, neighbourhood_).each_service};
 }
 
 http::Response Node::health() const {
