@@ -14,6 +14,7 @@
 #include "millrace/version.h"
 #include "net/tcp_network.h"
 #include "net/tls_context.h"
+#include "platform/service/caller_logins.h"
 
 namespace millrace::server {
 namespace {
@@ -46,10 +47,12 @@ class TrialLogins {
       TRY_ASSIGN(options.tls_client, net::TlsContext::load(*brokers_.tls, net::TlsRole::client));
     }
     net::TcpNetwork network(loop_, options);
-    for (const SaslMechanism mechanism : mechanisms_for(caller)) {
-      const auto token = [secret = caller.secret] { return Result<std::string>(secret); };
-      const Status outcome = at_any_broker(network, {mechanism, caller.user, caller.secret, false, token});
-      if (outcome.ok() && mechanism == SaslMechanism::oauthbearer) return identity_in_token(caller.secret);
+    const SaslMechanism own = brokers_.login ? brokers_.login->mechanism : SaslMechanism::scram_sha_512;
+    for (const security::LoginConfig& login :
+         service::logins_of_caller(caller, own, brokers_.tls.has_value())) {
+      const Status outcome = at_any_broker(network, login);
+      if (outcome.ok() && login.mechanism == SaslMechanism::oauthbearer)
+        return identity_in_token(caller.secret);
       if (outcome.ok()) return http::Identity{security::Principal::user(caller.user)};
       if (outcome.code() != ErrorCode::sasl_authentication_failed &&
           outcome.code() != ErrorCode::unsupported_sasl_mechanism)
@@ -59,16 +62,6 @@ class TrialLogins {
   }
 
  private:
-  std::vector<SaslMechanism> mechanisms_for(const http::Credentials& caller) const {
-    if (caller.kind == http::Credentials::Kind::bearer) return {SaslMechanism::oauthbearer};
-    const SaslMechanism own = brokers_.login ? brokers_.login->mechanism : SaslMechanism::scram_sha_512;
-    std::vector<SaslMechanism> all{SaslMechanism::scram_sha_512, SaslMechanism::scram_sha_256};
-    if (brokers_.tls || own == SaslMechanism::plain)
-      all.push_back(SaslMechanism::plain);  // reveals the password
-    if (const auto at = std::ranges::find(all, own); at != all.end()) std::iter_swap(all.begin(), at);
-    return all;
-  }
-
   Status at_any_broker(io::Network& network, const security::LoginConfig& login) {
     TRY_ASSIGN(const std::vector<io::Endpoint> addresses, client::parse_bootstrap(brokers_.bootstrap));
     Status outcome = ErrorCode::closed;

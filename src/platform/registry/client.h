@@ -15,9 +15,10 @@ struct ClientConfig {
 };
 
 struct RegisteredSchema {
-  int32_t id = 0;       ///< 0 from by_guid()
-  int32_t version = 0;  ///< 0 if the registry did not report it
-  Uuid guid{};          ///< zero if the registry did not report it
+  int32_t id = 0;         ///< can be 0 from by_guid()
+  std::string subject{};  ///< empty if the registry did not report it
+  int32_t version = 0;    ///< 0 if the registry did not report it
+  Uuid guid{};            ///< zero if the registry did not report it
   ContentPtr content{};
   serde::ParsedSchemaPtr parsed{};
 };
@@ -49,7 +50,7 @@ class Client {
  private:
   class Cache;
 
-  /// Sends a GET, or a POST of `posted`, unless the answer is cached. Does not parse the schema.
+  /// Sends a GET, or a POST of `posted`. Neither caches nor parses the schema.
   Result<RegisteredSchema> fetch(const std::string& path, const SchemaContent* posted);
   Result<RegisteredSchema> fetch_parsed(const std::string& path, std::string_view subject,
                                         const SchemaContent* posted);

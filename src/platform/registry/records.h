@@ -2,7 +2,7 @@
 // the key.
 //
 //   keytype          rest of the key             value
-//   SCHEMA           subject, version, magic 1   subject, version, id, guid, the SchemaContent, deleted
+//   SCHEMA           subject, version, magic 1   subject, version, id, (md5), the SchemaContent, deleted
 //   CONFIG           subject, magic 0            compatibilityLevel and other settings
 //   MODE             subject, magic 0            mode
 //   DELETE_SUBJECT   subject, magic 0            version: the versions up to this one are soft-deleted
@@ -44,7 +44,7 @@ struct SettingRecord {
 
 struct DeleteSubjectRecord {
   std::string subject;
-  int32_t version;  ///< 0: a tombstone, which changes no version
+  int32_t version;
 };
 
 struct ClearSubjectRecord {

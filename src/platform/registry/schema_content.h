@@ -47,11 +47,8 @@ Result<SchemaContent> content_from_json(const serde::Json& object);
 /// The same members without braces around them. Those that are empty, and the type AVRO, are left out.
 std::string content_members(const SchemaContent& content);
 
-/// The MD5 of the content. Clients can send it in a record header instead of the id.
+/// The MD5 of the content, as Confluent computes it. Clients can send it in a record header instead of the id.
 Uuid guid_of(const SchemaContent& content);
-/// The hexadecimal form of RFC 9562, with hyphens.
-std::string guid_text(const Uuid& guid);
-std::optional<Uuid> parse_guid(std::string_view text);
 
 /// Parses a schema of `subject`. `find` supplies its direct and indirect references. Errors: those of `find`
 /// and serde::parse_schema(), invalid_argument (a cycle), limit_exceeded.

@@ -28,11 +28,15 @@ class Store {
   const Version* version(std::string_view subject, int32_t number) const;
   /// The sorted subjects of the prefix's context that begin with the prefix; ":*:" selects all.
   std::vector<std::string> subjects(std::string_view prefix) const;
+  /// All subjects of `scope` if it names a context (the default context is ""); else `scope` itself.
+  std::vector<std::string> subjects_in(const std::string& scope) const;
   /// The versions, of all contexts, that have this id or GUID.
   const Uses& uses(int32_t id) const;
   const Uses& uses(const Uuid& guid) const;
   /// The versions that refer to `target`.
   std::vector<SubjectVersion> referrers(const SubjectVersion& target) const;
+  /// For a place that uses() or referrers() has returned.
+  const Version& at(const SubjectVersion& place) const;
   /// Parses a schema of `subject` with its references; nothing is cached. Errors as parse_content().
   Result<serde::ParsedSchemaPtr> parse(const SchemaContent& content, std::string_view subject) const;
 
@@ -45,6 +49,8 @@ class Store {
   int32_t highest_id(std::string_view context) const;
   const IdMarks& id_marks() const { return id_marks_; }
   const WriterClaim& claim() const { return claim_; }
+  /// An estimate of the memory that versions and settings take.
+  size_t bytes() const { return bytes_; }
 
  private:
   template <class Value>
@@ -69,6 +75,7 @@ class Store {
   std::set<std::string, std::less<>> contexts_{std::string(kDefaultContext)};
   IdMarks id_marks_;
   WriterClaim claim_;
+  size_t bytes_ = 0;
 };
 
 using StorePtr = std::shared_ptr<const Store>;

@@ -1,0 +1,150 @@
+#include "platform/registry/call.h"
+
+#include <fmt/core.h>
+
+#include <charconv>
+#include <nlohmann/json.hpp>
+
+#include "base/text.h"
+#include "platform/registry/contract.h"
+#include "platform/serde/framing.h"
+#include "platform/serde/protobuf/protobuf.h"
+
+namespace millrace::registry {
+namespace {
+
+constexpr std::string_view kModeNames[] = {"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", "FORWARD"};
+
+/// From the widest to the narrowest.
+std::array<std::string, 3> scopes_of(const std::string& subject) {
+  return {":.__GLOBAL:", resolve_subject("", subject), subject};
+}
+
+std::optional<Mode> stored_mode(const Store& store, const std::string& scope) {
+  const std::string* stored = store.setting(Setting::mode, scope);
+  if (stored == nullptr) return std::nullopt;
+  // A mode of a newer registry is read as the safest one.
+  return mode_from_name(serde::string_member(object_of(*stored), "mode").value_or(""))
+      .value_or(Mode::read_only);
+}
+
+}  // namespace
+
+std::string_view mode_name(Mode mode) {
+  return kModeNames[static_cast<size_t>(mode)];
+}
+
+std::optional<Mode> mode_from_name(std::string_view name) {
+  const auto* found = std::ranges::find(kModeNames, upper_case(name));
+  if (found == std::end(kModeNames)) return std::nullopt;
+  return static_cast<Mode>(found - kModeNames);
+}
+
+std::optional<int32_t> parse_int32(std::string_view text) {
+  int32_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return number;
+}
+
+Refusal subject_not_found(const std::string& subject) {
+  return {Code::subject_not_found, fmt::format("Subject '{}' not found.", subject)};
+}
+
+std::string Call::qualified(std::string_view name) const {
+  std::string_view context = http::find_field(request.path_params, "context").value_or("");
+  take_prefix(context, ":");
+  take_prefix(context, ".");
+  return resolve_subject(name, std::string(":.").append(context));
+}
+
+std::string Call::follow_alias(const std::string& name) const {
+  const std::string* config =
+      split_subject(name).name.empty() ? nullptr : store.setting(Setting::config, name);
+  if (config == nullptr || config->find(R"("alias")") == std::string::npos) return name;
+  const std::string alias = serde::string_member(object_of(*config), "alias").value_or("");
+  return alias.empty() ? name : resolve_subject(alias, name);
+}
+
+Checked<int32_t> Call::version_number() const {
+  const std::string text = request.param("version");
+  const int32_t number = lower_case(text) == "latest" ? kLatestVersion : parse_int32(text).value_or(0);
+  if (number > 0 || number == kLatestVersion) return number;
+  return Refusal{Code::invalid_version,
+                 fmt::format("The version '{}' is not valid: use 1 to 2147483647, or \"latest\".", text)};
+}
+
+Checked<const Version*> Call::version(bool deleted) const {
+  TRY_ASSIGN(const int32_t number, version_number());
+  const std::string name = subject();
+  if (!has_subject(name, deleted)) return subject_not_found(name);
+  const Version* found = store.version(name, number);
+  if (found == nullptr && number == kLatestVersion) found = &store.versions(name).back();
+  if (found != nullptr && (deleted || !found->deleted)) return found;
+  return Refusal{Code::version_not_found, fmt::format("Version {} not found.", number)};
+}
+
+bool Call::has_subject(const std::string& name, bool deleted) const {
+  return deleted ? !store.versions(name).empty() : store.version(name, kLatestVersion) != nullptr;
+}
+
+Checked<serde::Json> Call::body() const {
+  Result<serde::Json> parsed = serde::parse_json(request.body, {.depth_max = 32, .values_max = 50'000});
+  if (!parsed.ok())
+    return Refusal{Code::bad_request, "The body is not valid JSON: " + parsed.error().message};
+  if (!parsed->is_object()) return Refusal{Code::bad_request, "The body must be a JSON object."};
+  return std::move(*parsed);
+}
+
+serde::Json Call::config_of(const std::string& name) const {
+  serde::Json config;
+  config["compatibilityLevel"] = policy.compatibility;
+  for (const std::string& owner : scopes_of(name)) {
+    if (const std::string* stored = store.setting(Setting::config, owner)) config.update(object_of(*stored));
+  }
+  return config;
+}
+
+Mode Call::mode_of(const std::string& name) const {
+  Mode mode =
+      stored_mode(store, "") == Mode::read_only_override ? Mode::read_only_override : Mode::read_write;
+  for (const std::string& owner : scopes_of(name)) {
+    if (mode != Mode::read_only_override) mode = stored_mode(store, owner).value_or(mode);
+  }
+  return mode;
+}
+
+Checked<> Call::check_writable(const std::string& name) const {
+  const Mode mode = mode_of(name);
+  if (mode != Mode::read_only && mode != Mode::read_only_override) return {};
+  return Refusal{Code::not_permitted,
+                 fmt::format("{} is in read-only mode", name.empty() ? "The registry" : "Subject " + name)};
+}
+
+Checked<> Call::check_storable(const std::string& name) const {
+  if (!is_valid_subject(name))
+    return Refusal{Code::invalid_subject, fmt::format("The subject '{}' is not valid.", bounded_text(name))};
+  if (store.bytes() < policy.store_bytes_max || name.empty()) return {};
+  return Refusal{Code::not_permitted,
+                 "The registry is full: delete schemas permanently, or raise store.max.bytes."};
+}
+
+Checked<ContentPtr> Call::formatted(const std::string& name, const Version& found) const {
+  if (found.content->format != serde::Format::protobuf || request.query("format") != "serialized")
+    return found.content;
+  const Result<serde::ParsedSchemaPtr> parsed = store.parse(*found.content, name);
+  if (!parsed.ok())
+    return Refusal{Code::invalid_schema, "The stored schema is not valid: " + parsed.error().message};
+  auto content = std::make_shared<SchemaContent>(*found.content);
+  content->text = serde::serialized_protobuf(**parsed);
+  return ContentPtr(std::move(content));
+}
+
+Outcome Call::describe(const std::string& name, const Version& found, std::string_view more) const {
+  TRY_ASSIGN(const ContentPtr content, formatted(name, found));
+  return Answer{fmt::format(R"({{"subject":{},"version":{},"id":{},"guid":"{}",{}{}{}}})",
+                            http::json_quoted(name), found.number, found.id, serde::tag_text(found.guid),
+                            more, content_members(*content), found.deleted ? R"(,"deleted":true)" : "")};
+}
+
+}  // namespace millrace::registry

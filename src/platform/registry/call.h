@@ -1,0 +1,60 @@
+// One request on one snapshot of the store: its parameters, and the settings that apply to its subject.
+#pragma once
+
+#include "platform/http/message.h"
+#include "platform/registry/outcome.h"
+#include "platform/registry/store.h"
+
+namespace millrace::registry {
+
+/// From the service's configuration.
+struct Policy {
+  std::string compatibility = "BACKWARD";
+  bool mode_mutable = true;
+  size_t store_bytes_max = size_t{1} << 30;
+};
+
+enum class Mode : uint8_t { read_write, read_only, read_only_override, importing, forward };
+std::string_view mode_name(Mode mode);
+std::optional<Mode> mode_from_name(std::string_view name);
+
+/// A decimal number that is the whole text.
+std::optional<int32_t> parse_int32(std::string_view text);
+Refusal subject_not_found(const std::string& subject);
+
+struct Call {
+  const Store& store;
+  const Policy& policy;
+  const http::Request& request;
+
+  /// Adds the context of a path that begins with /contexts/{context}, unless `name` has its own.
+  std::string qualified(std::string_view name) const;
+  /// The {subject} of the path, or else its context: the owner of a config or mode.
+  std::string scope() const { return qualified(request.param("subject")); }
+  /// The {subject} of the path, or the subject for which it is an alias.
+  std::string subject() const { return follow_alias(scope()); }
+  std::string follow_alias(const std::string& name) const;
+  /// The {version} of the path: positive, or kLatestVersion.
+  Checked<int32_t> version_number() const;
+  /// The version that the path names. `deleted`: it may be soft-deleted.
+  Checked<const Version*> version(bool deleted) const;
+  /// Whether the subject has a version. `deleted`: soft-deleted versions count.
+  bool has_subject(const std::string& name, bool deleted) const;
+  /// A JSON object.
+  Checked<serde::Json> body() const;
+
+  /// Each member comes from the subject, else its context, else the context .__GLOBAL, else the Policy.
+  serde::Json config_of(const std::string& name) const;
+  /// Likewise, but READONLY_OVERRIDE of a context or of the whole registry wins.
+  Mode mode_of(const std::string& name) const;
+  Checked<> check_writable(const std::string& name) const;
+  /// Whether something new may be stored under this name: it is valid, and the store is not full.
+  Checked<> check_storable(const std::string& name) const;
+
+  /// The schema as the parameter `format` asks for it.
+  Checked<ContentPtr> formatted(const std::string& name, const Version& found) const;
+  /// The JSON object for a version. `more` is empty, or further members that end with a comma.
+  Outcome describe(const std::string& name, const Version& found, std::string_view more = "") const;
+};
+
+}  // namespace millrace::registry

@@ -1,0 +1,156 @@
+#include "platform/registry/changes.h"
+
+#include <nlohmann/json.hpp>
+
+#include "platform/registry/contract.h"
+
+namespace millrace::registry {
+namespace {
+
+constexpr const char* kForwardedHeader = "x-forward";
+constexpr int64_t kProbeMs = 2'000;
+constexpr int64_t kForwardMs = 10'000;
+
+/// The subject whose rights the change needs.
+std::string changed_subject(const Endpoint& endpoint, const Call& call) {
+  return endpoint.action == Action::add || endpoint.action == Action::remove ? call.subject() : call.scope();
+}
+
+/// For the error of a request to the brokers. `may_retry` is false if the change may have been made.
+Checked<http::Response> after_error(const Error& error, bool may_retry) {
+  const std::string why = fmt::format("{} ({})", error.message, error_name(error.code));
+  switch (error.code) {
+    case ErrorCode::message_too_large:
+    case ErrorCode::record_list_too_large:
+      return response_of(Refusal{Code::schema_too_large, "The change exceeds max.message.bytes: " + why});
+    case ErrorCode::invalid_config:
+    case ErrorCode::topic_authorization_failed:
+      return response_of(Refusal{Code::store_error, "The change cannot be stored: " + why});
+    default:
+      const Refusal unknown{Code::timeout, "The change was not confirmed, but may take effect: " + why};
+      if (may_retry) return unknown;
+      return response_of(unknown);
+  }
+}
+
+}  // namespace
+
+http::Response response_of(Outcome outcome) {
+  if (!outcome.ok())
+    return http::error_response(outcome.error().status(), outcome.error().number(), outcome.error().message);
+  const int status = outcome->body.empty() ? 204 : 200;
+  return {status, std::move(outcome).value().body};
+}
+
+Changes::Changes(blocking::Session& session, SchemasTopic& topic, const RegistryOptions& options,
+                 WriterClaim self, Trace trace)
+    : session_(session),
+      topic_(topic),
+      options_(options),
+      instance_(self.instance),
+      trace_(std::move(trace)),
+      prober_({.tls = options.peer_tls, .timeout_ms = kProbeMs, .body_bytes_max = 4096}),
+      forwarder_({.tls = options.peer_tls, .timeout_ms = kForwardMs}),
+      writer_(topic, std::move(self)) {}
+
+http::Response Changes::execute(const Endpoint& endpoint, const http::Request& request) {
+  const int64_t deadline_ms = session_.mono_ms() + options_.write_timeout_ms;
+  for (int64_t pause_ms = 2;; pause_ms = std::min<int64_t>(2 * pause_ms, 200)) {
+    Attempt result = attempt(endpoint, request);
+    if (result.ok()) return std::move(result).value();
+    if (session_.mono_ms() >= deadline_ms || !session_.pause(pause_ms).ok())
+      return response_of(result.error());
+  }
+}
+
+Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request& request) {
+  const Result<StorePtr> current = topic_.current();
+  const StorePtr store = current.ok() ? *current : topic_.snapshot();
+  if (!store) return after_error(current.error(), true);
+  const Call call{*store, options_.policy, request};
+  Outcome outcome = endpoint.run(call);
+  // Producers register their schema at each start. If it exists, that needs no right, writer or broker.
+  const bool unchanged = outcome.ok() && outcome->records.empty();
+  if (!current.ok() && !(unchanged && endpoint.action == Action::add))
+    return after_error(current.error(), true);
+  if (!outcome.ok() || unchanged) return response_of(std::move(outcome));
+
+  const Status allowed = check_access(session_, options_.topic.name, options_.grants, request,
+                                      endpoint.action, changed_subject(endpoint, call));
+  if (allowed.code() == ErrorCode::permission_denied)
+    return response_of(Refusal{Code::forbidden, allowed.error().message});
+  if (!allowed.ok()) return after_error(allowed.error(), true);
+
+  if (const WriterClaim& claim = store->claim(); claim.instance != instance_) {
+    if (request.header(kForwardedHeader) == instance_)
+      return response_of(Refusal{Code::not_the_writer, "This instance is no longer the writer."});
+    if (can_forward(claim, request)) return forward(claim, endpoint, request);
+    if (!options_.may_lead)
+      return response_of(
+          Refusal{Code::no_writer, "No writer answers, and this instance has leader.eligibility=false."});
+  }
+  return commit(endpoint, call, std::move(outcome).value());
+}
+
+Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Answer answer) {
+  const std::lock_guard lock(mutex_);
+  if (const Status prepared = topic_.prepare_for_writes(); !prepared.ok())
+    return after_error(prepared.error(), true);
+  const Result<StorePtr> base = writer_.acquire(call.store.claim().term);
+  if (!base.ok()) return after_error(base.error(), true);
+  if (base->get() != &call.store) {
+    const Call again{**base, call.policy, call.request};
+    if (changed_subject(endpoint, again) != changed_subject(endpoint, call))
+      return Refusal{Code::timeout, "The subject's alias has changed."};
+    Outcome outcome = endpoint.run(again);
+    if (!outcome.ok() || outcome->records.empty()) return response_of(std::move(outcome));
+    answer = std::move(outcome).value();
+  }
+  if (const Status written = writer_.write(**base, answer.records); !written.ok())
+    return after_error(written.error(), endpoint.repeatable());
+  trace_.info("{} {} by {}, in term {}", call.request.method, call.request.target,
+              call.request.principal.text, (*base)->claim().term);
+  return response_of(std::move(answer));
+}
+
+bool Changes::can_forward(const WriterClaim& claim, const http::Request& request) const {
+  // A client certificate cannot be passed on, and what arrived encrypted must stay so.
+  if (claim.url.empty() || request.credentials.kind == http::Credentials::Kind::certificate ||
+      (request.tls && !claim.url.starts_with("https://")))
+    return false;
+  // The process may be paused, or its address may now belong to the registry of another cluster.
+  const Result<http::Response> probed =
+      prober_.send({.url = claim.url + std::string(kInstancePath), .cancelled = &cancelled_});
+  if (probed.ok() && serde::string_member(object_of(probed->body), "instance") == claim.instance) return true;
+  trace_.info("the writer at {} does not answer: {}", claim.url,
+              probed.ok() ? "another process has its address" : probed.error().message);
+  return false;
+}
+
+Changes::Attempt Changes::forward(const WriterClaim& claim, const Endpoint& endpoint,
+                                  const http::Request& request) {
+  http::ClientRequest copy{.method = request.method,
+                           .url = claim.url + request.target,
+                           .body = request.body,
+                           .cancelled = &cancelled_};
+  copy.headers.emplace_back(kForwardedHeader, claim.instance);
+  if (request.credentials.kind != http::Credentials::Kind::none)
+    copy.headers.emplace_back("authorization", request.header("authorization"));
+  Result<http::Response> response = forwarder_.send(copy);
+  if (!response.ok()) {
+    const Refusal failed{
+        Code::forwarding_failed,
+        "The writer did not confirm the change, but it may take effect: " + response.error().message};
+    if (endpoint.repeatable() || response.code() == ErrorCode::closed) return failed;
+    return response_of(failed);
+  }
+  if (response->status == static_cast<int>(Code::not_the_writer))
+    return Refusal{Code::no_writer, "The writer keeps changing."};
+  if (response->status / 100 == 2) {
+    if (const Result<StorePtr> seen = topic_.current(); !seen.ok())
+      return after_error(seen.error(), endpoint.repeatable());
+  }
+  return http::Response{response->status, std::move(response->body)};
+}
+
+}  // namespace millrace::registry

@@ -1,0 +1,58 @@
+// Executes requests that change the registry. An instance forwards them to the writer. If the writer does not
+// answer, the instance takes over, which is always safe (writer.h): forwarding only saves changes of the writer.
+#pragma once
+
+#include "platform/http/client.h"
+#include "platform/registry/access.h"
+#include "platform/registry/schemas_topic.h"
+
+namespace millrace::registry {
+
+/// Needs no login, and answers {"instance": the random name of this instance, "writer": true or false}.
+inline constexpr std::string_view kInstancePath = "/v1/metadata/instance";
+
+struct RegistryOptions {
+  TopicOptions topic{};
+  Policy policy{};
+  std::vector<Grant> grants{};
+  bool may_lead = true;
+  int64_t write_timeout_ms = 15'000;  ///< no further attempt starts after this time
+  security::TlsConfig peer_tls{};     ///< towards other instances
+};
+
+http::Response response_of(Outcome outcome);
+
+class Changes {
+ public:
+  /// The first three arguments must outlive this object.
+  Changes(blocking::Session& session, SchemasTopic& topic, const RegistryOptions& options, WriterClaim self,
+          Trace trace);
+
+  /// Thread-safe; blocks. After a success this instance's snapshot has the change.
+  http::Response execute(const Endpoint& endpoint, const http::Request& request);
+  /// Ends requests to other instances.
+  void cancel() { cancelled_ = true; }
+
+ private:
+  /// A Refusal means that another attempt is safe and can help.
+  using Attempt = Checked<http::Response>;
+
+  Attempt attempt(const Endpoint& endpoint, const http::Request& request);
+  /// `answer` is the endpoint's result for `call`.
+  Attempt commit(const Endpoint& endpoint, const Call& call, Answer answer);
+  bool can_forward(const WriterClaim& claim, const http::Request& request) const;
+  Attempt forward(const WriterClaim& claim, const Endpoint& endpoint, const http::Request& request);
+
+  blocking::Session& session_;
+  SchemasTopic& topic_;
+  const RegistryOptions& options_;
+  const std::string instance_;
+  const Trace trace_;
+  const http::Client prober_;
+  const http::Client forwarder_;
+  std::atomic<bool> cancelled_{false};
+  std::mutex mutex_;  // for writer_
+  Writer writer_;
+};
+
+}  // namespace millrace::registry

@@ -1,0 +1,143 @@
+#include "platform/registry/schemas_topic.h"
+
+#include "client/admin/configs.h"
+#include "client/admin/group_description.h"
+#include "client/admin/topics.h"
+#include "record/builder.h"
+#include "wire/messages/produce.h"
+
+namespace millrace::registry {
+namespace {
+
+ErrorCode produce_error(const wire::ProduceResponse& response) {
+  if (response.responses.size() != 1 || response.responses[0].partition_responses.size() != 1)
+    return ErrorCode::corrupt;
+  return error_from_wire(response.responses[0].partition_responses[0].error_code);
+}
+
+}  // namespace
+
+SchemasTopic::SchemasTopic(blocking::Session& session, TopicOptions options, Trace trace)
+    : session_(session),
+      options_(std::move(options)),
+      trace_(std::move(trace)),
+      follower_(session, options_.name, events()) {}
+
+blocking::TopicFollower::Events SchemasTopic::events() {
+  blocking::TopicFollower::Events out;
+  out.on_batch = [this](const client::FetchedBatch& batch) { apply(batch); };
+  out.on_caught_up = [this] { publish(std::make_shared<const Store>(store_)); };
+  out.on_reset = [this] {
+    trace_.warn("topic {} was created again or truncated; reading it from the start", options_.name);
+    publish(nullptr);
+    store_ = Store();
+    has_records_ = prepared_ = false;
+  };
+  out.on_error = [this](const Error& error) {
+    if (error.code == ErrorCode::unknown_topic_or_partition && !has_records_)
+      return publish(std::make_shared<const Store>());
+    trace_.warn("cannot read topic {}: {} ({})", options_.name, error.message, error_name(error.code));
+  };
+  return out;
+}
+
+void SchemasTopic::apply(const client::FetchedBatch& batch) {
+  has_records_ = true;
+  for (const client::FetchedRecord& r : batch.records) {
+    const std::string_view key = r.key ? as_text(*r.key) : "";
+    const Result<Record> decoded =
+        decoder_.decode(r.offset, key, r.value ? std::optional(as_text(*r.value)) : std::nullopt);
+    if (decoded.ok()) {
+      store_.apply(*decoded, key);
+    } else if (uint64_t held_back = 0; skipped_.admit(session_.mono_ms(), held_back)) {
+      trace_.warn("skipping offset {} of topic {}: {}", r.offset, options_.name, decoded.error().message);
+    }
+  }
+  if (snapshot()) publish(std::make_shared<const Store>(store_));
+}
+
+void SchemasTopic::publish(StorePtr store) {
+  const std::lock_guard lock(mutex_);
+  published_.swap(store);  // the old snapshot is freed without the lock
+}
+
+StorePtr SchemasTopic::snapshot() const {
+  const std::lock_guard lock(mutex_);
+  return published_;
+}
+
+Result<StorePtr> SchemasTopic::current() {
+  constexpr int64_t kSyncMs = 2'000;
+  const Status synced = follower_.sync(kSyncMs);
+  if (synced.code() != ErrorCode::unknown_topic_or_partition || has_records_) TRY(synced);
+  if (StorePtr store = snapshot()) return store;
+  return Error(ErrorCode::timed_out, "the schemas are being loaded");
+}
+
+Status SchemasTopic::prepare_for_writes() {
+  if (prepared_) return {};
+  if (session_.topic(options_.name).code() == ErrorCode::unknown_topic_or_partition) TRY(create());
+  TRY_ASSIGN(const client::TopicInfo topic, session_.topic(options_.name));
+  TRY_ASSIGN(const auto described,
+             client::describe_configs(session_, {.topic = options_.name}, {"cleanup.policy"}));
+  if (topic.partitions.size() != 1 || described.configs.size() != 1 ||
+      described.configs[0].value != "compact")
+    return Error(ErrorCode::invalid_config,
+                 fmt::format("topic {} must have one partition and cleanup.policy=compact", options_.name));
+  TRY_ASSIGN(const StorePtr store, current());
+  if (has_records_ && store->claim().term < 0) TRY(check_no_peer_runs());
+  prepared_ = true;
+  return {};
+}
+
+Status SchemasTopic::create() {
+  TRY_ASSIGN(const client::ClusterView view, session_.metadata(std::vector<std::string>{options_.name}));
+  const auto replicas =
+      static_cast<int16_t>(std::min<int64_t>(options_.replication_factor, std::ssize(view.brokers())));
+  client::NewTopic topic{options_.name, 1, replicas, options_.configs};
+  topic.configs["cleanup.policy"] = "compact";
+  topic.configs.emplace("unclean.leader.election.enable", "false");
+  topic.configs.emplace("min.insync.replicas", replicas >= 3 ? "2" : "1");
+  const Status created = client::create_topic(session_, topic);
+  if (created.ok()) trace_.info("created topic {} with replication factor {}", options_.name, replicas);
+  return created.code() == ErrorCode::topic_already_exists ? Status() : created;
+}
+
+Status SchemasTopic::check_no_peer_runs() {
+  TRY_ASSIGN(const auto groups, client::list_groups(session_));
+  const auto peers = groups.find(options_.peer_group);
+  if (peers == groups.end() || peers->second.state == "Empty" || peers->second.state == "Dead") return {};
+  return Error(
+      ErrorCode::invalid_config,
+      fmt::format("another registry still runs in the group '{}'; stop it first", options_.peer_group));
+}
+
+Status SchemasTopic::append(const ProducerStamp& stamp, const std::vector<RawRecord>& records) {
+  constexpr int16_t kLastVersionByName = 12;
+  record::BatchBuilder batch({.producer_id = ProducerId(stamp.id),
+                              .producer_epoch = ProducerEpoch(stamp.epoch),
+                              .base_sequence = stamp.sequence});
+  for (const RawRecord& r : records)
+    batch.append(session_.wall_ms(), as_bytes(r.key),
+                 r.value ? record::OptionalBytes(as_bytes(*r.value)) : std::nullopt);
+  wire::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = static_cast<int32_t>(session_.timeout_ms());
+  auto& topic = request.topic_data.emplace_back();
+  topic.name = options_.name;
+  topic.partition_data.emplace_back().records.payload.append(Slice(batch.build()));
+
+  const auto send = [&](client::Done<wire::ProduceResponse> done) {
+    session_.client().call<wire::ProduceRequest>(client::Target::leader(options_.name, 0), std::move(request),
+                                                 {.version_max = kLastVersionByName}, produce_error,
+                                                 std::move(done));
+  };
+  TRY_ASSIGN(const wire::ProduceResponse response, session_.wait<wire::ProduceResponse>(send));
+  if (const ErrorCode code = produce_error(response); code != ErrorCode::none)
+    return Error(code, "cannot write to topic " + options_.name);
+  const int64_t offset = response.responses[0].partition_responses[0].base_offset;
+  if (offset < 0) return follower_.sync(session_.timeout_ms());
+  return follower_.wait_for(0, offset + std::ssize(records), session_.timeout_ms());
+}
+
+}  // namespace millrace::registry

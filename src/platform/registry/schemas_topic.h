@@ -1,0 +1,57 @@
+// The topic `_schemas` in a cluster: follows it into snapshots of the Store, creates it, and appends to it.
+#pragma once
+
+#include "base/trace.h"
+#include "platform/blocking/topic_follower.h"
+#include "platform/registry/writer.h"
+
+namespace millrace::registry {
+
+struct TopicOptions {
+  std::string name = "_schemas";
+  int64_t replication_factor = 3;  ///< lowered to the number of brokers
+  std::map<std::string, std::string> configs{};
+  std::string peer_group =
+      "schema-registry";  ///< in which Confluent's registry or Karapace elects its writer
+};
+
+/// Thread-safe. A topic that does not exist counts as empty. It is created for the first change and not at the
+/// start, when only some brokers of a new cluster may be running.
+class SchemasTopic final : public SchemaLog {
+ public:
+  SchemasTopic(blocking::Session& session, TopicOptions options, Trace trace);
+
+  StorePtr snapshot() const override;
+  Status append(const ProducerStamp& stamp, const std::vector<RawRecord>& records) override;
+  /// A snapshot with every change that any instance acknowledged before this call. Errors as
+  /// TopicFollower::sync().
+  Result<StorePtr> current();
+  /// Creates the topic if necessary. Errors: invalid_config (the topic could lose schemas, or another kind of
+  /// registry still writes to it), and those of the requests.
+  Status prepare_for_writes();
+  /// Ends waiting calls.
+  void stop() { follower_.stop(); }
+
+ private:
+  blocking::TopicFollower::Events events();
+  void apply(const client::FetchedBatch& batch);
+  void publish(StorePtr store);
+  Status create();
+  Status check_no_peer_runs();
+
+  blocking::Session& session_;
+  const TopicOptions options_;
+  const Trace trace_;
+  std::atomic<bool> has_records_{false};
+  std::atomic<bool> prepared_{false};
+  mutable std::mutex mutex_;  // for published_
+  StorePtr published_;
+
+  // Only on the follower's thread.
+  Store store_;
+  RecordDecoder decoder_;
+  TraceLimit skipped_{10};
+  blocking::TopicFollower follower_;
+};
+
+}  // namespace millrace::registry

@@ -1,0 +1,202 @@
+#include "platform/registry/service.h"
+
+#include <unistd.h>
+
+#include "base/text.h"
+#include "io/posix_random.h"
+#include "platform/registry/changes.h"
+#include "platform/registry/compatibility.h"
+
+namespace millrace::registry {
+namespace {
+
+constexpr int64_t kBrokerTimeoutMs = 5'000;
+
+struct RegistrySetup {
+  RegistryOptions options;
+  http::ServerConfig server;
+  client::ClientProperties brokers;
+  std::string host_name;
+};
+
+Result<RegistrySetup> read_registry_setup(const service::Settings& settings) {
+  RegistrySetup setup;
+  TRY_ASSIGN(setup.server, settings.http_server());
+  TRY_ASSIGN(setup.brokers, settings.brokers("kafkastore."));
+  if (setup.brokers.client_id.empty()) setup.brokers.client_id = "schema-registry";
+  setup.host_name = settings.text("host.name");
+  if (!setup.host_name.empty()) setup.server.allowed_hosts.push_back(setup.host_name);
+
+  RegistryOptions& o = setup.options;
+  // The own certificate is presented only if necessary: the writer could take it for the caller's.
+  const security::TlsConfig& tls = setup.server.tls;
+  o.peer_tls = {.truststore_location = tls.truststore_location,
+                .truststore_password = tls.truststore_password,
+                .trusted_pem = tls.trusted_pem,
+                .verify_host = tls.verify_host};
+  if (tls.client_auth == security::ClientAuth::required) o.peer_tls = tls;
+  o.topic.name = settings.text("kafkastore.topic", o.topic.name);
+  o.topic.peer_group = settings.text("schema.registry.group.id", o.topic.peer_group);
+  for (const auto& config : settings.with_prefix("kafkastore.topic.config.")) o.topic.configs.insert(config);
+  TRY_ASSIGN(o.topic.replication_factor, settings.number("kafkastore.topic.replication.factor",
+                                                         o.topic.replication_factor, 1, INT16_MAX));
+  TRY_ASSIGN(o.write_timeout_ms, settings.number("write.timeout.ms", o.write_timeout_ms, 1, 100'000));
+  TRY_ASSIGN(o.may_lead, settings.flag("master.eligibility", true));
+  TRY_ASSIGN(o.may_lead, settings.flag("leader.eligibility", o.may_lead));
+  TRY_ASSIGN(o.grants, parse_grants(settings.text("subject.writers")));
+  TRY_ASSIGN(o.policy.mode_mutable, settings.flag("mode.mutability", true));
+  TRY_ASSIGN(
+      const int64_t bytes_max,
+      settings.number("store.max.bytes", static_cast<int64_t>(o.policy.store_bytes_max), 1, INT64_MAX));
+  o.policy.store_bytes_max = static_cast<size_t>(bytes_max);
+  const std::string name = settings.text("schema.compatibility.level",
+                                         settings.text("avro.compatibility.level", o.policy.compatibility));
+  const Level* level = find_level(name);
+  if (level == nullptr)
+    return Error(ErrorCode::invalid_config,
+                 fmt::format("schema.compatibility.level: '{}' is not a compatibility level", name));
+  o.policy.compatibility = level->name;
+  return setup;
+}
+
+/// Where other instances reach this one.
+std::string advertised_url(const std::vector<http::ListenerUrl>& listeners, const std::string& host_name) {
+  const auto secure = std::ranges::find(listeners, true, &http::ListenerUrl::tls);
+  http::ListenerUrl url = secure != listeners.end() ? *secure : listeners.front();
+  std::string& host = url.endpoint.host;
+  if (!host_name.empty()) host = host_name;
+  std::array<char, 256> own{};
+  if ((host.empty() || host == "0.0.0.0" || host == "::") && gethostname(own.data(), own.size() - 1) == 0)
+    host = own.data();
+  return url.to_string();
+}
+
+bool is_miss(const Outcome& outcome) {
+  return !outcome.ok() && outcome.error().status() == 404;
+}
+
+class RegistryService final : public service::Service {
+ public:
+  explicit RegistryService(RegistrySetup setup) : setup_(std::move(setup)) {}
+
+  ~RegistryService() override {
+    // The server waits for handlers, which may wait for brokers or other instances.
+    if (changes_) changes_->cancel();
+    if (session_) session_->cancel();
+    if (topic_) topic_->stop();
+  }
+
+  Status start(http::ServerEnvironment environment) override {
+    const Trace trace = environment.trace;
+    TRY_ASSIGN(blocking::SessionSetup connection,
+               blocking::SessionSetup::load(setup_.brokers, kBrokerTimeoutMs));
+    connection.options.unknown_topic_grace_ms = 0;  // the topic is missing until the first change
+    connection.options.retry_backoff_ms_max = 200;
+    session_ = std::make_unique<blocking::Session>(std::move(connection));
+    TRY_ASSIGN(server_, http::Server::start(setup_.server, api(), std::move(environment)));
+    topic_ = std::make_unique<SchemasTopic>(*session_, setup_.options.topic, trace);
+    const WriterClaim self{.instance = instance_, .url = advertised_url(server_->bound(), setup_.host_name)};
+    changes_ = std::make_unique<Changes>(*session_, *topic_, setup_.options, self, trace);
+    started_ = true;
+    return {};
+  }
+
+  bool ready() const override { return snapshot() != nullptr; }
+  std::vector<http::ListenerUrl> bound() const override { return server_->bound(); }
+
+ private:
+  StorePtr snapshot() const { return started_ ? topic_->snapshot() : nullptr; }
+
+  http::Api api() {
+    http::Api out{.name = "registry",
+                  .content_type = std::string(kMediaType),
+                  .other_body_types = {"application/octet-stream"}};
+    for (const Endpoint& endpoint : endpoints()) {
+      http::Route route{std::string(endpoint.method), std::string(endpoint.path),
+                        std::string(endpoint.summary)};
+      route.deferred = [this, &endpoint](const http::ExchangePtr& exchange) { serve(endpoint, *exchange); };
+      for (const std::string_view name : split_list(endpoint.query)) route.query.emplace_back(name);
+      out.routes.push_back(route);
+      if (route.path == "/" || route.path.starts_with("/contexts") || route.path.starts_with("/v1/"))
+        continue;
+      route.path.insert(0, "/contexts/{context}");
+      out.routes.push_back(std::move(route));
+    }
+    out.routes.push_back(
+        {.method = "GET",
+         .path = "/v1/metadata/id",
+         .summary = "The id of the cluster",
+         .blocking = [this](const http::Request&) { return response_of(describe_cluster()); }});
+    out.routes.push_back(
+        {.method = "GET",
+         .path = std::string(kInstancePath),
+         .summary = "Whether this instance is the writer",
+         .immediate = [this](const http::Request&) { return response_of(describe_instance()); },
+         .open = true});
+    return out;
+  }
+
+  /// On the server's thread.
+  void serve(const Endpoint& endpoint, http::Exchange& exchange) {
+    const StorePtr store = snapshot();
+    if (!store) return exchange.respond(response_of(still_loading()));
+    if (endpoint.action == Action::get && exchange.request().query("format") != "serialized") {
+      Outcome outcome = endpoint.run({*store, setup_.options.policy, exchange.request()});
+      if (!is_miss(outcome)) return exchange.respond(response_of(std::move(outcome)));
+    }
+    exchange.respond_blocking([this, &endpoint](const http::Request& request) {
+      return endpoint.writes() ? changes_->execute(endpoint, request)
+                               : response_of(answer_read(endpoint, request));
+    });
+  }
+
+  /// A miss is confirmed at the end of the topic: a consumer can get a record before this instance has read the
+  /// record's schema.
+  Outcome answer_read(const Endpoint& endpoint, const http::Request& request) {
+    const StorePtr store = snapshot();
+    if (!store) return still_loading();
+    Outcome outcome = endpoint.run({*store, setup_.options.policy, request});
+    if (!is_miss(outcome)) return outcome;
+    const Result<StorePtr> current = topic_->current();
+    if (current.ok())
+      return *current == store ? outcome : endpoint.run({**current, setup_.options.policy, request});
+    if (!endpoint.path.starts_with("/schemas/")) return outcome;
+    // Deserializers retry after a 500, but give up the record after a 404.
+    return Refusal{Code::store_error, "Cannot tell whether the schema exists: " + current.error().message};
+  }
+
+  static Refusal still_loading() {
+    return {Code::loading, "The registry has not read its schemas from the brokers yet."};
+  }
+
+  Outcome describe_cluster() {
+    const Result<client::ClusterView> view = session_->metadata(std::vector<std::string>());
+    if (!view.ok()) return Refusal{Code::store_error, view.error().message};
+    return Answer{fmt::format(
+        R"({{"scope":{{"path":[],"clusters":{{"kafka-cluster":{},"schema-registry-cluster":{}}}}},"id":""}})",
+        http::json_quoted(view->cluster_id()), http::json_quoted(setup_.options.topic.peer_group))};
+  }
+
+  Outcome describe_instance() const {
+    const StorePtr store = snapshot();
+    return Answer{fmt::format(R"({{"instance":"{}","writer":{}}})", instance_,
+                              store && store->claim().instance == instance_)};
+  }
+
+  const RegistrySetup setup_;
+  const std::string instance_ = io::PosixRandom().uuid().to_string();
+  std::atomic<bool> started_{false};
+  std::unique_ptr<blocking::Session> session_;
+  std::unique_ptr<SchemasTopic> topic_;
+  std::unique_ptr<Changes> changes_;
+  std::unique_ptr<http::Server> server_;  // last, so that it stops first
+};
+
+}  // namespace
+
+Result<std::unique_ptr<service::Service>> make_service(const service::Settings& settings) {
+  TRY_ASSIGN(RegistrySetup setup, read_registry_setup(settings));
+  return std::unique_ptr<service::Service>(std::make_unique<RegistryService>(std::move(setup)));
+}
+
+}  // namespace millrace::registry

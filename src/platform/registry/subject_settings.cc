@@ -1,0 +1,176 @@
+// The endpoints for the config and the mode of a subject, a context or the whole registry.
+#include <fmt/core.h>
+
+#include <nlohmann/json.hpp>
+
+#include "platform/registry/compatibility.h"
+#include "platform/registry/contract.h"
+#include "platform/registry/endpoints.h"
+
+namespace millrace::registry {
+namespace {
+
+using serde::Json;
+
+enum class ConfigType : uint8_t { text, flag, level, policy, metadata, rule_set };
+
+constexpr std::pair<const char*, ConfigType> kConfigMembers[] = {{"alias", ConfigType::text},
+                                                                 {"aliasForDeks", ConfigType::text},
+                                                                 {"normalize", ConfigType::flag},
+                                                                 {"validateFields", ConfigType::flag},
+                                                                 {"validateNewSchemas", ConfigType::flag},
+                                                                 {"validateRules", ConfigType::flag},
+                                                                 {"compatibility", ConfigType::level},
+                                                                 {"compatibilityPolicy", ConfigType::policy},
+                                                                 {"compatibilityGroup", ConfigType::text},
+                                                                 {"defaultMetadata", ConfigType::metadata},
+                                                                 {"overrideMetadata", ConfigType::metadata},
+                                                                 {"defaultRuleSet", ConfigType::rule_set},
+                                                                 {"overrideRuleSet", ConfigType::rule_set}};
+
+/// Configs are parsed on the server's thread.
+constexpr size_t kConfigBytesMax = 64 << 10;
+
+Checked<Json> config_value(std::string_view name, ConfigType type, const Json& value) {
+  switch (type) {
+    case ConfigType::text:
+      if (value.is_string()) return value;
+      break;
+    case ConfigType::flag:
+      if (value.is_boolean()) return value;
+      if (value == "true" || value == "false") return Json(value == "true");
+      break;
+    case ConfigType::level:
+      if (const Level* level = value.is_string() ? find_level(value.get<std::string>()) : nullptr)
+        return Json(level->name);
+      return Refusal{Code::invalid_compatibility,
+                     "Invalid compatibility level: use NONE, BACKWARD, FORWARD, FULL, or one of the last "
+                     "three with _TRANSITIVE."};
+    case ConfigType::policy:
+      if (value == "STRICT" || value == "LENIENT") return value;
+      return Refusal{Code::invalid_compatibility, "Invalid compatibility policy: use STRICT or LENIENT."};
+    case ConfigType::metadata:
+      if (const Result<std::string> text = canonical_metadata(&value); text.ok()) return object_of(*text);
+      break;
+    case ConfigType::rule_set: {
+      const Result<std::string> text = canonical_rule_set(&value);
+      if (text.ok()) return object_of(*text);
+      return Refusal{Code::invalid_rule_set, "Invalid rule set: " + text.error().message};
+    }
+  }
+  return Refusal{Code::bad_request, fmt::format("'{}' has an invalid value.", name)};
+}
+
+bool asks_for_inherited(const Call& call) {
+  return call.request.param("subject").empty() || call.scope().empty() ||
+         call.request.flag("defaultToGlobal");
+}
+
+std::string mode_json(Mode mode) {
+  return fmt::format(R"({{"mode":"{}"}})", mode_name(mode));
+}
+
+Checked<> check_mode_mutable(const Call& call) {
+  if (call.policy.mode_mutable) return {};
+  return Refusal{Code::not_permitted, "Modes cannot be changed, because mode.mutability is false."};
+}
+
+/// `inherited` is the answer if nothing is stored for a context.
+Outcome delete_setting(const Call& call, Setting setting, std::string inherited) {
+  const std::string scope = call.scope();
+  if (const std::string* stored = call.store.setting(setting, scope))
+    return Answer{*stored, {SettingRecord{setting, scope, ""}}};
+  if (!split_subject(scope).name.empty()) return subject_not_found(scope);
+  return Answer{std::move(inherited)};
+}
+
+/// An import starts without schemas: soft-deleted ones are removed, and others prevent it.
+Checked<std::vector<Record>> clear_for_import(const Store& store, const std::string& scope) {
+  Store::Uses places;
+  for (const std::string& subject : store.subjects_in(scope)) {
+    for (const Version& v : store.versions(subject)) {
+      if (!v.deleted)
+        return Refusal{
+            Code::not_permitted,
+            fmt::format("Cannot import, because the subject '{}' exists; force=true allows it.", subject)};
+      places.insert({subject, v.number});
+    }
+  }
+  return purge_versions(store, places);
+}
+
+}  // namespace
+
+Outcome get_config(const Call& call) {
+  const std::string scope = call.scope();
+  if (asks_for_inherited(call)) return Answer{serde::dump_json(call.config_of(scope))};
+  if (const std::string* stored = call.store.setting(Setting::config, scope)) return Answer{*stored};
+  return Refusal{Code::config_not_set,
+                 fmt::format("Subject '{}' does not have subject-level compatibility configured", scope)};
+}
+
+Outcome put_config(const Call& call) {
+  const std::string scope = call.scope();
+  TRY_ASSIGN(const Json body, call.body());
+  TRY(call.check_storable(scope));
+  TRY(call.check_writable(scope));
+  const std::string* stored = call.store.setting(Setting::config, scope);
+  Json config = object_of(stored != nullptr ? *stored : "");
+  Json accepted = Json::object();
+  for (const auto& [name, type] : kConfigMembers) {
+    const Json* value = serde::find_member(body, name);
+    if (value == nullptr) continue;
+    const std::string stored_name = type == ConfigType::level ? "compatibilityLevel" : name;
+    if (value->is_null()) {
+      config.erase(stored_name);
+      continue;
+    }
+    TRY_ASSIGN(accepted[name], config_value(name, type, *value));
+    config[stored_name] = accepted[name];
+  }
+  const std::string text = config.empty() ? "" : serde::dump_json(config);
+  if (text.size() > kConfigBytesMax) return Refusal{Code::schema_too_large, "The config is too large."};
+  return Answer{serde::dump_json(accepted), {SettingRecord{Setting::config, scope, text}}};
+}
+
+Outcome delete_config(const Call& call) {
+  TRY(call.check_writable(call.scope()));
+  return delete_setting(call, Setting::config, serde::dump_json(call.config_of(call.scope())));
+}
+
+Outcome get_mode(const Call& call) {
+  const std::string scope = call.scope();
+  if (asks_for_inherited(call) || call.store.setting(Setting::mode, scope) != nullptr)
+    return Answer{mode_json(call.mode_of(scope))};
+  return Refusal{Code::mode_not_set,
+                 fmt::format("Subject '{}' does not have subject-level mode configured", scope)};
+}
+
+Outcome put_mode(const Call& call) {
+  const std::string scope = call.scope();
+  TRY_ASSIGN(const Json body, call.body());
+  TRY(call.check_storable(scope));
+  const std::optional<Mode> mode = mode_from_name(serde::string_member(body, "mode").value_or(""));
+  if (!mode || (mode == Mode::forward && !split_subject(scope).name.empty()))
+    return Refusal{Code::invalid_mode, "Invalid mode: use READWRITE, READONLY, READONLY_OVERRIDE or IMPORT."};
+  TRY(check_mode_mutable(call));
+  Answer answer{mode_json(*mode)};
+  if (mode == Mode::importing && call.mode_of(scope) != Mode::importing && !call.request.flag("force")) {
+    TRY_ASSIGN(answer.records, clear_for_import(call.store, scope));
+  }
+  answer.records.emplace_back(SettingRecord{Setting::mode, scope, answer.body});
+  return answer;
+}
+
+Outcome delete_mode(const Call& call) {
+  const std::string scope = call.scope();
+  TRY(check_mode_mutable(call));
+  TRY_ASSIGN(Answer answer, delete_setting(call, Setting::mode, mode_json(call.mode_of(scope))));
+  if (!call.request.flag("recursive") || !split_subject(scope).name.empty()) return answer;
+  for (const std::string& subject : call.store.subjects_with(Setting::mode, scope)) {
+    if (subject != scope) answer.records.emplace_back(SettingRecord{Setting::mode, subject, ""});
+  }
+  return answer;
+}
+
+}  // namespace millrace::registry
