@@ -150,6 +150,15 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
 SchemaVerdict Produce::check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh) {
   const std::shared_ptr<const SchemaPolicy>* policy = call_.view().schema_policies.find(topic);
   if (policy == nullptr) return SchemaVerdict::passed;
+  // The table limits the time for one batch, but a request can have thousands, and the loop waits for all.
+  constexpr int64_t kRequestChecksNsMax = 1'000'000'000;
+  if (schema_checks_ns_ > kRequestChecksNsMax) {
+    refuse(batch.what.tag, batch.valid.bytes, ErrorCode::not_enough_replicas,
+           "the schema validation of the request takes too long; send the batch again");
+    return SchemaVerdict::refused;
+  }
+  const io::Clock& clock = *call_.broker().environment().clock;
+  const int64_t begun_ns = clock.mono_ns();
   record::Codecs& codecs = call_.loop_state().codecs;
   const uint64_t inflated_before = codecs.inflated_bytes();
   const Result<record::OpenedBatch> opened =
@@ -160,6 +169,7 @@ SchemaVerdict Produce::check_schemas(const Uuid& topic, const AcceptedBatch& bat
   const Status checked = opened.ok()
                              ? call_.broker().environment().schemas->check(**policy, *opened, fresh, errors)
                              : Error(ErrorCode::invalid_record, opened.error().message);
+  schema_checks_ns_ += clock.mono_ns() - begun_ns;
   if (checked.ok()) return SchemaVerdict::passed;
   if (checked.code() == ErrorCode::not_found) return SchemaVerdict::undecided;
   fail(batch.what.tag, records_refused(partition_of(batch.what.tag), checked.error(), errors));

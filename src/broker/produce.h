@@ -131,7 +131,8 @@ class Produce {
   int16_t acks_;
   bool has_transactional_id_;
   int32_t timeout_ms_;
-  size_t inflation_left_;  // bytes that may still be decompressed
+  size_t inflation_left_;         // bytes that may still be decompressed
+  int64_t schema_checks_ns_ = 0;  // the time that check_schemas() has taken
   wire::ProduceResponse response_;
   std::vector<AwaitedCommit> awaited_;
   size_t held_bytes_ = 0;

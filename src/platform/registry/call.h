@@ -12,6 +12,7 @@ struct Policy {
   std::string compatibility = "BACKWARD";
   bool mode_mutable = true;
   size_t store_bytes_max = size_t{1} << 30;
+  int64_t comparison_ms_max = 5'000;  ///< CPU time for comparing a schema with the versions of its subject
 };
 
 enum class Mode : uint8_t { read_write, read_only, read_only_override, importing, forward };

@@ -37,7 +37,8 @@ const Level* find_level(std::string_view name) {
 }
 
 Verdict check_compatibility(const Store& store, const std::string& subject, const serde::ParsedSchema& schema,
-                            std::span<const Version* const> earlier, const Level& level, bool lenient) {
+                            std::span<const Version* const> earlier, const Level& level, bool lenient,
+                            const serde::CpuBudget& budget) {
   Verdict verdict;
   if (!level.backward && !level.forward) return verdict;
   const auto compare = [&](const serde::ParsedSchema& reader, const serde::ParsedSchema& writer,
@@ -63,7 +64,7 @@ Verdict check_compatibility(const Store& store, const std::string& subject, cons
       verdict.messages.push_back(fmt::format("{{oldSchema: '{}'}}", version->content->text));
       verdict.messages.push_back(fmt::format("{{compatibility: '{}'}}", level.name));
     }
-    if (!verdict.messages.empty() || !level.transitive) break;
+    if (!verdict.messages.empty() || !level.transitive || budget.exhausted()) break;
   }
   return verdict;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "platform/registry/store.h"
+#include "platform/serde/cpu_budget.h"
 
 namespace millrace::registry {
 
@@ -22,8 +23,9 @@ struct Verdict {
 };
 
 /// `earlier` are versions of `subject`, the newest first. Reports the first one that is incompatible.
-/// `lenient`: compatibilityPolicy is LENIENT.
+/// `lenient`: compatibilityPolicy is LENIENT. The verdict is incomplete if the budget is exhausted afterwards.
 Verdict check_compatibility(const Store& store, const std::string& subject, const serde::ParsedSchema& schema,
-                            std::span<const Version* const> earlier, const Level& level, bool lenient);
+                            std::span<const Version* const> earlier, const Level& level, bool lenient,
+                            const serde::CpuBudget& budget);
 
 }  // namespace millrace::registry

@@ -15,6 +15,7 @@ constexpr size_t kSubjectVersionsMax = 10'000;
 
 /// A schema that a request proposes for a subject.
 struct Proposal {
+  std::optional<serde::CpuBudget> budget;
   std::string subject;
   serde::Json config;
   bool importing = false;
@@ -57,6 +58,7 @@ void inherit_contract(Proposal& p, const Version* latest) {
 
 Checked<Proposal> read_proposal(const Call& call, const serde::Json& body) {
   Proposal p;
+  p.budget.emplace(std::chrono::milliseconds(call.policy.comparison_ms_max));
   p.subject = call.subject();
   p.config = call.config_of(p.subject);
   const Mode mode = call.mode_of(p.subject);
@@ -91,6 +93,12 @@ Checked<Proposal> read_proposal(const Call& call, const serde::Json& body) {
   return p;
 }
 
+Checked<> check_budget(const Proposal& p) {
+  if (!p.budget->exhausted()) return {};
+  return Refusal{Code::not_permitted,
+                 "The comparison with the subject's versions takes too long: delete old versions."};
+}
+
 /// Compares all but the text.
 bool same_attributes(const SchemaContent& wanted, const Version& version) {
   const SchemaContent& stored = *version.content;
@@ -107,18 +115,21 @@ bool same_when_parsed(const Store& store, const Proposal& p, const Version& vers
 }
 
 /// The newest of the subject's versions that has the proposed schema and is `eligible`.
-const Version* find_proposed(const Store& store, const Proposal& p,
-                             const std::function<bool(const Version&)>& eligible) {
+Checked<const Version*> find_proposed(const Store& store, const Proposal& p,
+                                      const std::function<bool(const Version&)>& eligible) {
   const std::span<const Version> versions = store.versions(p.subject);
   std::vector<const Version*> candidates;
   for (auto v = versions.rbegin(); v != versions.rend(); ++v) {
+    TRY(check_budget(p));
     if (!eligible(*v) || !(same_attributes(p.sent, *v) || same_attributes(p.content, *v))) continue;
     if (v->content->text == p.sent.text) return &*v;
     candidates.push_back(&*v);
   }
-  const auto found =
-      std::ranges::find_if(candidates, [&](const Version* v) { return same_when_parsed(store, p, *v); });
-  return found == candidates.end() ? nullptr : *found;
+  for (const Version* v : candidates) {
+    TRY(check_budget(p));
+    if (same_when_parsed(store, p, *v)) return v;
+  }
+  return nullptr;
 }
 
 /// Checks against the version `only`, or if that is null against the subject.
@@ -135,7 +146,7 @@ Verdict judge_proposal(const Store& store, const Proposal& p, const Version* onl
   const Level* level = find_level(serde::string_member(p.config, "compatibilityLevel").value_or(""));
   if (level == nullptr) return {{"The stored compatibility level is not known"}};
   return check_compatibility(store, p.subject, *p.parsed, earlier, *level,
-                             serde::string_member(p.config, "compatibilityPolicy") == "LENIENT");
+                             serde::string_member(p.config, "compatibilityPolicy") == "LENIENT", *p.budget);
 }
 
 Checked<> check_admissible(const Call& call, const Proposal& p) {
@@ -157,7 +168,7 @@ Checked<> check_admissible(const Call& call, const Proposal& p) {
   }
   if (p.importing) return {};
   const Verdict verdict = judge_proposal(call.store, p, nullptr);
-  if (verdict.messages.empty()) return {};
+  if (verdict.messages.empty()) return check_budget(p);
   return Refusal{
       Code::incompatible_schema,
       fmt::format(
@@ -209,7 +220,8 @@ Outcome register_proposal(const Call& call, Proposal p) {
   const auto eligible = [&](const Version& v) {
     return !v.deleted && (p.id == 0 || p.id == v.id) && (p.version == 0 || &v == named);
   };
-  if (const Version* existing = find_proposed(store, p, eligible)) return call.describe(p.subject, *existing);
+  TRY_ASSIGN(const Version* existing, find_proposed(store, p, eligible));
+  if (existing != nullptr) return call.describe(p.subject, *existing);
 
   TRY(check_admissible(call, p));
   Version added;
@@ -267,8 +279,8 @@ Outcome look_up_version(const Call& call) {
   TRY_ASSIGN(const serde::Json body, call.body());
   if (!call.has_subject(call.subject(), deleted)) return subject_not_found(call.subject());
   TRY_ASSIGN(const Proposal proposal, read_proposal(call, body));
-  const Version* found =
-      find_proposed(call.store, proposal, [&](const Version& v) { return deleted || !v.deleted; });
+  const auto eligible = [&](const Version& v) { return deleted || !v.deleted; };
+  TRY_ASSIGN(const Version* found, find_proposed(call.store, proposal, eligible));
   if (found == nullptr) return Refusal{Code::schema_not_found, "Schema not found"};
   return call.describe(proposal.subject, *found);
 }
@@ -284,6 +296,7 @@ Outcome test_compatibility(const Call& call) {
   TRY_ASSIGN(const serde::Json body, call.body());
   TRY_ASSIGN(const Proposal proposal, read_proposal(call, body));
   const Verdict verdict = judge_proposal(call.store, proposal, only);
+  TRY(check_budget(proposal));
   serde::Json answer;
   answer["is_compatible"] = verdict.messages.empty();
   if (call.request.flag("verbose")) {

@@ -1,6 +1,7 @@
 // Passes the records of HTTP requests to a producer, and reports once per request. Runs on the client's loop.
 #pragma once
 
+#include <chrono>
 #include <list>
 
 #include "client/producer.h"
@@ -10,6 +11,8 @@ namespace millrace::rest {
 
 /// Limits the memory_of() all records of one request. A schema's defaults can make them larger than their JSON.
 inline constexpr size_t kShipmentBytesMax = 128 << 20;
+/// Limits the CPU time for converting them. A schema can make even a short record expensive.
+inline constexpr std::chrono::seconds kConversionTimeMax{5};
 
 /// An estimate of the memory that a record needs until its result is sent.
 size_t memory_of(const client::ProducerRecord& record);

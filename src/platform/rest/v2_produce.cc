@@ -3,6 +3,7 @@
 
 #include "platform/rest/json_reader.h"
 #include "platform/rest/routes.h"
+#include "platform/serde/cpu_budget.h"
 
 namespace millrace::rest {
 namespace {
@@ -67,6 +68,7 @@ Status v2_produce(const Call& call, const http::ExchangePtr& exchange) {
   TRY_ASSIGN(const Encoder keys, v2_encoder(call, *format, list, serde::RecordPart::key));
   TRY_ASSIGN(const Encoder values, v2_encoder(call, *format, list, serde::RecordPart::value));
   size_t bytes = 0;
+  const serde::CpuBudget budget(kConversionTimeMax);
   for (client::ProducerRecord& r : list.records) {
     Status encoded = keys.encode(r.key);
     if (encoded.ok()) encoded = values.encode(r.value);
@@ -76,6 +78,8 @@ Status v2_produce(const Call& call, const http::ExchangePtr& exchange) {
     if (partition) r.partition = partition;
     bytes += memory_of(r);
     if (bytes > kShipmentBytesMax) return problem(Problem::too_large, "the encoded records are too large");
+    if (has_schema(*format) && budget.exhausted())
+      return problem(Problem::too_large, "the conversion of the records takes too long");
   }
   const auto respond = [exchange, keys, values](const Result<Deliveries>& result) {
     exchange->respond(result.ok() ? offsets_response(*result, keys, values)

@@ -4,6 +4,7 @@
 #include "platform/rest/json_reader.h"
 #include "platform/rest/object_splitter.h"
 #include "platform/rest/routes.h"
+#include "platform/serde/cpu_budget.h"
 #include "platform/serde/iso_time.h"
 
 namespace millrace::rest {
@@ -79,6 +80,8 @@ class Round {
 
   Status convert(Entry& entry) {
     if (bytes_ > kShipmentBytesMax) return problem(Problem::too_large, "the encoded records are too large");
+    if (budget_.exhausted())
+      return problem(Problem::too_large, "the conversion of the records takes too long");
     client::ProducerRecord& r = entry.record;
     if (r.timestamp_ms < 0) r.timestamp_ms = now_ms_;
     std::string members = fmt::format(R"("timestamp":"{}")",
@@ -121,6 +124,7 @@ class Round {
   const std::string topic_;
   const int64_t now_ms_;
   const std::string now_;
+  const serde::CpuBudget budget_{kConversionTimeMax};
   std::array<std::optional<Choice>, 2> choices_;  // of the previous key and value
   std::optional<Error> registry_failure_;         // so that a round waits for only one timeout
   std::vector<client::ProducerRecord> records_;
