@@ -67,7 +67,8 @@ Status check_access(const blocking::Session& session, const std::string& schemas
                     std::span<const Grant> grants, const http::Request& request, Action action,
                     const std::string& subject) {
   using Kind = http::Credentials::Kind;
-  if (request.credentials.kind == Kind::none) return {};  // the listener has no login
+  const Kind kind = request.credentials.kind;
+  if (kind == Kind::none && grants.empty()) return {};  // the listener has no login
   if (std::ranges::any_of(grants,
                           [&](const Grant& g) { return g.allows(request.principal, action, subject); }))
     return {};
@@ -77,7 +78,7 @@ Status check_access(const blocking::Session& session, const std::string& schemas
 
   const std::string topic = action == Action::administer ? "" : topic_of_subject(subject);
   std::string remedy = "an entry in subject.writers";
-  if (own_login && request.credentials.kind != Kind::certificate) {
+  if (own_login && (kind == Kind::basic || kind == Kind::bearer)) {
     std::map<std::string, Operation> wanted{{schemas_topic, Operation::write}};
     if (!topic.empty()) wanted.emplace(topic, operation_of(action));
     for (const security::LoginConfig& login : service::logins_of_caller(
