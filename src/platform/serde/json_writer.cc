@@ -122,7 +122,8 @@ Status JsonWriter::write_record(const Schema& schema, Value record, int depth) {
   out_ += '{';
   for (size_t i = 0; i < schema.fields.size(); ++i) {
     const Field& field = schema.fields[i];
-    if (i > 0) out_ += ',';
+    if (record[i].is_null() && field.omit_null) continue;
+    if (out_.back() != '{') out_ += ',';
     append_json_string(field.name, out_);
     out_ += ':';
     if (auto status = write(*field.schema, record[i], depth); !status)
