@@ -208,6 +208,7 @@ if [ -n "$release" ]; then
     fi
     # These speak through confluent-kafka, from the zoo's environment, or need Apache Kafka's own jars.
     if [ -x build/zoo/venv/bin/python ]; then
+      suite rest-proxy build/zoo/venv/bin/python tests/e2e/rest_proxy.py
       suite compaction build/zoo/venv/bin/python tests/e2e/compaction.py
       suite overload build/zoo/venv/bin/python tests/e2e/overload.py
       suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py --rounds 20

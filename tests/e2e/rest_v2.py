@@ -1,0 +1,150 @@
+"""The checks of API v2, for rest_proxy.py."""
+
+import json
+
+from confluent_kafka import Producer, TopicPartition
+
+from harness import eventually, i32
+from rest_client import b64, checks, code, media, pick, where
+
+# By format: a schema, and the bytes after the schema id for {"n": 3}.
+SCHEMAS = {"avro": (json.dumps({"type": "record", "name": "Count", "fields": [{"name": "n", "type": "int"}]}), b"\x06"),
+           "protobuf": ('syntax = "proto3"; message Count { int32 n = 1; }', b"\x00\x08\x03"),
+           "jsonschema": (json.dumps({"type": "object", "properties": {"n": {"type": "integer"}}}), b'{"n":3}')}
+MANUAL = {"auto.commit.enable": "false"}
+
+
+def metadata(rest):
+    checks.equal("producing creates a topic", rest.fill("new", [1]), (200, {
+        "offsets": [{"partition": 0, "offset": 0, "error_code": None, "error": None}], "key_schema_id": None, "value_schema_id": None}))
+    (broker,) = rest.ok("GET", "/brokers")["brokers"]
+    partition = {"partition": 0, "leader": broker, "replicas": [{"broker": broker, "leader": True, "in_sync": True}]}
+    topic = rest.ok("GET", "/topics/new")
+    checks.equal("a topic", (topic["name"], topic["configs"]["cleanup.policy"], topic["partitions"]), ("new", "delete", [partition]))
+    for path, expected in {"/": {}, "/topics": ["new"], "/topics/new/partitions": [partition], "/topics/new/partitions/0": partition,
+                           "/topics/new/partitions/0/offsets": {"beginning_offset": 0, "end_offset": 1}}.items():
+        checks.equal(path, rest.get(path), (200, expected))
+    checks.equal("missing topic and partition", [code(rest.get(p)) for p in ("/topics/none", "/topics/new/partitions/1")], [40401, 40402])
+
+
+def producing(rest):
+    rest.create("keyed", 5)
+    keys = [bytes([n, 255]) for n in range(40)]
+    offsets = rest.produce("keyed", [{"key": b64(k), "value": None} for k in keys], "binary")[1]["offsets"]
+    checks.equal("records are where the response says", {m.key(): (m.partition(), m.offset(), m.value()) for m in rest.stored("keyed", 5)},
+                 {k: (o["partition"], o["offset"], None) for k, o in zip(keys, offsets)})
+    producer, chosen = Producer({"bootstrap.servers": rest.bootstrap, "partitioner": "murmur2"}), {}
+    for key in keys:
+        producer.produce("keyed", b"", key, on_delivery=lambda _, m: chosen.update({m.key(): m.partition()}))
+    producer.flush(30)
+    checks.equal("keys are partitioned as by Java", [o["partition"] for o in offsets], [chosen[k] for k in keys])
+    checks.equal("a partition in the path", rest.fill("keyed/partitions/3", [1])[1]["offsets"][0]["partition"], 3)
+
+    rest.create("strict", configs=[{"name": "max.message.bytes", "value": "1000"}])
+    good = {"value": "YQ=="}
+    for what, answer, expected in (("no records", rest.produce("strict", []), 422),
+                                   ("no base64", rest.produce("strict", [good, {"value": "?"}], "binary"), 400),
+                                   ("a missing partition", rest.produce("strict", [good, {"partition": 1}]), 40402),
+                                   ("an unknown format", rest.produce("strict", [good], "xml"), 415),
+                                   ("an invalid topic name", rest.produce("a%20b", [good]), 40002),
+                                   ("no key schema", rest.produce("strict", [{"key": 1}], "avro"), 42201),
+                                   ("no value schema", rest.produce("strict", [good], "avro"), 42202),
+                                   ("an invalid schema", rest.produce("strict", [good], "avro", value_schema="{"), 42205),
+                                   ("an unknown schema", rest.produce("strict", [good], "avro", value_schema_id=999), 42205)):
+        checks.equal(what, code(answer), expected)
+    checks.equal("the broker's refusal", pick(rest.fill("strict", ["x" * 2000])[1]["offsets"][0], "offset", "error_code"), (None, 50002))
+    rest.fill("strict", [{"a": [1, "b"]}])
+    checks.equal("refused requests store nothing", [m.value() for m in rest.stored("strict")], [b'{"a":[1,"b"]}'])
+
+
+def schemas(rest):
+    for name, (schema, encoded) in SCHEMAS.items():
+        record = {"key": {"n": 3}, "value": {"n": 3}}
+        ids = rest.produce(name, [record], name, key_schema=schema, value_schema=schema)[1]
+        ids = {key: ids[key] for key in ("key_schema_id", "value_schema_id")}
+        checks.equal(f"{name}: unfit JSON", code(rest.produce(name, [record, {"value": {"n": "x"}}], name, **ids)), 42203)
+        rest.produce(name, [{"key": {"n": 3}}], name, **ids)
+        framed = b"\0" + i32(ids["value_schema_id"]) + encoded
+        checks.equal(f"{name}: stored", [(m.key(), m.value()) for m in rest.stored(name)], [(framed, framed), (framed, None)])
+        uri = rest.instance(name, assigned=name, settings={"format": name})
+        checks.equal(f"{name}: consumed", rest.read(uri, 2), [where(name, offset=0, **record), where(name, offset=1, key={"n": 3}, value=None)])
+        rest.delete(uri)
+
+
+def positions(rest):
+    rest.create("log")
+    producer = Producer({"bootstrap.servers": rest.bootstrap, "compression.type": "lz4"})
+    for n, value in enumerate([b"0", b"1", b"2", b"3", b"1],[2", b"5"]):
+        producer.produce("log", value, timestamp=1_700_000_000_000 + 1000 * n)
+    producer.flush(30)
+    uri = rest.instance("a%2Fb", settings={"name": "x y", **MANUAL})
+    checks.equal("base_uri", uri, rest.url + "/consumers/a%2Fb/instances/x%20y")
+    checks.equal("refusals", [code(answer) for answer in (
+        rest.post("/consumers/a%2Fb", {"name": "x y"}), rest.post("/consumers/g", {"format": "xml"}), rest.get(uri + "/records"),
+        rest.get(uri + "/records", headers={"Accept": media("avro")}), rest.post(uri + "/positions", {"offsets": [where("log", offset=0)]}),
+        rest.post(uri + "/assignments", {"partitions": [where("log", 1)]}), rest.post(uri + "/offsets", {"offset": []}))],
+        [40902, 42204, 40903, 40601, 40903, 40402, 422])
+    partitions = {"partitions": [where("log")]}
+    rest.ok("POST", uri + "/assignments", partitions)
+    checks.equal("the assignment", rest.get(uri + "/assignments"), (200, partitions))
+    checks.equal("it excludes a subscription", code(rest.post(uri + "/subscription", {"topics": ["log"]})), 40903)
+    checks.equal("max_bytes", rest.values(uri, 2, "max_bytes=1"), [0, 1])
+    rest.ok("POST", uri + "/offsets")
+    checks.equal("a commit covers the sent records, not the fetched ones", rest.committed("a%2Fb"), [2])
+    checks.equal("the records before one that is no JSON", rest.values(uri, 2), [2, 3])
+    checks.that("that record is not skipped", all("offset 4 of log-0" in rest.get(uri + "/records?timeout=30000")[1]["message"] for _ in "12"))
+    for path, body, expected in (("", {"offsets": [where("log", offset=5)]}, 5), ("/beginning", partitions, 0),
+                                 ("", {"timestamps": [where("log", timestamp="2023-11-14T22:13:22.5Z")]}, 3)):
+        rest.ok("POST", f"{uri}/positions{path}", body)
+        checks.equal(f"seek{path} by {next(iter(body))}", rest.values(uri, 1, "max_bytes=1"), [expected])
+    rest.ok("POST", uri + "/positions/end", partitions)
+    checks.equal("nothing after the end", rest.get(uri + "/records?timeout=10"), (200, []))
+    rest.fill("log", [6])
+    checks.equal("until a record arrives", rest.values(uri), [6])
+    rest.ok("POST", uri + "/offsets", {"offsets": [where("log", offset=3, metadata="m")]})
+    checks.equal("the offset after the named record is committed", rest.ok("GET", uri + "/offsets", partitions),
+                 {"offsets": [where("log", offset=4, metadata="m")]})
+    checks.equal("deleted", [code(rest.delete(uri)) for _ in "12"], [204, 40403])
+    uri = rest.instance("a%2Fb", ["log"], settings={"format": "binary"})
+    checks.equal("the next instance continues", rest.values(uri, 1, "max_bytes=1"), [b64(b"1],[2")])
+    rest.delete(uri)
+    checks.equal("deleting commits automatically", rest.committed("a%2Fb"), [5])
+
+    uri = rest.instance("unset", assigned="log", settings={"auto.offset.reset": "none"})
+    for what, offset in (("no offset", 99), ("an offset out of range", 6)):
+        checks.equal(f"auto.offset.reset=none and {what}", code(rest.get(uri + "/records?timeout=30000")), 50002)
+        rest.ok("POST", uri + "/positions", {"offsets": [where("log", offset=offset)]})
+    checks.equal("a seek repairs that", rest.values(uri), [6])
+    rest.delete(uri)
+
+
+def subscriptions(rest):
+    rest.fill("web-a", ["a"])
+    uri = rest.instance("web")
+    checks.equal("an invalid pattern", code(rest.post(uri + "/subscription", {"topic_pattern": "("})), 422)
+    rest.ok("POST", uri + "/subscription", {"topic_pattern": "web-."})
+    checks.equal("a pattern", rest.values(uri), ["a"])
+    rest.get(uri + "/records?timeout=0")
+    checks.becomes("the next read confirms records", lambda: rest.committed("web"), [1])
+    rest.fill("web-b", ["b"])
+    checks.equal("a later topic", (rest.values(uri), rest.ok("GET", uri + "/subscription")), (["b"], {"topics": ["web-a", "web-b"]}))
+    rest.ok("DELETE", uri + "/subscription")
+    checks.equal("unsubscribed", (rest.ok("GET", uri + "/subscription"), rest.committed("web")), ({"topics": []}, [1, 1]))
+
+    rest.create("shared", 2)
+    rest.produce("shared", [{"partition": p, "value": n} for p in (0, 1) for n in range(3)])
+    rest.ok("POST", uri + "/subscription", {"topics": ["shared"]})
+    confirmed, _ = rest.read(uri, 2, "max_bytes=1")
+    other = rest.consumer("web")
+    other.subscribe(["shared"])
+    eventually(lambda: [other.poll(0.05)] and other.assignment(), 40)
+    checks.becomes("a group with librdkafka", lambda: rest.ok("GET", uri + "/assignments")["partitions"],
+                   [where("shared", 1 - other.assignment()[0].partition)])
+    checks.equal("the rebalance has committed only the confirmed record",
+                 other.committed([TopicPartition("shared", confirmed["partition"])], 30)[0].offset, 1)
+    checks.equal("a commit reports that it is too late", code(rest.post(uri + "/offsets")), 50002)
+    rest.delete(uri)
+    other.close()
+
+
+ALL = metadata, producing, schemas, positions, subscriptions
