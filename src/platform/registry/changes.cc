@@ -9,7 +9,7 @@ namespace {
 
 constexpr const char* kForwardedHeader = "x-forward";
 constexpr int64_t kProbeMs = 2'000;
-constexpr int64_t kForwardMs = 10'000;
+constexpr int64_t kForwardMs = 5'000;
 
 /// The subject whose rights the change needs.
 std::string changed_subject(const Endpoint& endpoint, const Call& call) {

@@ -7,6 +7,9 @@
 #include <set>
 #include <span>
 
+#include "base/contains.h"
+#include "base/text.h"
+
 namespace millrace::registry {
 namespace {
 
@@ -17,7 +20,7 @@ enum class Shape : uint8_t { text, flag, text_set, text_map, set_map, rules };
 struct ContractMember {
   const char* name;
   Shape shape;
-  /// Confluent cannot read a record with another value.
+  /// The allowed values, if not empty. Confluent cannot read a record with another value.
   std::string_view choices{};
 };
 
@@ -31,8 +34,8 @@ constexpr ContractMember kRuleSetMembers[] = {{"migrationRules", Shape::rules},
 constexpr ContractMember kRuleMembers[] = {
     {"name", Shape::text},
     {"doc", Shape::text},
-    {"kind", Shape::text, " TRANSFORM CONDITION "},
-    {"mode", Shape::text, " UPGRADE DOWNGRADE UPDOWN WRITE READ WRITEREAD "},
+    {"kind", Shape::text, "TRANSFORM,CONDITION"},
+    {"mode", Shape::text, "UPGRADE,DOWNGRADE,UPDOWN,WRITE,READ,WRITEREAD"},
     {"type", Shape::text},
     {"tags", Shape::text_set},
     {"params", Shape::text_map},
@@ -67,8 +70,7 @@ Result<Json> canonical_value(const Json& value, const ContractMember& member) {
     case Shape::text: {
       if (value.is_structured()) return wrong;
       const std::string text = value.is_string() ? value.get<std::string>() : serde::dump_json(value);
-      if (!member.choices.empty() && member.choices.find(fmt::format(" {} ", text)) == std::string_view::npos)
-        return wrong;
+      if (!member.choices.empty() && !contains(split_list(member.choices), text)) return wrong;
       return Json(text);
     }
     case Shape::flag:
