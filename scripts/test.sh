@@ -193,6 +193,8 @@ if [ -n "$release" ]; then
   run authorization tests/e2e/authorization.py
   run service-roles tests/e2e/service_roles.py
   run users tests/e2e/users.py
+  run registry tests/e2e/registry.py
+  run registry-failover tests/e2e/registry_failover.py
   run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py
