@@ -23,6 +23,7 @@
 #include "cli/topic_commands.h"
 #include "cli/transaction_commands.h"
 #include "client/admin/cluster_state.h"
+#include "io/posix_clock.h"
 #include "millrace/version.h"
 
 namespace millrace::cli {

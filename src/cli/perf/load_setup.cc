@@ -334,7 +334,7 @@ Result<std::vector<ShareMembership>> form_share_group(const PerfLoad& options, S
 Status add_share_consumers(const PerfLoad& options, Session& session, const client::TopicInfo& topic,
                            const std::map<int32_t, Leader>& leaders, LoadRun& run, LoadScene& scene) {
   if (options.fetch.from_beginning) {
-    ConfigResource resource;
+    client::ConfigResource resource;
     resource.group = options.group;
     TRY(alter_configs(session, resource, {"share.auto.offset.reset=earliest"}, {}, false));
   }

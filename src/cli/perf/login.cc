@@ -31,7 +31,7 @@ Status log_in(const SocketPtr& socket, const security::ClientLogin& login, int t
     wire::SaslAuthenticateRequest request;
     request.auth_bytes = to_bytes(*message);
     channel.send(kSaslVersion, request, 0, [&](const wire::SaslAuthenticateResponse& r) -> Status {
-      TRY(status_of_result(r));
+      TRY(client::status_of_result(r));
       TRY_ASSIGN(message, exchange.next(as_text(r.auth_bytes)));
       return {};
     });

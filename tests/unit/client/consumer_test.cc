@@ -7,10 +7,12 @@
 #include "unit/client/fake_cluster.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/heartbeat.h"
+#include "wire/messages/join_group.h"
 #include "wire/messages/leave_group.h"
 #include "wire/messages/list_offsets.h"
 #include "wire/messages/offset_commit.h"
 #include "wire/messages/offset_fetch.h"
+#include "wire/messages/sync_group.h"
 
 namespace millrace::client::testing {
 namespace {

@@ -5,6 +5,7 @@
 #include "record/opened_batch.h"
 #include "support/catch.h"
 #include "unit/client/fake_cluster.h"
+#include "wire/messages/init_producer_id.h"
 
 namespace millrace::client::testing {
 namespace {
