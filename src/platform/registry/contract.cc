@@ -10,6 +10,9 @@
 #include "base/contains.h"
 #include "base/text.h"
 
+#include "base/contains.h"
+#include "base/text.h"
+
 namespace millrace::registry {
 namespace {
 

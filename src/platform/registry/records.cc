@@ -101,7 +101,15 @@ Result<SchemaContent> decode_content(RecordObject value) {
     if (value[name].get(member) != simdjson::SUCCESS) continue;
     TRY_ASSIGN(rest[name], serde::parse_json(simdjson::minify(member)));
   }
+  const serde::Json metadata = rest.is_null() ? rest : std::exchange(rest["metadata"], nullptr);
+  const serde::Json rules = rest.is_null() ? rest : std::exchange(rest["ruleSet"], nullptr);
   TRY_ASSIGN(SchemaContent content, content_from_json(rest));
+  // Another registry may have accepted more than this one. Records need the schema, so that is kept as it is.
+  const auto kept = [](const Result<std::string>& canonical, const serde::Json& stored) {
+    return canonical.ok() ? *canonical : serde::dump_json(stored);
+  };
+  content.metadata = kept(canonical_metadata(&metadata), metadata);
+  content.rule_set = kept(canonical_rule_set(&rules), rules);
   content.text = text_in(value, "schema");
   return content;
 }

@@ -324,7 +324,8 @@ Outcome change_tags(const Call& call) {
   for (serde::Json& rules : copy["ruleSet"]) {
     if (!rules.is_array()) continue;
     std::erase_if(rules.get_ref<serde::Json::array_t&>(), [&](const serde::Json& rule) {
-      return std::find(removed.begin(), removed.end(), rule["name"]) != removed.end();
+      return std::find(removed.begin(), removed.end(), serde::string_member(rule, "name").value_or("")) !=
+             removed.end();
     });
   }
   TRY_ASSIGN(Proposal proposal, read_proposal(call, copy));

@@ -63,6 +63,23 @@ TEST_CASE("cyclic and endless references are refused") {
   CHECK(parsed(1).code() == ErrorCode::limit_exceeded);
 }
 
+TEST_CASE("a rule that cannot be registered here does not hide a stored schema") {
+  MemoryLog log;
+  const std::string rules = R"(,"ruleSet":{"domainRules":[{"name":"r","mode":"WRITE READ"}]})";
+  CHECK(log.post("s", R"("int")", rules) == 42210);
+  log.add({R"({"keytype":"SCHEMA","subject":"s","version":1,"magic":1})",
+           R"({"id":7,"schema":"[]")" + rules + "}"});
+  CHECK(log.run(get_by_id, {{"id", "7"}}).find(rules) != std::string::npos);
+}
+
+TEST_CASE("a comparison that runs out of time registers nothing") {
+  MemoryLog log;
+  CHECK(log.post("s", R"("int")") == 1);
+  log.policy.comparison_ms_max = 0;
+  CHECK(log.post("s", R"("long")") == 42205);
+  CHECK(log.run(test_compatibility, {{"subject", "s"}}, R"({"schema":"[]"})") == "42205");
+}
+
 TEST_CASE("grants of subject.writers") {
   const std::vector<Grant> grants = parse_grants("User:CN=a,O=b=com.*, exact; User:root=*;").value();
   const auto allowed = [&](std::string_view user, Action action, const std::string& subject) {
