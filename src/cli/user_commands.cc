@@ -112,7 +112,7 @@ Status execute(const UserPassword& options, const Context& context) {
   // After a failure the password is printed, too. Otherwise administrators could lose their own login.
   if (!done.ok()) complain("the new password may be in effect in spite of the following error");
   Table table({{"user", "USER"}, {"password", "PASSWORD"}});
-  table.add({options.name, password, own.registry_urls});
+  table.add({options.name, password});
   if (generated && (files.empty() || !done.ok())) TRY(print(table.render(context.output)));
   return done;
 }
