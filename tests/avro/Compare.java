@@ -17,6 +17,7 @@ public final class Compare {
     private final ObjectMapper mapper = new ObjectMapper();
     private final Map<String, Integer> counts = new TreeMap<>();
     private final List<String> dialog = new ArrayList<>();
+    private final Map<String, String> texts = new HashMap<>();
     private final Process probe;
     private SplittableRandom dice;
 
@@ -28,7 +29,7 @@ public final class Compare {
     public static void main(String[] arguments) throws IOException {
         var compare = new Compare(arguments[0]);
         int left = Integer.parseInt(arguments[1]), failed = 0;
-        for (long seed = Long.parseLong(arguments[2]); left > 0 && failed < 5; seed++) {
+        for (long seed = Long.parseLong(arguments[2]); left > 0 && failed < 20; seed++) {
             try {
                 if (compare.pair(seed)) left--;
             } catch (Exception | AssertionError error) {
@@ -57,10 +58,11 @@ public final class Compare {
 
     private Schema schema(String role, long shape, int changePercent) throws Exception {
         String text = mapper.writeValueAsString(new Schemas(dice.split(), changePercent).type(shape, "", 0, false).json());
+        texts.put(role, text);
         String answer = ask(role, text);
         Schema schema;
         try {
-            schema = new Schema.Parser().setValidateDefaults(false).parse(text);
+            schema = parser().parse(text);
         } catch (AvroRuntimeException refusal) {
             expect("refused with " + refusal, true, answer.startsWith("error: "));
             count("schemas refused by both");
@@ -70,8 +72,13 @@ public final class Compare {
         for (String algorithm : List.of("CRC-64-AVRO", "MD5", "SHA-256")) {
             expected += "\t" + Base64.getEncoder().encodeToString(SchemaNormalization.fingerprint(algorithm, form.getBytes(UTF_8)));
         }
-        expect("texts", expected, answer);
+        // Java drops the dot that marks a name without a namespace, which changes its meaning. Millrace keeps it.
+        expect("texts", expected, answer.replace("\".T", "\"T"));
         return schema;
+    }
+
+    private static Schema.Parser parser() {
+        return new Schema.Parser().setValidateDefaults(false);
     }
 
     private void record(Schema reader, Schema writer) throws IOException {
@@ -84,13 +91,37 @@ public final class Compare {
             encoder.flush();
         }
         String written = Base64.getEncoder().encodeToString(bytes.toByteArray());
-        String[] answer = ask("record", written, json.toString(UTF_8)).split("\t", -1);
+        // Java writes no JSON at all for a record that has only empty records in it.
+        String[] answer = ask("record", written, json.size() == 0 ? datum.toString() : json.toString(UTF_8)).split("\t", -1);
         expect("columns of " + answer[0], 3, answer.length);
         expect("from JSON", datum, read(writer, writer, answer[2]));
         Object ours = read(reader, reader, answer[0]);
         expect("to JSON", ours, new GenericDatumReader<>(reader).read(null, DecoderFactory.get().jsonDecoder(reader, answer[1])));
-        expect("value", read(reader, writer, written), ours);
-        count("records read with equal values");
+        try {
+            expect("value", read(reader, writer, written), ours);
+            count("records read with equal values");
+        } catch (AvroRuntimeException | AssertionError difference) {
+            expect("value", readWithHelp(written), ours);
+            count("records read with equal values after readWithHelp()");
+        }
+    }
+
+    /**
+     * Java's reader does not keep two promises of Java's verdict. It needs an alias for a type that moved to another namespace,
+     * and it fails if an alias renames a field that occurs in a default of the writer, although such defaults are never used.
+     */
+    private Object readWithHelp(String base64) throws IOException {
+        Schema.Parser readers = parser(), writers = parser();
+        Schema helped = readers.parse(texts.get("reader"));
+        Schema bare = writers.parse(texts.get("writer").replace("\"default\"", "\"unused\""));
+        Map<String, Schema> readerTypes = readers.getTypes(), writerTypes = writers.getTypes();
+        for (Schema old : writerTypes.values()) {
+            for (Schema moved : readerTypes.values()) {
+                if (readerTypes.containsKey(old.getFullName()) || !moved.getName().equals(old.getName())) continue;
+                moved.addAlias(old.getName(), Objects.toString(old.getNamespace(), ""));
+            }
+        }
+        return read(helped, bare, base64);
     }
 
     private static Object read(Schema reader, Schema writer, String base64) throws IOException {

@@ -67,7 +67,7 @@ final class Schemas {
         }
         String full = space.isEmpty() ? name : space + "." + name;
         json.putAll(!space.isEmpty() && noise.nextBoolean() ? object("name", full) : object("name", name, "namespace", space));
-        defined.add(full);
+        if (!space.isEmpty()) defined.add(full); // Java 1.12 cannot always refer to the others
         Object example;
         if (kind.equals("fixed")) {
             int size = dice.nextInt(12) + (changed() ? 1 : 0);

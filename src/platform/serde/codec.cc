@@ -8,7 +8,7 @@ namespace millrace::serde {
 
 Error type_mismatch(const Schema& expected, std::string_view found) {
   std::string type(expected.logical == Logical::decimal ? "decimal" : type_name(expected.type));
-  if (!expected.name.empty()) type += " " + bounded_text(expected.name);
+  if (!expected.name.empty()) type.append(" ").append(bounded_text(expected.name));
   return {ErrorCode::invalid_record, fmt::format("expected {}, found {}", type, bounded_text(found))};
 }
 

@@ -12,7 +12,7 @@
     <dependency>
       <groupId>org.apache.avro</groupId>
       <artifactId>avro</artifactId>
-      <version>1.12.0</version>
+      <version>1.12.1</version> <!-- 1.12.0 rounds the items of an array of doubles to float -->
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
