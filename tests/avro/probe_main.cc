@@ -8,7 +8,9 @@
 
 #include "base/text.h"
 #include "platform/serde/avro/binary.h"
+#include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/printer.h"
+#include "platform/serde/json_codec.h"
 #include "security/crypto.h"
 
 namespace millrace::serde {
@@ -42,12 +44,15 @@ class Probe {
     Arena arena;
     Bytes resolved, from_json;
     std::string json;
-    TRY(writer_->validate(written));
-    TRY_ASSIGN(const Value value,
-               avro::binary_decoder(**reader_->model(), **writer_->model())->decode(written, arena));
-    TRY(reader_->encoder().value()->encode(value, resolved));
-    TRY(reader_->to_json(resolved, json));
-    TRY(writer_->from_json(line, from_json));
+    const Schema &reader = **reader_->model(), &writer = **writer_->model();
+    ValueBudget budget(line.size());
+    TRY(avro::validate_binary(writer, written));
+    TRY_ASSIGN(const Value value, avro::binary_decoder(reader, writer)->decode(written, arena));
+    TRY(avro::binary_encoder(reader)->encode(value, resolved));
+    TRY(avro::write_json(reader, value, json));
+    TRY_ASSIGN(const Value untyped, schemaless_json_decoder()->decode(as_bytes(line), arena));
+    TRY_ASSIGN(const Value typed, avro::read_json(writer, untyped, arena, budget));
+    TRY(avro::binary_encoder(writer)->encode(typed, from_json));
     return security::to_base64(resolved) + '\t' + json + '\t' + security::to_base64(from_json);
   }
 

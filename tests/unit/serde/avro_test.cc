@@ -113,6 +113,17 @@ TEST_CASE("avro: JSON, projections and damaged data") {
   CHECK(refusal(schema->from_json(R"({"c":[]})", data)).ends_with(R"(as in {"array": ...})"));
 }
 
+TEST_CASE("avro: a record of the schema bytes has no length") {
+  const auto schema = avro_schema(R"("bytes")");
+  Bytes data;
+  std::string json;
+  must(schema->from_json(R"("abc")", data));
+  CHECK(as_text(data) == "abc");
+  must(schema->validate(data));
+  must(schema->to_json(data, json));
+  CHECK(json == R"("abc")");
+}
+
 TEST_CASE("avro: small input cannot cause much work") {
   const auto bounded = [](std::string_view text, std::string_view data) {
     const auto schema = avro_schema(text);

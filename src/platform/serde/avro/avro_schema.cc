@@ -10,6 +10,25 @@ namespace millrace::serde {
 
 namespace {
 
+/// If the whole schema is "bytes", the registry's serializers write the bytes without Avro's length.
+class AvroRawBytes final : public Decoder, public Encoder {
+ public:
+  explicit AvroRawBytes(const Schema& schema) : schema_(schema) {}
+
+  Result<Value> decode(ByteView data, Arena&) override { return avro::value_of_content(schema_, data); }
+
+  Status encode(Value value, Bytes& out) override {
+    Arena arena;
+    TRY(check_shape(schema_, value));
+    TRY_ASSIGN(const ByteView content, avro::content_of_value(schema_, value, arena));
+    out.insert(out.end(), content.begin(), content.end());
+    return {};
+  }
+
+ private:
+  const Schema& schema_;
+};
+
 class AvroSchema final : public ParsedSchema {
  public:
   explicit AvroSchema(avro::Document document) : document_(std::move(document)), root_(*document_.root) {}
@@ -28,15 +47,21 @@ class AvroSchema final : public ParsedSchema {
 
   Result<const Schema*> model(MessagePath) const override { return &root_; }
   Result<std::unique_ptr<Decoder>> decoder(const Projection& projection, MessagePath) const override {
+    if (root_.type == Type::bytes) return {std::make_unique<AvroRawBytes>(root_)};
     return avro::binary_decoder(root_, root_, projection);
   }
-  Result<std::unique_ptr<Encoder>> encoder(MessagePath) const override { return avro::binary_encoder(root_); }
+  Result<std::unique_ptr<Encoder>> encoder(MessagePath) const override {
+    if (root_.type == Type::bytes) return {std::make_unique<AvroRawBytes>(root_)};
+    return avro::binary_encoder(root_);
+  }
 
-  Status validate(ByteView data, MessagePath) const override { return avro::validate_binary(root_, data); }
+  Status validate(ByteView data, MessagePath) const override {
+    return root_.type == Type::bytes ? Status() : avro::validate_binary(root_, data);
+  }
 
   Status to_json(ByteView data, std::string& out, MessagePath) const override {
     Arena arena;
-    TRY_ASSIGN(const Value value, avro::binary_decoder(root_, root_)->decode(data, arena));
+    TRY_ASSIGN(const Value value, decoder({}, {}).value()->decode(data, arena));
     return avro::write_json(root_, value, out);
   }
 
@@ -45,7 +70,7 @@ class AvroSchema final : public ParsedSchema {
     ValueBudget budget(json.size());
     TRY_ASSIGN(const Value untyped, schemaless_json_decoder()->decode(as_bytes(json), arena));
     TRY_ASSIGN(const Value value, avro::read_json(root_, untyped, arena, budget));
-    return avro::binary_encoder(root_)->encode(value, out);
+    return encoder({}).value()->encode(value, out);
   }
 
  private:
