@@ -297,7 +297,7 @@ def varint(v):
 
 def record(value, key=None, offset_delta=0, timestamp_delta=0):
     body = (i8(0) + varint(timestamp_delta) + varint(offset_delta)
-            + (varint(-1) if key is None else varint(len(key)) + key) + varint(len(value)) + value + varint(0))
+            + b"".join(varint(-1) if part is None else varint(len(part)) + part for part in (key, value)) + varint(0))
     return varint(len(body)) + body
 
 

@@ -365,7 +365,7 @@ def rights(folder):
     users = " ".join(f'user_{name}="pw"' for name in ("admin", "registry", "shop", "ci"))
     broker = Broker(folder, "secure", settings=[
         "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
-        "authorizer.class.name=standard", "super.users=User:admin;User:ANONYMOUS",
+        "authorizer.class.name=standard", "super.users=User:admin;User:ANONYMOUS", "sasl.plain.allow.cleartext=true",
         "listener.name.plaintext.plain.sasl.jaas.config="
         f"org.apache.kafka.common.security.plain.PlainLoginModule required {users};"])
     broker.start()

@@ -3,7 +3,7 @@
 Then the writer of two registries that run alone is paused under load.
 
 usage: registry_failover.py [--long]
-  --long   10,000 registrations and ten kills, instead of 400 and one
+  --long   10,000 registrations and ten kills, instead of 400 and one; whole nodes are paused, too
 """
 
 import http.client
@@ -100,8 +100,8 @@ def kill_writers(nodes, registrations, kills):
     load.verify()
 
 
-def pause_writers(instances, pauses):
-    with Load([instance.http for instance in instances], "paused") as load:
+def pause_writers(instances, registries, pauses):
+    with Load(registries, "paused") as load:
         load.advance(2 * CLIENTS)
         for _ in range(pauses):
             victim = instances[load.writer()]
@@ -115,7 +115,7 @@ def pause_writers(instances, pauses):
 
 
 def main():
-    registrations, kills, pauses = (10_000, 10, 3) if "--long" in sys.argv else (400, 1, 1)
+    registrations, kills, pauses = (10_000, 10, 2) if "--long" in sys.argv else (400, 1, 1)
     with tempfile.TemporaryDirectory() as folder:
         voters = dict(zip((1, 2, 3), free_ports(3)))
         nodes = [with_services(Node(folder, n, voters), ("registry",)).spawn() for n in voters]
@@ -126,7 +126,9 @@ def main():
                 checks.becomes("three brokers", lambda: len(node.metadata()["brokers"]), 3, 60)
             kill_writers(nodes, registrations, kills)
         with checks.group("the writer is paused"):
-            pause_writers([instance.start() for instance in instances], pauses)
+            pause_writers([instance.start() for instance in instances], [instance.http for instance in instances], pauses)
+            if "--long" in sys.argv:
+                pause_writers(nodes, [node.registry for node in nodes], pauses)
         for process in instances + nodes:
             process.__exit__()
             if checks.failed:
