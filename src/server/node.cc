@@ -165,7 +165,7 @@ Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storag
 Node::~Node() = default;
 
 Status Node::start(const std::function<bool()>& give_up) {
-  begun_ns_ = clock_.mono_ns();
+  const int64_t begun_ns = clock_.mono_ns();
   for (const ConfigNote& note : config_.notes()) {
     if (note.level >= TraceLevel::warn) {
       trace_.warn("{}", note.message);
@@ -195,7 +195,7 @@ Status Node::start(const std::function<bool()>& give_up) {
   }
   (void)networks_->reload();  // the metadata may name other key stores; a failure has been logged
   server_->serve();
-  announce();
+  announce(begun_ns);
   return {};
 }
 
@@ -428,9 +428,9 @@ http::Response Node::health() const {
   return told(200, "ok", "");
 }
 
-void Node::announce() const {
+void Node::announce(int64_t begun_ns) const {
   trace_.info("millrace {} serves as node {} of cluster {}, started in {} ms", kVersion, config_.node_id.v,
-              cluster_id(), (clock_.mono_ns() - begun_ns_) / 1'000'000);
+              cluster_id(), (clock_.mono_ns() - begun_ns) / 1'000'000);
   for (size_t i = 0; i < config_.listeners.size(); ++i) {
     const io::Endpoint at = server_->bound(i);
     const meta::Endpoint& told = server_->broker().config().advertised[i];

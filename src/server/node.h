@@ -95,7 +95,7 @@ class Node {
   http::Response health() const;
   http::Response metrics() const;
   Status run_start(const std::function<bool()>& give_up);
-  void announce() const;
+  void announce(int64_t begun_ns) const;
   void register_process_metrics();
   Result<broker::BrokerConfig> broker_config();
   meta::ConfigValues settings_in_force(const broker::BrokerConfig& config) const;
@@ -129,7 +129,6 @@ class Node {
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};
   std::shared_ptr<Standstill> standstill_;  // while paused
-  int64_t begun_ns_ = 0;
 };
 
 }  // namespace millrace::server
