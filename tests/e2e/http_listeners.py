@@ -87,6 +87,8 @@ def main(folder):
     checks.equal("millrace health speaks TLS", subprocess.run([BINARY, "health", *options], env=variables).returncode, 0)
     checks.that("the node's metrics include its services", 'route="/subjects",status="401"' in
                 curl(f"{admin}/metrics", *trust, "-u", "ann:a:secret")[2])
+    scrapes = curl(f"{admin}/health?[1-70]", *trust)[2]
+    checks.equal("one connection serves many probes", scrapes.count('"status":"ok"'), 70)
     other.issue("renewed").keystore.replace(own.keystore)
 
     with Service(folder, "registry", plain, ["authentication.method=BASIC"], "unchecked").start() as service:
