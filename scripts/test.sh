@@ -177,6 +177,7 @@ if [ -n "$release" ]; then
   run ends tests/e2e/ends.py
   run bad-input tests/e2e/bad_input.py
   run registry-bad-input tests/e2e/registry_bad_input.py
+  run rest-bad-input tests/e2e/rest_bad_input.py
   run quotas tests/e2e/quotas.py
   run records tests/e2e/records.py
   run cli tests/e2e/cli.py

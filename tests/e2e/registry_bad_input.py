@@ -9,7 +9,7 @@ import socket
 import tempfile
 
 from harness import Checks
-from services import await_services, start_platform
+from services import Service, await_services, start_platform
 
 CPU_SECONDS_MAX = 10  # for one request; unlike elapsed time, it does not depend on other processes
 MEMORY_MB_MAX = 500
@@ -135,10 +135,15 @@ def malformed_requests(node):
     checks.equal("a cycle of aliases", node.registry.get("/subjects/ping/versions")[0], 404)
 
 
+def anonymous_writer(node):
+    with Service(node.folder, "registry", f"127.0.0.1:{node.port}", ["subject.writers=User:ci=*"]).start() as other:
+        checks.equal("subject.writers binds callers without a login", other.http.delete("/subjects/kept")[0], 403)
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder, start_platform(folder, ["registry"]) as node:
         checks.equal("a valid schema", register(node, "AVRO", '"string"', "kept")[0], 200)
-        for part in invalid_schemas, huge_schemas, shared_types, references, malformed_requests:
+        for part in invalid_schemas, huge_schemas, shared_types, references, malformed_requests, anonymous_writer:
             with checks.group(part.__name__):
                 part(node)
         with checks.group("afterwards"):

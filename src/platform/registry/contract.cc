@@ -10,9 +10,6 @@
 #include "base/contains.h"
 #include "base/text.h"
 
-#include "base/contains.h"
-#include "base/text.h"
-
 namespace millrace::registry {
 namespace {
 
