@@ -337,10 +337,14 @@ void ConsumerInstance::send_commit(const client::GroupOffsets& offsets, client::
     for (auto& p : topic.partitions)
       p.committed_metadata = offsets.at({topic.name, p.partition_index}).metadata;
   }
+  // A handler's thread waits for the result, so a misspelled topic must fail at once.
+  const auto error_to_retry = [](const wire::OffsetCommitResponse& response) {
+    const ErrorCode code = client::offset_commit_error(response);
+    return code == ErrorCode::unknown_topic_or_partition ? ErrorCode::none : code;
+  };
   client_.call<wire::OffsetCommitRequest>(
       client::Target::coordinator(group_), std::move(request), {.version_max = kLastCommitByName},
-      client::offset_commit_error<wire::OffsetCommitResponse>,
-      guarded([done](const Result<wire::OffsetCommitResponse>& response) {
+      error_to_retry, guarded([done](const Result<wire::OffsetCommitResponse>& response) {
         done(response.ok() ? Status(client::offset_commit_error(*response)) : Status(response.error()));
       }));
 }
