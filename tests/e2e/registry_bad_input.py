@@ -7,6 +7,7 @@ import json
 import select
 import socket
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Checks
 from services import Service, await_services, start_platform
@@ -140,10 +141,28 @@ def anonymous_writer(node):
         checks.equal("subject.writers binds callers without a login", other.http.delete("/subjects/kept")[0], 403)
 
 
+def competing_writers(node):
+    """Instances that advertise a wrong address cannot forward, so they fence each other all the time."""
+    def work(service):
+        ids, statuses = [], set()
+        for n in range(25):
+            name = f"F{service.port}_{n}"
+            ids.append(service.http.post(f"/subjects/{name}/versions", {"schema": json.dumps(record(name, []))})[1]["id"])
+            statuses |= {service.http.delete(f"/subjects/{name}?permanent={how}")[0] for how in ("false", "true")}
+        return ids, statuses
+
+    one, two = (Service(node.folder, "registry", f"127.0.0.1:{node.port}", ["host.name=127.0.0.9"], name) for name in "ab")
+    with one.start(), two.start(), ThreadPoolExecutor() as pool:
+        ids, statuses = zip(*pool.map(work, [one, two]))
+    checks.equal("competing writers give no id twice", len({*ids[0], *ids[1]}), 50)
+    checks.equal("and repeat a deletion that was fenced", statuses, ({200}, {200}))
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder, start_platform(folder, ["registry"]) as node:
         checks.equal("a valid schema", register(node, "AVRO", '"string"', "kept")[0], 200)
-        for part in invalid_schemas, huge_schemas, shared_types, references, malformed_requests, anonymous_writer:
+        for part in (competing_writers, invalid_schemas, huge_schemas, shared_types, references, malformed_requests,
+                     anonymous_writer):
             with checks.group(part.__name__):
                 part(node)
         with checks.group("afterwards"):

@@ -107,7 +107,8 @@ Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Ans
     answer = std::move(outcome).value();
   }
   if (const Status written = writer_.write(**base, answer.records); !written.ok())
-    return after_error(written.error(), endpoint.repeatable());
+    return after_error(written.error(),
+                       endpoint.repeatable() || written.code() == ErrorCode::producer_fenced);
   trace_.info("{} {} by {}, in term {}", call.request.method, call.request.target,
               call.request.principal.text, (*base)->claim().term);
   return response_of(std::move(answer));

@@ -127,12 +127,19 @@ Status SchemasTopic::append(const ProducerStamp& stamp, const std::vector<RawRec
   topic.name = options_.name;
   topic.partition_data.emplace_back().records.payload.append(Slice(batch.build()));
 
+  client::CallOptions how{.version_max = kLastVersionByName, .once = true};
   const auto send = [&](client::Done<wire::ProduceResponse> done) {
-    session_.client().call<wire::ProduceRequest>(client::Target::leader(options_.name, 0), std::move(request),
-                                                 {.version_max = kLastVersionByName}, produce_error,
-                                                 std::move(done));
+    session_.client().call<wire::ProduceRequest>(client::Target::leader(options_.name, 0), request, how,
+                                                 produce_error, std::move(done));
   };
-  TRY_ASSIGN(const wire::ProduceResponse response, session_.wait<wire::ProduceResponse>(send));
+  // Only the rejection of the first attempt proves that the batch is not in the topic.
+  Result<wire::ProduceResponse> sent = session_.wait<wire::ProduceResponse>(send);
+  const ErrorCode first = sent.ok() ? produce_error(*sent) : sent.code();
+  if (first == ErrorCode::invalid_producer_epoch)
+    return Error(ErrorCode::producer_fenced, "another instance has become the writer");
+  how.once = false;
+  if (client::is_temporary(first)) sent = session_.wait<wire::ProduceResponse>(send);
+  TRY_ASSIGN(const wire::ProduceResponse response, std::move(sent));
   if (const ErrorCode code = produce_error(response); code != ErrorCode::none)
     return Error(code, "cannot write to topic " + options_.name);
   const int64_t offset = response.responses[0].partition_responses[0].base_offset;

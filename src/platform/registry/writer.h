@@ -23,7 +23,7 @@ class SchemaLog {
   /// Null while the topic is being loaded.
   virtual StorePtr snapshot() const = 0;
   /// Appends one batch and waits until snapshot() includes its offsets. After an error the batch may be in the
-  /// topic, or arrive there later.
+  /// topic, or arrive there later, unless the error is producer_fenced.
   virtual Status append(const ProducerStamp& stamp, const std::vector<RawRecord>& records) = 0;
 };
 
