@@ -56,7 +56,8 @@ class Rest(Http):
         return self.produce(topic, [{"value": v} for v in values])
 
     def instance(self, group, topics=None, assigned=None, settings=None):
-        uri = self.ok("POST", f"/consumers/{group}", {"format": "json", "auto.offset.reset": "earliest", **(settings or {})})["base_uri"]
+        uri = self.ok("POST", f"/consumers/{group}",
+                      {"format": "json", "auto.offset.reset": "earliest", **(settings or {})})["base_uri"]
         if topics:
             self.ok("POST", uri + "/subscription", {"topics": topics})
         if assigned:

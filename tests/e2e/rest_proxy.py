@@ -100,7 +100,8 @@ def limits(folder, node, other):
 
         def state(): return other.ok("GET", rest.cluster + "/consumer-groups/idle")["state"]
         checks.becomes("an idle instance leaves its group", state, "EMPTY")
-        checks.equal("its last response is not committed", (code(rest.get(uri + "/records")), rest.committed("idle")), (40403, [1]))
+        checks.equal("its last response is not committed", (code(rest.get(uri + "/records")), rest.committed("idle")),
+                     (40403, [1]))
         checks.becomes("its place is free", lambda: code(rest.post("/consumers/idle", {"name": "next"})), 200)
         rest.ok("POST", "/consumers/idle/instances/next/subscription", {"topics": ["flood"]})
         stream = Stream(rest, "flood").send(line(1))
@@ -111,7 +112,8 @@ def limits(folder, node, other):
 def logins(folder):
     issuer = Issuer(folder, algorithm="ES256")
     (folder / "users").write_text("".join(f"{user}={user}-password\n" for user in ("admin", "ann", "bob")))
-    sasl = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin", "sasl.password=admin-password"]
+    sasl = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin",
+            "sasl.password=admin-password"]
     settings = [AUTHORIZER, "super.users=User:admin", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
                 "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER", "sasl.plain.allow.cleartext=true", *issuer.settings(),
                 f"bootstrap.users.file={folder / 'users'}", "rest.authentication.method=BASIC,BEARER", "rest.client.logins.max=3",
@@ -120,18 +122,24 @@ def logins(folder):
         admin, ann, bob = (Rest(node.rest.url, login=(user, user + "-password")) for user in ("admin", "ann", "bob"))
         checks.equal("no login", node.rest.get("/topics")[0], 401)
         path = admin.create("private")
-        admin.ok("POST", admin.cluster + "/acls:batch", {"data": [acl("private", "WRITE"), acl("private", "READ"), acl("g", "READ", kind="GROUP")]})
+        admin.ok("POST", admin.cluster + "/acls:batch",
+                 {"data": [acl("private", "WRITE"), acl("private", "READ"), acl("g", "READ", kind="GROUP")]})
         checks.becomes("a user with ACLs produces", lambda: code(ann.fill("private", [1])), 200)
         uri = ann.instance("g", ["private"])
         checks.equal("and consumes", ann.values(uri), [1])
         checks.equal("another has neither her rights nor the proxy's", [code(answer) for answer in (
-            bob.fill("private", [2]), bob.post(path + "/records", {}), bob.delete(path), bob.post(bob.cluster + "/acls", acl("private", "ALL", "bob")),
+            bob.fill("private", [2]), bob.post(path + "/records", {}), bob.delete(path),
+            bob.post(bob.cluster + "/acls", acl("private", "ALL", "bob")),
             bob.get(bob.instance("g", ["private"]) + "/records?timeout=30000"))], [40301] * 5)
-        checks.equal("nor sees her topic and instance", (bob.ok("GET", "/topics"), code(bob.get(uri + "/records")), code(bob.delete(uri))), ([], 40403, 40403))
-        checks.equal("bearer tokens", [code(Rest(node.rest.url, token=issuer.token(user)).fill("private", [3])) for user in ("ann", "bob")], [200, 40301])
+        checks.equal("nor sees her topic and instance",
+                     (bob.ok("GET", "/topics"), code(bob.get(uri + "/records")), code(bob.delete(uri))), ([], 40403, 40403))
+        checks.equal("bearer tokens", [code(Rest(node.rest.url, token=issuer.token(user)).fill("private", [3]))
+                                       for user in ("ann", "bob")], [200, 40301])
         checks.equal("her instance with her token", Rest(node.rest.url, token=issuer.token("ann")).values(uri), [3])
-        with Service(folder, "rest", f"127.0.0.1:{node.port}", ["authentication.method=BASIC", "client." + sasl[0]], "alone").start() as proxy:
-            checks.equal("a proxy in its own process", [code(Rest(proxy.http.url, login=user.login).fill("private", [4])) for user in (ann, bob)], [200, 40301])
+        with Service(folder, "rest", f"127.0.0.1:{node.port}", ["authentication.method=BASIC", "client." + sasl[0]],
+                     "alone").start() as proxy:
+            checks.equal("a proxy in its own process",
+                         [code(Rest(proxy.http.url, login=user.login).fill("private", [4])) for user in (ann, bob)], [200, 40301])
 
 
 def failover(folder):
@@ -153,10 +161,12 @@ def failover(folder):
         checks.equal("a stream outlives its leader", [r.get("offset", r) for r in results], list(range(300)))
         checks.equal("and a consumer reads each record once", rest.values(uri, 300), list(range(300)))
         with one.connect(30) as connection:
-            ask(connection, "AlterPartitionReassignments", 0, Topics=[{"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [3]}]}])
+            ask(connection, "AlterPartitionReassignments", 0,
+                Topics=[{"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [3]}]}])
         checks.becomes("a reassignment", lambda: code(rest.get(moved + "/partitions/0/reassignment")), 200)
         checks.equal("in the lists", [[pick(r, "adding_replicas", "removing_replicas")
-                                       for r in rest.ok("GET", f"{rest.cluster}/topics/{topic}/partitions/-/reassignment")["data"]]
+                                       for r in rest.ok("GET",
+                                                        f"{rest.cluster}/topics/{topic}/partitions/-/reassignment")["data"]]
                                       for topic in ("-", "moved", "safe")], [[([3], [1])], [([3], [1])], []])
 
 

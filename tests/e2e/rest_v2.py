@@ -16,22 +16,27 @@ MANUAL = {"auto.commit.enable": "false"}
 
 def metadata(rest):
     checks.equal("producing creates a topic", rest.fill("new", [1]), (200, {
-        "offsets": [{"partition": 0, "offset": 0, "error_code": None, "error": None}], "key_schema_id": None, "value_schema_id": None}))
+        "offsets": [{"partition": 0, "offset": 0, "error_code": None, "error": None}], "key_schema_id": None,
+        "value_schema_id": None}))
     (broker,) = rest.ok("GET", "/brokers")["brokers"]
     partition = {"partition": 0, "leader": broker, "replicas": [{"broker": broker, "leader": True, "in_sync": True}]}
     topic = rest.ok("GET", "/topics/new")
-    checks.equal("a topic", (topic["name"], topic["configs"]["cleanup.policy"], topic["partitions"]), ("new", "delete", [partition]))
-    for path, expected in {"/": {}, "/topics": ["new"], "/topics/new/partitions": [partition], "/topics/new/partitions/0": partition,
+    checks.equal("a topic", (topic["name"], topic["configs"]["cleanup.policy"], topic["partitions"]),
+                 ("new", "delete", [partition]))
+    for path, expected in {"/": {}, "/topics": ["new"], "/topics/new/partitions": [partition],
+                           "/topics/new/partitions/0": partition,
                            "/topics/new/partitions/0/offsets": {"beginning_offset": 0, "end_offset": 1}}.items():
         checks.equal(path, rest.get(path), (200, expected))
-    checks.equal("missing topic and partition", [code(rest.get(p)) for p in ("/topics/none", "/topics/new/partitions/1")], [40401, 40402])
+    checks.equal("missing topic and partition", [code(rest.get(p)) for p in ("/topics/none", "/topics/new/partitions/1")],
+                 [40401, 40402])
 
 
 def producing(rest):
     rest.create("keyed", 5)
     keys = [bytes([n, 255]) for n in range(40)]
     offsets = rest.produce("keyed", [{"key": b64(k), "value": None} for k in keys], "binary")[1]["offsets"]
-    checks.equal("records are where the response says", {m.key(): (m.partition(), m.offset(), m.value()) for m in rest.stored("keyed", 5)},
+    checks.equal("records are where the response says",
+                 {m.key(): (m.partition(), m.offset(), m.value()) for m in rest.stored("keyed", 5)},
                  {k: (o["partition"], o["offset"], None) for k, o in zip(keys, offsets)})
     producer, chosen = Producer({"bootstrap.servers": rest.bootstrap, "partitioner": "murmur2"}), {}
     for key in keys:
@@ -52,7 +57,8 @@ def producing(rest):
                                    ("an invalid schema", rest.produce("strict", [good], "avro", value_schema="{"), 42205),
                                    ("an unknown schema", rest.produce("strict", [good], "avro", value_schema_id=999), 42205)):
         checks.equal(what, code(answer), expected)
-    checks.equal("the broker's refusal", pick(rest.fill("strict", ["x" * 2000])[1]["offsets"][0], "offset", "error_code"), (None, 50002))
+    checks.equal("the broker's refusal", pick(rest.fill("strict", ["x" * 2000])[1]["offsets"][0], "offset", "error_code"),
+                 (None, 50002))
     rest.fill("strict", [{"a": [1, "b"]}])
     checks.equal("refused requests store nothing", [m.value() for m in rest.stored("strict")], [b'{"a":[1,"b"]}'])
 
@@ -67,7 +73,8 @@ def schemas(rest):
         framed = b"\0" + i32(ids["value_schema_id"]) + encoded
         checks.equal(f"{name}: stored", [(m.key(), m.value()) for m in rest.stored(name)], [(framed, framed), (framed, None)])
         uri = rest.instance(name, assigned=name, settings={"format": name})
-        checks.equal(f"{name}: consumed", rest.read(uri, 2), [where(name, offset=0, **record), where(name, offset=1, key={"n": 3}, value=None)])
+        checks.equal(f"{name}: consumed", rest.read(uri, 2),
+                     [where(name, offset=0, **record), where(name, offset=1, key={"n": 3}, value=None)])
         rest.delete(uri)
 
 
@@ -81,7 +88,8 @@ def positions(rest):
     checks.equal("base_uri", uri, rest.url + "/consumers/a%2Fb/instances/x%20y")
     checks.equal("refusals", [code(answer) for answer in (
         rest.post("/consumers/a%2Fb", {"name": "x y"}), rest.post("/consumers/g", {"format": "xml"}), rest.get(uri + "/records"),
-        rest.get(uri + "/records", headers={"Accept": media("avro")}), rest.post(uri + "/positions", {"offsets": [where("log", offset=0)]}),
+        rest.get(uri + "/records", headers={"Accept": media("avro")}),
+        rest.post(uri + "/positions", {"offsets": [where("log", offset=0)]}),
         rest.post(uri + "/assignments", {"partitions": [where("log", 1)]}), rest.post(uri + "/offsets", {"offset": []}))],
         [40902, 42204, 40903, 40601, 40903, 40402, 422])
     partitions = {"partitions": [where("log")]}
@@ -92,7 +100,8 @@ def positions(rest):
     rest.ok("POST", uri + "/offsets")
     checks.equal("a commit covers the sent records, not the fetched ones", rest.committed("a%2Fb"), [2])
     checks.equal("the records before one that is no JSON", rest.values(uri, 2), [2, 3])
-    checks.that("that record is not skipped", all("offset 4 of log-0" in rest.get(uri + "/records?timeout=30000")[1]["message"] for _ in "12"))
+    checks.that("that record is not skipped",
+                all("offset 4 of log-0" in rest.get(uri + "/records?timeout=30000")[1]["message"] for _ in "12"))
     for path, body, expected in (("", {"offsets": [where("log", offset=5)]}, 5), ("/beginning", partitions, 0),
                                  ("", {"timestamps": [where("log", timestamp="2023-11-14T22:13:22.5Z")]}, 3)):
         rest.ok("POST", f"{uri}/positions{path}", body)
@@ -127,7 +136,8 @@ def subscriptions(rest):
     rest.get(uri + "/records?timeout=0")
     checks.becomes("the next read confirms records", lambda: rest.committed("web"), [1])
     rest.fill("web-b", ["b"])
-    checks.equal("a later topic", (rest.values(uri), rest.ok("GET", uri + "/subscription")), (["b"], {"topics": ["web-a", "web-b"]}))
+    checks.equal("a later topic", (rest.values(uri), rest.ok("GET", uri + "/subscription")),
+                 (["b"], {"topics": ["web-a", "web-b"]}))
     rest.ok("DELETE", uri + "/subscription")
     checks.equal("unsubscribed", (rest.ok("GET", uri + "/subscription"), rest.committed("web")), ({"topics": []}, [1, 1]))
 
