@@ -39,6 +39,11 @@ Result<int64_t> read_answer(const wire::ProduceResponse& response, const TopicPa
   return Error(ErrorCode::corrupt, "the answer to Produce is about other partitions");
 }
 
+/// Whether a batch for `topic_id` has failed because another topic has taken the name.
+bool was_recreated(const TopicInfo* known, const Uuid& topic_id, ErrorCode outcome) {
+  return outcome == ErrorCode::unknown_topic_id && known != nullptr && known->id != topic_id;
+}
+
 /// The result refers to `headers`.
 RecordView view_of(const ProducerRecord& r, std::vector<record::Header>& headers) {
   for (const auto& [key, value] : r.headers) headers.push_back({as_bytes(key), value});
@@ -269,8 +274,9 @@ void Producer::transmit(const Batches& batches) {
       done(wire::ProduceResponse{});
     });
   }
-  const auto error_of = [first = batches[0]](const wire::ProduceResponse& r) {
-    return read_answer(r, first->where, first->topic_id).code();
+  const auto error_of = [view = &client_.view(), first = batches[0]](const wire::ProduceResponse& r) {
+    const ErrorCode code = read_answer(r, first->where, first->topic_id).code();
+    return was_recreated(view->topic(first->where.topic), first->topic_id, code) ? ErrorCode::none : code;
   };
   client_.call(target, std::move(request), options, error_of, done);
 }
@@ -284,8 +290,12 @@ void Producer::answered(const Batches& batches, const Result<wire::ProduceRespon
     } else if (options_.acks != 0) {
       outcome = read_answer(*response, batch->where, batch->topic_id);
     }
-    if (is_temporary(outcome.code())) client_.forget_topic(batch->where.topic);
-    if (is_temporary(outcome.code()) && batches.size() > 1 && client_.now_ms() < batch->deadline_ms) {
+    const TopicInfo* known = client_.view().topic(batch->where.topic);
+    const bool recreated = was_recreated(known, batch->topic_id, outcome.code());
+    if (recreated) batch->topic_id = known->id;
+    if (is_temporary(outcome.code()) && !recreated) client_.forget_topic(batch->where.topic);
+    if (is_temporary(outcome.code()) && (batches.size() > 1 || recreated) &&
+        client_.now_ms() < batch->deadline_ms) {
       again.push_back(batch);
     } else {
       settle(*batch, outcome);
