@@ -27,6 +27,7 @@ class Rest(Http):
     def __init__(self, url, bootstrap=None, login=None, token=None):
         super().__init__(url, login)
         self.bootstrap, self.token = bootstrap, token
+        self.client_config = {"bootstrap.servers": bootstrap, "log_level": 0}
         eventually(lambda: self.get("/v3/clusters")[0] == 200, 30)
         self.cluster = "/v3/clusters/" + self.ok("GET", "/v3/clusters")["data"][0]["cluster_id"]
 
@@ -73,7 +74,7 @@ class Rest(Http):
         return [r["value"] for r in self.read(*how)]
 
     def consumer(self, group):
-        return Consumer({"bootstrap.servers": self.bootstrap, "group.id": group, "enable.auto.commit": False, "log_level": 0,
+        return Consumer({**self.client_config, "group.id": group, "enable.auto.commit": False,
                          "enable.partition.eof": True, "fetch.wait.max.ms": 10, "auto.offset.reset": "earliest",
                          "heartbeat.interval.ms": 100})
 
@@ -85,7 +86,7 @@ class Rest(Http):
             message = consumer.poll(30)
             if not message.error():
                 messages.append(message)
-            elif message.error().code() == KafkaError._PARTITION_EOF:  # pylint: disable=protected-access
+            elif message.error().code() == KafkaError._PARTITION_EOF:
                 partitions -= 1
         consumer.close()
         return messages

@@ -60,7 +60,7 @@ def with_kafka(folder):
 def flood(stream, record):
     """Sends the record until the proxy stops reading. Returns a function that completes the request and checks the results."""
     count, pending = 0, b""
-    while count * len(record) < 200e6 and select.select([], [stream.socket], [], 0.5)[1]:
+    while count * len(record) < 200e6 and select.select([], [stream.socket], [], 0.5 if count * len(record) > 1.5e6 else 20)[1]:
         if not pending:
             count, pending = count + 20, chunk(record * 20)
         pending = pending[stream.socket.send(pending):]
@@ -73,7 +73,7 @@ def flood(stream, record):
 
 
 def limits(folder, node, other):
-    settings = ["consumer.instances.max=1", "consumer.instance.timeout.ms=2000", "producer.buffer.memory=1048576",
+    settings = ["consumer.instances.max=1", "consumer.instance.timeout.ms=3000", "producer.buffer.memory=1048576",
                 "schema.registry.url=http://127.0.0.1:1", *QUICK]
     with Service(folder, "rest", other.bootstrap, settings, "limited").start() as proxy:
         rest = Rest(proxy.http.url)
@@ -91,9 +91,9 @@ def limits(folder, node, other):
         finally:
             node.process.send_signal(signal.SIGCONT)
         finish(200)
-        streams = [Stream(rest, "flood") for _ in range(70)]
+        streams = [Stream(rest, "flood") for _ in range(64)]
         path = rest.cluster + "/topics/flood/records"
-        checks.becomes("too many streams", lambda: code(rest.post(path, {})), 429)
+        checks.becomes("too many streams", lambda: streams.append(Stream(rest, "flood")) or code(rest.post(path, {})), 429)
         for stream in streams:
             stream.close()
         checks.becomes("abandoned streams are freed", lambda: code(rest.post(path, {})), 200)

@@ -38,7 +38,7 @@ def producing(rest):
     checks.equal("records are where the response says",
                  {m.key(): (m.partition(), m.offset(), m.value()) for m in rest.stored("keyed", 5)},
                  {k: (o["partition"], o["offset"], None) for k, o in zip(keys, offsets)})
-    producer, chosen = Producer({"bootstrap.servers": rest.bootstrap, "partitioner": "murmur2"}), {}
+    producer, chosen = Producer({**rest.client_config, "partitioner": "murmur2"}), {}
     for key in keys:
         producer.produce("keyed", b"", key, on_delivery=lambda _, m: chosen.update({m.key(): m.partition()}))
     producer.flush(30)
@@ -80,7 +80,7 @@ def schemas(rest):
 
 def positions(rest):
     rest.create("log")
-    producer = Producer({"bootstrap.servers": rest.bootstrap, "compression.type": "lz4"})
+    producer = Producer({**rest.client_config, "compression.type": "lz4"})
     for n, value in enumerate([b"0", b"1", b"2", b"3", b"1],[2", b"5"]):
         producer.produce("log", value, timestamp=1_700_000_000_000 + 1000 * n)
     producer.flush(30)

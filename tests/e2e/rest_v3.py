@@ -14,7 +14,7 @@ def acl(name, operation, user="ann", kind="TOPIC"):
 
 
 def topics(rest):
-    admin, base = AdminClient({"bootstrap.servers": rest.bootstrap}), rest.cluster + "/topics"
+    admin, base = AdminClient(rest.client_config), rest.cluster + "/topics"
     known = admin.list_topics(timeout=30)
     checks.equal("the cluster", rest.ok("GET", rest.cluster)["cluster_id"], known.cluster_id)
     checks.equal("its brokers", [pick(b, "broker_id", "host", "port") for b in rest.ok("GET", rest.cluster + "/brokers")["data"]],
@@ -47,7 +47,7 @@ def topics(rest):
 
 
 def configs(rest):
-    admin, topic = AdminClient({"bootstrap.servers": rest.bootstrap}), rest.create("tuned")
+    admin, topic = AdminClient(rest.client_config), rest.create("tuned")
     (broker,) = rest.ok("GET", "/brokers")["brokers"]
 
     def effective():
