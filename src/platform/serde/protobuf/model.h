@@ -28,10 +28,10 @@ class Model {
   std::vector<const pb::Descriptor*> unfinished_;
 };
 
-/// `schema` is Model::of() the type of `scratch`.
-std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> scratch,
+/// `schema` is Model::of() the type of `prototype`.
+std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> prototype,
                                       const Projection& projection);
-std::unique_ptr<Encoder> make_encoder(const Schema& schema, std::unique_ptr<pb::Message> scratch);
+std::unique_ptr<Encoder> make_encoder(const Schema& schema, std::unique_ptr<pb::Message> prototype);
 
 /// The value of a field that is no message; `index` selects an item of a repeated field.
 Value scalar_value(const pb::Message& message, const pb::FieldDescriptor& field, int index, Arena& arena);

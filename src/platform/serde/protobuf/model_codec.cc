@@ -137,12 +137,14 @@ Status put_scalar(pb::Message& message, const Fd& field, Value value) {
 
 class MessageDecoder final : public Decoder {
  public:
-  MessageDecoder(const Schema& schema, std::unique_ptr<pb::Message> scratch, const Projection& projection)
-      : schema_(schema), scratch_(std::move(scratch)), projection_(projection) {}
+  MessageDecoder(const Schema& schema, std::unique_ptr<pb::Message> prototype, const Projection& projection)
+      : schema_(schema), prototype_(std::move(prototype)), projection_(projection) {}
 
   Result<Value> decode(ByteView data, Arena& arena) override {
-    TRY(parse_datum(data, *scratch_));
-    return record(schema_, *scratch_, projection_, arena);
+    // A reused message would keep the memory of all nested messages that it ever had.
+    const std::unique_ptr<pb::Message> message(prototype_->New());
+    TRY(parse_datum(data, *message));
+    return record(schema_, *message, projection_, arena);
   }
 
  private:
@@ -191,21 +193,21 @@ class MessageDecoder final : public Decoder {
   }
 
   const Schema& schema_;
-  const std::unique_ptr<pb::Message> scratch_;
+  const std::unique_ptr<pb::Message> prototype_;
   const Projection projection_;
 };
 
 class MessageEncoder final : public Encoder {
  public:
-  MessageEncoder(const Schema& schema, std::unique_ptr<pb::Message> scratch)
-      : schema_(schema), scratch_(std::move(scratch)) {}
+  MessageEncoder(const Schema& schema, std::unique_ptr<pb::Message> prototype)
+      : schema_(schema), prototype_(std::move(prototype)) {}
 
   Status encode(Value value, Bytes& out) override {
-    scratch_->Clear();
+    const std::unique_ptr<pb::Message> message(prototype_->New());
     arena_.reset();
     TRY(check_shape(schema_, value));
-    TRY(record(schema_, value, *scratch_, 1));
-    const std::string data = serialize_datum(*scratch_);
+    TRY(record(schema_, value, *message, 1));
+    const std::string data = serialize_datum(*message);
     out.insert(out.end(), data.begin(), data.end());
     return {};
   }
@@ -258,7 +260,7 @@ class MessageEncoder final : public Encoder {
   }
 
   const Schema& schema_;
-  const std::unique_ptr<pb::Message> scratch_;
+  const std::unique_ptr<pb::Message> prototype_;
   Arena arena_;
 };
 
@@ -299,13 +301,13 @@ Value scalar_value(const pb::Message& message, const pb::FieldDescriptor& field,
   }
 }
 
-std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> scratch,
+std::unique_ptr<Decoder> make_decoder(const Schema& schema, std::unique_ptr<pb::Message> prototype,
                                       const Projection& projection) {
-  return std::make_unique<MessageDecoder>(schema, std::move(scratch), projection);
+  return std::make_unique<MessageDecoder>(schema, std::move(prototype), projection);
 }
 
-std::unique_ptr<Encoder> make_encoder(const Schema& schema, std::unique_ptr<pb::Message> scratch) {
-  return std::make_unique<MessageEncoder>(schema, std::move(scratch));
+std::unique_ptr<Encoder> make_encoder(const Schema& schema, std::unique_ptr<pb::Message> prototype) {
+  return std::make_unique<MessageEncoder>(schema, std::move(prototype));
 }
 
 }  // namespace millrace::serde::protobuf

@@ -89,6 +89,8 @@ Result<pb::FileDescriptorProto> SourceReader::read(const std::string& name, std:
   }
   file.clear_source_code_info();
   file.clear_name();
+  TRY(within(static_cast<size_t>(std::ranges::count(file.package(), '.')), kDotsInNameMax,
+             "parts in a name"));
   TRY(inspect(file, file.package().size()));
   TRY(within(option_messages_ * widest_message_, kOptionFieldsMax, "fields in the values of options"));
   file.set_name(name);
@@ -156,10 +158,13 @@ Status SourceReader::inspect_options(pb::Message& options, const pb::FieldDescri
   const pb::Reflection& reflection = *options.GetReflection();
   int kept = 0;
   for (int i = 0; i < reflection.FieldSize(options, &uninterpreted); ++i) {
-    const auto& option = static_cast<const pb::UninterpretedOption&>(
-        reflection.GetRepeatedMessage(options, &uninterpreted, i));
-    const std::string& name = option.name(0).name_part();
-    if (name.starts_with("confluent.") && name.ends_with("_meta")) uses_confluent_options_ = true;
+    auto& option = static_cast<pb::UninterpretedOption&>(
+        *reflection.MutableRepeatedMessage(&options, &uninterpreted, i));
+    const std::string name = option.name(0).name_part();
+    if (name.starts_with("confluent.") && name.ends_with("_meta")) {
+      uses_confluent_options_ = true;
+      option.mutable_name(0)->set_name_part('.' + name);  // not relative to a package such as io.confluent
+    }
     if (option.has_aggregate_value()) ++option_messages_;
     for (const char c : option.aggregate_value()) option_messages_ += c == '{' || c == '<' ? 1 : 0;
     comparisons_ += static_cast<size_t>(i);
