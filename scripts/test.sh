@@ -179,6 +179,7 @@ if [ -n "$release" ]; then
   run registry-bad-input tests/e2e/registry_bad_input.py
   run rest-bad-input tests/e2e/rest_bad_input.py
   run quotas tests/e2e/quotas.py
+  run schema-validation tests/e2e/schema_validation.py
   run records tests/e2e/records.py
   run cli tests/e2e/cli.py
   run perf tests/e2e/perf.py
@@ -204,6 +205,7 @@ if [ -n "$release" ]; then
       run client-zoo scripts/client_zoo
       run zoo-logins tests/e2e/zoo_logins.py
       suite zoo-registry build/zoo/venv/bin/python tests/e2e/zoo_registry.py
+      suite protobuf-corpus build/zoo/venv/bin/python tests/e2e/protobuf_corpus.py
       run mission scripts/mission
       run messages scripts/check_messages --msgc build/release/msgc --jar build/zoo/java/clients-4/kafka-clients-*.jar
       run messages-self scripts/check_messages --msgc build/release/msgc --self-test \

@@ -295,9 +295,11 @@ def varint(v):
     return bytes(out)
 
 
-def record(value, key=None, offset_delta=0, timestamp_delta=0):
-    body = (i8(0) + varint(timestamp_delta) + varint(offset_delta)
-            + b"".join(varint(-1) if part is None else varint(len(part)) + part for part in (key, value)) + varint(0))
+def record(value, key=None, offset_delta=0, timestamp_delta=0, headers=()):
+    def sized(data):
+        return varint(-1) if data is None else varint(len(data)) + data
+    body = (i8(0) + varint(timestamp_delta) + varint(offset_delta) + sized(key) + sized(value)
+            + varint(len(headers)) + b"".join(sized(name) + sized(headers[name]) for name in headers))
     return varint(len(body)) + body
 
 

@@ -15,6 +15,7 @@ import tempfile
 
 from certificates import openssl
 from harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, Connection, eventually
+from schema_validation import VALUES, stored_schema, tag
 
 checks = Checks()
 PORTS = (19092, 19192, 19292, 19392)
@@ -177,6 +178,15 @@ def quotas():
     expect("quota set --user ann producer_byte_rate=1M", 2, "number")
 
 
+def schema_validation():
+    expect(f"topic create checked --partitions 4 --config {VALUES}=true")
+    millrace("topic create _schemas --partitions 1 --config cleanup.policy=compact")
+    expect("produce _schemas --key-separator |", given="|".join(stored_schema("checked-value", 99)))
+    for partition in range(4):
+        expect(f"produce checked --partition {partition}", given=tag(99).decode(), poll=True)
+    expect("produce checked", 1, "schema 98 is not registered", given=tag(98).decode(), poll=True)
+
+
 def main():
     if sys.argv[1:] != ["--inside"]:
         unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
@@ -199,7 +209,7 @@ def main():
             for step in steps:
                 follow(shell, *step)
             files(first_output)
-            for part in (nodes, logins, users, acls, quotas):
+            for part in (nodes, schema_validation, logins, users, acls, quotas):
                 with checks.group(part.__name__):
                     part()
             follow(shell, *last)

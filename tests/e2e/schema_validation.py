@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+"""Topics that validate schemas (docs/schema-validation.md): on one node with a registry, and on three nodes without one.
+
+usage: tests/e2e/schema_validation.py      the binary: $MILLRACE_BIN, else build/release/millrace
+"""
+
+import contextlib
+import json
+import tempfile
+import uuid
+
+import messages
+from cluster import Node
+from harness import Checks, batch, eventually, free_ports, i32, record
+from records import CODECS, COMPRESS
+from services import await_services, start_platform
+
+checks = Checks()
+INVALID_RECORD, NOT_ENOUGH_REPLICAS, INVALID_CONFIG = 87, 19, 40
+VALUES, STRATEGY = "confluent.value.schema.validation", "confluent.value.subject.name.strategy"
+PROTO = "syntax = 'proto3'; package shop; message A { int32 n = 1; } message B { string s = 1; }"
+
+
+def avro(doc=""):
+    return json.dumps({"type": "record", "name": "shop.Order", "doc": doc, "fields": [{"name": "n", "type": "int"}]})
+
+
+def tag(schema_id):
+    return b"\0" + i32(schema_id)
+
+
+def stored_schema(subject, schema_id):
+    """Key and value of a record of _schemas."""
+    place = {"subject": subject, "version": schema_id}
+    return (json.dumps({"keytype": "SCHEMA", **place, "magic": 1}),
+            json.dumps({**place, "id": schema_id, "schema": avro(str(schema_id)), "deleted": False}))
+
+
+def register(node, subject, schema, kind="AVRO"):
+    return tag(node.registry.post(f"/subjects/{subject}/versions", {"schema": schema, "schemaType": kind})[1]["id"])
+
+
+def send(c, topic, data):
+    messages.send(c, "Produce", 9, Acks=-1, TimeoutMs=30000, TransactionalId=None,
+                  TopicData=[{"Name": topic, "PartitionData": [{"Index": 0, "Records": data}]}])
+
+
+def receive(c):
+    return messages.receive(c, "Produce", 9)["Responses"][0]["PartitionResponses"][0]
+
+
+def expect(c, what, topic, data, reason=None):
+    """The first attempt must succeed, or be refused for `reason`."""
+    send(c, topic, batch(data) if isinstance(data, list) else data)
+    answer = receive(c)
+    checks.that(what, answer["ErrorCode"] == (INVALID_RECORD if reason else 0) and (reason or "") in str(answer["ErrorMessage"]),
+                answer)
+    return answer
+
+
+def ids(node, c):
+    for wrong in ({VALUES: "yes"}, {STRATEGY: "com.example.Mine"}):
+        checks.equal(f"{wrong}", c.create_topic("wrong", configs=wrong), INVALID_CONFIG)
+    c.create_topic("t", configs={VALUES: "true"})
+    expect(c, "an empty registry", "t", [tag(1)], "schema 1 is not registered under the subject t-value")
+    for n in range(1, 6):
+        expect(c, "the next id", "t", [tag(n)], "not registered")
+        expect(c, "the same id just after its registration", "t", [register(node, "t-value", avro(str(n) * 100_000))])
+    other = register(node, "other-value", avro())
+    expect(c, "an id of another subject", "t", [other], "not registered")
+    values = [tag(1) + bytes(80), b"plain", tag(2), b""]
+    for codec, name in enumerate(CODECS):
+        records = COMPRESS[codec](b"".join(record(v, None, i) for i, v in enumerate(values)))
+        answer = expect(c, name, "t", batch(values, attributes=codec, records=records), "record 1, value: no schema id")
+        checks.equal("the records are named", [e["BatchIndex"] for e in answer["RecordErrors"]], [1, 3])
+    checks.equal("only accepted records are stored", c.read_values("t"), [tag(n) for n in range(1, 6)])
+    expect(c, "a tombstone", "t", batch([None], [b"key"]))
+    guid = uuid.UUID(node.registry.get("/subjects/t-value/versions/1")[1]["guid"]).bytes
+    for header, reason in ((guid, None), (bytes(16), "not registered"), (b"", "malformed")):
+        expect(c, "a GUID in a header", "t", batch([b""], records=record(b"\2", headers={b"__value_schema_id": b"\1" + header})), reason)
+    node.registry.delete("/subjects/t-value/versions/5")
+    checks.becomes("a deleted version", lambda: c.produce("t", batch([tag(5)]))[0], INVALID_RECORD)
+    c.alter_config("t", {VALUES: "false", "confluent.key.schema.validation": "true"})
+    expect(c, "a key with the value's schema", "t", batch([b"plain"], [tag(1)]), "key: schema 1 is not")
+    expect(c, "only keys are checked", "t", batch([b"plain"], [register(node, "t-key", avro())]))
+    c.alter_config("t", {"confluent.key.schema.validation": "false"})
+    expect(c, "nothing is checked", "t", batch([b"plain"], [b"plain"]))
+
+
+def strict(node, c):
+    for kind, schema, good, bad in (("AVRO", avro(), b"\2", b"\2\2"), ("PROTOBUF", PROTO, b"\2\2\x0a\1x", b"\0\x0a\1x"),
+                                    ("JSON", '{"required": ["n"]}', b'{"n": 1}', b"{}")):
+        c.create_topic(kind, configs={VALUES: "strict"})
+        prefix = register(node, f"{kind}-value", schema, kind)
+        expect(c, f"valid {kind}", kind, [prefix + good])
+        expect(c, f"invalid {kind}", kind, [prefix + good, prefix + bad], "does not match")
+    expect(c, "an unknown id", "AVRO", [tag(999)], "not registered")
+
+
+def subjects(node, c):
+    for topic, subject in (("RecordNameStrategy", "shop.B"), ("TopicRecordNameStrategy", "TopicRecordNameStrategy-shop.B")):
+        c.create_topic(topic, configs={VALUES: "true", STRATEGY: "io.confluent.kafka.serializers.subject." + topic})
+        prefix = register(node, subject, PROTO, "PROTOBUF")
+        expect(c, topic, topic, [prefix + b"\2\2"])
+        expect(c, "another message of the file", topic, [prefix + b"\2\2", prefix + b"\0"], subject[:-1] + "A")
+    c.create_topic("eu", configs={VALUES: "strict", "confluent.schema.validation.context.name": "eu"})
+    expect(c, "the default context", "eu", [register(node, "eu-value", avro()) + b"\2"], "not registered")
+    expect(c, "the topic's context", "eu", [register(node, ":.eu:eu-value", '"string"') + b"\2x"])
+
+
+def order(node, c):
+    """A strict topic holds the first batch of each schema. Batches with known schemas must not overtake it."""
+    c.create_topic("order", configs={VALUES: "strict"})
+    known = register(node, "order-value", avro()) + b"\2"
+    sent = []
+    for n in range(10):
+        sent += [known, register(node, "order-value", avro(f"order {n}")) + b"\2", known, known]
+        for data in [batch([value]) for value in sent[-4:]]:
+            send(c, "order", data)
+        checks.equal("offsets", [receive(c)["BaseOffset"] for _ in range(4)], [*range(4 * n, 4 * n + 4)])
+    checks.equal("a clean stop", node.stop(), 0)
+    with await_services(node.start()).connect() as again:
+        expect(again, "the first record after a start", "order", [known])
+
+
+def cluster(folder, stack):
+    """Node 1 leads the validated topic; node 2 has the only replica of the schemas."""
+    voters = dict(zip((1, 2, 3), free_ports(3)))
+    nodes = [stack.enter_context(Node(folder, n, voters, ["schema.validation.topic=schemas"])) for n in voters]
+    for node in nodes:
+        node.spawn()
+    eventually(lambda: all(node.answers() and len(node.metadata()["brokers"]) == 3 for node in nodes), 60)
+    c = stack.enter_context(nodes[0].connect(60))
+
+    def create(name, broker, configs=()):
+        topic = {"Name": name, "NumPartitions": -1, "ReplicationFactor": -1, "Configs": configs,
+                 "Assignments": [{"PartitionIndex": 0, "BrokerIds": [broker]}]}
+        messages.ask(c, "CreateTopics", 5, Topics=[topic], TimeoutMs=30000)
+        eventually(lambda: all(node.leaders(name) == {0: broker} for node in nodes), 30)
+
+    def store(schema_id):
+        key, value = stored_schema("t-value", schema_id)
+        with nodes[1].connect() as two:
+            checks.becomes("a registration", lambda: two.produce("schemas", batch([value.encode()], [key.encode()]))[0], 0)
+
+    def error(schema_id):
+        return c.produce("t", batch([tag(schema_id)]))[0]
+
+    create("t", 1, [{"Name": VALUES, "Value": "true"}])
+    create("schemas", 2)
+    for n in range(1, 6):
+        expect(c, "the next id", "t", [tag(n)], "not registered")
+        store(n)
+        expect(c, "the same id just after its registration", "t", [tag(n)])
+    nodes[1].kill()
+    checks.equal("without the topic, known ids pass and others can be retried", (error(1), error(6)), (0, NOT_ENOUGH_REPLICAS))
+    nodes[1].start()
+    store(6)
+    checks.becomes("the topic is back", lambda: (error(6), error(7)), (0, INVALID_RECORD))
+    messages.ask(c, "DeleteTopics", 4, TopicNames=["schemas"], TimeoutMs=30000)
+    create("schemas", 2)
+    store(7)
+    checks.becomes("a new topic replaces the table", lambda: (error(6), error(7)), (INVALID_RECORD, 0))
+
+
+def main():
+    with tempfile.TemporaryDirectory() as folder:
+        with start_platform(folder, ("registry",)) as node:
+            for part in (ids, strict, subjects, order):
+                with checks.group(part.__name__), node.connect(60) as c:
+                    part(node, c)
+        with checks.group("cluster"), contextlib.ExitStack() as stack:
+            cluster(folder, stack)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
