@@ -137,6 +137,9 @@ Status append_embedded(EmbeddedFormat format, const client::FetchedRecord& fetch
     for (const record::Header& header : fetched.headers) {
       if (as_text(header.key) == serde::schema_header_name(part)) tag = header.value;
     }
+    // Most producers give only the value a schema. A schema tag begins with the byte 0 or 1; text does not.
+    if (part == serde::RecordPart::key && !tag && (data->empty() || data->front() > 1))
+      return append_embedded(EmbeddedFormat::string, fetched, part, reader, schemas, out);
     TRY(registry::record_to_json(schemas, *data, tag, out));
   }
   return {};
