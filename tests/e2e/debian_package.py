@@ -11,6 +11,6 @@ def unpacked(package, folder):
     home = ROOT / "build" / package
     if not home.exists():
         with tempfile.TemporaryDirectory(dir=home.parent) as scratch:
-            subprocess.run(["sh", "-ec", 'apt-get download -q "$0" || { apt-get update -q; apt-get download -q "$0"; }\n'
+            subprocess.run(["sh", "-ec", 'apt-get download -qq "$0" || { apt-get update -q; apt-get download -qq "$0"; }\n'
                             'dpkg-deb -x "$0"_*.deb files; mv "files/$1" "../$0"', package, folder], cwd=scratch, check=True)
     return home

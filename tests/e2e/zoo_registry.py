@@ -13,8 +13,7 @@ import confluent_kafka
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, SchemaRegistryError
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.rpc.error_details_pb2 import BadRequest
-from google.type.datetime_pb2 import DateTime
+from google.rpc.error_details_pb2 import BadRequest, RetryInfo
 
 from harness import Checks, batch
 from registry_clients import FORMATS, PROGRAMS, SOURCE, CommandLine, Program, Proxy, zoo
@@ -31,7 +30,8 @@ Each writer registers the schema and writes a record. Each reader fetches the sc
 - python: confluent-kafka {confluent_kafka.version()}. As python-header it puts the schema's GUID into a record header, where
   {", ".join(PREFIX_ONLY)} do not look for it.
 - confluent-js: @confluentinc/schemaregistry {NPM["@confluentinc/schemaregistry"]}.
-- kafkajs: @kafkajs/confluent-schema-registry {NPM["@kafkajs/confluent-schema-registry"]}.
+- kafkajs: @kafkajs/confluent-schema-registry {NPM["@kafkajs/confluent-schema-registry"]}. It writes Protobuf without the message
+  indexes of the wire format, so only it can read these records. The registry has no part in that.
 - franz-go: its package sr {re.search(r"pkg/sr v(.+)", (SOURCE / "../go/go.mod").read_text())[1]}.
 - java: kafka-clients and Apache Avro with a small serializer of the tests. Confluent's Java serializers are not on Maven Central
   and are **not tested**.
@@ -40,11 +40,11 @@ Each writer registers the schema and writes a record. Each reader fetches the sc
 """
 
 
-def exchange(node, clients, topic, form, cells):
+def exchange(node, clients, writers, topic, form, cells):
     assert millrace(node, "topic", "create", topic)[0] == 0
-    payments = {name: (f"{name}-€", n + 0.25) for n, name in enumerate(clients)}
-    for name, client in clients.items():
-        client.write(topic, form, payments[name])
+    payments = {name: (f"{name}-€", n + 0.25) for n, name in enumerate(writers)}
+    for name, payment in payments.items():
+        clients[name].write(topic, form, payment)
     for reader, client in clients.items():
         with checks.group(f"{FORMATS[form]}: {reader} reads"):
             for writer, found in zip(payments, client.read(topic, form, len(payments)), strict=True):
@@ -56,7 +56,7 @@ def exchange(node, clients, topic, form, cells):
 
 def imports(node):
     """Generated messages that import other files, and that are nested in another message."""
-    for topic, message, shown in (("times", DateTime(year=2020, utc_offset={"seconds": 60}), {"year": 2020, "utcOffset": "60s"}),
+    for topic, message, shown in (("times", RetryInfo(retry_delay={"seconds": 60}), {"retryDelay": "60s"}),
                                   ("nested", BadRequest.FieldViolation(field="x"), {"field": "x"})):
         context = SerializationContext(topic, MessageField.VALUE)
         writing, reading = (SchemaRegistryClient({"url": node.registry.url}) for _ in range(2))
@@ -109,14 +109,19 @@ def main():
         cells = {writer: {reader: [] for reader in clients} for writer in clients}
         for form in FORMATS:
             with checks.group(FORMATS[form]):
-                exchange(node, {n: c for n, c in clients.items() if n != "java" or form == "avsc"}, form, form, cells)
+                able = {n: c for n, c in clients.items() if n != "java" or form == "avsc"}
+                exchange(node, able, [n for n in able if (n, form) != ("kafkajs", "proto")], form, form, cells)
+        with checks.group("kafkajs writes Protobuf"):
+            exchange(node, {"kafkajs": clients["kafkajs"]}, ["kafkajs"], "unindexed", "proto", cells)
+            with node.connect() as c:
+                checks.equal("its first field directly follows the id", c.read_values("unindexed")[0][1][5:14], b"\x0a\x0bkafkajs")
         with checks.group("imports"):
             imports(node)
         with checks.group("management"):
             management(SchemaRegistryClient({"url": node.registry.url}))
         checks.equal("the node stops", node.stop(), 0)
     rows = [["writer \\ reader", *clients], ["---"] * (len(clients) + 1),
-            *([writer, *(" ".join(cell) or "n/a" for cell in row.values())] for writer, row in cells.items())]
+            *([writer, *(" ".join(sorted(cell, key="APJ".find)) or "n/a" for cell in row.values())] for writer, row in cells.items())]
     zoo["REGISTRY"].write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in rows)]))
     checks.finish()
 
