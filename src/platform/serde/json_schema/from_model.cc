@@ -1,3 +1,5 @@
+#include <fmt/core.h>
+
 #include <map>
 #include <nlohmann/json.hpp>
 
@@ -59,7 +61,7 @@ class ModelWriter {
     uris_[&root] = "#";
     Json json = describe(root, 0);
     for (size_t i = 0; i < definitions_.size(); ++i)
-      json["definitions"]["type" + std::to_string(i)] = describe(*definitions_[i], 0);
+      json["definitions"][fmt::format("type{}", i)] = describe(*definitions_[i], 0);
     return json;
   }
 
@@ -68,7 +70,7 @@ class ModelWriter {
     const bool is_composite = schema.element || !schema.fields.empty();
     if (!is_composite || (uses_[&schema] == 1 && depth < kInlineDepthMax)) return describe(schema, depth + 1);
     const auto [entry, is_new] =
-        uris_.try_emplace(&schema, "#/definitions/type" + std::to_string(definitions_.size()));
+        uris_.try_emplace(&schema, fmt::format("#/definitions/type{}", definitions_.size()));
     if (is_new) definitions_.push_back(&schema);
     return {{"$ref", entry->second}};
   }
