@@ -73,7 +73,7 @@ def ids(node, c):
         records = COMPRESS[codec](b"".join(record(v, None, i) for i, v in enumerate(values)))
         answer = expect(c, name, "t", batch(values, attributes=codec, records=records), "record 1, value: no schema id")
         checks.equal("the records are named", [e["BatchIndex"] for e in answer["RecordErrors"]], [1, 3])
-    checks.equal("only accepted records are stored", c.read_values("t"), [tag(n) for n in range(1, 6)])
+    checks.equal("only accepted records are stored", c.read_values("t"), [(n, tag(n + 1)) for n in range(5)])
     expect(c, "a tombstone", "t", batch([None], [b"key"]))
     guid = uuid.UUID(node.registry.get("/subjects/t-value/versions/1")[1]["guid"]).bytes
     for header, reason in ((guid, None), (bytes(16), "not registered"), (b"", "malformed")):

@@ -166,6 +166,9 @@ TEST_CASE("protobuf: JSON") {
     Bytes out;
     CHECK(schema->from_json(bad, out).code() == ErrorCode::invalid_record);
   }
+  Bytes unused;
+  const auto grouped = proto("syntax = 'proto2'; message A { optional group G = 1 {} }");
+  CHECK(outcome(grouped->from_json(R"({"g":{}})", unused)).starts_with("field g: groups"));
 }
 
 TEST_CASE("protobuf: validation") {
@@ -190,7 +193,7 @@ TEST_CASE("protobuf: the data model") {
       package io.confluent.example;
       message A { uint64 u = 1; repeated E e = 2; map<string, B> m = 3; google.protobuf.Timestamp at = 4;
         google.type.Date day = 5; google.type.TimeOfDay time = 6; google.protobuf.Int32Value w = 7;
-        confluent.type.Decimal price = 8 [(confluent.field_meta) = {
+        .confluent.type.Decimal price = 8 [(confluent.field_meta) = {
           doc: "net", params: [{key: "precision", value: "6"}, {key: "scale", value: "2"}] }];
         oneof o { string x = 9; bytes y = 10; } }
       message B { float f = 1; B next = 2; } enum E { Z = 0; })");

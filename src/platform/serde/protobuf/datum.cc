@@ -94,7 +94,7 @@ class WireCheck {
           !(known->is_packable() && wire == Wire::WIRETYPE_LENGTH_DELIMITED))
         return bad_datum(std::string("wrong wire type for ") + known->type_name());
       if (for_json_ && (known->is_extension() || wire == Wire::WIRETYPE_START_GROUP))
-        return bad_datum("groups and extensions cannot be converted to JSON");
+        return bad_datum("groups and extensions are not supported in JSON");
     }
     const pb::Descriptor* nested = known == nullptr ? nullptr : known->message_type();
     switch (wire) {
@@ -144,10 +144,14 @@ Status run_converter(const File& file, const pb::Descriptor& type, Convert conve
   return bad_datum(failure.message());
 }
 
+// Fails for a message that has no JSON form.
 Result<std::string> in_standard_order(const File& file, const pb::Descriptor& type, ByteView data) {
   const std::unique_ptr<pb::Message> message = file.new_message(type);
   TRY(parse_datum(data, *message));
-  return serialize_datum(*message);
+  std::string ordered = serialize_datum(*message);
+  ByteView rest = as_bytes(ordered);
+  TRY(WireCheck(data.size(), true).message(&type, rest));
+  return ordered;
 }
 
 // The converter also accepts strings in single quotes.
@@ -199,8 +203,6 @@ std::string serialize_datum(const pb::Message& message) {
 Status datum_to_json(const File& file, const pb::Descriptor& type, ByteView data, std::string& out) {
   // The converter needs the items of a field next to each other.
   TRY_ASSIGN(const std::string ordered, in_standard_order(file, type, data));
-  ByteView rest = as_bytes(ordered);
-  TRY(WireCheck(data.size(), true).message(&type, rest));
   pb::util::JsonPrintOptions options;
   options.always_print_primitive_fields = true;
   std::string json;
