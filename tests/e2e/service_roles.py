@@ -145,12 +145,16 @@ def secure(folder):
             checks.equal("but no anonymous caller", [http(port).get("/subjects")[0], http(port + 1).get("/topics")[0]], [401, 401])
             expect(cli, f"schema register at-{port} payment.avsc {admin} --schema-registry {registry.url}", 0, "version 1, id 1")
         expect(cli, f"topic create paid {admin}")
+        for port in ports:
+            checks.becomes("a node knows the topic",
+                           lambda: millrace(cli, *f"topic describe paid {admin} -b 127.0.0.1:{port}".split())[0], 0, 60)
         Proxy(http(ports[1] + 1, ("admin", "s/client"))).write("paid", "avsc", ("p", 1.5))
         expect(cli, f"consume paid --avro -n 1 {admin}", 0, PAYMENT)
         expect(cli, f"user create ann --client-dir ann {admin}")
         checks.becomes("a new user's file names the registry",
                        lambda: millrace(cli, "schema", "get", "--id", 1, "--command-config", "ann/millrace.properties")[0], 0, 60)
         checks.becomes("the proxy shows her no topic", lambda: http(ports[0] + 1, ("ann", "ann")).get("/topics"), (200, []), 60)
+        checks.becomes("she cannot delete a schema", lambda: http(ports[0], ("ann", "ann")).delete(f"/subjects/at-{ports[0]}")[0], 403, 60)
         checks.that("all keys have an effect, and no secret is logged",
                     not re.search("without effect|" + pathlib.Path("s/ca/registry.secret").read_text(), one.log()), one.log()[-1500:])
 
