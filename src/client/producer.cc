@@ -20,6 +20,7 @@ Result<int64_t> base_offset_of(const wire::ProduceResponse::PartitionProduceResp
   if (p.error_message) why = *p.error_message;
   for (const auto& e : p.record_errors) {
     if (!e.batch_index_error_message) continue;
+    if (why.ends_with(*e.batch_index_error_message)) break;
     if (!why.empty()) why += "; ";
     why += "record " + std::to_string(e.batch_index) + ": " + *e.batch_index_error_message;
     break;

@@ -184,7 +184,7 @@ def schema_validation():
     expect("produce _schemas --key-separator |", given="|".join(stored_schema("checked-value", 99)))
     for partition in range(4):
         expect(f"produce checked --partition {partition}", given=tag(99).decode(), poll=True)
-    expect("produce checked", 1, "schema 98 is not registered", given=tag(98).decode(), poll=True)
+    expect("produce checked", 5, "^[^;]*schema 98 is not registered[^;]*$", given=tag(98).decode(), poll=True)
 
 
 def main():
