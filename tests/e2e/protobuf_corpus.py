@@ -24,7 +24,8 @@ RARE = r'''syntax = "proto2"; package rare.google; import public "google/api/fie
 import weak "google/type/date.proto"; import "google/protobuf/descriptor.proto";
 extend .google.protobuf.MessageOptions { repeated A.First mark = 5000; }
 message A { message First { optional string s = 1; repeated double d = 2; }
-  optional group G = 9 { optional bytes b = 1 [default = "\0\xff\""]; } message Second { option (mark) = { s: "ü" d: [1, 0.1] }; }
+  optional group G = 9 { optional bytes b = 1 [default = "\0\xff\""]; }
+  message Second { option (mark) = { s: "ü" d: [1, 0.1] }; }
   oneof o { group H = 3 {} float f = 2 [default = -inf]; } map<string, E> m = 1; extensions 100 to max;
   required string s = 4 [default = "ü\n", (.google.api.field_behavior) = REQUIRED, json_name = "S"];
   extend A { repeated group I = 100 {} } message Third {} }
@@ -77,7 +78,8 @@ def round_trip(registry, folder, files, texts, pool, normalize=False):
         text = registry.get(f"{path}/versions/1")[1]["schema"]
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
-        checks.equal(f"{name} is found by the returned text", registry.post(path, {**body, "schema": text})[1].get("id"), answer["id"])
+        checks.equal(f"{name} is found by the returned text",
+                     registry.post(path, {**body, "schema": text})[1].get("id"), answer["id"])
         serialized = base64.b64decode(registry.get(f"{path}/versions/1?format=serialized")[1]["schema"])
         checks.equal(f"{name} as a descriptor", meaning(type(file).FromString(serialized), pool), meaning(file, pool))
     for name, file in compile_files(folder, files).items():

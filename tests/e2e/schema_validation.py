@@ -77,7 +77,8 @@ def ids(node, c):
     expect(c, "a tombstone", "t", batch([None], [b"key"]))
     guid = uuid.UUID(node.registry.get("/subjects/t-value/versions/1")[1]["guid"]).bytes
     for header, reason in ((guid, None), (bytes(16), "not registered"), (b"", "malformed")):
-        expect(c, "a GUID in a header", "t", batch([b""], records=record(b"\2", headers={b"__value_schema_id": b"\1" + header})), reason)
+        tagged = record(b"\2", headers={b"__value_schema_id": b"\1" + header})
+        expect(c, "a GUID in a header", "t", batch([b""], records=tagged), reason)
     node.registry.delete("/subjects/t-value/versions/5")
     checks.becomes("a deleted version", lambda: c.produce("t", batch([tag(5)]))[0], INVALID_RECORD)
     c.alter_config("t", {VALUES: "false", "confluent.key.schema.validation": "true"})

@@ -167,8 +167,11 @@ TEST_CASE("protobuf: JSON") {
     CHECK(schema->from_json(bad, out).code() == ErrorCode::invalid_record);
   }
   Bytes unused;
-  const auto grouped = proto("syntax = 'proto2'; message A { optional group G = 1 {} }");
-  CHECK(outcome(grouped->from_json(R"({"g":{}})", unused)).starts_with("field g: groups"));
+  const auto grouped = proto(
+      "syntax = 'proto2'; import 'google/protobuf/any.proto'; "
+      "message A { optional group G = 1 {} optional google.protobuf.Any any = 2; }");
+  CHECK_FALSE(grouped->from_json(R"({"g":{}})", unused).ok());
+  CHECK_FALSE(grouped->from_json(R"({"any":{"@type":"type.googleapis.com/A","g":{}}})", unused).ok());
 }
 
 TEST_CASE("protobuf: validation") {

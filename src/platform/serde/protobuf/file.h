@@ -1,8 +1,8 @@
 // File: a .proto file with its imports, linked by libprotobuf. Immutable; threads can share it.
 #pragma once
 
-#include <google/protobuf/descriptor.h>
-#include <google/protobuf/dynamic_message.h>
+#include <google/protobuf/descriptor.h>       // layers: allow pb-header: used only in this folder
+#include <google/protobuf/dynamic_message.h>  // layers: allow pb-header: used only in this folder
 
 #include <map>
 #include <set>

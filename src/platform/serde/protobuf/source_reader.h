@@ -2,7 +2,7 @@
 // and sizes are limited here, for all files together, before its parser and its linker see them.
 #pragma once
 
-#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/descriptor.pb.h>  // layers: allow pb-header: used only in this folder
 
 #include "platform/serde/protobuf/file.h"
 
