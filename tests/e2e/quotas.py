@@ -93,7 +93,7 @@ def consumers(broker, admin):
         with broker.connect() as c:
             reply = ask(c, "ShareFetch", 1, client="sharer", GroupId="g", MemberId="m", MaxRecords=10, MaxWaitMs=100, MinBytes=1,
                         Topics=[{"TopicId": topic, "Partitions": [{}]}])
-            return bool(found(reply, "AcquiredRecords")), reply["ThrottleTimeMs"] > 0 and is_muted(c)
+            return any(found(reply, "AcquiredRecords")), reply["ThrottleTimeMs"] > 0 and is_muted(c)
     checks.becomes("a share fetch is throttled", shared, (True, True))
     checks.equal("and gets no more records on a new connection", shared(), (False, True))
 
