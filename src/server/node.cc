@@ -325,8 +325,9 @@ void Node::make_server() {
   // Data files take precedence over connections: a file that cannot be opened counts as a disk failure.
   // Clients get no more than descriptors_for_files() leaves, so the reserve stays free for other nodes.
   const uint64_t descriptors = share_descriptors(config_, host_, neighbourhood_).broker;
+  // If the limit is hardly more than the reserve, they still get a quarter.
   const uint64_t sockets = descriptors - std::min(descriptors, kDescriptorReserve + kFilesMin);
-  options.connections_max = std::max<size_t>(std::min(sockets, descriptors / 2), 1);
+  options.connections_max = std::clamp(sockets, descriptors / 4, descriptors / 2);
   options.internal_connections_max = kInternalConnectionsMax;
   options.sasl = logins_.listeners();
   options.request_memory = &request_memory_;

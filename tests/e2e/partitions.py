@@ -110,7 +110,8 @@ def run(broker):
 
     broker.kill()
     broker.start()
-    read_all(broker, expected, "after kill -9")
+    with broker.connect(), broker.connect():  # few descriptors are enough for several clients
+        read_all(broker, expected, "after kill -9")
     checks.that(f"descriptors stay below {DESCRIPTORS * 2}", descriptors(broker) < DESCRIPTORS * 2, descriptors(broker))
     checks.equal("a kill makes no directories", partitions(broker), sorted(f"{t}-{p}" for t, p in names))
     fresh = [n for n in spread(WRITTEN * 2) if n not in expected][:50]
