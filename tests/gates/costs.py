@@ -129,6 +129,7 @@ def counted(folder, wanted, figures):
             figures["memory: heap bytes an idle connection"] = (settled(counts)["live"] - before["live"]) / IDLE_CONNECTIONS
             for c in held:
                 c.socket.close()
+            time.sleep(1)  # closing the connections is work, not idling
             before, began = counts.read(), time.monotonic()
             time.sleep(2)
             figures["idle: waits a second"] = (counts.read()["waits"] - before["waits"]) / (time.monotonic() - began)
