@@ -150,6 +150,7 @@ def failover(folder):
         eventually(lambda: rest.get("/brokers")[1] == {"brokers": [1, 2, 3]}, 30)
         rest.create("safe", None, replicas_assignments={"0": [3, 1, 2]})
         moved = rest.create("moved", None, replicas_assignments={"0": [1]})
+        eventually(lambda: all(node.leaders("safe") and node.leaders("moved") for node in (one, two, three)), 60)
         uri, stream, results = rest.instance("g", assigned="safe"), Stream(rest, "safe"), []
         for n in range(300):
             stream.send(line(n))

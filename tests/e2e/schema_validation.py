@@ -159,6 +159,7 @@ def cluster(folder, stack):
     store(6)
     checks.becomes("the topic is back", lambda: (error(6), error(7)), (0, INVALID_RECORD))
     messages.ask(c, "DeleteTopics", 4, TopicNames=["schemas"], TimeoutMs=30000)
+    checks.becomes("all nodes know of the deletion", lambda: any("schemas" in n.metadata()["topics"] for n in nodes), False, 60)
     create("schemas", 2)
     store(7)
     checks.becomes("a new topic replaces the table", lambda: (error(6), error(7)), (INVALID_RECORD, 0))
