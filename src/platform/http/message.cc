@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
+#include "base/json_string.h"
 #include "base/text.h"
-#include "base/utf8.h"
 #include "platform/http/syntax.h"
 
 namespace millrace::http {
@@ -48,18 +48,9 @@ Response error_response(int status, int error_code, std::string_view message) {
 }
 
 std::string json_quoted(std::string_view text) {
-  const bool valid = is_utf8(as_bytes(text));
-  std::string out = "\"";
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\') out += '\\';
-    if (byte < 0x20) {
-      out += fmt::format("\\u{:04x}", byte);
-    } else {
-      out += byte < 0x80 || valid ? c : '?';
-    }
-  }
-  return out + '"';
+  std::string out;
+  append_json_string(text, out);
+  return out;
 }
 
 std::string percent_encode(std::string_view text) {

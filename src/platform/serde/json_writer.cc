@@ -2,7 +2,6 @@
 
 #include <cmath>
 
-#include "base/utf8.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/scalar_text.h"
 #include "platform/serde/value_budget.h"
@@ -27,19 +26,6 @@ class PlainJsonEncoder final : public Encoder {
   const Schema& schema_;
   std::string text_;
 };
-
-void append_json_escape(uint8_t byte, std::string& out) {
-  constexpr std::string_view kSpecial = "\"\\\b\f\n\r\t", kLetters = "\"\\bfnrt",
-                             kDigits = "0123456789ABCDEF";
-  const size_t special = kSpecial.find(static_cast<char>(byte));
-  if (special != kSpecial.npos) {
-    out += {'\\', kLetters[special]};
-  } else if (byte < 0x80) {
-    out += {'\\', 'u', '0', '0', kDigits[byte / 16u], kDigits[byte % 16u]};
-  } else {
-    out += "\\uFFFD";
-  }
-}
 
 }  // namespace
 
@@ -143,26 +129,6 @@ Status append_json(const Schema& schema, Value value, std::string& out) {
 
 Status append_json(Value value, std::string& out) {
   return append_json({.type = Type::any}, value, out);
-}
-
-void append_json_string(std::string_view text, std::string& out) {
-  std::optional<bool> valid;  // checked at the first byte that is not ASCII
-  size_t copied = 0;
-  out += '"';
-  for (size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<uint8_t>(text[i]);
-    if (byte >= 0x80) {
-      if (!valid.has_value()) valid = is_utf8(as_bytes(text.substr(i)));
-      if (*valid) continue;
-    } else if (byte >= ' ' && byte != '"' && byte != '\\') {
-      continue;
-    }
-    out += text.substr(copied, i - copied);
-    append_json_escape(byte, out);
-    copied = i + 1;
-  }
-  out += text.substr(copied);
-  out += '"';
 }
 
 void append_json_real(double number, Type type, std::string& out) {

@@ -1,0 +1,12 @@
+// The string literals of JSON (RFC 8259, section 7).
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace millrace {
+
+/// Appends `text` with quotes and escapes. If it is not UTF-8, each byte above 127 becomes U+FFFD.
+void append_json_string(std::string_view text, std::string& out);
+
+}  // namespace millrace
