@@ -1,5 +1,6 @@
 #include "cli/credential_files.h"
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -33,6 +34,14 @@ Status write_private_file(const std::string& path, const std::string& text) {
   return status;
 }
 
+Status sync_folder(const std::string& folder) {
+  const int file = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  const int failure = file >= 0 && ::fsync(file) == 0 ? 0 : errno;
+  if (file >= 0) ::close(file);
+  if (failure == 0 || failure == EINVAL) return {};  // EINVAL: this file system cannot sync folders
+  return Error(ErrorCode::io_error, fmt::format("cannot sync {}: {}", folder, std::strerror(failure)));
+}
+
 }  // namespace
 
 Bytes random_bytes(size_t count) {
@@ -50,7 +59,7 @@ Status write_private_files(const std::string& folder, const FileTexts& files) {
   std::filesystem::create_directories(folder, error);
   if (error) return Error(ErrorCode::io_error, fmt::format("cannot create {}: {}", folder, error.message()));
   for (const auto& [name, text] : files) TRY(write_private_file(folder + "/" + name, text));
-  return {};
+  return sync_folder(folder);
 }
 
 std::string absolute_path(const std::string& path) {

@@ -8,6 +8,8 @@
 #include <optional>
 #include <thread>
 
+#include "base/properties.h"
+#include "base/text.h"
 #include "cli/json.h"
 #include "io/posix_disk.h"
 #include "ledger/metadata_check.h"
@@ -43,30 +45,15 @@ std::optional<log::PartitionName> partition_name_of(const std::string& path) {
 /// log.dirs (or log.dir) of a properties file.
 Result<std::vector<std::string>> log_dirs_of(io::Disk& disk, const std::string& file) {
   TRY_ASSIGN(const Bytes bytes, disk.read_file(file, kPropertiesMax));
-  std::string value;
-  std::string_view text = as_text(bytes);
-  while (!text.empty()) {
-    const size_t end = text.find('\n');
-    std::string_view line = text.substr(0, end);
-    text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-    const auto trim = [](std::string_view s) {
-      const size_t first = s.find_first_not_of(" \t\r");
-      return first == std::string_view::npos ? std::string_view()
-                                             : s.substr(first, s.find_last_not_of(" \t\r") - first + 1);
-    };
-    line = trim(line);
-    const size_t equals = line.find_first_of("=:");
-    if (equals == std::string_view::npos || line.front() == '#') continue;
-    const std::string_view key = trim(line.substr(0, equals));
-    if (key == "log.dirs" || (key == "log.dir" && value.empty())) value = trim(line.substr(equals + 1));
+  TRY_ASSIGN(const std::vector<Property> properties, parse_properties(as_text(bytes)));
+  std::string_view value;
+  for (const std::string_view key : {"log.dir", "log.dirs"}) {
+    for (const Property& property : properties)
+      if (property.key == key) value = property.value;
   }
   std::vector<std::string> out;
-  for (size_t at = 0; at <= value.size();) {
-    const size_t comma = std::min(value.find(',', at), value.size());
-    const size_t first = value.find_first_not_of(' ', at);
-    if (first < comma) out.push_back(without_slash(value.substr(first, comma - first)));
-    at = comma + 1;
-  }
+  for (const std::string_view directory : split_list(value))
+    out.push_back(without_slash(std::string(directory)));
   if (out.empty()) return Error(ErrorCode::not_found, file + " does not set log.dirs");
   return out;
 }

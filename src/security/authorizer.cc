@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/contains.h"
+#include "base/text.h"
 
 namespace millrace::security {
 
@@ -21,11 +22,8 @@ Result<AuthorizerConfig> parse_authorizer_config(std::string_view class_name, st
                  "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
   }
   while (!super_users.empty()) {
-    std::string_view item = super_users.substr(0, super_users.find(';'));
-    super_users.remove_prefix(std::min(item.size() + 1, super_users.size()));
-    item = item.substr(0, item.find_last_not_of(" \t") + 1);
+    const std::string_view item = trim(take_until(super_users, ';'));
     if (item.empty()) continue;
-    item.remove_prefix(item.find_first_not_of(" \t"));
     if (item.find(':') == std::string_view::npos)
       return Error(ErrorCode::invalid_config, "super.users: write " + std::string(item) + " as User:NAME");
     config.super_users.emplace_back(item);
