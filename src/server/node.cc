@@ -49,19 +49,25 @@ meta::SecurityProtocol protocol_of(SecurityProtocol p) {
 }
 
 struct DescriptorShares {
-  uint64_t broker = 0;
-  uint64_t each_service = 0;  // for HTTP connections
+  uint64_t files = 0;
+  uint64_t clients = 0;                          // Kafka connections
+  uint64_t each_service = kAdminConnectionsMax;  // HTTP connections
 };
 
+// Data files take precedence over connections: a file that cannot be opened counts as a disk failure.
 DescriptorShares share_descriptors(const ServerConfig& config, io::Host& host, const Neighbourhood& around) {
-  const uint64_t all = host.descriptor_limit() / around.nodes;
-  if (config.service_roles.empty()) return {all, kAdminConnectionsMax};
-  return {all - all / 3, std::max<uint64_t>(all / 3 / config.service_roles.size(), 1)};
-}
-
-size_t descriptors_for_files(uint64_t limit, size_t connections) {
-  const uint64_t taken = kDescriptorReserve + std::min<uint64_t>(connections, limit / 2);
-  return static_cast<size_t>(limit > taken + kFilesMin ? limit - taken : kFilesMin);
+  DescriptorShares shares;
+  uint64_t left = host.descriptor_limit() / around.nodes;
+  if (!config.service_roles.empty()) {
+    shares.each_service = std::max<uint64_t>(left / 3 / config.service_roles.size(), 1);
+    left -= left / 3;
+  }
+  // If the limit is hardly more than the reserve, clients still get a quarter.
+  const uint64_t spare = left - std::min(left, kDescriptorReserve + kFilesMin);
+  shares.clients = std::clamp(spare, left / 4, left / 2);
+  const uint64_t configured = static_cast<uint64_t>(config.number("max.connections")) / around.nodes;
+  shares.files = kFilesMin + spare - std::min({spare, shares.clients, configured});
+  return shares;
 }
 
 size_t request_bytes_max(const ServerConfig& config, size_t nodes) {
@@ -138,10 +144,8 @@ Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storag
       trace_(&trace_levels_, "server", TraceLevel::debug),
       request_memory_(request_bytes_max(config_, neighbourhood_.nodes)) {
   const size_t loop_count = config_.loops != 0 ? config_.loops : host_.cores();
-  const auto connections_max = static_cast<size_t>(config_.number("max.connections"));
   disk_ = std::make_unique<io::PosixDisk>(io::PosixDiskOptions{
-      descriptors_for_files(share_descriptors(config_, host_, neighbourhood_).broker,
-                            connections_max / neighbourhood_.nodes),
+      share_descriptors(config_, host_, neighbourhood_).files,
       std::clamp(config_.recovery_threads * config_.log_dirs.size(), kDiskThreadsMin, kDiskThreadsMax)});
   control_ = std::make_unique<net::LoopThread>(net::LoopOptions{"control", 0});
   loops_ = std::make_unique<net::LoopGroup>(loop_count, net::LoopOptions{"loop", 0});
@@ -322,12 +326,7 @@ void Node::make_server() {
       .in_flight_max = static_cast<size_t>(config_.number("queued.max.requests")),
       .idle_ms_max = config_.number("connections.max.idle.ms"),
   };
-  // Data files take precedence over connections: a file that cannot be opened counts as a disk failure.
-  // Clients get no more than descriptors_for_files() leaves, so the reserve stays free for other nodes.
-  const uint64_t descriptors = share_descriptors(config_, host_, neighbourhood_).broker;
-  // If the limit is hardly more than the reserve, they still get a quarter.
-  const uint64_t sockets = descriptors - std::min(descriptors, kDescriptorReserve + kFilesMin);
-  options.connections_max = std::clamp(sockets, descriptors / 4, descriptors / 2);
+  options.connections_max = share_descriptors(config_, host_, neighbourhood_).clients;
   options.internal_connections_max = kInternalConnectionsMax;
   options.sasl = logins_.listeners();
   options.request_memory = &request_memory_;
