@@ -66,18 +66,20 @@ void AppendQueue::add(const meta::Topic* known, int32_t index, const wire::Recor
   place(known->id, index, *batch, now);
 }
 
-// The batch is checked even if it must be held anyway: the table then prepares the schemas that it names.
 void AppendQueue::add_with_schemas(const meta::Topic& topic, uint64_t tag, const wire::Records& records,
                                    Now now) {
   Produce& produce = requests_.back().produce;
   const std::optional<AcceptedBatch> batch = produce.accept(&topic, tag, records, now);
   if (!batch) return;
-  const SchemaVerdict verdict = produce.check_schemas(topic.id, *batch, false);
+  std::shared_ptr<BatchCheck> off_loop;
+  const SchemaVerdict verdict = produce.check_schemas(topic.id, *batch, false, off_loop);
   if (verdict == SchemaVerdict::refused) return;
   const std::pair sender(produce.call().connection().id, batch->partition->topic_id());
   if (verdict == SchemaVerdict::undecided || schema_waits_.contains(sender)) {
     schema_waits_.insert(sender);
-    return hold(batch->partition, tag, records.view, true);
+    hold(batch->partition, tag, records.view, true);
+    requests_.back().held.back().off_loop = std::move(off_loop);
+    return;
   }
   if (!batch->partition->gate().awake_for(loop_)) return hold(batch->partition, tag, records.view, false);
   place(topic.id, produce.partition_of(tag), *batch, now);
@@ -156,33 +158,59 @@ void AppendQueue::finish(Request& request) {
   pending->await_commits();
   for (Held& h : request.held) {
     if (h.awaits_schemas) {
-      next_refresh_.push_back({pending, std::move(h)});
+      next_round_.push_back({pending, std::move(h)});
     } else {
       await_partition(pending, std::move(h));
     }
   }
   pending->start_timeout();
-  refresh_schemas();
+  begin_round();
 }
 
-void AppendQueue::refresh_schemas() {
-  if (next_refresh_.empty() || !this_refresh_.empty()) return;
-  this_refresh_.swap(next_refresh_);
-  SchemaTable& table = *this_refresh_.front().pending->produce().call().broker().environment().schemas;
-  table.refresh(loop_, [weak = weak_from_this()](const Status& status) {
-    if (const auto self = weak.lock()) self->on_schemas_refreshed(status);
+SchemaTable& AppendQueue::schema_table() const {
+  return *this_round_.front().pending->produce().call().broker().environment().schemas;
+}
+
+void AppendQueue::begin_round() {
+  if (next_round_.empty() || !this_round_.empty()) return;
+  this_round_.swap(next_round_);
+  check_off_loop(false, &AppendQueue::refresh_schemas);
+}
+
+void AppendQueue::check_off_loop(bool fresh, void (AppendQueue::*next)()) {
+  BatchChecks checks;
+  for (const SchemaWait& wait : this_round_) {
+    const std::shared_ptr<BatchCheck>& check = wait.held.off_loop;
+    if (check && check->result.code() == ErrorCode::not_found && !wait.pending->answered())
+      checks.push_back(check);
+  }
+  if (checks.empty()) return (this->*next)();
+  schema_table().check_off_loop(std::move(checks), fresh, loop_, [weak = weak_from_this(), next] {
+    if (const auto self = weak.lock()) ((*self).*next)();
   });
 }
 
-void AppendQueue::on_schemas_refreshed(const Status& status) {
-  for (SchemaWait& wait : this_refresh_) {
+void AppendQueue::refresh_schemas() {
+  const auto decided = [](const SchemaWait& wait) {
+    return wait.held.off_loop && wait.held.off_loop->result.code() != ErrorCode::not_found;
+  };
+  if (std::ranges::all_of(this_round_, decided)) return end_round();
+  schema_table().refresh(loop_, [weak = weak_from_this()](const Status& status) {
+    const auto self = weak.lock();
+    if (!self) return;
+    for (SchemaWait& wait : self->this_round_) wait.held.refreshed = status;
+    self->check_off_loop(status.ok(), &AppendQueue::end_round);
+  });
+}
+
+void AppendQueue::end_round() {
+  for (SchemaWait& wait : this_round_) {
     const std::pair sender(wait.pending->produce().call().connection().id, wait.held.partition->topic_id());
-    wait.held.refreshed = status;
     await_partition(wait.pending, std::move(wait.held));
     schema_waits_.erase(schema_waits_.find(sender));
   }
-  this_refresh_.clear();
-  refresh_schemas();
+  this_round_.clear();
+  begin_round();
 }
 
 void AppendQueue::await_partition(const std::shared_ptr<PendingProduce>& pending, Held held) {
@@ -202,7 +230,8 @@ void AppendQueue::append_held(PendingProduce& pending, Held& held, const Status&
     const meta::Topic* known = produce.find_topic(held.tag);
     const wire::Records records{MutableByteView(held.records)};
     if (const auto batch = produce.accept(known, held.tag, records, now)) {
-      const SchemaVerdict verdict = produce.check_schemas(known->id, *batch, held.refreshed.ok());
+      const SchemaVerdict verdict =
+          produce.check_schemas(known->id, *batch, held.refreshed.ok(), held.off_loop);
       if (verdict == SchemaVerdict::passed) append_alone(produce, *batch, now);
       if (verdict == SchemaVerdict::undecided) {
         // All producers retry after NOT_ENOUGH_REPLICAS, and know that nothing was written.

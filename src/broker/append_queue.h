@@ -20,6 +20,8 @@
 
 namespace millrace::broker {
 
+class SchemaTable;
+
 class PendingProduce;
 
 class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
@@ -42,6 +44,7 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
     Bytes records;
     Status refreshed = ErrorCode::not_found;  // the result of SchemaTable::refresh(), if it was awaited
     bool awaits_schemas = false;
+    std::shared_ptr<BatchCheck> off_loop{};  // see Produce::check_schemas()
   };
   struct SchemaWait {
     std::shared_ptr<PendingProduce> pending;
@@ -66,8 +69,12 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
 
   void append_collected();
   void finish(Request& request);
+  // The steps of a round of schema checks. Only a round with an undecided batch refreshes and checks again.
+  void begin_round();
+  void check_off_loop(bool fresh, void (AppendQueue::*next)());
   void refresh_schemas();
-  void on_schemas_refreshed(const Status& status);
+  void end_round();
+  SchemaTable& schema_table() const;
   void await_partition(const std::shared_ptr<PendingProduce>& pending, Held held);
   static void append_held(PendingProduce& pending, Held& held, const Status& ready);
 
@@ -76,8 +83,8 @@ class AppendQueue : public std::enable_shared_from_this<AppendQueue> {
   std::vector<Ticket> tickets_;  // one for each batch in appends_
   std::vector<Request> requests_;
   std::vector<Request> spare_;                             // empty; kept for its memory
-  std::vector<SchemaWait> this_refresh_;                   // not empty while a refresh runs
-  std::vector<SchemaWait> next_refresh_;                   // batches that arrived after that refresh began
+  std::vector<SchemaWait> this_round_;                     // not empty while a round runs
+  std::vector<SchemaWait> next_round_;                     // batches that arrived after that round began
   std::multiset<std::pair<uint64_t, Uuid>> schema_waits_;  // connection and topic of the batches in both
   bool scheduled_ = false;
 };

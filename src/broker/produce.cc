@@ -147,32 +147,36 @@ std::optional<AcceptedBatch> Produce::accept(const meta::Topic* known, uint64_t 
   return AcceptedBatch{*partition, std::move(*valid), what, view->last_offset_delta()};
 }
 
-SchemaVerdict Produce::check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh) {
+SchemaVerdict Produce::check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh,
+                                     std::shared_ptr<BatchCheck>& off_loop) {
   const std::shared_ptr<const SchemaPolicy>* policy = call_.view().schema_policies.find(topic);
   if (policy == nullptr) return SchemaVerdict::passed;
-  // The table limits the time for one batch, but a request can have thousands, and the loop waits for all.
-  constexpr int64_t kRequestChecksNsMax = 1'000'000'000;
-  if (schema_checks_ns_ > kRequestChecksNsMax) {
-    refuse(batch.what.tag, batch.valid.bytes, ErrorCode::not_enough_replicas,
-           "the schema validation of the request takes too long; send the batch again");
-    return SchemaVerdict::refused;
-  }
-  const io::Clock& clock = *call_.broker().environment().clock;
-  const int64_t begun_ns = clock.mono_ns();
-  record::Codecs& codecs = call_.loop_state().codecs;
-  const uint64_t inflated_before = codecs.inflated_bytes();
-  const Result<record::OpenedBatch> opened =
-      record::OpenedBatch::open(*record::BatchView::parse(batch.valid.bytes), codecs,
-                                batch.partition->config()->validation.inflated_max);
-  inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
+  const size_t inflated_max = batch.partition->config()->validation.inflated_max;
+  Status checked;
   std::vector<record::RecordError> errors;
-  const Status checked = opened.ok()
-                             ? call_.broker().environment().schemas->check(**policy, *opened, fresh, errors)
-                             : Error(ErrorCode::invalid_record, opened.error().message);
-  schema_checks_ns_ += clock.mono_ns() - begun_ns;
+  if ((*policy)->reads_schemas()) {
+    if (!off_loop) {
+      off_loop = std::make_shared<BatchCheck>(
+          BatchCheck{*policy, to_bytes(batch.valid.bytes), inflated_max, call_.connection().id});
+    }
+    checked = off_loop->result;
+    errors = off_loop->errors;
+  } else {
+    record::Codecs& codecs = call_.loop_state().codecs;
+    const uint64_t inflated_before = codecs.inflated_bytes();
+    const Result<record::OpenedBatch> opened =
+        record::OpenedBatch::open(*record::BatchView::parse(batch.valid.bytes), codecs, inflated_max);
+    inflation_left_ -= std::min<size_t>(inflation_left_, codecs.inflated_bytes() - inflated_before);
+    checked = opened.ok() ? call_.broker().environment().schemas->check(**policy, *opened, fresh, errors)
+                          : Error(ErrorCode::invalid_record, opened.error().message);
+  }
   if (checked.ok()) return SchemaVerdict::passed;
   if (checked.code() == ErrorCode::not_found) return SchemaVerdict::undecided;
-  fail(batch.what.tag, records_refused(partition_of(batch.what.tag), checked.error(), errors));
+  if (checked.code() == ErrorCode::not_enough_replicas) {
+    refuse(batch.what.tag, batch.valid.bytes, checked.code(), checked.error().message);
+  } else {
+    fail(batch.what.tag, records_refused(partition_of(batch.what.tag), checked.error(), errors));
+  }
   return SchemaVerdict::refused;
 }
 

@@ -15,6 +15,8 @@
 
 namespace millrace::broker {
 
+struct BatchCheck;
+
 /// The producer id, epoch and sequence of a batch that is not validated yet; default values if its header
 /// cannot be parsed.
 BatchNumber number_of(ByteView records);
@@ -86,8 +88,10 @@ class Produce {
   std::optional<AcceptedBatch> accept(const meta::Topic* known, uint64_t tag, const wire::Records& records,
                                       Now now);
   /// Checks an accepted batch against the schema policy of its topic, if there is one. For a refused batch the
-  /// response has the error. See SchemaTable::check() for `fresh`.
-  SchemaVerdict check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh);
+  /// response has the error. See SchemaTable::check() for `fresh`. If the policy reads schemas, the verdict
+  /// comes from `off_loop`; a null `off_loop` is set to the check that the caller must have run.
+  SchemaVerdict check_schemas(const Uuid& topic, const AcceptedBatch& batch, bool fresh,
+                              std::shared_ptr<BatchCheck>& off_loop);
   /// Refuses a batch. If the error is temporary, the producer's next batches are refused, too
   /// (broker/refused_batches.h). Always returns nullopt, so that accept() can return the result.
   std::nullopt_t refuse(uint64_t tag, ByteView records, ErrorCode code, std::string message = {});
@@ -131,8 +135,7 @@ class Produce {
   int16_t acks_;
   bool has_transactional_id_;
   int32_t timeout_ms_;
-  size_t inflation_left_;         // bytes that may still be decompressed
-  int64_t schema_checks_ns_ = 0;  // the time that check_schemas() has taken
+  size_t inflation_left_;  // bytes that may still be decompressed
   wire::ProduceResponse response_;
   std::vector<AwaitedCommit> awaited_;
   size_t held_bytes_ = 0;

@@ -6,6 +6,13 @@
 
 namespace millrace::broker {
 
+bool SchemaPolicy::reads_schemas() const {
+  const auto reads = [](const Rule& rule) {
+    return rule.strict || (rule.enabled && rule.strategy.ends_with("RecordNameStrategy"));
+  };
+  return reads(key) || reads(value);
+}
+
 std::shared_ptr<const SchemaPolicy> schema_policy_of(const meta::Image& image, const std::string& topic) {
   const meta::ConfigValues* values = image.config({meta::ResourceType::topic, topic});
   if (values == nullptr) return nullptr;

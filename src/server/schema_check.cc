@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include <chrono>
+#include "platform/serde/cpu_budget.h"
 
 namespace millrace::server {
 namespace {
@@ -123,7 +123,8 @@ Status SchemaSnapshot::check(const broker::SchemaPolicy& policy, const record::O
                              std::vector<record::RecordError>& errors, std::set<SchemaKey>& wanted) const {
   PartCheck parts[] = {{*this, policy, serde::RecordPart::key, fresh, wanted},
                        {*this, policy, serde::RecordPart::value, fresh, wanted}};
-  const auto deadline = std::chrono::steady_clock::now() + kBatchCheckTimeMax;
+  std::optional<serde::CpuBudget> budget;
+  if (policy.reads_schemas()) budget.emplace(kBatchCheckTimeMax);
   bool undecided = false;
   record::RecordReader reader = batch.reader();
   record::Record record;
@@ -131,7 +132,7 @@ Status SchemaSnapshot::check(const broker::SchemaPolicy& policy, const record::O
     const Result<bool> more = reader.next(record);
     if (!more.ok()) return Error(ErrorCode::invalid_record, more.error().message);
     if (!*more) break;
-    if ((policy.key.strict || policy.value.strict) && std::chrono::steady_clock::now() > deadline)
+    if (budget && budget->exhausted())
       return Error(ErrorCode::message_too_large, "the validation of the batch takes too long");
     for (PartCheck& part : parts) {
       const Status checked = part.check(record);

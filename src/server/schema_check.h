@@ -1,5 +1,5 @@
-// Checks the records of a batch against a snapshot of the registry (docs/schema-validation.md). Runs on the
-// event loops, so it parses no schema: it reports which ones it lacks.
+// Checks the records of a batch against a snapshot of the registry (docs/schema-validation.md). Can run on an
+// event loop, so it parses no schema: it reports which ones it lacks.
 #pragma once
 
 #include <map>

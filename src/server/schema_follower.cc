@@ -1,5 +1,7 @@
 #include "server/schema_follower.h"
 
+#include <pthread.h>
+
 #include <future>
 
 #include "broker/broker_requests.h"
@@ -177,6 +179,10 @@ void SchemaFollower::stop() {
   }
   changed_.notify_one();
   if (thread_.joinable()) thread_.join();
+  for (auto& [home, checker] : checkers_) {
+    checker.changed.notify_one();
+    if (checker.thread.joinable()) checker.thread.join();
+  }
 }
 
 Status SchemaFollower::check(const broker::SchemaPolicy& policy, const record::OpenedBatch& batch, bool fresh,
@@ -195,6 +201,54 @@ Status SchemaFollower::check(const broker::SchemaPolicy& policy, const record::O
   return status;
 }
 
+void SchemaFollower::check_off_loop(broker::BatchChecks checks, bool fresh, io::Loop& home,
+                                    std::function<void()> done) {
+  const std::lock_guard lock(mutex_);
+  if (stopping_) return;
+  Checker& checker = checkers_[&home];
+  ASSERT(!checker.task);
+  checker.task = [this, batches = std::move(checks), fresh, &home,
+                  then = std::move(done)](record::Codecs& codecs) {
+    check_all(batches, fresh, codecs);
+    home.post(then);
+  };
+  if (!checker.thread.joinable()) checker.thread = std::thread([this, &checker] { run_checker(checker); });
+  checker.changed.notify_one();
+}
+
+void SchemaFollower::run_checker(Checker& checker) {
+  (void)::pthread_setname_np(::pthread_self(), "schema-check");
+  record::Codecs codecs;
+  while (true) {
+    std::unique_lock lock(mutex_);
+    checker.changed.wait(lock, [&] { return stopping_ || checker.task; });
+    if (stopping_) return;
+    const auto task = std::exchange(checker.task, nullptr);
+    lock.unlock();
+    task(codecs);
+  }
+}
+
+void SchemaFollower::check_all(const broker::BatchChecks& checks, bool fresh, record::Codecs& codecs) {
+  // The time for one batch is limited, but a connection can send thousands, and the others wait for all.
+  constexpr std::chrono::seconds kConnectionTimeMax{1};
+  std::map<uint64_t, std::chrono::nanoseconds> spent;
+  for (const std::shared_ptr<broker::BatchCheck>& one : checks) {
+    if (stopping_) return;
+    if (spent[one->connection] > kConnectionTimeMax) {
+      one->result = Error(ErrorCode::not_enough_replicas,
+                          "the schema validation of earlier batches took too long; send the batch again");
+      continue;
+    }
+    const auto begun = std::chrono::steady_clock::now();
+    const auto opened =
+        record::OpenedBatch::open(*record::BatchView::parse(one->batch), codecs, one->inflated_max);
+    one->result = opened.ok() ? check(*one->policy, *opened, fresh, one->errors)
+                              : Error(ErrorCode::invalid_record, opened.error().message);
+    spent[one->connection] += std::chrono::steady_clock::now() - begun;
+  }
+}
+
 void SchemaFollower::refresh(io::Loop& home, std::function<void(Status)> done) {
   const std::lock_guard lock(mutex_);
   waiters_.emplace_back(&home, std::move(done));
@@ -202,6 +256,7 @@ void SchemaFollower::refresh(io::Loop& home, std::function<void(Status)> done) {
 }
 
 void SchemaFollower::run() {
+  (void)::pthread_setname_np(::pthread_self(), "schema-table");
   constexpr std::chrono::seconds kPollInterval{1};  // finds deletions; registrations are read on demand
   Reader reader(*this);
   registry::Store complete;  // as of the last successful catch_up()

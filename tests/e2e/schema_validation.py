@@ -6,6 +6,7 @@ usage: tests/e2e/schema_validation.py      the binary: $MILLRACE_BIN, else build
 
 import contextlib
 import json
+import pathlib
 import tempfile
 import uuid
 
@@ -16,7 +17,7 @@ from records import CODECS, COMPRESS
 from services import await_services, start_platform
 
 checks = Checks()
-INVALID_RECORD, NOT_ENOUGH_REPLICAS, INVALID_CONFIG = 87, 19, 40
+INVALID_RECORD, NOT_ENOUGH_REPLICAS, INVALID_CONFIG, MESSAGE_TOO_LARGE = 87, 19, 40, 10
 VALUES, STRATEGY = "confluent.value.schema.validation", "confluent.value.subject.name.strategy"
 PROTO = "syntax = 'proto3'; package shop; message A { int32 n = 1; } message B { string s = 1; }"
 
@@ -40,8 +41,8 @@ def register(node, subject, schema, kind="AVRO"):
     return tag(node.registry.post(f"/subjects/{subject}/versions", {"schema": schema, "schemaType": kind})[1]["id"])
 
 
-def send(c, topic, data):
-    messages.send(c, "Produce", 9, Acks=-1, TimeoutMs=30000, TransactionalId=None,
+def send(c, topic, data, acks=-1):
+    messages.send(c, "Produce", 9, Acks=acks, TimeoutMs=30000, TransactionalId=None,
                   TopicData=[{"Name": topic, "PartitionData": [{"Index": 0, "Records": data}]}])
 
 
@@ -96,6 +97,31 @@ def strict(node, c):
         expect(c, f"valid {kind}", kind, [prefix + good])
         expect(c, f"invalid {kind}", kind, [prefix + good, prefix + bad], "does not match")
     expect(c, "an unknown id", "AVRO", [tag(999)], "not registered")
+
+
+def cpu_ns(node):
+    """The CPU time of the node's event loops, and of all its threads."""
+    times = [((task / "comm").read_text(), int((task / "schedstat").read_text().split()[0]))
+             for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()]
+    return sum(ns for name, ns in times if name.startswith("loop-")), sum(ns for _, ns in times)
+
+
+def expensive(node, c):
+    c.create_topic("slow", configs={VALUES: "strict"})
+    schema = json.dumps({"allOf": [{"minimum": -n} for n in range(5000)]})
+    value = register(node, "slow-value", schema, "JSON") + b"1"
+    expect(c, "one record", "slow", [value])
+    before = cpu_ns(node)
+    checks.equal("too many records", c.produce("slow", batch([value] * 50_000))[0], MESSAGE_TOO_LARGE)
+    loops, total = (after - earlier for after, earlier in zip(cpu_ns(node), before))
+    checks.that(f"the loops did {loops / 1e6:.0f} of {total / 1e6:.0f} ms of the work", 0 < loops < total / 2)
+    c.create_topic("large", configs={VALUES: "strict"})
+    value = register(node, "large-value", avro()) + b"\2"
+    expect(c, "as many records of a plain schema", "large", [value] * 50_000)
+    with node.connect() as brief:
+        for _ in range(3):
+            send(brief, "large", batch([value]), acks=0)
+    checks.becomes("acks=0 from a client that has left", lambda: len(c.read_values("large", offset=50_000)), 3)
 
 
 def subjects(node, c):
@@ -168,7 +194,7 @@ def cluster(folder, stack):
 def main():
     with tempfile.TemporaryDirectory() as folder:
         with start_platform(folder, ("registry",)) as node:
-            for part in (ids, strict, subjects, order):
+            for part in (ids, strict, expensive, subjects, order):
                 with checks.group(part.__name__), node.connect(60) as c:
                     part(node, c)
         with checks.group("cluster"), contextlib.ExitStack() as stack:
