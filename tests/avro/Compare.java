@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.*;
 import java.nio.ByteBuffer;
 import java.util.*;
+import java.util.stream.LongStream;
 import org.apache.avro.*;
 import org.apache.avro.generic.*;
 import org.apache.avro.io.*;
@@ -14,6 +15,8 @@ import org.apache.avro.util.Utf8;
  * reader is compatible with a writer, and the values of three records of each compatible pair.
  */
 public final class Compare {
+    /** Pairs in which names collide. Every run begins with them. */
+    private static final long[] RARE_SEEDS = {22639, 25625, 30847, 68931, 83451, 94680, 98256};
     private final ObjectMapper mapper = new ObjectMapper();
     private final Map<String, Integer> counts = new TreeMap<>();
     private final List<String> dialog = new ArrayList<>();
@@ -28,8 +31,11 @@ public final class Compare {
     /** Arguments: the probe, the number of pairs, the first seed. */
     public static void main(String[] arguments) throws IOException {
         var compare = new Compare(arguments[0]);
-        int left = Integer.parseInt(arguments[1]), failed = 0;
-        for (long seed = Long.parseLong(arguments[2]); left > 0 && failed < 20; seed++) {
+        int left = Integer.parseInt(arguments[1]) + RARE_SEEDS.length, failed = 0;
+        var seeds = LongStream.concat(LongStream.of(RARE_SEEDS), LongStream.iterate(Long.parseLong(arguments[2]), n -> n + 1))
+            .iterator();
+        while (left > 0 && failed < 20) {
+            long seed = seeds.nextLong();
             try {
                 if (compare.pair(seed)) left--;
             } catch (Exception | AssertionError error) {
@@ -48,7 +54,16 @@ public final class Compare {
         long shape = dice.nextLong();
         Schema writer = schema("writer", shape, dice.nextInt(6)), reader = schema("reader", shape, dice.nextInt(4, 24));
         if (writer == null || reader == null) return false;
-        var broken = SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getResult().getIncompatibilities();
+        List<SchemaCompatibility.Incompatibility> broken;
+        try {
+            broken = SchemaCompatibility.checkReaderWriterCompatibility(reader, writer).getResult().getIncompatibilities();
+        } catch (AvroRuntimeException refusal) {
+            if (!refusal.getMessage().contains("matches multiple fields")) throw refusal;
+            expect("compatible", false, ask("verdict").isEmpty());
+            count("pairs incompatible");
+            count("pairs incompatible, by an ambiguous alias");
+            return true;
+        }
         expect("compatible", broken.isEmpty(), ask("verdict").isEmpty());
         count(broken.isEmpty() ? "pairs compatible" : "pairs incompatible");
         if (!broken.isEmpty()) count("pairs incompatible, first by " + broken.get(0).getType());
@@ -101,23 +116,49 @@ public final class Compare {
             expect("value", read(reader, writer, written), ours);
             count("records read with equal values");
         } catch (AvroRuntimeException | AssertionError difference) {
-            expect("value", readWithHelp(written), ours);
-            count("records read with equal values after readWithHelp()");
+            var helps = EnumSet.noneOf(Help.class);
+            for (Help help : Help.values()) {
+                helps.add(help);
+                try {
+                    expect("value", readWith(helps, written), ours);
+                    count("records read with equal values after help up to " + help);
+                    return;
+                } catch (AvroRuntimeException | AssertionError still) {
+                    dialog.add(help + ": " + still);
+                }
+            }
+            throw difference;
         }
     }
 
-    /**
-     * Java's reader does not keep two promises of Java's verdict. It needs an alias for a type that moved to another namespace,
-     * and it fails if an alias renames a field that occurs in a default of the writer, although such defaults are never used.
-     */
-    private Object readWithHelp(String base64) throws IOException {
+    /** The cases in which Java's reader does not keep the promise of Java's verdict (findings/avro-compatible-but-misread.sh). */
+    private enum Help {
+        /** A type has moved to another namespace. Java gets an alias for it. */
+        MOVED_TYPE,
+        /** An alias renames a field that occurs in a default of the writer. Java gets the writer without defaults. */
+        WRITER_DEFAULT,
+        /** The alias of one of the reader's types is the name of another. Java gets the reader without that alias. */
+        ALIAS_OF_LIVE_TYPE
+    }
+
+    private Object readWith(Set<Help> helps, String base64) throws IOException {
+        String reader = texts.get("reader"), writer = texts.get("writer");
+        if (helps.contains(Help.WRITER_DEFAULT)) writer = writer.replace("\"default\"", "\"unused\"");
+        if (helps.contains(Help.ALIAS_OF_LIVE_TYPE)) {
+            Schema.Parser live = parser();
+            live.parse(reader);
+            for (Schema type : live.getTypes().values()) {
+                String alias = Objects.toString(type.getNamespace(), "") + "." + type.getName();
+                reader = reader.replace("\"aliases\":[\"" + alias + "\"]", "\"aliases\":[]");
+            }
+        }
         Schema.Parser readers = parser(), writers = parser();
-        Schema helped = readers.parse(texts.get("reader"));
-        Schema bare = writers.parse(texts.get("writer").replace("\"default\"", "\"unused\""));
+        Schema helped = readers.parse(reader), bare = writers.parse(writer);
         Map<String, Schema> readerTypes = readers.getTypes(), writerTypes = writers.getTypes();
         for (Schema old : writerTypes.values()) {
             for (Schema moved : readerTypes.values()) {
                 if (readerTypes.containsKey(old.getFullName()) || !moved.getName().equals(old.getName())) continue;
+                if (moved.getType() != old.getType()) continue;
                 moved.addAlias(old.getName(), Objects.toString(old.getNamespace(), ""));
             }
         }

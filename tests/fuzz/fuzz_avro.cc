@@ -65,7 +65,9 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     ASSERT(back ? *back == *value : back.error().message.ends_with("too many elements"));
   };
   check(*avro::binary_decoder(model, **writer->model()));
-  check(*json_decoder(model));
+  const auto plain = json_decoder(model);
+  check(*plain);
+  check(*plain);  // with the members known
   if (const auto delimited = delimited_decoder(model)) check(**delimited);
   return 0;
 }

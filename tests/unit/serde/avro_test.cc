@@ -91,6 +91,28 @@ TEST_CASE("avro: resolution tries all branches of a name, and reads a field twic
   CHECK(decoded(*avro::binary_decoder(**reader->model(), **writer->model()), "\6") == "[3,3.0]");
 }
 
+TEST_CASE("avro: a field must not match two fields of the writer") {
+  const auto writer = avro_schema(avro_record(R"({"name":"a","type":"int"},{"name":"b","type":"int"})"));
+  const auto reader = avro_schema(avro_field(R"("int","aliases":["b"])"));
+  CHECK(reader->incompatibilities(*writer).at(0).rule == "AMBIGUOUS_FIELD_ALIAS");
+}
+
+TEST_CASE("avro: a definition can be repeated, but not changed") {
+  const auto inner = [](std::string_view type) {
+    return avro_record(fmt::format(R"({{"name":"n","type":{}}})", type), "I");
+  };
+  const auto outer = [&](std::string_view second) {
+    return avro_record(fmt::format(R"({{"name":"a","type":{}}},{{"name":"b","type":{}}})",
+                                   inner(R"(["null","I"])"), second));
+  };
+  CHECK(avro_schema(outer(inner(R"(["null","I"])")))->canonical_text() ==
+        avro_schema(outer(R"("I")"))->canonical_text());
+  for (const std::string& text :
+       {outer(inner(R"(["null","R"])")), outer(inner(R"(["null","I"],"default":null)")),
+        avro_field(avro_field(R"("int")"))})
+    CHECK(refusal(parse_avro(text, {})).ends_with("in different ways"));
+}
+
 TEST_CASE("avro: JSON, projections and damaged data") {
   const auto schema =
       avro_schema(avro_record(R"({"name":"a","type":"string"},{"name":"b","type":"double","default":"NaN"},

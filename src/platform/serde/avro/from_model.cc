@@ -15,12 +15,6 @@ namespace millrace::serde::avro {
 
 namespace {
 
-std::string legal_name(std::string_view name) {
-  std::string legal(name.empty() || (name[0] >= '0' && name[0] <= '9') ? "_" : "");
-  for (const char c : name) legal += is_name_character(c) ? c : '_';
-  return legal;
-}
-
 /// Replaces the properties that would collide with Avro's attributes by `own`.
 void merge_properties(std::vector<Property>& properties, const std::vector<Property>& own) {
   std::erase_if(properties, [&](const Property& property) {
@@ -128,6 +122,12 @@ class ModelTranslator {
 };
 
 }  // namespace
+
+std::string legal_name(std::string_view name) {
+  std::string legal(name.empty() || (name[0] >= '0' && name[0] <= '9') ? "_" : "");
+  for (const char c : name) legal += is_name_character(c) ? c : '_';
+  return legal;
+}
 
 Result<std::string> schema_text_from_model(const Schema& model, std::string_view name) {
   return ModelTranslator(name).text_of(model);

@@ -94,6 +94,29 @@ bool same_layout(const Schema& a, const Schema& b, bool top) {
   });
 }
 
+bool same_properties(const std::vector<Property>& a, const std::vector<Property>& b) {
+  if (a.size() != b.size()) return false;
+  std::map<std::string_view, std::string_view> values;
+  for (const auto& [key, json] : a) values[key] = json;
+  for (const auto& [key, json] : b) {
+    if (values[key] != json) return false;
+  }
+  return true;
+}
+
+/// Whether `again` repeats `first`, apart from documentation and aliases. `first` can be incomplete.
+bool same_definition(const Schema& first, const Schema& again) {
+  const auto same_part = [](const Schema* a, const Schema* b) {
+    return a == b || (a != nullptr && b != nullptr && !is_named(a->type) && same_definition(*a, *b));
+  };
+  return first.type == again.type && first.size == again.size && same_part(first.element, again.element) &&
+         same_properties(first.properties, again.properties) &&
+         std::ranges::equal(first.fields, again.fields, [&](const Field& a, const Field& b) {
+           return a.name == b.name && same_part(a.schema, b.schema) &&
+                  same_properties(a.properties, b.properties);
+         });
+}
+
 class SchemaParser {
  public:
   Result<Document> parse(std::string_view text, std::span<const Reference> references) {
@@ -169,7 +192,10 @@ class SchemaParser {
     schema->doc = string_member(json, "doc");
     TRY(add_properties(json, kTypeAttributes, schema->properties));
     set_logical_type(json, *schema);
-    return schema;
+    // Like Java, accept a definition that repeats an earlier one.
+    const Schema* first = is_named(schema->type) ? names_.at(schema->name) : schema;
+    if (first == schema || same_definition(*first, *schema)) return first;
+    return invalid("the type '{}' is defined twice, in different ways", schema->name);
   }
 
   Result<const Schema*> parse_member(const Json& json, std::string_view key, std::string_view space) {
@@ -207,9 +233,11 @@ class SchemaParser {
     TRY(check_identifier(simple_name(name)));
     TRY_ASSIGN(schema.name, full_name(name, string_member(json, "namespace").value_or(std::string(space))));
     if (primitive_named(schema.name)) return invalid("'{}' is the name of a primitive type", name);
-    const Schema* earlier = std::exchange(names_[schema.name], &schema);
-    if (defined_.contains(earlier)) return invalid("the type '{}' is defined twice", schema.name);
-    defined_.insert(&schema);
+    const Schema* earlier = nullptr;  // in a reference
+    if (const Schema*& known = names_[schema.name]; !defined_.contains(known)) {
+      earlier = std::exchange(known, &schema);
+      defined_.insert(&schema);
+    }
     TRY_ASSIGN(schema.aliases, parse_aliases(json, namespace_of(schema.name)));
     if (schema.type == Type::fixed) {
       const int64_t size = integer_member(json, "size").value_or(-1);

@@ -114,11 +114,19 @@ class Comparison {
 
   void check_fields(const Schema& reader, const Schema& writer, const Place& place) {
     const auto sources = match_fields(reader, writer);
+    std::set<std::string_view> written;
+    for (const Field& field : writer.fields) written.insert(field.name);
     for (size_t i = 0; i < sources.size(); ++i) {
       const Field& field = reader.fields[i];
       const Place here = place.below(fmt::format("fields/{}", i), field.name);
       steps_ += field.aliases.size() + field.properties.size();
       if (sources[i]) {
+        const std::string& source = writer.fields[*sources[i]].name;
+        for (const std::string& alias : field.aliases) {
+          if (alias == source || !written.contains(alias)) continue;
+          fail("AMBIGUOUS_FIELD_ALIAS", here,
+               fmt::format("it matches the writer's fields '{}' and '{}'", source, alias));
+        }
         check(*field.schema, *writer.fields[*sources[i]].schema, here.below("type"));
       } else if (!field.default_value) {
         fail("READER_FIELD_MISSING_DEFAULT_VALUE", here,
