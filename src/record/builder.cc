@@ -26,7 +26,7 @@ size_t header_size(const Header& h) {
 void put_zigzag(Bytes& out, int64_t v) {
   uint8_t encoded[kMaxVarint64];
   const size_t n = encode_varint(zigzag(v), encoded);
-  out.insert(out.end(), encoded, encoded + n);
+  for (size_t i = 0; i < n; ++i) out.push_back(encoded[i]);  // for one or two bytes, faster than insert()
 }
 
 void put_nullable(Bytes& out, const OptionalBytes& b) {

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "base/json_string.h"
 #include "platform/serde/codec.h"
 
 namespace millrace::serde {
@@ -26,8 +27,7 @@ std::unique_ptr<Encoder> json_encoder(const Schema& schema);
 Status append_json(const Schema& schema, Value value, std::string& out);
 /// Without a schema, a record is written as an array.
 Status append_json(Value value, std::string& out);
-/// Quotes and escapes. If `text` is not UTF-8, its bytes above 127 become U+FFFD.
-void append_json_string(std::string_view text, std::string& out);
+using millrace::append_json_string;
 /// The shortest text that reads back as the same `type` (float32 or float64), laid out as Java does: 1.0,
 /// 1.0E10. "NaN", "Infinity" and "-Infinity" are strings.
 void append_json_real(double number, Type type, std::string& out);

@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "platform/serde/decimal.h"
+#include "platform/serde/flat_json.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/scalar_text.h"
 #include "platform/serde/value_budget.h"
@@ -25,25 +26,9 @@ Error malformed_json(simdjson::error_code code) {
 
 /// The number at the start of `token` (RFC 8259, section 6); empty unless only white space follows it.
 std::string_view json_number_in(std::string_view token) {
-  size_t end = 0;
-  const auto take = [&](char low, char high) {
-    const bool found = end < token.size() && token[end] >= low && token[end] <= high;
-    if (found) ++end;
-    return found;
-  };
-  const auto letter = [&](char wanted) { return take(wanted, wanted); };
-  const auto digits = [&] {
-    const size_t start = end;
-    while (take('0', '9')) continue;
-    return end > start;
-  };
-  letter('-');
-  if (!letter('0') && !digits()) return {};
-  if (letter('.') && !digits()) return {};
-  if (letter('e') || letter('E')) {
-    if (!letter('+')) letter('-');
-    if (!digits()) return {};
-  }
+  FlatJson json(token);
+  if (!json.number()) return {};
+  const auto end = static_cast<size_t>(json.position() - token.data());
   return token.find_first_not_of(" \t\r\n", end) == token.npos ? token.substr(0, end) : std::string_view();
 }
 
@@ -57,6 +42,12 @@ class PlainJsonDecoder final : public Decoder {
 
   Result<Value> decode(ByteView data, Arena& arena) override {
     arena_ = &arena;
+    if (flat_pause_ > 0) {
+      --flat_pause_;
+    } else if (!root_->members.empty()) {
+      if (Value row; read_flat(as_text(data), row)) return row;
+      flat_pause_ = kFlatPause;
+    }
     budget_ = ValueBudget(data.size());
     stack_.clear();
     return read_document(parser_, as_text(data), *root_, 0);
@@ -76,15 +67,24 @@ class PlainJsonDecoder final : public Decoder {
     std::string_view text;
   };
 
+  /// A member name without escapes, with its closing quote, and the field that it names.
+  struct KnownMember {
+    std::string spelling{};
+    std::optional<size_t> field{};
+  };
+  static constexpr size_t kKnownMembersMax = 256;
+  static constexpr int kFlatPause = 4;  // records that go to simdjson directly after one that was not flat
+
   /// A schema with a projection. It is expanded at its first use, because schemas can be deep and cyclic.
   struct Node {
     const Schema* schema = nullptr;  // T for an optional T
     const Projection* projection = nullptr;
     bool nullable = false;
     bool expanded = false;
+    bool absent_is_null = true;     // for all fields that are read
     std::vector<Node*> children{};  // fields (nullptr if not read), branches, or element and key
     std::map<std::string, size_t, std::less<>> indexes{};  // of fields
-    std::vector<std::string> spellings{};                  // the member name that last matched each field
+    std::vector<KnownMember> members{};                    // of the last object, by their position
   };
 
   Node* node_for(const Schema& schema, const Projection* projection) {
@@ -106,9 +106,69 @@ class PlainJsonDecoder final : public Decoder {
       if (schema.type != Type::record) continue;
       node.indexes[field.name] = node.children.size();
       if (options_.ignore_case) node.indexes.try_emplace(upper_case(field.name), node.children.size());
-      node.spellings.push_back(field.name);
       node.children.push_back(node_for(*field.schema, node.projection->select(field.name)));
+      if (const Node* child = node.children.back())
+        node.absent_is_null &= field.default_value ? field.default_value->is_null() : child->nullable;
     }
+  }
+
+  /// A short cut for an object of scalars that has the members of an earlier one, in the same order.
+  bool read_flat(std::string_view text, Value& row) {
+    const Node& node = *root_;
+    FlatJson json(text);
+    if (!node.absent_is_null || node.children.size() > kKnownMembersMax || !json.punctuation('{'))
+      return false;
+    const auto values = arena_->values(node.children.size());
+    for (const KnownMember& member : node.members) {
+      if (member.spelling.empty() || !json.take('"') || !json.take(member.spelling) || !json.punctuation(':'))
+        return false;
+      Token token{};
+      if (!take_flat_token(json, token)) return false;
+      Node* child = member.field ? node.children[*member.field] : nullptr;
+      if (child != nullptr && !convert_flat(token, *child, values[*member.field])) return false;
+      if (json.punctuation(',')) continue;
+      row = Value::record(values);
+      return json.punctuation('}') && json.at_end();
+    }
+    return false;
+  }
+
+  static bool take_flat_token(FlatJson& json, Token& token) {
+    const char* start = json.position();
+    if (json.take('"')) {
+      if (!json.rest_of_string()) return false;
+      token = {Shape::string, {start + 1, json.position() - 1}};
+      return true;
+    }
+    if (json.at_end()) return false;
+    token.shape = *start == 'n'                    ? Shape::null
+                  : *start == 't' || *start == 'f' ? Shape::boolean
+                                                   : Shape::number;
+    const bool taken = token.shape == Shape::number
+                           ? json.number()
+                           : json.take("null") || json.take("true") || json.take("false");
+    token.text = {start, json.position()};
+    return taken;
+  }
+
+  bool convert_flat(Token token, Node& node, Value& value) {
+    const Type type = node.schema->type;
+    if (token.shape == Shape::string && type == Type::string) {
+      value = Value::string(token.text);
+      return true;
+    }
+    if (token.shape == Shape::number &&
+        (type == Type::int32 ? token.text.size() <= 9 : type == Type::int64 && token.text.size() <= 18)) {
+      int64_t integer = 0;
+      const char *at = token.text.data(), *end = at + token.text.size();
+      for (; at != end && *at >= '0' && *at <= '9'; ++at) integer = integer * 10 + (*at - '0');
+      value = Value::integer(integer);
+      if (at == end) return true;
+    }
+    if (type == Type::variant) return false;  // it needs the budget
+    const Result<Value> converted = convert(token, node, options_.coerce, 1);
+    if (converted) value = *converted;
+    return converted.ok();
   }
 
   Result<Value> read_document(Parser& parser, std::string_view text, Node& node, int depth) {
@@ -184,21 +244,22 @@ class PlainJsonDecoder final : public Decoder {
     const auto values = arena_->values(fields.size());
     const auto seen = arena_->allocate(fields.size());
     std::fill(seen.begin(), seen.end(), uint8_t{0});
-    size_t next = 0;
-    for (auto member : object) {
-      std::string_view name;
-      if (auto code = member.unescaped_key().get(name)) return malformed_json(code);
-      const auto index = find_field(node, name, next);
+    size_t position = 0;
+    for (auto found : object) {
+      ondemand::field member;
+      std::optional<size_t> index;
+      if (auto code = std::move(found).get(member)) return malformed_json(code);
+      if (auto code = find_field(node, member, position++, index)) return malformed_json(code);
       if (!index) {
         ++unknown_members_;
         continue;
       }
-      next = *index + 1;
       if (node.children[*index] == nullptr) continue;
-      const auto value = read(member.value(), *node.children[*index], depth);
+      seen[*index] = 1;
+      if (read_plain_scalar(member.value(), *node.children[*index]->schema, values[*index])) continue;
+      const auto value = read(ondemand::value(member.value()), *node.children[*index], depth);
       if (!value) return in_field(fields[*index].name, value.error());
       values[*index] = *value;
-      seen[*index] = 1;
     }
     for (size_t i = 0; i < fields.size(); ++i) {
       if (seen[i] != 0 || node.children[i] == nullptr) continue;
@@ -210,15 +271,56 @@ class PlainJsonDecoder final : public Decoder {
     return Value::record(values);
   }
 
-  /// Members usually come in the order of the fields, so `expected` is tried first.
-  std::optional<size_t> find_field(Node& node, std::string_view name, size_t expected) const {
-    if (expected < node.spellings.size() && node.spellings[expected] == name) return expected;
+  /// The objects of a topic usually have the same members in the same order, so most names need no lookup.
+  simdjson::error_code find_field(Node& node, ondemand::field& member, size_t position,
+                                  std::optional<size_t>& field) const {
+    const char* raw = member.key().raw();
+    if (position < node.members.size()) {
+      const KnownMember& known = node.members[position];
+      field = known.field;
+      // The padding of the document is at least as long as a spelling.
+      if (!known.spelling.empty() && known.spelling == std::string_view(raw, known.spelling.size()))
+        return simdjson::SUCCESS;
+    }
+    std::string_view name;
+    if (auto code = member.unescaped_key().get(name)) return code;
     auto found = node.indexes.find(name);
-    if (found != node.indexes.end()) return found->second;
-    if (options_.ignore_case) found = node.indexes.find(upper_case(name));
-    if (found == node.indexes.end()) return std::nullopt;
-    node.spellings[found->second] = name;
-    return found->second;
+    if (found == node.indexes.end() && options_.ignore_case) found = node.indexes.find(upper_case(name));
+    field = found == node.indexes.end() ? std::nullopt : std::optional(found->second);
+    const std::string_view spelling(raw, name.size() + 1);
+    if (position < kKnownMembersMax && spelling.size() <= simdjson::SIMDJSON_PADDING &&
+        spelling.find('\\') == spelling.npos) {
+      node.members.resize(std::max(node.members.size(), position + 1));
+      node.members[position].spelling = spelling;
+      node.members[position].field = field;
+    }
+    return simdjson::SUCCESS;
+  }
+
+  /// A short cut of read() for the most common values. After false, read() gets the same token.
+  bool read_plain_scalar(ondemand::value& json, const Schema& schema, Value& value) {
+    const std::string_view token = json.raw_json_token();
+    if (schema.type == Type::string) {
+      if (token.size() < 2 || token.back() != '"' || token.find('\\') != token.npos ||
+          json.get_raw_json_string().error())
+        return false;
+      value = arena_->string(token.substr(1, token.size() - 2));
+      return true;
+    }
+    if (schema.type == Type::float64) {
+      // simdjson would round a very small number to 0.
+      double real = 0;
+      if (token.size() > 32 || token.find('-', 1) != token.npos || json.get_double().get(real)) return false;
+      value = Value::real(real);
+      return true;
+    }
+    const bool in_its_range = schema.type == Type::int32
+                                  ? token.size() <= 9
+                                  : schema.type == Type::int64 && schema.logical != Logical::uint64;
+    int64_t integer = 0;
+    if (!in_its_range || json.get_int64().get(integer)) return false;
+    value = Value::integer(integer);
+    return true;
   }
 
   Result<Value> read_map(ondemand::object& object, Node& node, int depth) {
@@ -329,6 +431,7 @@ class PlainJsonDecoder final : public Decoder {
   std::map<std::pair<const Schema*, const Projection*>, Node> nodes_;
   Node* root_;
   Parser parser_;
+  int flat_pause_ = 0;
 
   // The state of one call.
   Arena* arena_ = nullptr;

@@ -51,6 +51,9 @@ Result<Value> scalar_from_text(const Schema& schema, std::string_view text, Aren
       }
       break;
     case Kind::real:
+      // As Java's parseDouble().
+      text = trim(text);
+      if (!text.starts_with("+-")) take_prefix(text, "+");
       if (schema.type == Type::float32) {
         if (float number = 0; read_whole_number(text, number))
           return Value::real(static_cast<double>(number));

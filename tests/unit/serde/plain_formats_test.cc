@@ -56,6 +56,34 @@ TEST_CASE_METHOD(PlainRow, "plain json: a variant takes the branch that loses le
   CHECK(decoded(*json_decoder(either), "[1]") == "expected union, found a value that fits no branch");
 }
 
+TEST_CASE_METHOD(PlainRow, "plain json: the short cut for known members changes no result") {
+  const auto optional = [&](Type type) { return pool.optional(pool.primitive(type)); };
+  const Schema& flat = *pool.record("Flat", {{"s", optional(Type::string)},
+                                             {"i", optional(Type::int32)},
+                                             {"l", optional(Type::int64)},
+                                             {"d", optional(Type::float64)},
+                                             {"b", optional(Type::boolean)}});
+  const std::string usual =
+      R"({"s":"more than 8 bytes ä","x":null,"i":999999999, "l": 10,"d":-0.5,"y":"z","b":true})";
+  const auto primed = [&] {
+    auto decoder = json_decoder(flat);
+    decoded(*decoder, usual);
+    return decoder;
+  };
+  Arena arena;
+  CHECK(must(primed()->decode(as_bytes(usual), arena))[0].as_string().data() == &usual[6]);  // not copied
+  const auto check = [&](const std::string& json) {
+    INFO(json);
+    REQUIRE(decoded(*primed(), json) == decoded(*json_decoder(flat), json));
+  };
+  for (size_t i = 0; i <= usual.size(); ++i) {
+    check(usual.substr(0, i));
+    check(usual.substr(0, i).append("}"));
+    for (const char c : std::string_view("\"\\{}[,: \n\xff-.e09n"))
+      for (const size_t replaced : {0u, 1u}) check(std::string(usual).replace(i, replaced, 1, c));
+  }
+}
+
 TEST_CASE("json document: order is kept and limits hold") {
   CHECK(dump_json(must(parse_json(R"({"b":1,"a":[2,{}],"b":[3],"c":null})"))) ==
         R"({"b":[3],"a":[2,{}],"c":null})");
