@@ -326,6 +326,11 @@ def take_over(folder, broker):
                        lambda: "stop it first" in str(heir.http.post("/subjects/new/versions", record("New"))), True)
         c.request(LEAVE_GROUP, 0, text("schema-registry") + text(member))
         checks.becomes("ids continue", lambda: heir.http.post("/subjects/new/versions", record("New"))[1].get("id"), 42)
+        api.ok("PUT /mode/plug-in", {"mode": "IMPORT"}, {"mode": "IMPORT"})
+        for taken in ({"version": 1, "id": 50}, {"version": 2, "id": 41}):
+            api.no("POST /subjects/plug-in/versions", 42205, {**INT, **taken}, "cannot read")
+        heir.http.delete("/mode/plug-in")
+        api.ok("POST /subjects/plug-in/versions", {"version": 2}, INT)
 
 
 def failures(folder, broker):

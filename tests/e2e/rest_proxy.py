@@ -41,6 +41,8 @@ def with_millrace(folder):
         api(rest)
         with checks.group("limits"):
             limits(folder, node, rest)
+        with checks.group("expiry"):
+            expiry(folder, rest)
         routes = [(m.upper(), path) for path, methods in rest.ok("GET", "/openapi.json")["paths"].items() for m in methods]
         checks.equal(f"each of {len(routes)} routes was used", [(method, path) for method, path in routes if not any(
             m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)], [])
@@ -73,14 +75,13 @@ def flood(stream, record):
 
 
 def limits(folder, node, other):
-    settings = ["consumer.instances.max=1", "consumer.instance.timeout.ms=3000", "producer.buffer.memory=1048576",
+    settings = ["consumer.instances.max=1", "producer.buffer.memory=1048576",
                 "schema.registry.url=http://127.0.0.1:1", *QUICK]
     with Service(folder, "rest", other.bootstrap, settings, "limited").start() as proxy:
         rest = Rest(proxy.http.url)
-        rest.fill("flood", [0, 1, 2])
-        uri = rest.instance("idle", ["flood"])
-        checks.equal("too many instances", code(rest.post("/consumers/idle")), 429)
-        rest.read(uri, 2, "max_bytes=1")
+        rest.fill("flood", [0])
+        rest.instance("only", ["flood"])
+        checks.equal("too many instances", code(rest.post("/consumers/only")), 429)
         checks.equal("no registry", code(rest.produce("flood", [{"value": 1}], "avro", value_schema='"int"')), 40801)
 
         flood(Stream(rest, "flood"), b'{"%s":1}' % (b"x" * 250))(422)  # nobody reads the results
@@ -98,15 +99,29 @@ def limits(folder, node, other):
             stream.close()
         checks.becomes("abandoned streams are freed", lambda: code(rest.post(path, {})), 200)
 
-        def state(): return other.ok("GET", rest.cluster + "/consumer-groups/idle")["state"]
-        checks.becomes("an idle instance leaves its group", state, "EMPTY")
-        checks.equal("its last response is not committed", (code(rest.get(uri + "/records")), rest.committed("idle")),
-                     (40403, [1]))
-        checks.becomes("its place is free", lambda: code(rest.post("/consumers/idle", {"name": "next"})), 200)
-        rest.ok("POST", "/consumers/idle/instances/next/subscription", {"topics": ["flood"]})
         stream = Stream(rest, "flood").send(line(1))
         stream.next()
         checks.equal("the proxy stops with an instance and a stream", proxy.stop(), 0)
+
+
+def expiry(folder, other, timeout_ms=1000):
+    settings = ["consumer.instances.max=1", f"consumer.instance.timeout.ms={timeout_ms}", *QUICK]
+    name = f"idle-{timeout_ms}"
+    with Service(folder, "rest", other.bootstrap, settings, name).start() as proxy:
+        rest = Rest(proxy.http.url)
+        rest.fill(name, [0, 1, 2])
+        try:
+            uri = rest.instance(name, [name])
+            rest.read(uri, 2, "max_bytes=1")
+        except RuntimeError as error:
+            if "40403" not in str(error) or timeout_ms > 10_000:
+                raise
+            return expiry(folder, other, 4 * timeout_ms)  # on a busy machine the instance expired between two requests
+
+        def state(): return other.ok("GET", f"{rest.cluster}/consumer-groups/{name}")["state"]
+        checks.becomes("an idle instance leaves its group", state, "EMPTY", 60)
+        checks.equal("its last response is not committed", (code(rest.get(uri + "/records")), rest.committed(name)), (40403, [1]))
+        checks.becomes("its place is free", lambda: code(rest.post(f"/consumers/{name}")), 200)
 
 
 def logins(folder):

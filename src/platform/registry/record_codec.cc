@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "platform/registry/client.h"
+#include "platform/serde/json_codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
@@ -42,6 +43,14 @@ Result<RegisteredSchema> chosen_schema(Client& client, const SchemaChoice& choic
   return client.look_up(subject, chosen_content(choice));
 }
 
+Status append_plain_json(const serde::ParsedSchema& schema, ByteView payload, std::string& out) {
+  serde::Arena arena;
+  TRY_ASSIGN(const serde::Schema* model, schema.model());
+  TRY_ASSIGN(const auto decoder, schema.decoder());
+  TRY_ASSIGN(const serde::Value value, decoder->decode(payload, arena));
+  return serde::append_json(*model, value, out);
+}
+
 }  // namespace
 
 Status RecordWriter::write(std::string_view json, Bytes& out) const {
@@ -77,7 +86,7 @@ Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choi
 }
 
 Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
-                                   std::string& out) {
+                                   std::string& out, AvroJson style) {
   TRY_ASSIGN(const serde::Frame frame, serde::Frame::read(data, header));
   const int32_t* id = std::get_if<int32_t>(&frame.tag());
   TRY_ASSIGN(const RegisteredSchema found,
@@ -85,7 +94,9 @@ Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<
   std::vector<int32_t> message;
   TRY_ASSIGN(const ByteView payload, frame.payload(found.parsed->format(), message));
   const size_t size_before = out.size();
-  const Status written = found.parsed->to_json(payload, out, message);
+  const Status written = style == AvroJson::plain && found.parsed->format() == serde::Format::avro
+                             ? append_plain_json(*found.parsed, payload, out)
+                             : found.parsed->to_json(payload, out, message);
   if (written.ok()) return WrittenWith{frame.tag(), found.parsed->format()};
   out.resize(size_before);
   return written.error();

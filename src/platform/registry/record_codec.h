@@ -55,10 +55,13 @@ struct WrittenWith {
   serde::Format format;
 };
 
+/// `plain` is for people: unions have no wrapper and decimals are numbers (platform/serde/json_codec.h).
+enum class AvroJson : uint8_t { standard, plain };
+
 /// Appends `data` as JSON; `out` is unchanged after an error. `header` is the value of the record's schema
 /// header, if any. Blocks on the registry if the client has not cached the schema. Errors: those of the
 /// client, and INVALID_RECORD.
 Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
-                                   std::string& out);
+                                   std::string& out, AvroJson style = AvroJson::standard);
 
 }  // namespace millrace::registry

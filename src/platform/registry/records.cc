@@ -121,12 +121,7 @@ Result<Record> decode_schema(std::string subject, int32_t number, const RecordOb
   version.id = number_in(*value, "id");
   if (version.id < 0) return Error(ErrorCode::corrupt, "the schema has no id");
   Result<SchemaContent> content = decode_content(*value);
-  if (!content.ok()) {
-    // For example the schema type of a plug-in. Records with this id exist, so it must stay used.
-    IdMarks marks;
-    marks.highest.emplace(split_subject(subject).context, version.id);
-    return Record(std::move(marks));
-  }
+  if (!content.ok()) return Record(SchemaRecord{std::move(subject), version, true});
   version.deleted = member_or(*value, "deleted", false);
   const std::optional<Bytes> md5 = security::from_base64(text_in(*value, "md5"));
   if (md5 && md5->size() == version.guid.bytes.size()) {

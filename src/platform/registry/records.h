@@ -31,7 +31,10 @@ struct Version {
 
 struct SchemaRecord {
   std::string subject;
-  Version version;  ///< without content: deleted permanently
+  Version version;  ///< without content: deleted permanently, unless `opaque`
+  /// Another registry has stored what this one cannot read, such as the schema type of a plug-in. The version
+  /// is not served, but its number and id stay taken. Never encoded.
+  bool opaque = false;
 };
 
 enum class Setting : uint8_t { config, mode };

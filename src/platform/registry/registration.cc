@@ -178,7 +178,12 @@ Checked<> check_admissible(const Call& call, const Proposal& p) {
 
 Checked<int32_t> choose_number(const Store& store, const Proposal& p) {
   const std::span<const Version> versions = store.versions(p.subject);
-  const int32_t last = versions.empty() ? 0 : versions.back().number;
+  const auto& opaque = store.opaque_versions(p.subject);
+  if (opaque.contains(p.version))
+    return Refusal{Code::not_permitted,
+                   fmt::format("Version {} has a schema that this registry cannot read.", p.version)};
+  const int32_t last =
+      std::max(versions.empty() ? 0 : versions.back().number, opaque.empty() ? 0 : opaque.rbegin()->first);
   if (last == INT32_MAX || versions.size() >= kSubjectVersionsMax)
     return Refusal{Code::not_permitted, "The subject has too many versions."};
   if (p.version <= 0 || p.version == last + 1) return last + 1;
@@ -208,6 +213,9 @@ Checked<int32_t> choose_id(const Store& store, const Proposal& p, const Uuid& gu
     if (same_attributes(p.content, other) && same_when_parsed(store, p, other)) return other.id;
     return Refusal{Code::not_permitted, fmt::format("The id {} belongs to another schema.", p.id)};
   }
+  if (p.importing && store.is_opaque_id(context, p.id))
+    return Refusal{Code::not_permitted,
+                   fmt::format("The id {} belongs to a schema that this registry cannot read.", p.id)};
   if (p.importing) return p.id;
   if (store.highest_id(context) == INT32_MAX)
     return Refusal{Code::not_permitted, "The context has no ids left."};

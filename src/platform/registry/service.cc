@@ -1,11 +1,10 @@
 #include "platform/registry/service.h"
 
-#include <unistd.h>
-
 #include "base/text.h"
 #include "io/posix_random.h"
 #include "platform/registry/changes.h"
 #include "platform/registry/compatibility.h"
+#include "platform/service/peers.h"
 
 namespace millrace::registry {
 namespace {
@@ -28,13 +27,7 @@ Result<RegistrySetup> read_registry_setup(const service::Settings& settings) {
   if (!setup.host_name.empty()) setup.server.allowed_hosts.push_back(setup.host_name);
 
   RegistryOptions& o = setup.options;
-  // The own certificate is presented only if necessary: the writer could take it for the caller's.
-  const security::TlsConfig& tls = setup.server.tls;
-  o.peer_tls = {.truststore_location = tls.truststore_location,
-                .truststore_password = tls.truststore_password,
-                .trusted_pem = tls.trusted_pem,
-                .verify_host = tls.verify_host};
-  if (tls.client_auth == security::ClientAuth::required) o.peer_tls = tls;
+  o.peer_tls = service::peer_tls(setup.server.tls);
   o.topic.name = settings.text("kafkastore.topic", o.topic.name);
   o.topic.peer_group = settings.text("schema.registry.group.id", o.topic.peer_group);
   for (const auto& config : settings.with_prefix("kafkastore.topic.config.")) o.topic.configs.insert(config);
@@ -57,18 +50,6 @@ Result<RegistrySetup> read_registry_setup(const service::Settings& settings) {
                  fmt::format("schema.compatibility.level: '{}' is not a compatibility level", name));
   o.policy.compatibility = level->name;
   return setup;
-}
-
-/// Where other instances reach this one.
-std::string advertised_url(const std::vector<http::ListenerUrl>& listeners, const std::string& host_name) {
-  const auto secure = std::ranges::find(listeners, true, &http::ListenerUrl::tls);
-  http::ListenerUrl url = secure != listeners.end() ? *secure : listeners.front();
-  std::string& host = url.endpoint.host;
-  if (!host_name.empty()) host = host_name;
-  std::array<char, 256> own{};
-  if ((host.empty() || host == "0.0.0.0" || host == "::") && gethostname(own.data(), own.size() - 1) == 0)
-    host = own.data();
-  return url.to_string();
 }
 
 bool is_miss(const Outcome& outcome) {
@@ -95,7 +76,8 @@ class RegistryService final : public service::Service {
     session_ = std::make_unique<blocking::Session>(std::move(connection));
     TRY_ASSIGN(server_, http::Server::start(setup_.server, api(), std::move(environment)));
     topic_ = std::make_unique<SchemasTopic>(*session_, setup_.options.topic, trace);
-    const WriterClaim self{.instance = instance_, .url = advertised_url(server_->bound(), setup_.host_name)};
+    const WriterClaim self{.instance = instance_,
+                           .url = service::advertised_url(server_->bound(), setup_.host_name)};
     changes_ = std::make_unique<Changes>(*session_, *topic_, setup_.options, self, trace);
     started_ = true;
     return {};

@@ -3,8 +3,8 @@
 #pragma once
 
 #include <array>
-#include <map>
 #include <memory>
+#include <unordered_map>
 
 namespace millrace::registry {
 
@@ -31,7 +31,12 @@ class ShardedMap {
   }
 
  private:
-  using Shard = std::map<Key, Value, std::less<>>;
+  struct TransparentHash {
+    using is_transparent = void;
+    // Not noexcept: the table then stores the hashes, and need not read the keys of other entries.
+    size_t operator()(const auto& key) const { return Hash()(key); }
+  };
+  using Shard = std::unordered_map<Key, Value, TransparentHash, std::equal_to<>>;
   static constexpr size_t kShards = 251;
 
   Shard& own_shard(const Key& key) {

@@ -19,7 +19,8 @@ size_t bytes_of(const std::string& subject, const SchemaContent& content) {
 
 /// nullopt for records whose keys are never removed.
 std::optional<bool> removes_key(const Record& record) {
-  if (const auto* schema = std::get_if<SchemaRecord>(&record)) return !schema->version.content;
+  if (const auto* schema = std::get_if<SchemaRecord>(&record))
+    return !schema->version.content && !schema->opaque;
   if (const auto* setting = std::get_if<SettingRecord>(&record)) return setting->json.empty();
   if (const auto* context = std::get_if<ContextRecord>(&record)) return !context->exists;
   return std::nullopt;
@@ -79,6 +80,11 @@ void Store::fold(const SchemaRecord& record) {
   const SubjectVersion place{record.subject, record.version.number};
   remove(place);
   const Version& added = record.version;
+  if (record.opaque) {
+    opaque_[place.subject][place.version] = added.id;
+    opaque_ids_[added.id].insert(place);
+    fold(IdMarks{{{std::string(split_subject(place.subject).context), added.id}}});
+  }
   if (!added.content) return;
   std::vector<Version>& all = subjects_[place.subject];
   all.insert(std::ranges::lower_bound(all, added.number, {}, &Version::number), added);
@@ -95,6 +101,10 @@ void Store::fold(const SchemaRecord& record) {
 }
 
 void Store::remove(const SubjectVersion& place) {
+  if (const auto& opaque = opaque_versions(place.subject); opaque.contains(place.version)) {
+    unlist(opaque_ids_, opaque.at(place.version), place);
+    unlist(opaque_, place.subject, place.version);
+  }
   const Version* old = version(place.subject, place.version);
   if (old == nullptr) return;
   unlist(ids_, old->id, place);
@@ -175,6 +185,18 @@ const Store::Uses& Store::uses(int32_t id) const {
 
 const Store::Uses& Store::uses(const Uuid& guid) const {
   return uses_or_none(guids_.find(guid));
+}
+
+const std::map<int32_t, int32_t>& Store::opaque_versions(std::string_view subject) const {
+  static const std::map<int32_t, int32_t> kNone;
+  const auto* found = opaque_.find(subject);
+  return found != nullptr ? *found : kNone;
+}
+
+bool Store::is_opaque_id(std::string_view context, int32_t id) const {
+  return std::ranges::any_of(uses_or_none(opaque_ids_.find(id)), [&](const SubjectVersion& place) {
+    return split_subject(place.subject).context == context;
+  });
 }
 
 std::vector<SubjectVersion> Store::referrers(const SubjectVersion& target) const {

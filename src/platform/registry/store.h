@@ -33,6 +33,9 @@ class Store {
   /// The versions, of all contexts, that have this id or GUID.
   const Uses& uses(int32_t id) const;
   const Uses& uses(const Uuid& guid) const;
+  /// The ids of a subject's opaque versions (see SchemaRecord), by version number.
+  const std::map<int32_t, int32_t>& opaque_versions(std::string_view subject) const;
+  bool is_opaque_id(std::string_view context, int32_t id) const;
   /// The versions that refer to `target`.
   std::vector<SubjectVersion> referrers(const SubjectVersion& target) const;
   /// For a place that uses() or referrers() has returned.
@@ -69,6 +72,8 @@ class Store {
   ByName<std::vector<Version>> subjects_;
   ShardedMap<int32_t, Uses> ids_;
   ShardedMap<Uuid, Uses> guids_;
+  ByName<std::map<int32_t, int32_t>> opaque_;
+  ShardedMap<int32_t, Uses> opaque_ids_;
   ByName<Uses> referrers_;  // by the subject to which they refer
   std::array<ByName<std::string>, 2> settings_;
   ByName<std::set<std::string>> spellings_;  // other registries' keys, by encode_key()

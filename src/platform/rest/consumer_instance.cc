@@ -332,7 +332,7 @@ void ConsumerInstance::send_commit(const client::GroupOffsets& offsets, client::
   Offsets numbers;
   for (const auto& [where, entry] : offsets) numbers[where] = entry.offset;
   wire::OffsetCommitRequest request;
-  client::fill_offset_commit(request, identity, numbers);
+  client::fill_offset_commit(request, identity, numbers, {});
   for (auto& topic : request.topics) {
     for (auto& p : topic.partitions)
       p.committed_metadata = offsets.at({topic.name, p.partition_index}).metadata;

@@ -19,16 +19,9 @@ bool has_certificate(const security::TlsConfig& tls) {
 
 Status read_registry_settings(const service::Settings& settings, registry::ClientConfig& out) {
   out.urls = settings.text("schema.registry.url", out.urls);
+  TRY_ASSIGN(out.http, settings.http_client("schema.registry."));
   out.http.timeout_ms = kRegistryTimeoutMs;
   out.retries = 1;
-  TRY_ASSIGN(out.http.tls, security::tls_config_of([&](std::string_view key) {
-               return settings.find("schema.registry." + std::string(key));
-             }));
-  if (const auto info = settings.find("schema.registry.basic.auth.user.info")) {
-    std::string_view password = *info;
-    const std::string user(take_until(password, ':'));
-    out.http.credentials = {http::Credentials::Kind::basic, user, std::string(password)};
-  }
   return {};
 }
 

@@ -82,6 +82,18 @@ Result<client::ClientProperties> Settings::read_brokers(std::string_view prefix,
   return Error(ErrorCode::invalid_config, fmt::format("{}*: {}", prefix, parsed.error().message));
 }
 
+Result<http::ClientConfig> Settings::http_client(std::string_view prefix) const {
+  const auto value_of = [&](std::string_view key) { return find(std::string(prefix).append(key)); };
+  http::ClientConfig out;
+  TRY_ASSIGN(out.tls, security::tls_config_of(value_of));
+  if (const auto info = value_of("basic.auth.user.info")) {
+    std::string_view password = *info;
+    const std::string user(take_until(password, ':'));
+    out.credentials = {http::Credentials::Kind::basic, user, std::string(password)};
+  }
+  return out;
+}
+
 Result<http::ServerConfig> Settings::http_server() const {
   TRY_ASSIGN(const bool allowed, flag("allow.unauthenticated", false));
   return http::server_config_of([this](std::string_view key) { return find(key); }, "http://127.0.0.1:0",

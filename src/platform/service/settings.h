@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "client/client_properties.h"
+#include "platform/http/client.h"
 #include "platform/http/server_config.h"
 
 namespace millrace::service {
@@ -37,6 +38,8 @@ class Settings {
   /// The same for connections that log in as an HTTP caller. SASL needs no credentials; only the mechanism of
   /// the result's `login` has a meaning (default: SCRAM-SHA-512).
   Result<client::ClientProperties> brokers_for_callers(std::string_view prefix) const;
+  /// How to call another service: the keys ssl.* and basic.auth.user.info behind `prefix`.
+  Result<http::ClientConfig> http_client(std::string_view prefix) const;
   /// The listeners, their TLS and their login. Anonymous callers are accepted off loopback only with
   /// allow.unauthenticated=true.
   Result<http::ServerConfig> http_server() const;
