@@ -9,7 +9,7 @@ constexpr int64_t kCommitTimeoutMs = 10'000;
 
 }  // namespace
 
-Consumer::Consumer(Client& client, ConsumerOptions options) : client_(client), options_(options) {}
+Consumer::Consumer(Client& client, ConsumerOptions options) : client_(client), options_(std::move(options)) {}
 
 Consumer::~Consumer() {
   if (poll_.timer != 0) client_.loop().cancel(poll_.timer);
@@ -17,8 +17,13 @@ Consumer::~Consumer() {
 }
 
 void Consumer::assign(const std::map<TopicPartition, int64_t>& offsets) {
-  remove_partitions(partitions());
-  for (const auto& [where, offset] : offsets) set_position(partitions_[where], std::max(offset, kEarliest));
+  reassign(partitions(), offsets);
+}
+
+void Consumer::reassign(const Partitions& removed, const std::map<TopicPartition, int64_t>& added) {
+  remove_partitions(removed);
+  active_ms_ = client_.now_ms();
+  for (const auto& [where, offset] : added) set_position(partitions_[where], std::max(offset, kEarliest));
   has_assignment_ = true;
   pump();
 }
@@ -142,6 +147,24 @@ void Consumer::poll_batches(int64_t wait_ms, size_t records_max, Done<std::vecto
   start_poll(wait_ms, {.done = std::move(done), .records_max = records_max, .ends_at_gap = true});
 }
 
+Result<std::vector<FetchedPartition>> Consumer::take_fetched(const Partitions& which) {
+  if (failed_) return *failed_;
+  std::vector<FetchedPartition> out;
+  for (const TopicPartition& where : which) {
+    ASSERT(partitions_.contains(where));
+    Partition& p = partitions_[where];
+    p.awaited = p.ready.empty();
+    if (!p.awaited) active_ms_ = p.taken_ms = client_.now_ms();
+    out.push_back({{std::move_iterator(p.ready.begin()), std::move_iterator(p.ready.end())},
+                   p.fetch_offset,
+                   p.end_offset});
+    p.ready.clear();
+    p.ready_bytes = 0;
+  }
+  pump();
+  return out;
+}
+
 void Consumer::start_poll(int64_t wait_ms, Poll request) {
   ASSERT(!poll_.done && request.records_max > 0);
   poll_ = std::move(request);
@@ -198,6 +221,7 @@ void Consumer::answer_poll() {
 void Consumer::fail(Error why) {
   if (failed_ || closed_) return;
   failed_ = std::move(why);
+  if (options_.on_fetched) options_.on_fetched();
   client_.loop().post([this, life = std::weak_ptr<void>(life_)] {
     if (!life.expired()) answer_poll();
   });

@@ -40,6 +40,15 @@ struct ConsumerOptions {
   int64_t commit_interval_ms = 5'000;
   /// If not zero, the consumer fails with unknown_topic_id instead of reading a topic that was created again.
   Uuid same_topic_id{};
+  /// Set by a reader that uses take_fetched() instead of polls. Called when there are new records or offsets, or
+  /// an error; it must not use the consumer. A partition is fetched again when its records have been taken.
+  std::function<void()> on_fetched{};
+};
+
+struct FetchedPartition {
+  std::vector<FetchedBatch> batches{};
+  int64_t next_offset = -1;  // after the batches and any gap that follows them
+  int64_t end_offset = -1;   // of the readable records, at the last fetch; -1: unknown or outdated
 };
 
 /// Reports changes of a group's assignment. Every function is optional, and gets at least one partition.
@@ -60,6 +69,8 @@ class Consumer {
 
   /// Reads these partitions from these offsets, or from kEarliest or kLatest. Replaces the previous assignment.
   void assign(const std::map<TopicPartition, int64_t>& offsets);
+  /// Changes the result of assign(); the other partitions keep their prefetched records.
+  void reassign(const Partitions& removed, const std::map<TopicPartition, int64_t>& added);
   /// Joins a group, which assigns and revokes partitions. Call it once, instead of assign().
   void subscribe(GroupOptions group, RebalanceListener listener = {});
   /// Drops the partition's prefetched records and continues at `offset`, kEarliest or kLatest.
@@ -78,6 +89,10 @@ class Consumer {
   /// Like poll(), without copying records. Also returns early, with no batch, if a position has advanced over
   /// transaction markers or aborted records.
   void poll_batches(int64_t wait_ms, size_t records_max, Done<std::vector<FetchedBatch>> done);
+  /// Returns what has been fetched of each of these assigned partitions (asserted). For a reader that merges
+  /// partitions: records that it leaves in the buffer never keep those that it waits for from being fetched.
+  /// Errors: as poll().
+  Result<std::vector<FetchedPartition>> take_fetched(const Partitions& which);
   /// Ends a waiting poll with no records.
   void wake();
 
@@ -120,6 +135,10 @@ class Consumer {
     bool busy = false;               // a fetch or a lookup is in flight
     bool paused = false;
     bool revoked = false;
+    bool awaited = false;  // take_fetched() has found no records
+    int64_t taken_ms = 0;  // when it last found some
+    int64_t end_offset = -1;
+    int32_t fetched_from = -1;
     int32_t bytes_max = 0;
     int64_t not_before_ms = 0;          // the end of the pause after an error
     ErrorCode error = ErrorCode::none;  // why the latest attempts failed, since error_since_ms
@@ -165,8 +184,9 @@ class Consumer {
   void look_up_offsets(const Partitions& asked);
   void look_for_leader(const std::string& topic);
   void fetch_from(int32_t leader, Partitions asked);
-  void fetched(const std::set<TopicPartition>& asked, const std::vector<std::pair<Uuid, std::string>>& names,
-               Result<wire::FetchResponse> response);
+  int32_t fetch_wait_ms(const Partitions& asked) const;
+  void fetched(int32_t leader, const std::set<TopicPartition>& asked,
+               const std::vector<std::pair<Uuid, std::string>>& names, Result<wire::FetchResponse> response);
   Status take(const TopicPartition& where, Partition& p, const wire::FetchResponse::PartitionData& data);
   /// Adds the fetched records to `ready` and advances fetch_offset. Errors: corrupt, limit_exceeded.
   Status read_batches(const TopicPartition& where, Partition& p,
@@ -184,6 +204,7 @@ class Consumer {
   bool has_assignment_ = false;
   bool advanced_ = false;      // a fetch offset has advanced since the last poll ended
   TopicPartition last_given_;  // the partition returned last, as partitions take turns
+  int64_t active_ms_ = 0;      // when records were last fetched or taken, or partitions were added
   Poll poll_;
   std::optional<Error> failed_;
   bool closed_ = false;

@@ -68,7 +68,11 @@ void Consumer::look_for_leader(const std::string& topic) {
 void Consumer::pump() {
   if (closed_ || failed_) return;
   size_t buffered = 0;
-  for (const auto& [where, p] : partitions_) buffered += p.ready_bytes;
+  bool reader_starves = true;
+  for (const auto& [where, p] : partitions_) {
+    buffered += p.ready_bytes;
+    if (p.awaited && !p.ready.empty()) reader_starves = false;
+  }
   Partitions need_committed;
   Partitions need_offset;
   const int64_t now = client_.now_ms();
@@ -85,9 +89,8 @@ void Consumer::pump() {
       (p.look_up == kCommitted ? need_committed : need_offset).push_back(where);
       continue;
     }
-    if (p.paused || buffered >= options_.buffered_bytes_max ||
-        p.ready_bytes >= options_.buffered_bytes_max / 2)
-      continue;
+    if (p.paused || p.ready_bytes >= (options_.on_fetched ? 1 : options_.buffered_bytes_max / 2)) continue;
+    if (buffered >= options_.buffered_bytes_max && !(p.awaited && reader_starves)) continue;
     const TopicInfo* topic = client_.view().topic(where.topic);
     if (topic != nullptr && !options_.same_topic_id.is_zero() && topic->id != options_.same_topic_id)
       return fail(Error(ErrorCode::unknown_topic_id, "topic " + where.topic + " was created again"));
@@ -185,9 +188,26 @@ void Consumer::look_up_offsets(const Partitions& asked) {
   list_offsets(client_, std::move(timestamps), options_.read_committed, 0, done);
 }
 
+// A waiting fetch delays the partitions that it leaves out. So it waits only as long as the reader has been idle.
+int32_t Consumer::fetch_wait_ms(const Partitions& asked) const {
+  if (!options_.on_fetched) return options_.fetch_wait_ms;
+  for (const TopicPartition& where : asked) {
+    if (partitions_.at(where).end_offset < 0) return 0;
+  }
+  const bool leaves_out = std::any_of(partitions_.begin(), partitions_.end(), [](const auto& entry) {
+    return !entry.second.ready.empty() || entry.second.look_up;
+  });
+  if (!leaves_out) return options_.fetch_wait_ms;
+  return static_cast<int32_t>(std::min<int64_t>(client_.now_ms() - active_ms_ + 2, options_.fetch_wait_ms));
+}
+
 void Consumer::fetch_from(int32_t leader, Partitions asked) {
+  // The leader fills the response in the order of the request.
+  std::sort(asked.begin(), asked.end(), [this](const TopicPartition& a, const TopicPartition& b) {
+    return std::tie(partitions_[a].taken_ms, a) < std::tie(partitions_[b].taken_ms, b);
+  });
   wire::FetchRequest request;
-  request.max_wait_ms = options_.fetch_wait_ms;
+  request.max_wait_ms = fetch_wait_ms(asked);
   request.min_bytes = 1;
   request.max_bytes = options_.fetch_bytes_max;
   request.isolation_level = options_.read_committed ? 1 : 0;
@@ -215,7 +235,8 @@ void Consumer::fetch_from(int32_t leader, Partitions asked) {
       names.emplace_back(topic->id, where.topic);
       if (t.topic_id.is_zero()) options.version_max = kLastFetchByName;
     }
-    const Partition& p = partitions_[where];
+    Partition& p = partitions_[where];
+    p.fetched_from = leader;
     auto& f = request.topics.back().partitions.emplace_back();
     f.partition = where.partition;
     f.fetch_offset = p.fetch_offset;
@@ -229,11 +250,11 @@ void Consumer::fetch_from(int32_t leader, Partitions asked) {
                                     versions = begin_request(asked)](Result<wire::FetchResponse> response) {
                                      if (life.expired()) return;
                                      leaders_busy_[leader] = false;
-                                     fetched(end_request(versions), names, std::move(response));
+                                     fetched(leader, end_request(versions), names, std::move(response));
                                    });
 }
 
-void Consumer::fetched(const std::set<TopicPartition>& asked,
+void Consumer::fetched(int32_t leader, const std::set<TopicPartition>& asked,
                        const std::vector<std::pair<Uuid, std::string>>& names,
                        Result<wire::FetchResponse> response) {
   if (closed_ || failed_) return;
@@ -260,6 +281,15 @@ void Consumer::fetched(const std::set<TopicPartition>& asked,
         return fail(std::move(taken).error());
     }
   }
+  if (options_.on_fetched && std::exchange(advanced_, false)) {
+    active_ms_ = client_.now_ms();
+    // A partition that was left out may have got records before those that have just arrived.
+    for (auto& [where, p] : partitions_) {
+      if (p.fetched_from == leader && p.fetch_offset >= p.end_offset && !asked.contains(where))
+        p.end_offset = -1;
+    }
+    options_.on_fetched();
+  }
   const std::weak_ptr<void> life = life_;
   answer_poll();
   if (!life.expired()) pump();
@@ -270,6 +300,9 @@ Status Consumer::take(const TopicPartition& where, Partition& p,
   const ErrorCode code = error_from_wire(data.error_code);
   note_error(p, code);
   if (code == ErrorCode::none) {
+    const int64_t end =
+        std::max<int64_t>(0, options_.read_committed ? data.last_stable_offset : data.high_watermark);
+    if (std::exchange(p.end_offset, end) != end && options_.on_fetched) advanced_ = true;
     const Status read = read_batches(where, p, data);
     if (!read.ok()) return Error(read.code(), to_string(where) + ": " + read.error().message);
   } else if (code == ErrorCode::offset_out_of_range) {

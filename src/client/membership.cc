@@ -12,6 +12,7 @@ namespace {
 
 constexpr int64_t kJoinSlackMs = 5'000;  // on top of the rebalance timeout, for which the broker waits
 constexpr int64_t kPauseBeforeJoinMs = 200;
+constexpr int32_t kTinyRebalanceTimeoutMs = 30;
 constexpr int64_t kLeaveTimeoutMs = 3'000;
 
 bool membership_is_gone(ErrorCode code) {
@@ -41,7 +42,7 @@ void Membership::join() {
   wire::JoinGroupRequest request;
   request.group_id = options_.group;
   request.session_timeout_ms = options_.session_timeout_ms;
-  request.rebalance_timeout_ms = options_.rebalance_timeout_ms;
+  request.rebalance_timeout_ms = skipping_delay_ ? kTinyRebalanceTimeoutMs : options_.rebalance_timeout_ms;
   request.member_id = member_id_;
   request.group_instance_id = options_.instance_id;
   request.protocol_type = protocol_.type;
@@ -70,6 +71,7 @@ void Membership::joined(Result<wire::JoinGroupResponse> response) {
         Error(code, "group " + options_.group + " cannot be joined: " + std::string(error_name(code))));
   silent_since_ms_ = -1;
   member_id_ = response->member_id;
+  if (std::exchange(skipping_delay_, false)) return join();
   generation_ = response->generation_id;
   chosen_protocol_ = response->protocol_name.value_or("");
   leads_ = response->leader == member_id_;

@@ -18,6 +18,9 @@ struct MembershipOptions {
   int32_t rebalance_timeout_ms = 60'000;
   int64_t heartbeat_interval_ms = 3'000;
   int64_t give_up_ms = 60'000;  // how long to retry if the coordinator does not answer
+  /// For a group without members. Millrace limits group.initial.rebalance.delay.ms to the rebalance timeout, so
+  /// the member joins with a tiny timeout, then again with the real one. Its offers must differ in each join.
+  bool skip_initial_delay = false;
 };
 
 struct JoinedMember {
@@ -96,6 +99,7 @@ class Membership {
   int32_t generation_ = -1;
   std::string chosen_protocol_;
   uint64_t joins_ = 0;  // callbacks from before the latest join are ignored
+  bool skipping_delay_ = options_.skip_initial_delay;
   bool leads_ = false;
   bool assigned_ = false;
   bool rejoin_wanted_ = false;

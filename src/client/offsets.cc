@@ -196,10 +196,11 @@ void fetch_committed(Client& client, const std::string& group,
 
 void commit_offsets(Client& client, const GroupIdentity& identity,
                     const std::map<TopicPartition, int64_t>& offsets, int64_t timeout_ms,
-                    Done<std::map<TopicPartition, ErrorCode>> done, Purpose purpose) {
+                    Done<std::map<TopicPartition, ErrorCode>> done, Purpose purpose,
+                    const OffsetMetadata& metadata) {
   if (offsets.empty()) return done(std::map<TopicPartition, ErrorCode>{});
   wire::OffsetCommitRequest request;
-  fill_offset_commit(request, identity, offsets);
+  fill_offset_commit(request, identity, offsets, metadata);
   CallOptions options;
   options.timeout_ms = timeout_ms;
   options.version_max = kLastOffsetsByName;

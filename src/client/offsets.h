@@ -49,16 +49,20 @@ struct GroupIdentity {
   std::optional<std::string> instance_id;
 };
 
+/// Texts that are stored with committed offsets.
+using OffsetMetadata = std::map<TopicPartition, std::string>;
+
 /// Commits the offsets; the result has an error code for every partition.
 void commit_offsets(Client& client, const GroupIdentity& identity,
                     const std::map<TopicPartition, int64_t>& offsets, int64_t timeout_ms,
-                    Done<std::map<TopicPartition, ErrorCode>> done, Purpose purpose = Purpose::group);
+                    Done<std::map<TopicPartition, ErrorCode>> done, Purpose purpose = Purpose::group,
+                    const OffsetMetadata& metadata = {});
 /// The first error in a result of commit_offsets().
 Status status_of_commit(const Result<std::map<TopicPartition, ErrorCode>>& result);
 
 /// Fills in an OffsetCommit or a TxnOffsetCommit request.
 void fill_offset_commit(auto& request, const GroupIdentity& identity,
-                        const std::map<TopicPartition, int64_t>& offsets) {
+                        const std::map<TopicPartition, int64_t>& offsets, const OffsetMetadata& metadata) {
   request.group_id = identity.group;
   request.generation_id_or_member_epoch = identity.generation;
   request.member_id = identity.member_id;
@@ -70,6 +74,7 @@ void fill_offset_commit(auto& request, const GroupIdentity& identity,
     auto& p = request.topics.back().partitions.emplace_back();
     p.partition_index = where.partition;
     p.committed_offset = offset;
+    if (metadata.contains(where)) p.committed_metadata = metadata.at(where);
   }
 }
 

@@ -105,6 +105,18 @@ void Producer::send_view(RecordView record, Done<Delivery> done) {
                      });
 }
 
+void Producer::queue_batch(const TopicPartition& where, record::BatchBuilder batch, Done<Delivery> done) {
+  ASSERT(!batch.empty());
+  const Item item{std::move(done), batch.size()};
+  ++outstanding_;
+  held_bytes_ += item.bytes;
+  Partition& p = partitions_[where];
+  close_batch(where, p);
+  p.gathering = std::make_unique<Batch>(
+      Batch{std::move(batch), {item}, client_.deadline_after(options_.delivery_timeout_ms), where});
+  close_batch(where, p);
+}
+
 void Producer::resolved(const std::string& topic, const Result<TopicInfo>& info) {
   std::vector<Waiting> waiting = std::move(unresolved_[topic]);
   unresolved_.erase(topic);
@@ -234,7 +246,7 @@ Status Producer::seal(Batch& batch, Partition& p) {
     header.producer_epoch = ProducerEpoch(producer_epoch_);
     header.transactional = transactions_ != nullptr;
     header.base_sequence = p.next_sequence;
-    p.next_sequence = record::advance_sequence(p.next_sequence, static_cast<int32_t>(batch.items.size()));
+    p.next_sequence = record::advance_sequence(p.next_sequence, header.record_count);
     record::seal_batch(built, header);
   }
   batch.sealed = Slice(std::move(built));
@@ -365,15 +377,16 @@ void Producer::init_transactions(Done<void> done) {
 }
 
 void Producer::send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets,
-                            Done<void> done) {
+                            Done<void> done, const OffsetMetadata& metadata) {
   ASSERT(transactions_ != nullptr);
   ++outstanding_;
-  transactions_->send_offsets(group, std::move(offsets), [this, done = std::move(done)](const Status& sent) {
-    --outstanding_;
-    const std::weak_ptr<void> life = life_;
-    done(sent);
-    if (!life.expired()) tell_waiters();
-  });
+  transactions_->send_offsets(group, std::move(offsets), metadata,
+                              [this, done = std::move(done)](const Status& sent) {
+                                --outstanding_;
+                                const std::weak_ptr<void> life = life_;
+                                done(sent);
+                                if (!life.expired()) tell_waiters();
+                              });
 }
 
 void Producer::end_transaction(bool commit, Done<void> done) {

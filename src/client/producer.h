@@ -76,6 +76,9 @@ class Producer {
   void send(const ProducerRecord& record, Done<Delivery> done);
   /// The bytes are copied straight into the batch; they need not outlive the call.
   void send_view(RecordView record, Done<Delivery> done);
+  /// Queues a whole batch, which may have been filled on another thread, until the next send_all(). It must have
+  /// records (asserted), and keeps its own codec. `done` gets the offset of its first record.
+  void queue_batch(const TopicPartition& where, record::BatchBuilder batch, Done<Delivery> done);
   /// Sends gathered records without lingering.
   void send_all();
   /// Calls send_all(); `done` runs when no record is outstanding.
@@ -90,7 +93,8 @@ class Producer {
   /// Call it before the first send(). Fences earlier producers with this id and aborts their transaction.
   void init_transactions(Done<void> done);
   /// Commits a group's next offsets as part of the transaction.
-  void send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets, Done<void> done);
+  void send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets, Done<void> done,
+                    const OffsetMetadata& metadata = {});
   /// Flushes, then ends the transaction. The next send() or send_offsets() begins a new one.
   void commit_transaction(Done<void> done) { end_transaction(true, std::move(done)); }
   void abort_transaction(Done<void> done) { end_transaction(false, std::move(done)); }

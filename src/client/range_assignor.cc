@@ -79,10 +79,11 @@ Assignment assign_range(std::vector<MemberSubscription> members,
   return out;
 }
 
-Bytes encode_subscription(const std::vector<std::string>& topics, const Partitions& owned,
-                          int32_t generation) {
+Bytes encode_subscription(const std::vector<std::string>& topics, const Partitions& owned, int32_t generation,
+                          std::optional<Bytes> user_data) {
   wire::ConsumerProtocolSubscription s;
   s.topics = topics;
+  s.user_data = std::move(user_data);
   add_by_topic(owned, s.owned_partitions);
   s.generation_id = generation;
   return encode_blob(owned.empty() ? int16_t{1} : int16_t{2}, s);
@@ -90,19 +91,25 @@ Bytes encode_subscription(const std::vector<std::string>& topics, const Partitio
 
 Result<MemberSubscription> decode_subscription(ByteView blob) {
   TRY_ASSIGN(wire::ConsumerProtocolSubscription s, decode_blob<wire::ConsumerProtocolSubscription>(blob));
-  return MemberSubscription{"", std::nullopt, std::move(s.topics), flattened(s.owned_partitions),
-                            s.generation_id};
+  return MemberSubscription{"",
+                            std::nullopt,
+                            std::move(s.topics),
+                            flattened(s.owned_partitions),
+                            s.generation_id,
+                            s.user_data.value_or(Bytes{})};
 }
 
-Bytes encode_assignment(const std::vector<TopicPartition>& partitions) {
+Bytes encode_assignment(const std::vector<TopicPartition>& partitions, std::optional<Bytes> user_data) {
   wire::ConsumerProtocolAssignment a;
+  a.user_data = std::move(user_data);
   add_by_topic(partitions, a.assigned_partitions);
   return encode_blob(1, a);
 }
 
-Result<std::vector<TopicPartition>> decode_assignment(ByteView blob) {
+Result<std::vector<TopicPartition>> decode_assignment(ByteView blob, Bytes* user_data) {
   if (blob.empty()) return Partitions{};
   TRY_ASSIGN(wire::ConsumerProtocolAssignment a, decode_blob<wire::ConsumerProtocolAssignment>(blob));
+  if (user_data != nullptr) *user_data = a.user_data.value_or(Bytes{});
   return flattened(a.assigned_partitions);
 }
 

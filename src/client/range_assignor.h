@@ -24,6 +24,7 @@ struct MemberSubscription {
   std::vector<std::string> topics;
   Partitions owned{};       // what the member keeps during a cooperative rebalance
   int32_t generation = -1;  // in which it got `owned`
+  Bytes user_data{};
 };
 
 using Assignment = std::map<std::string, std::vector<TopicPartition>>;  // by member id
@@ -33,11 +34,11 @@ Assignment assign_range(std::vector<MemberSubscription> members,
                         const std::map<std::string, int32_t>& partition_counts);
 
 Bytes encode_subscription(const std::vector<std::string>& topics, const Partitions& owned = {},
-                          int32_t generation = -1);
+                          int32_t generation = -1, std::optional<Bytes> user_data = {});
 /// The blob does not contain the member's ids. Errors: corrupt.
 Result<MemberSubscription> decode_subscription(ByteView blob);
-Bytes encode_assignment(const std::vector<TopicPartition>& partitions);
+Bytes encode_assignment(const std::vector<TopicPartition>& partitions, std::optional<Bytes> user_data = {});
 /// An empty blob is an empty assignment. Errors: corrupt.
-Result<std::vector<TopicPartition>> decode_assignment(ByteView blob);
+Result<std::vector<TopicPartition>> decode_assignment(ByteView blob, Bytes* user_data = nullptr);
 
 }  // namespace millrace::client

@@ -127,13 +127,13 @@ void Transactions::add_partitions(const Partitions& added, std::function<void()>
 }
 
 void Transactions::send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets,
-                                Done<void> done) {
+                                const OffsetMetadata& metadata, Done<void> done) {
   if (!writable().ok() || offsets.empty()) return done(writable());
   begun_ = true;
   wire::AddOffsetsToTxnRequest add;
   add.group_id = group.group;
   wire::TxnOffsetCommitRequest request;
-  fill_offset_commit(request, group, offsets);
+  fill_offset_commit(request, group, offsets, metadata);
   const auto finish = [this, done](const auto& response) {
     note(without_value(response));
     done(without_value(response));

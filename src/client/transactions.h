@@ -29,7 +29,8 @@ class Transactions {
   /// `added` is sorted. On failure writable() has the error.
   void add_partitions(const Partitions& added, std::function<void()> done);
   /// The group's coordinator refuses the offsets of a member that has been removed (KIP-447).
-  void send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets, Done<void> done);
+  void send_offsets(const GroupIdentity& group, std::map<TopicPartition, int64_t> offsets,
+                    const OffsetMetadata& metadata, Done<void> done);
   /// Keeps the transaction from being committed if `outcome` is an error.
   void note(const Status& outcome);
 

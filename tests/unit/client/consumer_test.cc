@@ -146,6 +146,28 @@ TEST_CASE("records come in order, from the offset asked for, across codecs") {
   CHECK(rig.poll() == Lines{"0/4=e"});
 }
 
+TEST_CASE("records that a merging reader leaves in a full buffer do not block the partition it waits for") {
+  int notices = 0;
+  ConsumerRig rig({.buffered_bytes_max = 1, .on_fetched = [&] { ++notices; }});
+  const auto take = [&](int32_t partition) {
+    rig.loop.run(50);
+    return rig.consumer->take_fetched({{"t", partition}})->at(0);
+  };
+  rig.logs[0].append({"a", "b"});
+  rig.logs[0].append({"c"});
+  rig.logs[1].append({"x"});
+  rig.consumer->assign({{{"t", 0}, 0}});
+  rig.loop.run(50);
+  rig.consumer->reassign({}, {{{"t", 1}, 0}});
+  CHECK(take(1).end_offset == -1);
+  CHECK(take(1).batches.size() == 1);
+  CHECK(notices == 2);
+  const FetchedPartition kept = take(0);
+  CHECK(kept.next_offset == 2);
+  CHECK(kept.end_offset == 3);
+  CHECK(take(0).next_offset == 3);
+}
+
 TEST_CASE("partitions of several leaders are read together") {
   ConsumerRig rig;
   rig.logs[0].append({"a"});

@@ -98,6 +98,20 @@ TEST_CASE("records gather while they linger") {
   CHECK(rig.producer->held_bytes() == 0);
 }
 
+TEST_CASE("a whole batch uses one sequence number for each record, and is reported once") {
+  ProducerRig rig({.idempotent = true});
+  record::BatchBuilder batch;
+  for (const char* value : {"a", "b", "c"}) batch.append(1, std::nullopt, as_bytes(value));
+  for (int i = 0; i < 2; ++i)
+    rig.producer->queue_batch({"t", 0}, batch, [&](const auto& outcome) { rig.outcomes.push_back(outcome); });
+  rig.producer->send_all();
+  rig.loop.run(500);
+  REQUIRE(rig.outcomes.size() == 2);
+  CHECK(rig.outcomes[1]->offset == 3);
+  CHECK(rig.sent.at(1).base_sequence == 3);
+  CHECK(rig.producer->held_bytes() == 0);
+}
+
 TEST_CASE("a full batch does not linger, a flush sends at once, each record is told where it went") {
   ProducerOptions o;
   o.batch_bytes_max = 300;
