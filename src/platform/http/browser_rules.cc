@@ -36,11 +36,16 @@ bool is_origin_allowed(const ServerConfig& config, const Request& request) {
   if (site == "same-origin") return true;  // also behind a proxy that changes Host
   // An image or a frame has no Origin, and a GET can have an effect, such as moving a consumer. Links work.
   if (origin.empty()) return !site.ends_with("-site") || request.header("sec-fetch-dest") == "document";
-  return origin == request.base_url() || is_listed(config.cors_origins, origin);
+  if (origin == request.base_url() || std::ranges::count(config.cors_origins, origin) > 0) return true;
+  // CORS does not apply to a WebSocket, so "*" would give any page the login that the browser remembers.
+  return request.header("upgrade").empty() && is_listed(config.cors_origins, origin);
 }
 
 bool is_body_type_allowed(const Api& api, const Request& request) {
   if (request.method == "GET") return true;
+  const bool browser =
+      !request.header("origin").empty() || request.header("user-agent").starts_with("Mozilla/");
+  if (api.any_body_type_from_programs && !browser) return true;
   const std::string type = request.media_type();
   return type == "application/json" || (type.starts_with("application/") && type.ends_with("+json")) ||
          std::ranges::count(api.other_body_types, type) > 0;

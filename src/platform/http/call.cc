@@ -249,7 +249,7 @@ void Call::send_head(Response& head, Framing::Body body) {
   headers.reserve(headers.size() + 4);
   headers.emplace_back("date", front_.date());
   const bool has_content = head.status != 204 && head.status != 304;
-  if (has_content) {
+  if (has_content && head.status >= 200) {
     const bool typed = !head.content_type.empty() && is_field_value(head.content_type);
     headers.emplace_back("content-type", typed ? head.content_type : front_.api().content_type);
     headers.emplace_back("x-content-type-options", "nosniff");

@@ -1,11 +1,11 @@
 #include "platform/http/client.h"
 
 #include <curl/curl.h>
-#include <dlfcn.h>
 
 #include <mutex>
 
 #include "base/text.h"
+#include "io/shared_library.h"
 #include "net/tls_context.h"
 #include "platform/http/syntax.h"
 #include "security/crypto.h"
@@ -17,16 +17,13 @@ constexpr size_t kIdleHandlesMax = 16;
 constexpr size_t kResponseHeaderBytesMax = 256 << 10;
 
 struct Curl {
-  void* library = ::dlopen("libcurl.so.4", RTLD_NOW | RTLD_LOCAL);  // stays loaded
-#define MILLRACE_CURL(name) \
-  decltype(&curl_##name) name = reinterpret_cast<decltype(&curl_##name)>(::dlsym(library, "curl_" #name))
-  MILLRACE_CURL(easy_init);
-  MILLRACE_CURL(easy_reset);
-  MILLRACE_CURL(easy_cleanup);
-  MILLRACE_CURL(easy_setopt);
-  MILLRACE_CURL(easy_perform);
-  MILLRACE_CURL(easy_strerror);
-#undef MILLRACE_CURL
+  io::SharedLibrary library{"libcurl.so.4", "libcurl4"};
+  MILLRACE_IMPORT(curl_, easy_init);
+  MILLRACE_IMPORT(curl_, easy_reset);
+  MILLRACE_IMPORT(curl_, easy_cleanup);
+  MILLRACE_IMPORT(curl_, easy_setopt);
+  MILLRACE_IMPORT(curl_, easy_perform);
+  MILLRACE_IMPORT(curl_, easy_strerror);
 };
 
 const Curl& libcurl() {
@@ -249,8 +246,7 @@ Client::~Client() {
 }
 
 Result<Response> Client::send(const ClientRequest& request) const {
-  if (libcurl().library == nullptr)
-    return Error(ErrorCode::not_found, "libcurl.so.4 cannot be loaded: install libcurl4");
+  TRY(libcurl().library.status());
   if (!is_token(request.method) || !is_field_value(request.url))
     return Error(ErrorCode::invalid_argument, "the method or the URL is malformed");
   net::TlsPem pem;

@@ -23,9 +23,12 @@ Front::Front(ServerConfig config, Api api, const ServerEnvironment& environment,
       mailbox_(std::make_shared<Mailbox>(runtime_.loop)),
       metrics_(environment.metrics ? environment.metrics : std::make_shared<ServerMetrics>()),
       connections_gauge_(metrics_->connections(api_.name)),
-      logins_(api_.name, environment, runtime_.loop, runtime_.clock, mailbox_, runtime_.logins) {}
+      logins_(api_.name, environment, runtime_.loop, runtime_.clock, mailbox_, runtime_.logins) {
+  metrics_->include(api_.name, api_.metrics);
+}
 
 Front::~Front() {
+  metrics_->include(api_.name, nullptr);
   mailbox_->close();
   connections_.clear();
   connections_gauge_ = 0;

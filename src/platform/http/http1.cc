@@ -1,15 +1,17 @@
 // HTTP/1.1 and 1.0 (RFC 9112). The parser is strict wherever a proxy might read the same bytes differently: lines
 // end with CRLF, headers are not folded, and a body has exactly one length. After an error the connection closes.
-// Pipelined requests are served one after the other. An Upgrade header is ignored.
+// Pipelined requests are served one after the other. The only upgrade is to a WebSocket.
 #include "base/text.h"
 #include "platform/http/call.h"
 #include "platform/http/syntax.h"
+#include "platform/http/websocket.h"
 
 namespace millrace::http {
 namespace {
 
 // clang-format off
 constexpr std::pair<int, std::string_view> kReasonPhrases[] = {
+    {101, "Switching Protocols"}, {307, "Temporary Redirect"}, {417, "Expectation Failed"},
     {200, "OK"}, {201, "Created"}, {202, "Accepted"}, {204, "No Content"}, {400, "Bad Request"},
     {401, "Unauthorized"}, {403, "Forbidden"}, {404, "Not Found"}, {405, "Method Not Allowed"},
     {406, "Not Acceptable"}, {408, "Request Timeout"}, {409, "Conflict"}, {413, "Content Too Large"},
@@ -36,7 +38,10 @@ class Http1 final : public Framing {
         connection_.stream().pause_reading();
         break;
       }
-      if (next_ == Next::data) {
+      if (websocket_) {
+        connection_.send(websocket_->receive(std::exchange(rest, {})));
+        if (websocket_->ended()) connection_.close(true);
+      } else if (next_ == Next::data) {
         take_data(rest);
       } else if (!take_line(rest)) {
         break;
@@ -54,7 +59,8 @@ class Http1 final : public Framing {
 
   void send_head(StreamId, int status, const Fields& headers, Body body) override {
     const bool streamed = body == Body::streamed;
-    chunked_out_ = streamed && !version_1_0_;
+    if (status == kSwitchingProtocols) websocket_ = std::make_unique<WebSocketFrames>();
+    chunked_out_ = streamed && !version_1_0_ && !websocket_;
     if (streamed ? version_1_0_ : next_ != Next::request_line) keep_alive_ = false;
     std::string head;
     head.reserve(256);
@@ -72,14 +78,21 @@ class Http1 final : public Framing {
       head.append(": ").append(value).append("\r\n");
     }
     if (chunked_out_) head += "Transfer-Encoding: chunked\r\n";
-    if (!keep_alive_) head += "Connection: close\r\n";
+    if (websocket_) head += "Connection: Upgrade\r\n";
+    if (!keep_alive_ && !websocket_) head += "Connection: close\r\n";
     if (keep_alive_ && version_1_0_) head += "Connection: keep-alive\r\n";
     head += "\r\n";
     connection_.send(std::move(head));
     if (body == Body::none) end_response();
+    if (websocket_) resume();
   }
 
   void send_body(StreamId, std::string piece, bool last) override {
+    if (websocket_) {
+      connection_.send(last ? websocket_->close() : websocket_->text(piece));
+      if (last) connection_.expect_request();  // limits the time for the client's closing frame
+      return;
+    }
     if (chunked_out_ && !piece.empty()) piece = fmt::format("{:x}\r\n{}\r\n", piece.size(), piece);
     if (chunked_out_ && last) piece += "0\r\n\r\n";
     connection_.send(std::move(piece));
@@ -102,6 +115,7 @@ class Http1 final : public Framing {
   enum class Next : uint8_t { request_line, header, data, chunk_size, chunk_end, trailer };
 
   bool must_wait() const {
+    if (websocket_) return connection_.congested();
     const auto call = connection_.call(0);
     if (next_ == Next::request_line) return call != nullptr || connection_.congested();
     return call != nullptr && call->unread_bytes() >= kWindowBytes;
@@ -220,6 +234,7 @@ class Http1 final : public Framing {
   }
 
   Connection& connection_;
+  std::unique_ptr<WebSocketFrames> websocket_;  // after an upgrade
   Next next_ = Next::request_line;
   Request request_;         // until its headers are complete
   size_t line_bytes_ = 0;   // of the head, or since the last data

@@ -2,6 +2,8 @@
 // reads; the connection's window opens at once, so that a slow stream does not stop the others.
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
+
 #include "platform/http/call.h"
 
 namespace millrace::http {
@@ -85,6 +87,7 @@ class Http2 final : public Framing {
       stream.progress_ms = connection_.front().now_ms();
       stream.unsent = std::move(piece);
     } else {
+      stream.piece_starts.push_back(stream.unsent.size());
       stream.unsent += piece;
     }
     stream.complete = last;
@@ -124,8 +127,9 @@ class Http2 final : public Framing {
   /// Exists from the request's headers until both directions have ended; the call may close earlier.
   struct Stream {
     std::string unsent;
-    size_t position = 0;    // in `unsent`
-    bool complete = false;  // `unsent` is the end of the response
+    std::vector<size_t> piece_starts;  // in `unsent`, without the first
+    size_t position = 0;               // in `unsent`
+    bool complete = false;             // `unsent` is the end of the response
     int64_t progress_ms = 0;
     size_t unreleased_bytes = 0;
     size_t discarded_bytes = 0;
@@ -229,12 +233,16 @@ class Http2 final : public Framing {
     Http2& h = of(self);
     Stream& stream = h.streams_[id];
     if (stream.unsent.empty() && !stream.complete) return NGHTTP2_ERR_DEFERRED;
+    // Pieces do not share a frame, because several SQL clients parse each frame as one row.
+    const auto next = std::ranges::upper_bound(stream.piece_starts, stream.position);
+    if (next != stream.piece_starts.end()) room = std::min(room, *next - stream.position);
     const size_t count = stream.unsent.copy(reinterpret_cast<char*>(out), room, stream.position);
     stream.position += count;
     stream.progress_ms = h.connection_.front().now_ms();
     if (stream.position == stream.unsent.size()) {
       h.buffered_bytes_ -= std::exchange(stream.position, 0);
       std::string().swap(stream.unsent);
+      std::vector<size_t>().swap(stream.piece_starts);
       if (stream.complete) *flags |= NGHTTP2_DATA_FLAG_EOF;
       if (const auto call = h.connection_.call(id)) call->on_sent();
     }

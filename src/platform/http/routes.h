@@ -9,6 +9,10 @@
 
 #include "platform/http/message.h"
 
+namespace millrace {
+class MetricsRegistry;
+}
+
 namespace millrace::http {
 
 using Handler = std::function<Response(const Request&)>;
@@ -77,8 +81,12 @@ struct Api {
   /// A body must be application/json, application/*+json, or of one of these types; else the answer is 415.
   /// Never list a type that an HTML form can send.
   std::vector<std::string> other_body_types{};
+  /// Any type is accepted from a client that is not a browser, such as `curl -d` without Content-Type.
+  bool any_body_type_from_programs = false;
   /// Makes the server's own refusals (404, 413, ...). Default: error_response() with the status as its code.
   std::function<Response(int status, std::string_view message)> refusal{};
+  /// The service's own metrics, exposed with those of the server. They must outlive the server.
+  const MetricsRegistry* metrics = nullptr;
 };
 
 }  // namespace millrace::http

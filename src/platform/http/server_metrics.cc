@@ -26,9 +26,18 @@ std::atomic<size_t>& ServerMetrics::connections(const std::string& service) {
   return connections_[service];
 }
 
+void ServerMetrics::include(const std::string& service, const MetricsRegistry* metrics) {
+  const std::lock_guard lock(mutex_);
+  included_[service] = metrics;
+}
+
 std::string ServerMetrics::expose() const {
   const std::lock_guard lock(mutex_);
-  return registry_.expose();
+  std::string text = registry_.expose();
+  for (const auto& [service, metrics] : included_) {
+    if (metrics != nullptr) text += metrics->expose();
+  }
+  return text;
 }
 
 }  // namespace millrace::http

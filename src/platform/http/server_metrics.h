@@ -19,6 +19,8 @@ class ServerMetrics {
   OfRoute of_route(const std::string& service, const std::string& method, const std::string& path,
                    int status);
   std::atomic<size_t>& connections(const std::string& service);
+  /// Adds the metrics of a service to expose(), until it is called again with null.
+  void include(const std::string& service, const MetricsRegistry* metrics);
   /// As MetricsRegistry::expose().
   std::string expose() const;
 
@@ -26,6 +28,7 @@ class ServerMetrics {
   mutable std::mutex mutex_;
   MetricsRegistry registry_;
   std::map<std::string, std::atomic<size_t>> connections_;
+  std::map<std::string, const MetricsRegistry*> included_;
 };
 
 inline constexpr char kPrometheusType[] = "text/plain; version=0.0.4; charset=utf-8";

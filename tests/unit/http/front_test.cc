@@ -1,4 +1,6 @@
+#include "platform/http/browser_rules.h"
 #include "platform/http/gzip.h"
+#include "platform/http/websocket.h"
 #include "support/catch.h"
 #include "support/http_rig.h"
 
@@ -64,6 +66,36 @@ TEST_CASE("pipelined requests are answered in order, however they are cut") {
     CHECK(all.ends_with("third"));
     CHECK(peer->closed());
   }
+}
+
+TEST_CASE("a WebSocket sends pieces as messages, answers pings, and is not open to every page") {
+  using namespace std::string_literals;
+  const std::string handshake =
+      "Connection: keep-alive, Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+      "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";  // RFC 6455, section 1.3
+  HttpRig rig({.cors_origins = {"*"}});
+  CHECK(status_of(rig.ask(get("/hold", handshake + "Origin: http://example.com\r\n"))) == 403);
+  for (const std::string& last :
+       {"\x88\x80\0\0\0\0"s, "\x81\x01x"s}) {  // a closing frame; one without a mask
+    const auto peer = rig.connect();
+    rig.say(peer, get("/hold", handshake));
+    const http::ExchangePtr exchange = rig.held.back();
+    exchange->begin(http::accept_websocket(exchange->request()).value());
+    exchange->write("hi");
+    const std::string answer = rig.say(peer, "\x89");
+    CHECK(has(answer, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="));
+    CHECK(body_of(answer) == "\x81\x02hi");
+    CHECK(rig.say(peer, "\x81\0\0\0\0p"s) == "\x8a\x01p");
+    CHECK(rig.say(peer, last).starts_with('\x88'));
+    CHECK(exchange->is_closed());
+  }
+}
+
+TEST_CASE("only programs may send a body without its type") {
+  const http::Api api{.name = "", .any_body_type_from_programs = true};
+  CHECK(http::is_body_type_allowed(api, {.headers = {{"user-agent", "curl/8"}}}));
+  CHECK_FALSE(http::is_body_type_allowed(api, {.headers = {{"user-agent", "Mozilla/5.0"}}}));
+  CHECK_FALSE(http::is_body_type_allowed(api, {.headers = {{"origin", "null"}}}));
 }
 
 TEST_CASE("a malformed request closes the connection") {
