@@ -252,11 +252,13 @@ def cost(folder, ca):
     with secured(folder, ca, "cost", [f"sasl.enabled.mechanisms=PLAIN,{SCRAM}", "loops=1"]).start() as broker:
         broker.tls.minimum_version = ssl.TLSVersion.TLSv1_3
         broker.tls.set_ecdh_curve("X25519")  # the client chooses the key exchange, which dominates the cost
-        for mechanism, count, least in ((SCRAM, 3000, 1000), ("PLAIN", 100, 50)):
+        # A single client wakes the broker for each message, so only many clients show what a core can do.
+        for mechanism, clients, count, least in ((SCRAM, 1, 1000, 0), (SCRAM, 64, 3000, 1000), ("PLAIN", 1, 100, 50)):
             before = broker.cpu_seconds()
-            codes = [attempt(broker, mechanism, "ann", PASSWORD) for _ in range(count)]
+            with concurrent.futures.ThreadPoolExecutor(clients) as pool:
+                codes = list(pool.map(lambda m: attempt(broker, m, "ann", PASSWORD), [mechanism] * count))
             rate = count / (broker.cpu_seconds() - before)
-            checks.that(f"full TLS 1.3 handshake and {mechanism}: {rate:.0f} logins per CPU second",
+            checks.that(f"full TLS 1.3 handshake and {mechanism}, {clients} at a time: {rate:.0f} logins per CPU second",
                         not any(codes) and rate >= least)
 
         def refusal_seconds(connection):

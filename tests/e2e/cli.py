@@ -18,7 +18,8 @@ import sys
 import tempfile
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+from harness import ROOT, free_ports
+
 BIN = os.environ.get("MILLRACE_BIN", str(ROOT / "build/release/millrace"))
 CLI = os.environ.get("MILLRACE_CLI", BIN)
 OK, FAILED, USAGE, UNREACHABLE, NOT_FOUND, REFUSED, INTERRUPTED = 0, 1, 2, 3, 4, 5, 130
@@ -36,12 +37,6 @@ def check(what, condition, detail=""):
         print(f"FAILED {what} {detail}", flush=True)
 
 
-def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
-
-
 class Broker:
     """A broker of our own, or the one that the environment names."""
 
@@ -51,7 +46,7 @@ class Broker:
         self.address = os.environ.get("MILLRACE_BROKER")
         if self.address:
             return
-        port, admin = free_port(), free_port()
+        port, admin = free_ports(2)
         self.address = f"127.0.0.1:{port}"
         self.directory = tempfile.mkdtemp(prefix="millrace-cli-")
         self.log = open(os.path.join(self.directory, "broker.log"), "wb")
@@ -141,7 +136,7 @@ def help_and_usage():
 
 
 def unreachable():
-    r = expect("nobody listens", UNREACHABLE, "topic", "list", broker=f"127.0.0.1:{free_port()}")
+    r = expect("nobody listens", UNREACHABLE, "topic", "list", broker=f"127.0.0.1:{free_ports(1)[0]}")
     check("the error says what to do", "MILLRACE_BOOTSTRAP" in r.err, repr(r))
     check("nothing on standard output", r.out == b"", repr(r))
     expect("no such host", UNREACHABLE, "cluster", "info", "-b", "no-such-host.invalid:9092")
@@ -152,7 +147,7 @@ def unreachable():
         expect("a silent peer", UNREACHABLE, "topic", "list", "--timeout", "1",
                broker="127.0.0.1:%d" % s.getsockname()[1])
     # The second address of the list is tried.
-    expect("the second bootstrap address", OK, "topic", "list", "-b", f"127.0.0.1:{free_port()},{ADDRESS}")
+    expect("the second bootstrap address", OK, "topic", "list", "-b", f"127.0.0.1:{free_ports(1)[0]},{ADDRESS}")
 
 
 def topics():

@@ -78,7 +78,9 @@ def scrub(folder):
         checks.equal("and found nothing", metric(broker, "millrace_scrub_damaged_ranges_total"), 0)
         code, _, err = tool("verify", "disk", broker.directory)
         checks.that("verify disk refuses while a broker runs", code == EXIT_FAILED and "a broker uses" in err, (code, err))
-        code, out, err = tool("verify", "disk", "--force", broker.directory)
+        with tempfile.NamedTemporaryFile("w") as config:
+            print(f"log.dirs = \\\n  {broker.directory} ,\nlog.dir=/no/such/directory", file=config, flush=True)
+            code, out, err = tool("verify", "disk", "--force", "--config", config.name)
         checks.that("unless told to look anyway", code == 0, (code, out[-300:], err))
 
         closed = segments(broker, "hurt")[:-1]

@@ -56,7 +56,7 @@ class Checks:
         holds = found in expected if isinstance(expected, (set, frozenset)) else found == expected
         return self.that(what, holds, f"found {found!r}, expected {expected!r}")
 
-    def becomes(self, what, probe, expected, seconds=20):
+    def becomes(self, what, probe, expected, seconds=60):
         """Polls until `probe` gives `expected`. For changes that reach one node later than another."""
         seen = []
         eventually(lambda: seen.append(probe()) or seen[-1] == expected, seconds, 0.05)

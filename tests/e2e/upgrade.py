@@ -72,8 +72,10 @@ class Upgrade:
             checks.equal("quotas are refused", [e for e in self.set_quotas() if e != users.UNSUPPORTED_VERSION], [])
         for node in sorted(cluster.nodes.values(), key=lambda n: n.number == self.brokers[0].quorum()[1]):
             if node.number == 2:
+                (cluster.folder / "killed").touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/upgrades.md
                 node.kill()  # the previous release must also recover the files of the new one
             self.restart(node, self.previous)
+            (cluster.folder / "killed").unlink(missing_ok=True)
         for node, older in zip(self.brokers, ("2,3", "3", None)):
             self.restart(node, BINARY)
             checks.equal("cluster features names the older brokers", [f["older_brokers"] for f in cluster.asked("cluster", "features")
@@ -97,9 +99,9 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--previous", metavar="PROGRAM")
     previous = parser.parse_args().previous or build_previous()
-    os.environ["ALLOW_ALL_BROKERS_DOWN"] = "1"  # a broker is killed after the others were restarted: see docs/upgrades.md
     checks = Checks()
     cluster = Cluster(tempfile.mkdtemp(prefix="upgrade-"), network(), CONTROLLER_ONLY)
+    os.environ["BROKER_KILLED_MARKER"] = str(cluster.folder / "killed")
     cluster.nodes[CONTROLLER_ONLY].roles = "controller"
     for node in cluster.nodes.values():
         node.binary = previous

@@ -12,7 +12,7 @@ steady = Steady("confluent", f"{confluent_kafka.__version__} (librdkafka {conflu
 
 
 def told(error):
-    if error.code() == KafkaError._ALL_BROKERS_DOWN and os.environ.get("ALLOW_ALL_BROKERS_DOWN"):
+    if error.code() == KafkaError._ALL_BROKERS_DOWN and os.path.exists(os.environ.get("BROKER_KILLED_MARKER", "")):
         return
     # What librdkafka says of single connections is for logs; the library goes on by itself.
     if error.code() not in (KafkaError._TRANSPORT, KafkaError._RESOLVE):
