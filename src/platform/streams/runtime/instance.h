@@ -1,0 +1,54 @@
+// What the threads of one Application share with each other and with its callers.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+
+#include "platform/streams/runtime/application.h"
+#include "platform/streams/runtime/topic_layout.h"
+
+namespace millrace::streams {
+
+/// The part of an open task that other threads see. Lock it to use `state`.
+class SharedTask {
+ public:
+  /// The turnstile lets a waiting reader in, although the task's thread locks again at once.
+  void lock() {
+    const std::lock_guard turn(turnstile_);
+    mutex_.lock();
+  }
+  void unlock() { mutex_.unlock(); }
+
+  TaskState* state = nullptr;
+  std::atomic<TaskRole> role{TaskRole::restoring};
+  std::atomic<int64_t> lag{-1};
+
+ private:
+  std::mutex turnstile_;
+  std::mutex mutex_;
+};
+
+struct Instance {
+  const TopologyPtr topology;
+  const ApplicationOptions options;
+  const ApplicationEvents events;
+  const Trace trace;
+  StateDirectory& directory;
+  const std::string id;  ///< group.instance.id, or a random one
+  std::atomic<bool> paused{false};
+  std::atomic<bool> stopping{false};
+
+  mutable std::mutex mutex{};  ///< for the rest
+  ApplicationStatus status{};  ///< without `state` and `tasks`
+  std::map<TaskId, std::shared_ptr<SharedTask>> tasks{};
+  std::map<TaskId, TaskHosts> hosts{};
+  std::optional<Offsets> first_ends{};  ///< of the external inputs when the application started; set once
+  std::vector<Uuid> first_topic_ids{};  ///< set together with them
+
+  void count(int64_t ApplicationStatus::* counter, int64_t n = 1) {
+    const std::lock_guard lock(mutex);
+    status.*counter += n;
+  }
+};
+
+}  // namespace millrace::streams

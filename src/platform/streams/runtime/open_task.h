@@ -1,0 +1,102 @@
+// A task that one thread has opened: its state, the partitions that it reads, and how far it has read them.
+//
+//   opened --follow_changelogs()--> standby --promote()--> restoring --activate()--> active
+#pragma once
+
+#include "client/admin/group_description.h"
+#include "client/consumer.h"
+#include "platform/streams/runtime/outbox.h"
+#include "platform/streams/state/task_state.h"
+
+namespace millrace::streams {
+
+/// One partition that a task reads.
+struct TaskFeed {
+  client::TopicPartition where{};
+  Uuid topic_id{};
+  size_t index = 0;  ///< of the input or store
+  bool repartition = false;
+  bool fetched = false;      ///< it is assigned to the consumer
+  bool exhausted = false;    ///< the consumer last had no records, and knew of none in the log
+  int64_t first = 0;         ///< of the records that were last added to the task
+  int64_t next = 0;          ///< after them
+  int64_t end = -1;          ///< -1: not known yet
+  int64_t stop = INT64_MAX;  ///< where the restoration, or an application with stop_at_end, is complete
+  /// A join waits for the records before this offset, even if they are not in the log yet.
+  /// INT64_MAX: see TaskSet::await_tables().
+  int64_t awaited = 0;
+  int64_t committed = 0;
+  int64_t purged = 0;
+  std::string clocks{};  ///< committed by the previous owner
+};
+
+/// Whether the only input of `sub` is one of ApplicationOptions::whole_topics.
+bool reads_only_a_table(const Instance& instance, const SubTopology& sub);
+
+class OpenTask {
+ public:
+  /// Errors: already_exists (another thread still has the task), and those of StateDirectory::open_task().
+  static Result<std::unique_ptr<OpenTask>> open(Instance& instance, const TopicLayout& layout, Outbox& outbox,
+                                                TaskId id);
+  /// Drops the state since the last checkpoint.
+  ~OpenTask();
+
+  /// `ends` has the high watermarks of the changelogs. Can be repeated.
+  Status follow_changelogs(const Offsets& ends, TaskRole role);
+  /// `committed` has the inputs' stable offsets. The `ends` must have been read after them: they then include all
+  /// that the previous owner has committed.
+  void promote(const client::GroupOffsets& committed, const Offsets& ends);
+  /// Does so if the task is promoted and its restoration is complete.
+  void activate();
+  bool promoted() const { return promoted_; }
+  bool active() const { return task_ != nullptr; }
+  /// As TaskStatus::lag.
+  int64_t lag() const { return shared_->lag; }
+
+  std::vector<TaskFeed>& inputs() { return inputs_; }
+  std::vector<TaskFeed>& changelogs() { return changelogs_; }
+  /// The bytes that wait in an input.
+  size_t queued_bytes(const TaskFeed& input) const { return active() ? task_->queued_bytes(input.index) : 0; }
+  /// Queues records of an input.
+  void add(TaskFeed& input, client::FetchedPartition fetched);
+  Status restore(TaskFeed& changelog, const client::FetchedPartition& fetched);
+  /// Processes a few hundred records at most. False if there were none that could be processed.
+  Result<bool> process(int64_t now_ms);
+  /// When process() stops waiting for an empty input (max.task.idle.ms); INT64_MAX if it does not wait.
+  int64_t idle_until_ms() const { return idle_until_ms_; }
+  /// The cache needs a commit.
+  bool full() const;
+
+  Status flush();
+  /// Whether a position has moved since the last commit.
+  bool uncommitted() const;
+  void add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) const;
+  /// Call it when the output and the offsets are committed.
+  Status committed(Checkpoint when);
+  void set_cache_bytes(size_t bytes);
+  /// Updates the lag and the counters that other threads see.
+  void publish(int64_t wall_ms);
+
+ private:
+  OpenTask(Instance& instance, Outbox& outbox, TaskId id, std::shared_ptr<SharedTask> shared);
+  int64_t position(const TaskFeed& input) const;
+  void expect_inputs(int64_t now_ms);
+
+  Instance& instance_;
+  Outbox& outbox_;
+  const TaskId id_;
+  const SubTopology& sub_topology_;
+  const std::shared_ptr<SharedTask> shared_;
+  std::unique_ptr<TaskState> state_;
+  std::unique_ptr<Task> task_;
+  std::vector<TaskFeed> inputs_;
+  std::vector<TaskFeed> changelogs_;
+  TaskCounters published_;
+  int64_t idle_until_ms_ = INT64_MAX;
+  bool idle_over_ = false;
+  bool promoted_ = false;
+  bool processed_ = false;  // since the last commit
+  bool unsaved_ = false;    // a store's position has moved since the last forced checkpoint
+};
+
+}  // namespace millrace::streams

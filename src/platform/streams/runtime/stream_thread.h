@@ -1,0 +1,55 @@
+// One thread of an Application. It works in attempts: each has its own connections, membership and open tasks,
+// and ends at the first error. So there is one way to recover, which is also that of a restart after a crash.
+#pragma once
+
+#include <thread>
+
+#include "platform/streams/runtime/instance.h"
+#include "platform/streams/runtime/wakeup.h"
+
+namespace millrace::streams {
+
+class TaskGroup;
+class TaskSet;
+struct GroupAssignment;
+
+class StreamThread {
+ public:
+  StreamThread(const blocking::Session& parent, Instance& instance, int64_t number);
+  /// Requires Instance::stopping. Cancels requests that are still waiting.
+  ~StreamThread();
+
+  /// Call it after a change of Instance::paused or Instance::stopping.
+  void wake() { wakeup_.notify(); }
+  void await_end(int64_t timeout_ms) { ended_.wait(timeout_ms); }
+  /// Never `paused`.
+  ApplicationState state() const { return state_; }
+
+ private:
+  void run();
+  /// Returns no error if the application stops or its topics have changed.
+  Status attempt();
+  Status fix_start_offsets(const TopicLayout& layout);
+  Status run_alone(TaskSet& tasks, const TopicLayout& layout);
+  Status run_in_group(TaskSet& tasks, TaskGroup& group, const TopicLayout& layout);
+  /// False if the assignment is outdated: a static member gets the one from before its restart.
+  bool publish(GroupAssignment assignment, const TopicLayout& layout);
+  void remove_unused_state(const TopicLayout& layout);
+  void set_state(ApplicationState next);
+  void record_failure(const Error& why);
+  void back_off(ErrorCode why);
+
+  const blocking::Session& parent_;
+  Instance& instance_;
+  const std::string name_;
+  Wakeup wakeup_;
+  Wakeup ended_;
+  std::atomic<ApplicationState> state_{ApplicationState::rebalancing};
+  int failures_ = 0;  // in a row
+  std::map<TaskId, int64_t> unused_since_ms_;
+  std::mutex session_mutex_;  // to replace session_, or to use it from another thread
+  std::unique_ptr<blocking::Session> session_;
+  std::thread thread_;
+};
+
+}  // namespace millrace::streams

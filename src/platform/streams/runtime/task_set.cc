@@ -1,0 +1,410 @@
+#include "platform/streams/runtime/task_set.h"
+
+#include "base/contains.h"
+#include "platform/blocking/session.h"
+#include "platform/streams/state/state_directory.h"
+#include "wire/messages/delete_records.h"
+
+namespace millrace::streams {
+namespace {
+
+constexpr int64_t kTurnMs = 10;         // of one task
+constexpr int64_t kStartAgainMs = 50;   // while the previous owner of a task has not finished
+constexpr int64_t kTablesPollMs = 100;  // while a join waits for a repartitioned table
+constexpr int64_t kIdleFlushMs = 100;   // caches hold no results back once the inputs pause for this long
+constexpr size_t kTaskCacheBytesMin = 1 << 20;
+constexpr size_t kLocalBytesMax = 4 << 20;  // repartitioned records of a transient application
+
+}  // namespace
+
+TaskSet::TaskSet(blocking::Session& session, Instance& instance, const TopicLayout& layout, Wakeup& wakeup,
+                 const std::string& name)
+    : session_(session),
+      instance_(instance),
+      options_(instance.options),
+      layout_(layout),
+      wakeup_(wakeup),
+      outbox_(session, instance, layout, wakeup, name) {
+  client::ConsumerOptions options;
+  options.fetch_bytes_max = 1 << 20;
+  options.partition_bytes_max = 256 << 10;
+  options.buffered_bytes_max = 2 << 20;
+  options.read_committed = true;
+  options.start = client::StartAt::beginning;
+  options.on_fetched = [this] { wakeup_.notify(); };
+  consumer_ = std::make_unique<client::Consumer>(session.client(), std::move(options));
+}
+
+TaskSet::~TaskSet() {
+  session_.on_loop([this] { consumer_.reset(); });
+}
+
+Status TaskSet::assign(const client::GroupIdentity& member, const MemberTasks& tasks) {
+  ASSERT(!processed_);
+  // In a generation that this member has missed, another one may have run its tasks.
+  const bool continuous =
+      member.member_id == member_.member_id && int64_t{member.generation} - member_.generation <= 1;
+  member_ = member;
+  assigned_ = tasks;
+  for (auto at = tasks_.begin(); at != tasks_.end();) {
+    OpenTask& task = *at->second;
+    const bool active = tasks.active.contains(at->first);
+    if (task.promoted() ? active && continuous : active || tasks.standby.contains(at->first)) {
+      ++at;
+      continue;
+    }
+    TRY(task.committed(Checkpoint::now));
+    for (const auto* feeds : {&task.inputs(), &task.changelogs()}) {
+      for (const TaskFeed& feed : *feeds) closed_feeds_.push_back(feed.where);
+    }
+    at = tasks_.erase(at);
+  }
+  start_due_ms_ = 0;
+  return outbox_.open();
+}
+
+Status TaskSet::start_tasks() {
+  TaskIds all = assigned_.active;
+  all.insert(assigned_.standby.begin(), assigned_.standby.end());
+  const int64_t stateful = std::count_if(all.begin(), all.end(), [this](TaskId id) {
+    return !instance_.topology->sub_topologies[id.sub_topology].stores.empty();
+  });
+  // Without coalescing, the cache still holds the uncommitted state.
+  const int64_t cache_bytes =
+      options_.cache_bytes > 0 ? options_.cache_bytes : ApplicationOptions().cache_bytes;
+  const auto share = static_cast<size_t>(cache_bytes / options_.threads / std::max<int64_t>(1, stateful));
+  std::set<client::TopicPartition> inputs;
+  client::Partitions changelogs;
+  for (const TaskId id : all) {
+    if (!tasks_.contains(id)) {
+      auto opened = OpenTask::open(instance_, layout_, outbox_, id);
+      if (opened.code() == ErrorCode::already_exists) continue;
+      TRY_ASSIGN(tasks_[id], std::move(opened));
+    }
+    OpenTask& task = *tasks_[id];
+    task.set_cache_bytes(std::max(share, kTaskCacheBytesMin));
+    if (task.promoted()) continue;
+    for (const TaskFeed& log : task.changelogs()) changelogs.push_back(log.where);
+    if (!assigned_.active.contains(id)) continue;
+    for (const TaskFeed& input : task.inputs()) inputs.insert(input.where);
+  }
+  TRY_ASSIGN(const client::GroupOffsets committed, stable_offsets(inputs));
+  const bool first_start =
+      std::ranges::any_of(committed, [](const auto& entry) { return entry.second.offset < 0; });
+  if (first_start) TRY(layout_.check_offsets_not_lost(session_, *instance_.topology));
+  TRY_ASSIGN(const Offsets ends, end_offsets(session_, changelogs, false));
+  bool complete = tasks_.size() == all.size();
+  for (const auto& [id, task] : tasks_) {
+    if (task->promoted()) continue;
+    const bool active = assigned_.active.contains(id);
+    TRY(task->follow_changelogs(ends, active ? TaskRole::restoring : TaskRole::standby));
+    if (!active) continue;
+    const auto stable = [&](const TaskFeed& input) {
+      return options_.transient || committed.contains(input.where);
+    };
+    if (std::all_of(task->inputs().begin(), task->inputs().end(), stable)) task->promote(committed, ends);
+    complete = complete && task->promoted();
+  }
+  if (first_start) {
+    TRY(commit());       // the start offsets, for the next owner and for the check above
+    commit_due_ms_ = 0;  // the first results do not wait for an interval
+  }
+  tables_due_ms_ = 0;
+  start_due_ms_ = complete ? INT64_MAX : session_.mono_ms() + kStartAgainMs;
+  return {};
+}
+
+// Leaves out the partitions whose offset is part of an open transaction.
+Result<client::GroupOffsets> TaskSet::stable_offsets(const std::set<client::TopicPartition>& partitions) {
+  if (options_.transient || partitions.empty()) return client::GroupOffsets{};
+  const auto request = [&](client::Done<client::GroupOffsets> done) {
+    client::fetch_committed(session_.client(), member_.group, partitions, 0, std::move(done), true);
+  };
+  TRY_ASSIGN(client::GroupOffsets found, session_.wait<client::GroupOffsets>(request));
+  std::erase_if(found, [](const auto& entry) { return is_retriable(entry.second.error); });
+  for (const auto& [where, at] : found) {
+    if (at.error != ErrorCode::none)
+      return Error(at.error,
+                   fmt::format("the committed offset of {} cannot be read", client::to_string(where)));
+  }
+  return found;
+}
+
+// Ends are read again in each call: a log that was truncated may never reach its earlier end.
+Status TaskSet::await_tables() {
+  std::vector<TaskFeed*> waiting;
+  client::Partitions partitions;
+  for (const auto& [id, task] : tasks_) {
+    for (TaskFeed& input : task->inputs()) {
+      if (input.next >= input.awaited) continue;
+      waiting.push_back(&input);
+      if (!options_.transient) partitions.push_back(input.where);
+    }
+  }
+  tables_due_ms_ = waiting.empty() ? INT64_MAX : session_.mono_ms() + kTablesPollMs;
+  if (waiting.empty() || instance_.paused) return {};
+  TRY_ASSIGN(const bool complete, tables_repartitioned());
+  if (!complete) return {};
+  TRY_ASSIGN(const Offsets ends, end_offsets(session_, partitions, false));
+  for (TaskFeed* input : waiting)
+    input->awaited = options_.transient ? 0 : std::min(input->awaited, ends.at(input->where));
+  return {};
+}
+
+Result<bool> TaskSet::tables_repartitioned() {
+  const Topology& topology = *instance_.topology;
+  std::set<client::TopicPartition> tables;
+  for (const TaskId id : layout_.tasks) {
+    const SubTopology& sub = topology.sub_topologies[id.sub_topology];
+    if (reads_only_a_table(instance_, sub))
+      tables.insert({topology.topics[sub.inputs[0]].name, id.partition});
+  }
+  std::erase_if(tables, [this](const auto& where) {
+    return table_ends_.try_emplace(where, INT64_MAX).first->second == 0;
+  });
+  if (tables.empty()) return true;
+  TRY_ASSIGN(const Offsets ends,
+             end_offsets(session_, client::Partitions(tables.begin(), tables.end()), true));
+  // A transient application commits nothing, but all its tasks are here.
+  Offsets reached;
+  client::OffsetMetadata unused;
+  for (const auto& [id, task] : tasks_) {
+    if (options_.transient) task->add_offsets(reached, unused);
+  }
+  TRY_ASSIGN(const client::GroupOffsets committed, stable_offsets(tables));
+  for (const auto& [where, at] : committed) reached[where] = std::max<int64_t>(at.offset, 0);
+  // A partition that is done stays done. With transactions, all offsets may never be stable at the same time.
+  for (const auto& [where, end] : ends) {
+    int64_t& awaited = table_ends_[where];
+    awaited = std::min(awaited, end);
+    if (reached[where] >= awaited) awaited = 0;
+  }
+  return std::ranges::all_of(table_ends_, [](const auto& entry) { return entry.second == 0; });
+}
+
+void TaskSet::update_consumer() {
+  client::Partitions removed = std::exchange(closed_feeds_, {});
+  Offsets added;
+  const auto update = [&](TaskFeed& feed, bool wanted) {
+    const bool needed = wanted && feed.next < feed.stop;
+    if (needed && !feed.fetched) added[feed.where] = feed.next;
+    if (!needed && feed.fetched) removed.push_back(feed.where);
+    feed.fetched = needed;
+  };
+  for (const auto& [id, task] : tasks_) {
+    for (TaskFeed& log : task->changelogs()) update(log, true);
+    // Already during the restoration: later the inputs would have to wait for the fetch in flight.
+    for (TaskFeed& input : task->inputs())
+      update(input, task->promoted() && !(options_.transient && input.repartition));
+  }
+  if (!removed.empty() || !added.empty()) session_.on_loop([&] { consumer_->reassign(removed, added); });
+}
+
+Status TaskSet::take_fetched() {
+  client::Partitions partitions;
+  std::vector<std::pair<OpenTask*, TaskFeed*>> feeds;
+  for (const auto& [id, task] : tasks_) {
+    task->activate();
+    for (TaskFeed& feed : task->active() ? task->inputs() : task->changelogs()) {
+      if (!feed.fetched || task->queued_bytes(feed) > 0) continue;
+      partitions.push_back(feed.where);
+      feeds.emplace_back(task.get(), &feed);
+    }
+  }
+  if (partitions.empty()) return {};
+  const auto take = [&](const auto& done) {
+    for (const auto& [task, feed] : feeds) {  // the consumer would continue at the old topic's offset
+      const client::TopicInfo* topic = session_.client().view().topic(feed->where.topic);
+      if (topic != nullptr && topic->id != feed->topic_id)
+        return done(
+            Error(ErrorCode::unknown_topic_id, fmt::format("topic {} was created again", feed->where.topic)));
+    }
+    done(consumer_->take_fetched(partitions));
+  };
+  TRY_ASSIGN(auto fetched, session_.wait<std::vector<client::FetchedPartition>>(take));
+  for (size_t i = 0; i < feeds.size(); ++i) {
+    const auto [task, feed] = feeds[i];
+    if (fetched[i].next_offset != feed->next) wakeup_.notify();  // the next step may activate the task
+    if (task->active()) {
+      task->add(*feed, std::move(fetched[i]));
+    } else {
+      TRY(task->restore(*feed, fetched[i]));
+    }
+  }
+  return {};
+}
+
+Result<bool> TaskSet::process() {
+  const auto local_bytes = [](OpenTask& task) {
+    size_t bytes = 0;
+    for (const TaskFeed& input : task.inputs())
+      bytes += input.repartition && !input.fetched ? task.queued_bytes(input) : 0;
+    return bytes;
+  };
+  size_t backlog = 0;
+  for (const auto& [id, task] : tasks_) backlog += local_bytes(*task);
+  bool progress = false;
+  for (const auto& [id, task] : tasks_) {
+    if (backlog > kLocalBytesMax && local_bytes(*task) == 0) continue;
+    TRY_ASSIGN(const bool some, take_turn(*task));
+    progress = progress || some;
+  }
+  if (progress || backlog <= kLocalBytesMax || tables_due_ms_ == INT64_MAX) return progress;
+  // The backlog waits for a table.
+  for (const auto& [id, task] : tasks_) {
+    if (!reads_only_a_table(instance_, instance_.topology->sub_topologies[id.sub_topology])) continue;
+    TRY_ASSIGN(const bool some, take_turn(*task));
+    progress = progress || some;
+  }
+  return progress;
+}
+
+Result<bool> TaskSet::take_turn(OpenTask& task) {
+  if (!task.active()) return false;
+  bool progress = false;
+  const int64_t began_ms = session_.mono_ms();
+  for (int64_t now = began_ms; now < began_ms + kTurnMs && !instance_.paused; now = session_.mono_ms()) {
+    TRY_ASSIGN(const bool some, task.process(now));
+    progress = progress || some;
+    if (!some || task.full()) break;
+  }
+  return progress;
+}
+
+Status TaskSet::dispatch() {
+  TRY(outbox_.dispatch());
+  for (const client::FetchedBatch& batch : outbox_.take_local()) {
+    for (size_t sub = 0; sub < instance_.topology->sub_topologies.size(); ++sub) {
+      const auto reader = tasks_.find({sub, batch.where.partition});
+      if (reader == tasks_.end()) continue;
+      for (TaskFeed& input : reader->second->inputs()) {
+        if (input.where == batch.where)
+          reader->second->add(input, {{batch}, batch.next_offset(), batch.next_offset()});
+      }
+    }
+    wakeup_.notify();
+  }
+  return {};
+}
+
+Result<int64_t> TaskSet::step() {
+  if (session_.mono_ms() >= start_due_ms_) TRY(start_tasks());
+  if (session_.mono_ms() >= tables_due_ms_) TRY(await_tables());
+  update_consumer();
+  TRY(take_fetched());
+  TRY_ASSIGN(const bool progress, process());
+  TRY(dispatch());
+  const int64_t now = session_.mono_ms();
+  if (progress) {
+    processed_ = true;
+    flush_due_ms_ = now + (options_.stop_at_end ? 1 : kIdleFlushMs);
+    if (instance_.events.on_progress) instance_.events.on_progress();
+  }
+  const bool paused = instance_.paused;
+  if (any(&OpenTask::full) || ((now >= commit_due_ms_ || paused) && any(&OpenTask::uncommitted)))
+    TRY(commit());
+  if (now >= flush_due_ms_) TRY(flush());
+
+  int64_t due_ms = std::min({start_due_ms_, tables_due_ms_, flush_due_ms_,
+                             any(&OpenTask::uncommitted) ? commit_due_ms_ : INT64_MAX});
+  const int64_t wall_ms = session_.wall_ms();
+  for (const auto& [id, task] : tasks_) {
+    task->publish(wall_ms);
+    if (!paused) due_ms = std::min(due_ms, task->idle_until_ms());
+  }
+  return progress ? now : due_ms;
+}
+
+Status TaskSet::flush() {
+  if (std::exchange(flush_due_ms_, INT64_MAX) == INT64_MAX) return {};
+  for (const auto& [id, task] : tasks_) TRY(task->flush());
+  if (instance_.events.on_progress) instance_.events.on_progress();
+  return dispatch();
+}
+
+Status TaskSet::commit(Checkpoint when) {
+  TRY(flush());
+  Offsets offsets;
+  client::OffsetMetadata metadata;
+  for (const auto& [id, task] : tasks_) {
+    if (task->uncommitted()) task->add_offsets(offsets, metadata);
+  }
+  if (options_.transient) {
+    TRY(outbox_.flush());
+  } else if (!offsets.empty()) {
+    TRY(outbox_.commit(member_, offsets, metadata));
+    instance_.count(&ApplicationStatus::commits);
+  }
+  for (const auto& [id, task] : tasks_) TRY(task->committed(when));
+  if (std::exchange(processed_, false)) has_committed_records_ = true;
+  commit_due_ms_ = session_.mono_ms() + options_.commit_interval_ms;
+  return {};
+}
+
+// Failures are ignored: the next purge of the partition covers the same records.
+void TaskSet::purge() {
+  for (const auto& [id, task] : tasks_) {
+    for (TaskFeed& input : task->inputs()) {
+      if (!input.repartition || input.committed <= input.purged) continue;
+      wire::DeleteRecordsRequest request;
+      request.topics.emplace_back().name = input.where.topic;
+      auto& p = request.topics[0].partitions.emplace_back();
+      p.partition_index = input.where.partition;
+      p.offset = input.purged = input.committed;
+      const client::Target leader = client::Target::leader(input.where.topic, input.where.partition);
+      request.timeout_ms = 1'000;  // Produce requests wait behind it
+      session_.on_loop([&] {
+        session_.client().call(leader, std::move(request), {.once = true}, nullptr, [](const auto&) {});
+      });
+    }
+  }
+}
+
+bool TaskSet::any(bool (OpenTask::*condition)() const) const {
+  return std::any_of(tasks_.begin(), tasks_.end(),
+                     [&](const auto& entry) { return (*entry.second.*condition)(); });
+}
+
+bool TaskSet::caught_up(TaskId id) const {
+  const auto found = tasks_.find(id);
+  return found != tasks_.end() && found->second->lag() >= 0 && found->second->lag() <= options_.recovery_lag;
+}
+
+MemberHoldings TaskSet::holdings() const {
+  MemberHoldings out{.active = assigned_.active, .stored = assigned_.standby};
+  for (const TaskId id : assigned_.standby) {
+    if (caught_up(id)) out.caught_up.insert(id);
+  }
+  const std::vector<std::string> on_disk = instance_.directory.tasks(instance_.topology->application_id);
+  for (const TaskId id : layout_.tasks) {
+    if (contains(on_disk, id.name())) out.stored.insert(id);
+  }
+  return out;
+}
+
+bool TaskSet::running() const {
+  return std::all_of(assigned_.active.begin(), assigned_.active.end(),
+                     [this](TaskId id) { return tasks_.contains(id) && tasks_.at(id)->active(); });
+}
+
+bool TaskSet::works() const {
+  const auto done = [](const auto& entry) { return !entry.second->active() || entry.second->lag() == 0; };
+  return has_committed_records_ ||
+         (running() && !processed_ && (instance_.paused || std::all_of(tasks_.begin(), tasks_.end(), done)));
+}
+
+bool TaskSet::warmed_up() const {
+  const TaskIds& ids = assigned_.warming_up;
+  return !ids.empty() && std::all_of(ids.begin(), ids.end(), [this](TaskId id) { return caught_up(id); });
+}
+
+bool TaskSet::at_end() const {
+  for (const auto& [id, task] : tasks_) {
+    for (const TaskFeed& input : task->inputs()) {
+      if (task->queued_bytes(input) > 0 || (!input.repartition && input.next < input.stop)) return false;
+    }
+  }
+  return flush_due_ms_ == INT64_MAX;
+}
+
+}  // namespace millrace::streams

@@ -1,0 +1,193 @@
+#include "platform/streams/runtime/topic_layout.h"
+
+#include "client/admin/group_description.h"
+#include "client/admin/topics.h"
+#include "platform/blocking/session.h"
+#include "platform/streams/runtime/application.h"
+#include "wire/messages/delete_groups.h"
+#include "wire/messages/leave_group.h"
+
+namespace millrace::streams {
+namespace {
+
+Status create_internal_topic(client::Session& session, const Topic& topic, int32_t partitions,
+                             const ApplicationOptions& options) {
+  client::NewTopic wanted{topic.name, partitions, static_cast<int16_t>(options.replication_factor),
+                          topic.configs};
+  // The topology's own keys win, because another retention or cleanup policy would lose state.
+  wanted.configs.insert(options.topic_configs.begin(), options.topic_configs.end());
+  const Status created = client::create_topic(session, wanted);
+  if (created.ok() || created.code() == ErrorCode::topic_already_exists) return {};
+  return Error(created.code(),
+               fmt::format("topic {} cannot be created: {}", topic.name, created.error().message));
+}
+
+Result<std::set<client::TopicPartition>> partitions_with_offsets(client::Session& session,
+                                                                 const Topology& topology) {
+  std::set<client::TopicPartition> found;
+  const Result<client::GroupOffsets> committed = client::committed_of(session, topology.application_id);
+  if (committed.code() == ErrorCode::group_id_not_found) return found;
+  TRY(committed);
+  for (const auto& [where, at] : *committed) {
+    if (at.offset >= 0) found.insert(where);
+  }
+  return found;
+}
+
+// With a new changelog, the tasks would continue from their committed offsets with empty state.
+Status check_state_not_lost(client::Session& session, const Topology& topology, const Topic& missing) {
+  if (missing.role != TopicRole::changelog) return {};
+  TRY_ASSIGN(const auto committed, partitions_with_offsets(session, topology));
+  if (committed.empty()) return {};
+  const Result<client::TopicInfo> again =
+      session.topic(missing.name);  // another instance may have been faster
+  if (again.ok()) return {};
+  if (again.code() != ErrorCode::unknown_topic_or_partition) return again.error();
+  return Error(
+      again.code(),
+      fmt::format("topic {} is missing, and with it the state: terminate the query and create it again",
+                  missing.name));
+}
+
+// Static members do not leave by themselves.
+Status remove_static_members(client::Session& session, const std::string& group) {
+  TRY_ASSIGN(const client::GroupDescription description, client::describe_group(session, group));
+  wire::LeaveGroupRequest request;
+  request.group_id = group;
+  for (const auto& member : description.members) {
+    if (member.instance_id) request.members.emplace_back().group_instance_id = member.instance_id;
+  }
+  if (!request.members.empty()) TRY(session.call(client::Target::coordinator(group), std::move(request)));
+  return {};
+}
+
+}  // namespace
+
+Result<TopicLayout> TopicLayout::establish(client::Session& session, const Topology& topology,
+                                           const ApplicationOptions& options) {
+  std::vector<std::string> names;
+  for (const Topic& topic : topology.topics) {
+    if (topic.role == TopicRole::external || !options.transient) names.push_back(topic.name);
+  }
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(names));
+  std::map<std::string, int32_t> external;
+  for (const Topic& topic : topology.topics) {
+    if (topic.role != TopicRole::external) continue;
+    TRY_ASSIGN(const client::TopicInfo info, session.topic(topic.name));
+    if (info.partitions.empty())
+      return Error(ErrorCode::leader_not_available, topic.name + " has no partitions");
+    external[topic.name] = static_cast<int32_t>(info.partitions.size());
+  }
+  TRY_ASSIGN(const PartitionCounts counts, topology.partition_counts(external));
+  TopicLayout out{counts.topics, std::vector<Uuid>(counts.topics.size()), {}};
+  for (size_t i = 0; i < topology.topics.size(); ++i) {
+    const Topic& topic = topology.topics[i];
+    if (topic.role != TopicRole::external) {
+      if (options.transient) continue;
+      if (view.topic(topic.name) == nullptr) {
+        TRY(check_state_not_lost(session, topology, topic));
+        TRY(create_internal_topic(session, topic, counts.topics[i], options));
+      }
+    }
+    TRY_ASSIGN(const client::TopicInfo info, session.topic(topic.name));
+    out.ids[i] = info.id;
+    if (std::ssize(info.partitions) == counts.topics[i]) continue;
+    return Error(
+        ErrorCode::invalid_partitions,
+        fmt::format("topic {} has {} partitions, but the inputs require {}. State cannot follow keys to "
+                    "other partitions: terminate the query and create it again",
+                    topic.name, info.partitions.size(), counts.topics[i]));
+  }
+  for (size_t sub = 0; sub < counts.tasks.size(); ++sub) {
+    for (int32_t p = 0; p < counts.tasks[sub]; ++p) out.tasks.insert({sub, p});
+  }
+  return out;
+}
+
+client::Partitions TopicLayout::inputs(const Topology& topology, TaskId task) const {
+  client::Partitions out;
+  for (const size_t topic : topology.sub_topologies[task.sub_topology].inputs) {
+    if (task.partition < partitions[topic]) out.push_back({topology.topics[topic].name, task.partition});
+  }
+  return out;
+}
+
+Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topology& topology) const {
+  client::Partitions internal;
+  for (size_t i = 0; i < topology.topics.size(); ++i) {
+    if (topology.topics[i].role == TopicRole::external) continue;
+    for (int32_t p = 0; p < partitions[i]; ++p) internal.push_back({topology.topics[i].name, p});
+  }
+  // The ends are read first, because other instances may be starting.
+  TRY_ASSIGN(Offsets written, end_offsets(session, internal, false));
+  std::erase_if(written, [](const auto& end) { return end.second == 0; });
+  if (written.empty()) return {};
+  TRY_ASSIGN(const auto committed, partitions_with_offsets(session, topology));
+
+  const auto lost = [&](const client::TopicPartition& input) {
+    return Error(ErrorCode::offset_out_of_range,
+                 fmt::format("the query has state, but its offset in {} has expired or was deleted, so "
+                             "records could count twice: terminate the query and create it again, or choose "
+                             "where it continues with `millrace group reset-offsets {} --topic {}`",
+                             client::to_string(input), topology.application_id, input.topic));
+  };
+  std::set<std::string> written_topics;
+  std::set<std::string> committed_topics;
+  for (const auto& [where, end] : written) written_topics.insert(where.topic);
+  for (const client::TopicPartition& where : committed) committed_topics.insert(where.topic);
+  for (const TaskId task : tasks) {
+    const SubTopology& sub = topology.sub_topologies[task.sub_topology];
+    const bool has_state = std::ranges::any_of(sub.changelogs, [&](size_t topic) {
+      return written.contains({topology.topics[topic].name, task.partition});
+    });
+    const client::Partitions read = inputs(topology, task);
+    for (const client::TopicPartition& input : read) {
+      if (has_state && !committed.contains(input)) return lost(input);
+    }
+    // Any task of the sub-topology may have written a repartition topic.
+    const auto is_written = [&](size_t topic) {
+      return written_topics.contains(topology.topics[topic].name);
+    };
+    if (sub.inputs.size() == 1 && std::ranges::any_of(sub.outputs, is_written) &&
+        !committed_topics.contains(read[0].topic))
+      return lost(read[0]);
+  }
+  return {};
+}
+
+Result<Offsets> end_offsets(client::Session& session, const client::Partitions& partitions,
+                            bool read_committed) {
+  Offsets out;
+  for (const client::TopicPartition& where : partitions) out[where] = client::kLatest;
+  TRY_ASSIGN(client::PartitionOffsets found, client::offsets_at(session, out, read_committed));
+  for (auto& [where, offset] : out) {
+    const client::OffsetAt& at = found[where];
+    offset = at.offset;
+    if (at.error == ErrorCode::none && offset >= 0) continue;
+    return Error(at.error == ErrorCode::none ? ErrorCode::offset_not_available : at.error,
+                 fmt::format("the end of {} is not known", client::to_string(where)));
+  }
+  return out;
+}
+
+Status delete_from_cluster(blocking::Session& session, const Topology& topology) {
+  (void)remove_static_members(session, topology.application_id);  // the next request fails if any is left
+  wire::DeleteGroupsRequest request;
+  request.groups_names = {topology.application_id};
+  const auto group = session.change(std::move(request), &wire::DeleteGroupsResponse::results,
+                                    client::Target::coordinator(topology.application_id));
+  if (!group.ok() && group.code() != ErrorCode::group_id_not_found) return group.error();
+  std::vector<std::string> names;
+  for (const Topic& topic : topology.topics) {
+    if (topic.role != TopicRole::external) names.push_back(topic.name);
+  }
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(names));
+  for (const std::string& name : names) {
+    if (view.topic_error(name) == ErrorCode::unknown_topic_or_partition) continue;
+    const Status deleted = client::delete_topic(session, name);
+    if (deleted.code() != ErrorCode::unknown_topic_or_partition) TRY(deleted);
+  }
+  return {};
+}
+
+}  // namespace millrace::streams

@@ -1,0 +1,172 @@
+#include "platform/streams/state/cached_map.h"
+
+#include "base/endian.h"
+
+namespace millrace::streams {
+namespace {
+
+template <class Number>
+ByteView with_number(Bytes& buffer, Number number, ByteView rest) {
+  buffer.resize(sizeof(number) + rest.size());
+  store_be(buffer.data(), number);
+  std::copy(rest.begin(), rest.end(), buffer.data() + sizeof(number));
+  return buffer;
+}
+
+StoredValue from_backend(ByteView value) {
+  return {value.subspan(sizeof(int64_t)), load_be<int64_t>(value.data())};
+}
+
+std::optional<StoreEntry> next_from_backend(BackendCursor* cursor) {
+  const std::optional<BackendCursor::Pair> pair = cursor == nullptr ? std::nullopt : cursor->next();
+  if (!pair) return std::nullopt;
+  const StoredValue stored = from_backend(pair->value);
+  return StoreEntry{
+      .key = pair->key.subspan(sizeof(uint16_t)), .value = stored.value, .timestamp = stored.timestamp};
+}
+
+}  // namespace
+
+void CachedMap::reset(bool stored) {
+  cache_ = {};
+  unstored_.clear();
+  unlogged_ = std::vector<EntryId>();
+  idle_cursors_.clear();
+  first_key_.emplace();
+  stored_ = stored;
+  complete_ = !stored;
+}
+
+std::optional<StoredValue> CachedMap::get(ByteView key) {
+  const EntryCache::Found found = cache_.find_or_add(key);
+  CacheEntry& entry = cache_[found.id];
+  if (found.added && !complete_) {
+    if (const std::optional<ByteView> bytes = backend_.get(with_number(buffers_[0], number_, key))) {
+      const StoredValue stored = from_backend(*bytes);
+      cache_.set_value(entry, stored.value);
+      entry.timestamp = stored.timestamp;
+      entry.exists = true;
+    }
+  }
+  if (!entry.exists) return std::nullopt;
+  return StoredValue{cache_.value(entry), entry.timestamp};
+}
+
+void CachedMap::put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged) {
+  const EntryCache::Found found = cache_.find_or_add(key);
+  CacheEntry& entry = cache_[found.id];
+  if (unlogged && !entry.unlogged) {
+    entry.unlogged = true;
+    entry.was_absent = found.added ? complete_ : !entry.exists;
+    unlogged_.push_back(found.id);
+  }
+  if (!entry.unstored) {
+    entry.unstored = true;
+    unstored_.add(found.id);
+  }
+  if (value && !entry.exists && (!first_key_ || as_text(key) < *first_key_)) first_key_ = as_text(key);
+  entry.exists = value.has_value();
+  entry.timestamp = timestamp;
+  cache_.set_value(entry, value.value_or(ByteView()));
+}
+
+StoreEntry CachedMap::view(const CacheEntry& entry) const {
+  return {.key = entry.key(),
+          .value = cache_.value(entry),
+          .timestamp = entry.timestamp,
+          .deleted = !entry.exists};
+}
+
+bool CachedMap::scan(ByteView from, std::optional<ByteView> to, ScanOrder order, StoreVisitor visit) {
+  if (!first_key_ || !backend_.status().ok()) return true;
+  bool before_first = order == ScanOrder::ascending && as_text(from) <= *first_key_;
+  if (before_first) from = as_bytes(*first_key_);  // an ascending merge reads `from` only before it visits
+  if (to && as_text(*to) <= as_text(from)) return true;
+
+  std::unique_ptr<BackendCursor> cursor;
+  if (stored_) {
+    if (idle_cursors_.empty()) idle_cursors_.push_back(backend_.cursor());
+    cursor = std::move(idle_cursors_.back());
+    idle_cursors_.pop_back();
+    const ByteView end = to ? with_number(buffers_[1], number_, *to)
+                            : with_number(buffers_[1], static_cast<uint16_t>(number_ + 1), {});
+    cursor->start(with_number(buffers_[0], number_, from), end, order);
+  }
+  const bool finished = merge(cursor.get(), from, to, order, [&](const StoreEntry& entry) {
+    if (std::exchange(before_first, false)) first_key_ = as_text(entry.key);
+    return visit(entry);
+  });
+  if (before_first && to) first_key_ = as_text(*to);
+  if (before_first && !to) first_key_.reset();
+  if (cursor) idle_cursors_.push_back(std::move(cursor));
+  return finished;
+}
+
+bool CachedMap::merge(BackendCursor* cursor, ByteView from, std::optional<ByteView> to, ScanOrder order,
+                      StoreVisitor visit) {
+  const bool ascending = order == ScanOrder::ascending;
+  const auto in_range = [&](std::string_view key) {
+    return ascending ? !to || key < as_text(*to) : key >= as_text(from);
+  };
+  SortedEntries::Place place = unstored_.seek(ascending ? from : to);
+  std::optional<StoreEntry> stored = next_from_backend(cursor);
+  while (true) {
+    const EntryId id = unstored_.peek(place, order);
+    const bool cached = id != 0 && in_range(cache_.key(id));
+    if (!cached && !stored) return true;
+    const bool in_both = cached && stored && cache_.key(id) == as_text(stored->key);
+    const bool only_cached =
+        cached && !in_both && (!stored || (cache_.key(id) < as_text(stored->key)) == ascending);
+    if (only_cached && !cache_[id].exists) {
+      // The deletion hides nothing in the backend, so later scans and the checkpoint do not need it.
+      cache_[id].unstored = false;
+      unstored_.remove(place, order);
+      continue;
+    }
+    const StoreEntry entry = in_both || only_cached ? view(cache_[id]) : *stored;
+    if (in_both || only_cached) SortedEntries::skip(place, order);
+    const uint64_t version = unstored_.version();
+    if (!entry.deleted && !visit(entry)) return false;
+    if (version != unstored_.version()) {
+      place = unstored_.seek(entry.key);
+      const EntryId next = unstored_.peek(place, order);
+      if (next != 0 && cache_.key(next) == as_text(entry.key)) SortedEntries::skip(place, order);
+    }
+    if (!only_cached) stored = next_from_backend(cursor);
+  }
+}
+
+void CachedMap::flush(StoreVisitor visit) {
+  for (size_t i = 0; i < unlogged_.size(); ++i) {  // `visit` may add more
+    if (i + 4 < unlogged_.size()) __builtin_prefetch(&cache_[unlogged_[i + 4]]);
+    CacheEntry& entry = cache_[unlogged_[i]];
+    entry.unlogged = false;
+    if ((entry.exists || !entry.was_absent) && backend_.status().ok()) visit(view(entry));
+  }
+  unlogged_.clear();
+}
+
+void CachedMap::store(ByteView first_kept) {
+  ASSERT(!has_unlogged());
+  idle_cursors_.clear();
+  if (stored_ && !first_kept.empty() && as_text(first_kept) != as_text(erased_before_))
+    backend_.erase(with_number(buffers_[0], number_, {}), with_number(buffers_[1], number_, first_kept));
+  erased_before_ = to_bytes(first_kept);
+
+  SortedEntries::Place place = unstored_.seek(ByteView());
+  while (const EntryId id = unstored_.peek(place, ScanOrder::ascending)) {
+    SortedEntries::skip(place, ScanOrder::ascending);
+    CacheEntry& entry = cache_[id];
+    entry.unstored = false;
+    if (as_text(entry.key()) < as_text(first_kept)) continue;
+    const ByteView key = with_number(buffers_[0], number_, entry.key());
+    if (entry.exists)
+      backend_.put(key, with_number(buffers_[1], entry.timestamp, cache_.value(entry)));
+    else if (stored_)
+      backend_.put(key, std::nullopt);
+  }
+  stored_ = stored_ || has_unstored();
+  unstored_.clear();
+}
+
+}  // namespace millrace::streams

@@ -1,0 +1,57 @@
+// An ordered map that consists of a part of the backend and a write-back cache above it.
+//
+// In the backend a key is preceded by the number of the map (uint16), and a value by its timestamp (int64).
+#pragma once
+
+#include "platform/streams/state/sorted_entries.h"
+#include "platform/streams/state/state_backend.h"
+
+namespace millrace::streams {
+
+class CachedMap {
+ public:
+  CachedMap(StateBackend& backend, uint16_t number) : backend_(backend), number_(number) {}
+  CachedMap(const CachedMap&) = delete;
+
+  /// Drops the cache, including unstored writes. `stored`: whether the backend may have keys of this map.
+  void reset(bool stored);
+
+  std::optional<StoredValue> get(ByteView key);
+  /// With `unlogged`, the next flush() reports the entry.
+  void put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged);
+  /// Visits from <= key < to. The bounds must stay valid. Returns false if `visit` has ended the scan.
+  bool scan(ByteView from, std::optional<ByteView> to, ScanOrder order, StoreVisitor visit);
+
+  /// Visits the unlogged entries in the order of their first write, except those that were added and deleted.
+  void flush(StoreVisitor visit);
+  bool has_unlogged() const { return !unlogged_.empty(); }
+
+  /// Adds the unstored entries to the backend's batch, and the deletion of all keys before `first_kept`.
+  void store(ByteView first_kept);
+  bool has_unstored() const { return unstored_.size() > 0; }
+
+  size_t cached_bytes() const {
+    return cache_.bytes() + (unstored_.size() + unlogged_.size()) * sizeof(EntryId);
+  }
+
+ private:
+  StoreEntry view(const CacheEntry& entry) const;
+  bool merge(BackendCursor* cursor, ByteView from, std::optional<ByteView> to, ScanOrder order,
+             StoreVisitor visit);
+
+  StateBackend& backend_;
+  uint16_t number_;
+  EntryCache cache_;
+  SortedEntries unstored_{cache_};
+  std::vector<EntryId> unlogged_;
+  bool stored_ = false;   // the backend may have keys
+  bool complete_ = true;  // the cache has all keys
+  /// No key before this one exists; no value: none at all. A map that is used as a queue is scanned from its
+  /// start again and again, and would otherwise pass all deleted keys each time.
+  std::optional<std::string> first_key_ = std::string();
+  Bytes erased_before_;
+  std::vector<std::unique_ptr<BackendCursor>> idle_cursors_;
+  Bytes buffers_[2];
+};
+
+}  // namespace millrace::streams

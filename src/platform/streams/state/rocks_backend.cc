@@ -1,0 +1,280 @@
+#include "platform/streams/state/rocks_backend.h"
+
+#include <fmt/format.h>
+#include <rocksdb/c.h>
+#include <rocksdb/version.h>
+
+#include <filesystem>
+
+#include "io/posix_error.h"
+#include "io/shared_library.h"
+
+#define MILLRACE_DOTTED_(major, minor) #major "." #minor
+#define MILLRACE_DOTTED(major, minor) MILLRACE_DOTTED_(major, minor)
+#define MILLRACE_ROCKSDB_VERSION MILLRACE_DOTTED(ROCKSDB_MAJOR, ROCKSDB_MINOR)
+
+namespace millrace::streams {
+namespace {
+
+/// Ingestion is not slowed down when compaction falls behind. At this many files a commit compacts by itself.
+constexpr int kLevel0FilesMax = 24;
+
+// Indexes and filters are partitioned and charged to the block cache, so memory does not grow with the state.
+constexpr const char* kRocksOptions =
+    "create_if_missing=true;max_open_files=128;max_file_opening_threads=1;table_cache_numshardbits=0;"
+    "info_log_level=WARN_LEVEL;keep_log_file_num=2;max_log_file_size=1048576;max_manifest_file_size=4194304;"
+    "stats_dump_period_sec=0;stats_persist_period_sec=0;allow_fallocate=false;"
+    "level_compaction_dynamic_level_bytes=true;compression=kNoCompression;"
+    "block_based_table_factory={block_size=2048;checksum=kXXH3;filter_policy=bloomfilter:10;"
+    "pin_l0_filter_and_index_blocks_in_cache=true;data_block_index_type=kDataBlockBinaryAndHash;"
+    "block_restart_interval=8;"
+    "index_type=kTwoLevelIndexSearch;partition_filters=true;cache_index_and_filter_blocks=true;block_cache=";
+
+struct RocksApi {
+  io::SharedLibrary library{"librocksdb.so." MILLRACE_ROCKSDB_VERSION, "librocksdb" MILLRACE_ROCKSDB_VERSION};
+  MILLRACE_IMPORT(rocksdb_, free);
+  MILLRACE_IMPORT(rocksdb_, options_create);
+  MILLRACE_IMPORT(rocksdb_, options_destroy);
+  MILLRACE_IMPORT(rocksdb_, get_options_from_string);
+  MILLRACE_IMPORT(rocksdb_, open);
+  MILLRACE_IMPORT(rocksdb_, close);
+  MILLRACE_IMPORT(rocksdb_, property_value);
+  MILLRACE_IMPORT(rocksdb_, compact_range);
+  MILLRACE_IMPORT(rocksdb_, readoptions_create);
+  MILLRACE_IMPORT(rocksdb_, readoptions_destroy);
+  MILLRACE_IMPORT(rocksdb_, readoptions_set_iterate_lower_bound);
+  MILLRACE_IMPORT(rocksdb_, readoptions_set_iterate_upper_bound);
+  MILLRACE_IMPORT(rocksdb_, get_pinned);
+  MILLRACE_IMPORT(rocksdb_, pinnableslice_value);
+  MILLRACE_IMPORT(rocksdb_, pinnableslice_destroy);
+  MILLRACE_IMPORT(rocksdb_, create_iterator);
+  MILLRACE_IMPORT(rocksdb_, iter_destroy);
+  MILLRACE_IMPORT(rocksdb_, iter_seek_to_first);
+  MILLRACE_IMPORT(rocksdb_, iter_seek_to_last);
+  MILLRACE_IMPORT(rocksdb_, iter_next);
+  MILLRACE_IMPORT(rocksdb_, iter_prev);
+  MILLRACE_IMPORT(rocksdb_, iter_valid);
+  MILLRACE_IMPORT(rocksdb_, iter_key);
+  MILLRACE_IMPORT(rocksdb_, iter_value);
+  MILLRACE_IMPORT(rocksdb_, iter_get_error);
+  MILLRACE_IMPORT(rocksdb_, envoptions_create);
+  MILLRACE_IMPORT(rocksdb_, envoptions_destroy);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_create);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_destroy);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_open);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_put);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_delete);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_delete_range);
+  MILLRACE_IMPORT(rocksdb_, sstfilewriter_finish);
+  MILLRACE_IMPORT(rocksdb_, ingestexternalfileoptions_create);
+  MILLRACE_IMPORT(rocksdb_, ingestexternalfileoptions_destroy);
+  MILLRACE_IMPORT(rocksdb_, ingestexternalfileoptions_set_move_files);
+  MILLRACE_IMPORT(rocksdb_, ingest_external_file);
+};
+
+const RocksApi& rocks() {
+  static const RocksApi loaded;
+  return loaded;
+}
+
+template <class T>
+using RocksHandle = std::unique_ptr<T, void (*)(T*)>;
+
+/// The last argument of a call that can fail. At the end of the statement it moves the error into a Status.
+class RocksError {
+ public:
+  explicit RocksError(Status& status) : status_(status) {}
+  ~RocksError() {
+    if (text_ == nullptr) return;
+    const std::string_view text = text_;
+    const bool damaged = text.starts_with("Corruption") || text.find("No such file") != text.npos;
+    if (status_.ok())
+      status_ = Error(damaged ? ErrorCode::corrupt : ErrorCode::io_error, fmt::format("RocksDB: {}", text));
+    rocks().free(text_);
+  }
+  operator char**() { return &text_; }
+
+ private:
+  Status& status_;
+  char* text_ = nullptr;
+};
+
+/// Calls a getter that returns a pointer and sets a size.
+template <class T>
+ByteView rocks_bytes(const char* (*getter)(const T*, size_t*), const RocksHandle<T>& object) {
+  size_t size = 0;
+  const char* data = getter(object.get(), &size);
+  return as_bytes({data, size});
+}
+
+}  // namespace
+
+class RocksSettings {
+ public:
+  RocksHandle<rocksdb_options_t> database{rocks().options_create(), rocks().options_destroy};
+  RocksHandle<rocksdb_readoptions_t> read{rocks().readoptions_create(), rocks().readoptions_destroy};
+  RocksHandle<rocksdb_envoptions_t> file{rocks().envoptions_create(), rocks().envoptions_destroy};
+  RocksHandle<rocksdb_ingestexternalfileoptions_t> ingest{rocks().ingestexternalfileoptions_create(),
+                                                          rocks().ingestexternalfileoptions_destroy};
+};
+
+namespace {
+
+class RocksCursor final : public BackendCursor {
+ public:
+  RocksCursor(rocksdb_t* database, Status& status) : database_(database), status_(status) {}
+
+  void start(ByteView from, ByteView to, ScanOrder order) override {
+    from_ = as_text(from);
+    to_ = as_text(to);
+    // The iterator points to the bounds in the options and reads them again at each seek.
+    rocks().readoptions_set_iterate_lower_bound(options_.get(), from_.data(), from_.size());
+    rocks().readoptions_set_iterate_upper_bound(options_.get(), to_.data(), to_.size());
+    if (!iterator_) iterator_.reset(rocks().create_iterator(database_, options_.get()));
+    ascending_ = order == ScanOrder::ascending;
+    move_ = ascending_ ? rocks().iter_seek_to_first : rocks().iter_seek_to_last;
+  }
+
+  std::optional<Pair> next() override {
+    move_(iterator_.get());
+    move_ = ascending_ ? rocks().iter_next : rocks().iter_prev;
+    if (rocks().iter_valid(iterator_.get()))
+      return Pair{rocks_bytes(rocks().iter_key, iterator_), rocks_bytes(rocks().iter_value, iterator_)};
+    rocks().iter_get_error(iterator_.get(), RocksError(status_));
+    return std::nullopt;
+  }
+
+ private:
+  rocksdb_t* database_;
+  Status& status_;
+  std::string from_;
+  std::string to_;
+  RocksHandle<rocksdb_readoptions_t> options_{rocks().readoptions_create(), rocks().readoptions_destroy};
+  RocksHandle<rocksdb_iterator_t> iterator_{nullptr, rocks().iter_destroy};
+  bool ascending_ = true;
+  void (*move_)(rocksdb_iterator_t*) = nullptr;
+};
+
+class RocksBackend final : public StateBackend {
+ public:
+  RocksBackend(std::shared_ptr<RocksSettings> settings, std::string path)
+      : settings_(std::move(settings)), path_(std::move(path)), batch_path_(path_ + "/batch") {
+    std::error_code error;
+    if (std::filesystem::exists(path_ + "/CURRENT", error))
+      open_database();
+    else if (!error)
+      clear();  // what is left of an interrupted creation or deletion
+    note(error, "read");
+  }
+  ~RocksBackend() override {
+    if (status_.code() == ErrorCode::corrupt) clear();
+  }
+
+  std::optional<ByteView> get(ByteView key) override {
+    if (!database_) return std::nullopt;
+    value_.reset(rocks().get_pinned(database_.get(), settings_->read.get(), as_text(key).data(), key.size(),
+                                    RocksError(status_)));
+    if (!value_) return std::nullopt;
+    return rocks_bytes(rocks().pinnableslice_value, value_);
+  }
+  std::unique_ptr<BackendCursor> cursor() override {
+    ASSERT(database_ != nullptr);
+    return std::make_unique<RocksCursor>(database_.get(), status_);
+  }
+
+  void put(ByteView key, std::optional<ByteView> value) override {
+    if (!open_batch()) return;
+    if (value)
+      rocks().sstfilewriter_put(batch_.get(), as_text(key).data(), key.size(), as_text(*value).data(),
+                                value->size(), RocksError(status_));
+    else
+      rocks().sstfilewriter_delete(batch_.get(), as_text(key).data(), key.size(), RocksError(status_));
+  }
+  void erase(ByteView from, ByteView to) override {
+    if (!open_batch()) return;
+    rocks().sstfilewriter_delete_range(batch_.get(), as_text(from).data(), from.size(), as_text(to).data(),
+                                       to.size(), RocksError(status_));
+  }
+
+  void commit() override {
+    value_.reset();
+    if (status_.ok()) rocks().sstfilewriter_finish(batch_.get(), RocksError(status_));
+    batch_.reset();
+    if (!status_.ok()) return;
+    const char* file = batch_path_.c_str();
+    rocks().ingest_external_file(database_.get(), &file, 1, settings_->ingest.get(), RocksError(status_));
+    char* files = rocks().property_value(database_.get(), "rocksdb.num-files-at-level0");
+    if (files != nullptr && std::atoi(files) >= kLevel0FilesMax)
+      rocks().compact_range(database_.get(), nullptr, 0, nullptr, 0);
+    rocks().free(files);
+  }
+
+  void clear() override {
+    value_.reset();
+    batch_.reset();
+    database_.reset();
+    remove(path_);
+  }
+
+ private:
+  void open_database() {
+    try {
+      database_.reset(rocks().open(settings_->database.get(), path_.c_str(), RocksError(status_)));
+    } catch (const std::system_error& refused) {  // the first database starts the background threads
+      note(refused.code(), "start a thread for");
+    }
+  }
+
+  bool open_batch() {
+    if (batch_ || !status_.ok()) return status_.ok();
+    if (!database_) {
+      std::error_code error;
+      std::filesystem::create_directories(path_, error);
+      note(error, "create");
+      open_database();
+    }
+    // After a crash the name may still be a hard link to an ingested file, which must not be overwritten.
+    remove(batch_path_);
+    if (!status_.ok()) return false;
+    batch_.reset(rocks().sstfilewriter_create(settings_->file.get(), settings_->database.get()));
+    rocks().sstfilewriter_open(batch_.get(), batch_path_.c_str(), RocksError(status_));
+    return status_.ok();
+  }
+
+  void remove(const std::string& path) {
+    std::error_code error;
+    std::filesystem::remove_all(path, error);
+    note(error, "remove");
+  }
+  void note(std::error_code error, std::string_view what) {
+    if (error && status_.ok()) status_ = io::posix_error(error.value(), what, path_);
+  }
+
+  std::shared_ptr<RocksSettings> settings_;
+  std::string path_;
+  std::string batch_path_;
+  RocksHandle<rocksdb_t> database_{nullptr, rocks().close};
+  RocksHandle<rocksdb_sstfilewriter_t> batch_{nullptr, rocks().sstfilewriter_destroy};
+  RocksHandle<rocksdb_pinnableslice_t> value_{nullptr, rocks().pinnableslice_destroy};
+};
+
+}  // namespace
+
+Result<std::shared_ptr<RocksSettings>> load_rocksdb(size_t block_cache_bytes) {
+  TRY(rocks().library.status());
+  auto settings = std::make_shared<RocksSettings>();
+  rocks().ingestexternalfileoptions_set_move_files(settings->ingest.get(), 1);
+  const RocksHandle<rocksdb_options_t> defaults(rocks().options_create(), rocks().options_destroy);
+  const std::string options = fmt::format("{}{}}}", kRocksOptions, block_cache_bytes);
+  Status parsed;
+  rocks().get_options_from_string(defaults.get(), options.c_str(), settings->database.get(),
+                                  RocksError(parsed));
+  TRY(parsed);
+  return settings;
+}
+
+std::unique_ptr<StateBackend> open_rocks_backend(std::shared_ptr<RocksSettings> settings, std::string path) {
+  return std::make_unique<RocksBackend>(std::move(settings), std::move(path));
+}
+
+}  // namespace millrace::streams

@@ -1,0 +1,224 @@
+#include "platform/streams/task.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <deque>
+
+#include "base/text.h"
+#include "client/fetched_batch.h"
+#include "platform/streams/operators/topics.h"
+#include "platform/streams/state/task_state.h"
+
+namespace millrace::streams {
+namespace {
+
+/// The queued records of one input partition.
+struct InputQueue {
+  std::string_view topic;
+  std::vector<SourceOperator*> sources;
+  bool wins_ties = false;
+  bool expects_more = false;
+
+  std::deque<client::FetchedBatch> batches;
+  size_t bytes = 0;
+  int64_t position = -1;
+
+  // The first record is decoded early, because its timestamp can be in its content.
+  bool decoded = false;
+  bool valid = false;
+  Event head;
+  serde::Arena arena;
+
+  const client::FetchedRecord& front() const { return batches.front().records.front(); }
+  /// A rejected record is removed first, since it has no timestamp.
+  std::pair<int64_t, bool> rank() const { return {valid ? head.timestamp_ms : -1, !wins_ties}; }
+
+  void push(client::FetchedBatch batch) {
+    if (batch.records.empty()) return;
+    bytes += sizeof(batch) + batch.storage_bytes;
+    batches.push_back(std::move(batch));
+  }
+
+  void pop() {
+    client::FetchedBatch& batch = batches.front();
+    position = front().offset + 1;
+    decoded = false;
+    arena.reset();
+    batch.records = batch.records.subspan(1);
+    if (!batch.records.empty()) return;
+    bytes -= sizeof(batch) + batch.storage_bytes;
+    batches.pop_front();
+  }
+};
+
+class GraphTask final : public Task, private OperatorContext {
+ public:
+  GraphTask(TopologyPtr topology, size_t sub_topology, int32_t partition, TaskState& state,
+            TaskOutput& output)
+      : topology_(std::move(topology)),
+        partition_(partition),
+        state_(state),
+        output_(output),
+        inputs_(topology_->sub_topologies[sub_topology].inputs.size()) {
+    const Graph& graph = *topology_->graph;
+    const std::vector<size_t>& topics = topology_->sub_topologies[sub_topology].inputs;
+    operators_.resize(graph.nodes.size());
+    for (size_t i = 0; i < graph.nodes.size(); ++i) {
+      const Node& node = graph.nodes[i];
+      if (node.sub_topology != sub_topology) continue;
+      operators_[i] = node.make({graph, node, partition, *this, state, operators_});
+      if (!node.source) continue;
+      InputQueue& input =
+          inputs_.begin()[std::find(topics.begin(), topics.end(), *node.topic) - topics.begin()];
+      input.topic = graph.topics[*node.topic].name;
+      input.wins_ties = graph.lookup_topics.contains(*node.topic);
+      input.sources.push_back(static_cast<SourceOperator*>(operators_[i].get()));
+    }
+  }
+
+  void add(size_t input, client::FetchedBatch batch) override { inputs_[input].push(std::move(batch)); }
+  size_t queued_bytes(size_t input) const override { return inputs_[input].bytes; }
+  void expect_more(size_t input, bool expected) override { inputs_[input].expects_more = expected; }
+
+  Result<size_t> process(size_t records_max) override {
+    size_t count = 0;
+    for (; count < records_max; ++count) {
+      if (count % 8 == 7 && state_.full()) break;  // one record can write to thousands of windows
+      InputQueue* input = oldest_input();
+      if (!input || !status_) break;
+      process_front(*input);
+    }
+    current_ = nullptr;
+    counts.consumed += static_cast<int64_t>(count);
+    progress_ += static_cast<int64_t>(count);
+    TRY(status_);
+    TRY(state_.status());
+    return count;
+  }
+
+  Status flush() override {
+    TRY(status_);
+    TRY(state_.flush());
+    ++progress_;
+    return status_;
+  }
+
+  int64_t position(size_t input) const override { return inputs_[input].position; }
+
+  std::string clocks() const override { return fmt::format("{}{}", kClocksPrefix, fmt::join(clocks_, ",")); }
+
+  void restore_clocks(std::string_view text) override {
+    if (!take_prefix(text, kClocksPrefix)) return;
+    std::vector<int64_t> numbers;
+    for (const std::string_view item : split_list(text)) {
+      int64_t number = 0;
+      const std::errc error = std::from_chars(item.data(), item.data() + item.size(), number).ec;
+      if (error != std::errc() || number < -1 || number > kTimeMsMax) return;
+      numbers.push_back(number);
+    }
+    if (numbers.size() != clocks_.size() || numbers.front() < progress_) return;
+    std::copy(numbers.begin(), numbers.end(), clocks_.begin());
+  }
+
+  int64_t stream_time_ms() const override { return stream_time_ms_; }
+  const TaskCounters& counters() const override { return counts; }
+
+ private:
+  static constexpr std::string_view kClocksPrefix = "clocks=";
+
+  InputQueue* oldest_input() {
+    InputQueue* oldest = nullptr;
+    for (InputQueue& input : inputs_) {
+      if (input.batches.empty()) {
+        if (input.expects_more) return nullptr;
+        continue;
+      }
+      if (!input.decoded) decode_front(input, *input.sources.front());
+      if (!oldest || input.rank() < oldest->rank()) oldest = &input;
+    }
+    return oldest;
+  }
+
+  void select(InputQueue& input) {
+    current_ = &input;
+    use_arena(input.arena);
+  }
+
+  void decode_front(InputQueue& input, SourceOperator& source) {
+    select(input);
+    const client::FetchedRecord& raw = input.front();
+    input.head = {{.timestamp_ms = raw.timestamp_ms,
+                   .partition = partition_,
+                   .offset = raw.offset,
+                   .headers = raw.headers}};
+    input.valid = source.read(raw.key, raw.value, input.head);
+    input.decoded = true;
+  }
+
+  void process_front(InputQueue& input) {
+    select(input);
+    for (SourceOperator* source : input.sources) {
+      if (source != input.sources.front()) decode_front(input, *source);
+      if (!input.valid) continue;
+      stream_time_ms_ = std::max(stream_time_ms_, input.head.timestamp_ms);
+      source->forward(input.head);
+    }
+    input.pop();
+  }
+
+  void send(const OutputRecord& output) override {
+    if (failed()) return;
+    ++counts.produced;
+    output_.send(output);
+  }
+
+  void report(std::string_view step, const Error& error) override {
+    pass_on(ProblemKind::processing, step, error);
+  }
+
+  void reject(ProblemKind kind, std::string_view step, const Error& error) override {
+    if (error.code == ErrorCode::invalid_record) return pass_on(kind, step, error);
+    if (status_) status_ = error;
+  }
+
+  void pass_on(ProblemKind kind, std::string_view step, const Error& error) {
+    if (!status_) return;
+    Problem problem{.kind = kind, .step = step, .message = error.message, .partition = partition_};
+    if (current_) {
+      problem.topic = current_->topic;
+      problem.offset = current_->front().offset;
+      problem.key = current_->front().key;
+      problem.value = current_->front().value;
+    }
+    ++counts.problems;
+    status_ = output_.report(problem);
+  }
+
+  bool failed() const override { return !status_ || !state_.status(); }
+  int64_t& add_clock(int64_t initial_ms) override { return clocks_.emplace_back(initial_ms); }
+
+  const TopologyPtr topology_;
+  const int32_t partition_;
+  TaskState& state_;
+  TaskOutput& output_;
+  std::deque<int64_t> clocks_{0, -1};
+  int64_t& progress_ = clocks_[0];  // only grows, and so tells which of two texts is later
+  int64_t& stream_time_ms_ = clocks_[1];
+  std::vector<std::unique_ptr<Operator>> operators_;
+  std::vector<InputQueue> inputs_;
+  const InputQueue* current_ = nullptr;
+  Status status_;
+};
+
+}  // namespace
+
+std::unique_ptr<Task> Task::make(TopologyPtr topology, size_t sub_topology, int32_t partition,
+                                 TaskState& state, TaskOutput& output) {
+  ASSERT(sub_topology < topology->sub_topologies.size());
+  ASSERT(state.specs().size() == topology->sub_topologies[sub_topology].stores.size());
+  return std::make_unique<GraphTask>(std::move(topology), sub_topology, partition, state, output);
+}
+
+}  // namespace millrace::streams

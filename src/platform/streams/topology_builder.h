@@ -1,0 +1,120 @@
+// TopologyBuilder: connects operators to a Topology. The operators behave like those of Kafka Streams' DSL;
+// docs/stream-operators.md has the rules. Streams and tables can be used any number of times.
+#pragma once
+
+#include "platform/streams/record.h"
+#include "platform/streams/topology.h"
+
+namespace millrace::streams {
+
+struct Stream {
+  size_t node = SIZE_MAX;
+};
+struct Table {
+  size_t node = SIZE_MAX;
+};
+
+struct Source {
+  std::string topic{};
+  Formats formats{};
+  Windows windows{};               ///< kind and size, if the keys are windowed
+  PerTask<SourceReader> reader{};  ///< instead of `formats`
+};
+
+struct Sink {
+  std::string topic{};
+  Formats formats{};
+  PerTask<TimestampExtractor> timestamp{};  ///< default: the record's
+};
+
+/// A state store with the changelog topic APPLICATION-NAME-changelog.
+struct Materialized {
+  std::string name{};
+  Formats formats{};
+};
+
+enum class Emit : uint8_t { on_update, on_close };  ///< on_close (KIP-825) needs windows
+
+struct Aggregation {
+  Materialized store{};  ///< of the key and the state
+  FormatPtr input{};     ///< of the values, if they go through the topic APPLICATION-NAME-repartition
+  PerTask<Aggregator> aggregator{};
+  Windows windows{};  ///< only for a stream that is not windowed yet
+  Emit emit = Emit::on_update;
+};
+
+/// For a right join, swap the sides.
+enum class JoinKind : uint8_t { inner, left, outer };
+
+/// Keys match if their bytes are equal. A join of two tables by primary key needs only `kind` and `joiner`.
+struct Join {
+  JoinKind kind = JoinKind::inner;
+  PerTask<Joiner> joiner{};
+  std::string name{};  ///< the prefix of its stores and internal topics
+  Formats left{};
+  Formats right{};  ///< not needed for a stream-table join
+};
+
+/// Records match if left - before_ms <= right <= left + after_ms.
+struct JoinWindow {
+  int64_t before_ms = 0;
+  int64_t after_ms = 0;
+  int64_t grace_ms = 0;
+  /// Emits a record without a partner at once, like the old JoinWindows.of(), not when its window closes.
+  bool eager = false;
+};
+
+class TopologyBuilder {
+ public:
+  /// `application_id` is the prefix of the internal topics.
+  explicit TopologyBuilder(std::string application_id);
+  ~TopologyBuilder();
+
+  /// Sources of the same topic get each record in the order in which they were added.
+  Stream stream(Source source);
+  /// The latest value of each key.
+  Table table(Source source, Materialized store) { return to_table(stream(std::move(source)), store); }
+  void sink(Stream input, Sink target);
+  void for_each(Stream input, PerTask<Action> action);
+
+  Stream filter(Stream input, PerTask<Predicate> predicate);
+  Stream project(Stream input, PerTask<Mapper> mapper);
+  Stream flat_map(Stream input, PerTask<FlatMapper> mapper);
+  /// Replaces key and value; the result is not windowed. A later aggregate(), join() or to_table() inserts a
+  /// repartition topic.
+  Stream rekey(Stream input, PerTask<Rekeyer> rekeyer);
+  /// Through the topic APPLICATION-NAME-repartition. `partitions` 0: see Topology::partition_counts().
+  /// Drops null keys, unless a left or outer join follows.
+  Stream repartition(Stream input, const std::string& name, const Formats& formats, int32_t partitions = 0);
+  Stream merge(Stream first, Stream second);
+
+  Table to_table(Stream input, const Materialized& store);
+  Stream to_stream(Table input);
+  Table filter(Table input, PerTask<Predicate> predicate);
+  Table project(Table input, PerTask<Mapper> mapper);
+  /// Keeps a derived table in a store, for a TableReader.
+  Table materialize(Table input, const Materialized& store);
+
+  /// Groups by the key. Skips null keys, and null values unless the windows are tumbling, hopping or sessions.
+  Table aggregate(Stream input, const Aggregation& aggregation);
+  /// Groups by the key that `group` gives. An update undoes the old row and adds the new one.
+  Table aggregate(Table input, PerTask<Rekeyer> group, const Aggregation& aggregation);
+
+  Stream join(Stream left, Stream right, const Join& how, JoinWindow window);
+  /// Inner or left. Only the stream causes results.
+  Stream join(Stream left, Table right, const Join& how);
+  Table join(Table left, Table right, const Join& how);
+  /// Inner or left (KIP-213). `foreign_key` gives the right key for a left row. The result has the left key.
+  Table join(Table left, Table right, PerTask<Mapper> foreign_key, const Join& how,
+             const Materialized& result);
+
+  /// Call it once. Errors: INVALID_ARGUMENT for the first call above that was wrong.
+  Result<TopologyPtr> build();
+
+ private:
+  Stream partitioned_by_key(Stream input, const std::string& name, const Formats& formats);
+
+  std::unique_ptr<Graph> graph_;
+};
+
+}  // namespace millrace::streams
