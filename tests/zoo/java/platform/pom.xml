@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Connect with its file connectors, MirrorMaker 2 and Streams, for tests/e2e/kafka_platform.py. -->
+<!-- Connect with its file connectors, MirrorMaker 2 and Streams, for tests/e2e/kafka_platform.py, tests/streams and bench/sql. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
@@ -23,6 +23,11 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-streams</artifactId>
+      <version>4.3.1</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-streams-test-utils</artifactId>
       <version>4.3.1</version>
     </dependency>
     <!-- Connect changes levels through log4j's own classes. -->

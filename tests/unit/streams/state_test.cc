@@ -1,0 +1,122 @@
+#include <fmt/format.h>
+
+#include <fstream>
+
+#include "platform/streams/state/state_backend.h"
+#include "platform/streams/state/state_directory.h"
+#include "support/catch.h"
+#include "unit/io/temp_directory.h"
+
+namespace millrace::streams {
+namespace {
+
+TEST_CASE("state: a flush publishes the last value of each key, also of those that listeners write") {
+  const auto state = TaskState::in_memory({{"first"}, {"second"}}, {.coalesce = true});
+  std::string log;
+  state->set_changelog([&](size_t store, ByteView key, std::optional<ByteView> value, int64_t timestamp) {
+    log += fmt::format("{}:{}={}@{} ", store, as_text(key), value ? as_text(*value) : "null", timestamp);
+  });
+  KeyValueStore& second = state->key_value(1);
+  REQUIRE(
+      second.on_flush([&](const StoreEntry& e) { state->key_value(0).put(e.value, e.key, e.timestamp); }));
+  second.put(as_bytes("k"), as_bytes("old"), 1);
+  second.put(as_bytes("brief"), as_bytes("x"), 2);
+  second.put(as_bytes("k"), as_bytes("new"), 3);
+  second.put(as_bytes("brief"), std::nullopt, 4);
+  CHECK(log.empty());
+  REQUIRE(state->flush().ok());
+  CHECK(log == "1:k=new@3 0:new=k@3 ");
+}
+
+TEST_CASE("state: expired windows leave the backend") {
+  const auto backend = make_memory_backend();
+  const auto state = *TaskState::open(backend, {{"windows", StoreKind::window, 120'000, false, true}}, {});
+  for (int64_t minute = 0; minute < 100; ++minute) {
+    state->window(0).put(as_bytes("k"), minute * 60'000, as_bytes("v"), 0);
+    REQUIRE(state->checkpoint(Checkpoint::now).ok());
+  }
+  const auto cursor = backend->cursor();
+  cursor->start({}, as_bytes("\xff"), ScanOrder::ascending);
+  int pairs = 0;
+  while (cursor->next()) ++pairs;
+  CHECK(pairs == 6);  // three segments, each with its entry in the order of time
+}
+
+TEST_CASE("state: a directory is refused with the way out") {
+  const io::TempDirectory folder;
+  const auto check_refusal = [&](std::string_view service, std::string_view reason) {
+    const auto opened = StateDirectory::open(folder.path(), service);
+    REQUIRE_FALSE(opened.ok());
+    CAPTURE(opened.error().message);
+    CHECK(opened.error().message.find(fmt::format("{} {}: set state.dir", folder.path(), reason)) !=
+          std::string::npos);
+  };
+  std::filesystem::create_directory(folder.at("photos"));
+  check_refusal("one", "has files of another program");
+  std::filesystem::remove(folder.at("photos"));
+  auto first = *StateDirectory::open(folder.path(), "one");
+  check_refusal("one", "is in use by another process");
+  first.reset();
+  check_refusal("two", "belongs to the service 'one', not to 'two'");
+  CHECK(StateDirectory::open(folder.path(), "one").ok());
+  std::ofstream(folder.at("millrace-state.properties")) << "version=7\nservice.id=one\n";
+  check_refusal("one", "has format version 7, but this program reads version 1");
+}
+
+TEST_CASE("state: the files of a task") {
+  const io::TempDirectory folder;
+  const auto directory = *StateDirectory::open(folder.path(), "service");
+  const auto open_task = [&](const char* origin = "") {
+    return directory->open_task("app", "0_1", {{"store"}}, {.origin = origin});
+  };
+  const auto table_file = [&] {
+    for (const auto& file : std::filesystem::directory_iterator(folder.at("app/0_1")))
+      if (file.path().extension() == ".sst") return file.path();
+    return std::filesystem::path();
+  };
+  auto state = *open_task();
+  const ByteView key = as_bytes("k");
+  state->key_value(0).put(key, Bytes(10'000, 'v'), 1);  // fills the first block of the file
+  state->set_position(0, 5);
+  REQUIRE(state->checkpoint(Checkpoint::now).ok());
+  CHECK(directory->applications() == std::vector<std::string>{"app"});
+  CHECK(directory->tasks("app") == std::vector<std::string>{"0_1"});
+  CHECK(open_task().code() == ErrorCode::already_exists);
+  CHECK(directory->remove_application("app").code() == ErrorCode::already_exists);
+  CHECK(directory->remove_task("app", "..").code() == ErrorCode::invalid_argument);
+  state.reset();
+
+  bool kept = false;
+  SECTION("survive a crash at the end of a checkpoint") {
+    std::filesystem::create_hard_link(table_file(), folder.at("app/0_1/batch"));
+    state = *open_task();
+    state->key_value(0).put(as_bytes("other"), key, 2);
+    CHECK(state->checkpoint(Checkpoint::now).ok());
+    kept = true;
+  }
+  SECTION("are discarded for other changelogs") {
+    CHECK(open_task("other").ok());
+  }
+  SECTION("are discarded if one is missing") {
+    std::filesystem::remove(table_file());
+  }
+  SECTION("are discarded after a read has found damage") {
+    std::fstream(table_file()).seekp(100) << "damage";
+    state = *open_task();
+    state->set_changelog([](size_t, ByteView, std::optional<ByteView>, int64_t) { FAIL("logged"); });
+    CHECK_FALSE(state->key_value(0).get(key));
+    state->key_value(0).put(key, key, 2);
+    CHECK(state->flush().code() == ErrorCode::corrupt);
+    CHECK(state->checkpoint(Checkpoint::now).code() == ErrorCode::corrupt);
+  }
+  SECTION("can be removed") {
+    CHECK(directory->remove_application("app").ok());
+  }
+  state.reset();
+  state = *open_task();
+  CHECK(state->position(0) == (kept ? 5 : 0));
+  CHECK(state->key_value(0).get(key).has_value() == kept);
+}
+
+}  // namespace
+}  // namespace millrace::streams
