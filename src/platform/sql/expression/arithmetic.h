@@ -1,0 +1,18 @@
+// The operators + - * / % on numbers.
+#pragma once
+
+#include "platform/sql/expression/context.h"
+
+namespace millrace::sql {
+
+enum class Arithmetic : uint8_t { add, subtract, multiply, divide, modulo };
+
+/// The type of the result for two numeric types.
+SqlType arithmetic_type(Arithmetic operation, const SqlType& a, const SqlType& b);
+/// `a` and `b` are not NULL and are stored like values of `result`. Integers wrap around. Division by zero
+/// fails, except for DOUBLE.
+Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, Context& context);
+Value negate_number(Value number, const SqlType& type, Context& context);
+Value zero_of(const SqlType& type);
+
+}  // namespace millrace::sql

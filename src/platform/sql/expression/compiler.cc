@@ -1,0 +1,312 @@
+#include "platform/sql/expression/compiler.h"
+
+#include <fmt/format.h>
+
+#include "platform/serde/decimal.h"
+#include "platform/sql/expression/arithmetic.h"
+#include "platform/sql/expression/cast.h"
+#include "platform/sql/expression/decimals.h"
+#include "platform/sql/expression/evaluators.h"
+#include "platform/sql/syntax/printer.h"
+
+namespace millrace::sql {
+
+using ast::ExpressionKind;
+
+namespace {
+
+constexpr size_t kFoldingCostPerNode = 1024;
+
+std::vector<size_t> operand_places(size_t first, size_t end, size_t step = 1) {
+  std::vector<size_t> places;
+  for (size_t i = first; i < end; i += step) places.push_back(i);
+  return places;
+}
+
+bool constructs(const ast::Expression& syntax, const SqlType& type) {
+  return (syntax.kind == ExpressionKind::array && type.id() == TypeId::array) ||
+         (syntax.kind == ExpressionKind::map && type.id() == TypeId::map) ||
+         (syntax.kind == ExpressionKind::structure && type.id() == TypeId::structure);
+}
+
+Error missing_field(Position position, const SqlType& type, std::string_view name) {
+  return error_at(position, fmt::format("{} has no field {}", type.to_string(), quote_name(name)));
+}
+
+}  // namespace
+
+Status Compiler::build(const ast::Expression& syntax, Node& node) {
+  ++node_count_;
+  folding_cost_left_ += kFoldingCostPerNode + 8 * syntax.text.size();
+  if (syntax.kind <= ExpressionKind::time_unit) return build_literal(syntax, node);
+  if (syntax.kind == ExpressionKind::lambda_variable) return build_variable(syntax, node);
+  if (syntax.kind == ExpressionKind::lambda) return error_at(syntax.position, "a lambda is not allowed here");
+  if (scope_.resolve) {
+    TRY_ASSIGN(const auto slot, scope_.resolve(syntax));
+    if (slot) {
+      node.index = slot->index;
+      node.type = slot->type;
+      return {};
+    }
+  }
+  TRY(syntax.kind == ExpressionKind::call ? build_call(syntax, FunctionKind::scalar, node)
+                                          : build_operator(syntax, node));
+  if (const Status fits = node.type.check_limits(); !fits)
+    return error_at(syntax.position, fits.error().message);
+  fold(node);
+  return {};
+}
+
+Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, Node& node) {
+  if (!constructs(syntax, type)) {
+    TRY(build(syntax, node));
+    return coerce(node, type, syntax.position);
+  }
+  // The type is passed down, so that the rules for constants apply inside ARRAY[], MAP() and STRUCT(), too.
+  const bool by_name = type.id() == TypeId::structure;
+  std::vector<SqlField> given;
+  node.evaluator = evaluators::construct;
+  node.operands.resize(syntax.operands.size());
+  for (size_t i = 0; i < node.operands.size(); ++i) {
+    const auto place = by_name ? type.find(syntax.names[i]) : i;
+    if (!place) return missing_field(syntax.operands[i].position, type, syntax.names[i]);
+    if (by_name) given.push_back(type.fields()[*place]);
+    TRY(build_as(syntax.operands[i], type.type_of_item(*place), node.operands[i]));
+  }
+  node.type = by_name ? SqlType::structure(std::move(given)) : type;
+  convert(node, type);
+  return {};
+}
+
+Status Compiler::build_literal(const ast::Expression& syntax, Node& node) {
+  const auto set = [&](Value value, const SqlType& type) {
+    node.is_constant = true;
+    node.constant = value;
+    node.type = type;
+    return Status();
+  };
+  switch (syntax.kind) {
+    case ExpressionKind::boolean_literal:
+      return set(Value::boolean(syntax.integer != 0), TypeId::boolean);
+    case ExpressionKind::integer_literal:
+      return set(Value::integer(syntax.integer),
+                 std::in_range<int32_t>(syntax.integer) ? TypeId::integer : TypeId::bigint);
+    case ExpressionKind::time_unit:
+      return set(Value::integer(syntax.integer), TypeId::bigint);
+    case ExpressionKind::double_literal:
+      return set(Value::real(syntax.real), TypeId::real);
+    case ExpressionKind::string_literal:
+      return set(constants_->string(syntax.text), TypeId::string);
+    case ExpressionKind::decimal_literal: {
+      const auto number = serde::decimal_from_text(syntax.text, *constants_);
+      if (!number) return error_at(syntax.position, number.error().message);
+      return set(*number, type_of_decimal(*number));
+    }
+    default:
+      return set({}, TypeId::null);
+  }
+}
+
+Status Compiler::build_variable(const ast::Expression& syntax, Node& node) {
+  for (node.index = variables_.size(); node.index-- > 0;) {
+    if (variables_[node.index].name != syntax.text) continue;
+    node.evaluator = evaluators::variable;
+    node.type = variables_[node.index].type;
+    return {};
+  }
+  return error_at(syntax.position, fmt::format("the lambda variable {} cannot be used here", syntax.text));
+}
+
+Status Compiler::build_operator(const ast::Expression& syntax, Node& node) {
+  using evaluators::comparison, evaluators::kEqual, evaluators::kGreater, evaluators::kLess;
+  node.operands.resize(syntax.operands.size());
+  for (size_t i = 0; i < node.operands.size(); ++i) TRY(build(syntax.operands[i], node.operands[i]));
+  switch (syntax.kind) {
+    case ExpressionKind::field:
+      return build_field(syntax, node);
+    case ExpressionKind::subscript:
+      return build_subscript(syntax, node);
+    case ExpressionKind::cast:
+      return build_cast(syntax, node);
+    case ExpressionKind::array:
+    case ExpressionKind::map:
+    case ExpressionKind::structure:
+      return build_constructor(syntax, node);
+    case ExpressionKind::searched_case:
+    case ExpressionKind::simple_case:
+      return build_case(syntax, node);
+    case ExpressionKind::negate:
+    case ExpressionKind::add:
+    case ExpressionKind::subtract:
+    case ExpressionKind::multiply:
+    case ExpressionKind::divide:
+    case ExpressionKind::modulo:
+      return build_arithmetic(syntax, node);
+    case ExpressionKind::equal:
+      return build_comparison(syntax, node, comparison, kEqual);
+    case ExpressionKind::not_equal:
+      return build_comparison(syntax, node, comparison, ~kEqual);
+    case ExpressionKind::less:
+      return build_comparison(syntax, node, comparison, kLess);
+    case ExpressionKind::less_equal:
+      return build_comparison(syntax, node, comparison, kLess | kEqual);
+    case ExpressionKind::greater:
+      return build_comparison(syntax, node, comparison, kGreater);
+    case ExpressionKind::greater_equal:
+      return build_comparison(syntax, node, comparison, kGreater | kEqual);
+    case ExpressionKind::between:
+      return build_comparison(syntax, node, evaluators::between, kGreater | kEqual);
+    case ExpressionKind::is_distinct:
+      return build_comparison(syntax, node, evaluators::is_distinct, ~kEqual);
+    case ExpressionKind::in_list:
+      return build_comparison(syntax, node, evaluators::in_list, kEqual);
+    case ExpressionKind::logical_and:
+    case ExpressionKind::logical_or:
+      node.index = syntax.kind == ExpressionKind::logical_or ? 1 : 0;
+      return build_predicate(syntax, node, evaluators::connective, TypeId::boolean);
+    case ExpressionKind::logical_not:
+      return build_predicate(syntax, node, evaluators::logical_not, TypeId::boolean);
+    case ExpressionKind::like:
+      node.constant = constants_->string(syntax.text);
+      return build_predicate(syntax, node, evaluators::like, TypeId::string);
+    case ExpressionKind::is_null:
+      node.evaluator = evaluators::is_null;
+      node.type = TypeId::boolean;
+      return {};
+    default:
+      ASSERT(syntax.kind == ExpressionKind::column);
+      return error_at(
+          syntax.position,
+          fmt::format("there is no column {} here; a string needs 'single quotes'", to_sql(syntax)));
+  }
+}
+
+Status Compiler::build_field(const ast::Expression& syntax, Node& node) {
+  const SqlType& base = node.operands[0].type;
+  const auto place = base.find(syntax.text);
+  if (!place) return missing_field(syntax.position, base, syntax.text);
+  node.evaluator = evaluators::field;
+  node.index = *place;
+  node.type = base.type_of_item(*place);
+  return {};
+}
+
+Status Compiler::build_subscript(const ast::Expression& syntax, Node& node) {
+  const SqlType& base = node.operands[0].type;
+  if (base.id() != TypeId::array && base.id() != TypeId::map) {
+    return error_at(syntax.position, fmt::format("[] needs an ARRAY or a MAP, not {}{}", base.to_string(),
+                                                 base.is_nested() ? "; use -> for a field" : ""));
+  }
+  node.evaluator = evaluators::subscript;
+  node.type = base.element();
+  return coerce(node.operands[1], base.id() == TypeId::map ? base.key() : TypeId::bigint,
+                syntax.operands[1].position);
+}
+
+Status Compiler::build_cast(const ast::Expression& syntax, Node& node) {
+  TRY_ASSIGN(node.type, resolve_type(*syntax.type, scope_.custom_types));
+  node.evaluator = evaluators::cast;
+  const SqlType& from = node.operands[0].type;
+  if (can_cast(from, node.type)) return {};
+  std::string_view hint;
+  if (from.id() == TypeId::bytes || node.type.id() == TypeId::bytes) hint = "; see FROM_BYTES and TO_BYTES";
+  if (from.is_numeric() && node.type.is_temporal()) hint = "; see FROM_UNIXTIME and FROM_DAYS";
+  if (from.is_temporal() && node.type.is_numeric()) hint = "; see UNIX_TIMESTAMP and UNIX_DATE";
+  return error_at(syntax.position,
+                  fmt::format("cannot cast {} to {}{}", from.to_string(), node.type.to_string(), hint));
+}
+
+Status Compiler::build_constructor(const ast::Expression& syntax, Node& node) {
+  const size_t count = node.operands.size();
+  node.evaluator = evaluators::construct;
+  if (syntax.kind == ExpressionKind::array) {
+    TRY_ASSIGN(const SqlType items, unify(syntax, node, operand_places(0, count)));
+    node.type = SqlType::array(items);
+  } else if (syntax.kind == ExpressionKind::map) {
+    TRY_ASSIGN(const SqlType keys, unify(syntax, node, operand_places(0, count, 2)));
+    TRY_ASSIGN(const SqlType values, unify(syntax, node, operand_places(1, count, 2)));
+    node.type = SqlType::map(keys, values);
+  } else {
+    std::vector<SqlField> fields;
+    for (size_t i = 0; i < count; ++i) fields.push_back({syntax.names[i], node.operands[i].type});
+    node.type = SqlType::structure(std::move(fields));
+  }
+  return {};
+}
+
+Status Compiler::build_case(const ast::Expression& syntax, Node& node) {
+  const bool simple = syntax.kind == ExpressionKind::simple_case;
+  const size_t first = simple ? 1 : 0, last = node.operands.size() - 1;
+  std::vector<size_t> conditions = operand_places(first, last, 2),
+                      results = operand_places(first + 1, last, 2);
+  results.push_back(last);
+  if (simple) {
+    conditions.push_back(0);
+    TRY(unify(syntax, node, conditions));
+  } else {
+    for (const size_t i : conditions)
+      TRY(coerce(node.operands[i], TypeId::boolean, syntax.operands[i].position));
+  }
+  node.evaluator = simple ? evaluators::simple_case : evaluators::searched_case;
+  TRY_ASSIGN(node.type, unify(syntax, node, results));
+  return {};
+}
+
+Status Compiler::build_arithmetic(const ast::Expression& syntax, Node& node) {
+  Node& a = node.operands.front();
+  Node& b = node.operands.back();
+  if (a.type.id() == TypeId::null) convert(a, b.type);
+  if (b.type.id() == TypeId::null) convert(b, a.type);
+  node.type = a.type;
+  if (syntax.kind == ExpressionKind::add && a.type.id() == TypeId::string && b.type == a.type) {
+    node.evaluator = evaluators::add_strings;
+    return {};
+  }
+  for (const Node& operand : node.operands) {
+    if (operand.type.is_numeric()) continue;
+    return error_at(syntax.position,
+                    fmt::format("arithmetic needs numbers, not {}; see {}", operand.type.to_string(),
+                                operand.type.is_temporal() ? "TIMESTAMPADD and UNIX_TIMESTAMP" : "CAST"));
+  }
+  if (syntax.kind == ExpressionKind::negate) {
+    node.evaluator = evaluators::negate;
+    return {};
+  }
+  node.evaluator = evaluators::arithmetic;
+  node.index = static_cast<size_t>(syntax.kind) - static_cast<size_t>(ExpressionKind::add);  // the same order
+  node.type = arithmetic_type(static_cast<Arithmetic>(node.index), a.type, b.type);
+  for (Node& operand : node.operands)
+    convert(operand, node.type.id() == TypeId::decimal ? as_decimal_type(operand.type) : node.type);
+  return {};
+}
+
+Status Compiler::build_comparison(const ast::Expression& syntax, Node& node, Node::Evaluator evaluator,
+                                  size_t outcomes) {
+  for (const ast::Expression& operand : syntax.operands) {
+    if (evaluator == evaluators::comparison && operand.kind == ExpressionKind::null_literal)
+      return error_at(syntax.position, "a comparison with NULL is never true; use IS NULL or IS NOT NULL");
+  }
+  bool has_number = false;
+  for (const Node& operand : node.operands) has_number |= operand.type.is_numeric();
+  TRY_ASSIGN(const SqlType type, unify(syntax, node, operand_places(0, node.operands.size())));
+  const bool orders = outcomes != evaluators::kEqual && outcomes != ~evaluators::kEqual;
+  if (orders && has_number && !type.is_numeric())  // as strings, 10 would be less than 9
+    return error_at(syntax.position, "cannot compare a STRING with a number; use CAST");
+  if (orders && type.is_nested())
+    return error_at(syntax.position, fmt::format("values of {} have no order", type.to_string()));
+  node.evaluator = evaluator;
+  node.index = outcomes;
+  node.type = TypeId::boolean;
+  return {};
+}
+
+Status Compiler::build_predicate(const ast::Expression& syntax, Node& node, Node::Evaluator evaluator,
+                                 TypeId operand_type) {
+  for (size_t i = 0; i < node.operands.size(); ++i)
+    TRY(coerce(node.operands[i], operand_type, syntax.operands[i].position));
+  node.evaluator = evaluator;
+  node.type = TypeId::boolean;
+  return {};
+}
+
+}  // namespace millrace::sql

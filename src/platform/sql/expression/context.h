@@ -1,0 +1,52 @@
+// Context: what the expressions of one row share while they are evaluated. Cheap to create.
+#pragma once
+
+#include "platform/sql/expression/type.h"
+
+namespace millrace::sql {
+
+/// Bounds the time and memory for one row. A byte that a function reads or creates costs 1, a Value 16.
+inline constexpr size_t kRowCostMax = 64 << 20;
+
+class Context {
+ public:
+  /// `columns` must have the types that the Scope has declared.
+  Context(std::span<const Value> columns, Arena& memory, size_t cost_max = kRowCostMax)
+      : row(columns), arena(memory), cost_left_(cost_max) {}
+
+  /// Fails the current expression; the first message is kept. Returns NULL. Messages go to the processing
+  /// log, so they should not quote the data.
+  Value fail(std::string_view message);
+  bool failed() const { return error_ != nullptr; }
+  /// `value`, or else the failure as INVALID_RECORD, which is then forgotten.
+  Result<Value> finish(Value value) {
+    if (failed()) return take_error();
+    return value;
+  }
+
+  /// False, and the expression fails, if the row has exceeded its limit.
+  bool charge(size_t cost) {
+    if (cost > cost_left_) return exhaust();
+    cost_left_ -= cost;
+    return true;
+  }
+  /// Charges for `value` and everything in it.
+  bool charge_for(Value value);
+  size_t cost_left() const { return cost_left_; }
+
+  std::span<const Value> row;
+  Arena& arena;
+  /// The offset of the record. It orders EARLIEST_BY_OFFSET and LATEST_BY_OFFSET when sessions merge.
+  int64_t offset = 0;
+  /// The arguments of the lambdas that are running.
+  std::span<Value> variables;
+
+ private:
+  Error take_error();
+  bool exhaust();
+
+  size_t cost_left_;
+  std::unique_ptr<std::string> error_;
+};
+
+}  // namespace millrace::sql

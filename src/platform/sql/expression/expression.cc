@@ -1,0 +1,98 @@
+#include "platform/sql/expression/expression.h"
+
+#include "platform/sql/expression/compiler.h"
+#include "platform/sql/expression/evaluators.h"
+
+namespace millrace::sql {
+namespace {
+
+const AggregateSteps& steps_of(const Node& call) {
+  return call.binding->implementation.steps;
+}
+
+Result<Expression> compile_call(const ast::Expression& call, FunctionKind kind, const Scope& scope) {
+  ASSERT(call.kind == ast::ExpressionKind::call);
+  Compiler compiler(scope);
+  Node root;
+  TRY(compiler.build_call(call, kind, root));
+  if (kind == FunctionKind::table) root.type = SqlType::array(root.type);
+  return compiler.finish(std::move(root));
+}
+
+}  // namespace
+
+Expression::Expression() {
+  root_.is_constant = true;
+}
+
+Expression::Expression(Node root, std::shared_ptr<const Arena> constants, size_t variable_count)
+    : root_(std::move(root)), constants_(std::move(constants)), variables_(variable_count) {}
+
+const SqlType& Aggregate::state_type() const {
+  return call_.root_.binding->state;
+}
+
+bool Aggregate::can_undo() const {
+  return steps_of(call_.root_).undo != nullptr;
+}
+
+bool Aggregate::can_merge() const {
+  return steps_of(call_.root_).merge != nullptr;
+}
+
+Result<Value> Aggregate::add(Value state, Context& context) {
+  return update(state, context, true);
+}
+
+Result<Value> Aggregate::undo(Value state, Context& context) {
+  ASSERT(can_undo());
+  return update(state, context, false);
+}
+
+Result<Value> Aggregate::update(Value state, Context& context, bool adding) {
+  context.variables = call_.variables_;
+  if (!evaluators::load_arguments(call_.root_, context)) return context.finish(state);
+  const AggregateSteps& steps = steps_of(call_.root_);
+  Call call(call_.root_, context);
+  const Value updated = adding ? steps.add(call, state) : steps.undo(call, state);
+  if (adding) context.charge_for(updated);  // bounds the size of a state
+  return context.finish(updated);
+}
+
+Result<Value> Aggregate::merge(Value earlier, Value later, Context& context) {
+  ASSERT(can_merge());
+  if (earlier.is_null() || later.is_null()) return earlier.is_null() ? later : earlier;
+  Call call(call_.root_, context);
+  return context.finish(steps_of(call_.root_).merge(call, earlier, later));
+}
+
+Result<Value> Aggregate::result(Value state, Context& context) {
+  const auto step = steps_of(call_.root_).result;
+  Call call(call_.root_, context);
+  return context.finish(step != nullptr ? step(call, state) : state);
+}
+
+Result<Expression> compile(const ast::Expression& expression, const Scope& scope) {
+  Compiler compiler(scope);
+  Node root;
+  TRY(compiler.build(expression, root));
+  return compiler.finish(std::move(root));
+}
+
+Result<Expression> compile_as(const ast::Expression& expression, const SqlType& type, const Scope& scope) {
+  Compiler compiler(scope);
+  Node root;
+  TRY(compiler.build_as(expression, type, root));
+  return compiler.finish(std::move(root));
+}
+
+Result<Aggregate> compile_aggregate(const ast::Expression& call, const Scope& scope) {
+  TRY_ASSIGN(Expression compiled, compile_call(call, FunctionKind::aggregate, scope));
+  return Aggregate(std::move(compiled));
+}
+
+Result<Expression> compile_table_function(const ast::Expression& call, const Scope& scope) {
+  return compile_call(call, FunctionKind::table, scope);
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,92 @@
+// Compiled expressions and aggregate calls. docs/sql-functions.md has the rules for types, NULL and errors.
+//
+// Compile once and give each task a COPY: evaluation uses buffers inside the object. The results refer to
+// neither the syntax tree, the Scope nor the registry. Errors of compilation are those of error_at().
+#pragma once
+
+#include "platform/sql/expression/node.h"
+
+namespace millrace::sql {
+
+namespace ast {
+struct Expression;
+}
+class FunctionRegistry;
+
+/// A place in Context::row.
+struct Slot {
+  size_t index = 0;
+  SqlType type{};
+};
+
+/// The meaning of the names in an expression.
+struct Scope {
+  const FunctionRegistry* functions = nullptr;
+  /// Is asked first for every subexpression except literals, lambdas and their variables. A Slot replaces
+  /// the subexpression. Columns, aggregates and table functions without a Slot are errors. Can be empty.
+  std::function<Result<std::optional<Slot>>(const ast::Expression&)> resolve{};
+  CustomTypes custom_types{};
+  size_t collect_list_limit = 1000;  ///< ksql.functions.collect_list.limit
+  size_t collect_set_limit = 1000;   ///< ksql.functions.collect_set.limit
+};
+
+class Expression {
+ public:
+  /// NULL.
+  Expression();
+  Expression(Node root, std::shared_ptr<const Arena> constants, size_t variable_count);
+
+  const SqlType& type() const { return root_.type; }
+
+  /// The value can refer to the row, the arena and this object. After an error (INVALID_RECORD) the caller
+  /// logs it and continues with NULL; `context` stays usable.
+  Result<Value> evaluate(Context& context) {
+    context.variables = variables_;
+    return context.finish(root_.evaluate(context));
+  }
+
+ private:
+  friend class Aggregate;
+
+  Node root_;
+  std::shared_ptr<const Arena> constants_;
+  std::vector<Value> variables_;
+};
+
+/// A call of an aggregate function. The state of an empty group is NULL. A new state can refer to the old
+/// one, the row and the arena. After an error the caller logs it and keeps the old state.
+class Aggregate {
+ public:
+  explicit Aggregate(Expression call) : call_(std::move(call)) {}
+
+  const SqlType& type() const { return call_.type(); }
+  const SqlType& state_type() const;
+  /// Only such functions can aggregate a table.
+  bool can_undo() const;
+  /// Only such functions can be used with session windows. True for all built-in functions.
+  bool can_merge() const;
+
+  // These two evaluate the arguments on Context::row.
+  Result<Value> add(Value state, Context& context);
+  Result<Value> undo(Value state, Context& context);
+
+  Result<Value> merge(Value earlier, Value later, Context& context);
+  Result<Value> result(Value state, Context& context);
+
+ private:
+  Result<Value> update(Value state, Context& context, bool adding);
+
+  Expression call_;
+};
+
+Result<Expression> compile(const ast::Expression& expression, const Scope& scope);
+/// Also converts the result to `type`, as for INSERT VALUES or a condition: numbers widen, and a constant
+/// takes any type that holds it exactly, such as DATE for '2026-01-31'.
+Result<Expression> compile_as(const ast::Expression& expression, const SqlType& type, const Scope& scope);
+
+// For these two the Scope is asked only for the arguments of `call`.
+Result<Aggregate> compile_aggregate(const ast::Expression& call, const Scope& scope);
+/// The result is an ARRAY with one item for each row; NULL means no rows.
+Result<Expression> compile_table_function(const ast::Expression& call, const Scope& scope);
+
+}  // namespace millrace::sql

@@ -1,0 +1,56 @@
+#include "platform/sql/expression/temporal.h"
+
+#include <cctz/civil_time.h>
+#include <fmt/format.h>
+
+#include "platform/serde/iso_time.h"
+#include "platform/sql/expression/calendar.h"
+
+namespace millrace::sql {
+
+int64_t convert_temporal(int64_t value, TypeId from, TypeId to) {
+  if (from == to) return value;
+  if (from == TypeId::date) return static_cast<int32_t>(value) * kDayMs;
+  return to == TypeId::time ? floor_mod(value, kDayMs) : floor_div(value, kDayMs);
+}
+
+std::optional<int64_t> parse_temporal(TypeId type, std::string_view text) {
+  constexpr std::string_view kDefaults = "1970-01-01T00:00";
+  constexpr size_t kDateSize = 10;
+  if (text.empty()) return std::nullopt;
+  const size_t zone_at =
+      std::min(text.find_first_of("Z+-", type == TypeId::time ? 0 : kDateSize), text.size());
+  const std::string_view zone = text.substr(zone_at);
+
+  fmt::memory_buffer full;
+  if (type == TypeId::time) full.append(kDefaults.substr(0, kDateSize + 1));
+  full.append(text.substr(0, zone_at));
+  if (full.size() < kDefaults.size()) {
+    const std::string_view missing = kDefaults.substr(full.size());
+    if (missing.find_first_of("-T:") != 0) return std::nullopt;
+    full.append(missing);
+  }
+  if (zone.size() == 3 || zone.size() == 5) {
+    fmt::format_to(fmt::appender(full), "{}:{}", zone.substr(0, 3), zone.size() == 5 ? zone.substr(3) : "00");
+  } else {
+    full.append(zone);
+  }
+  const auto unix_ms = serde::parse_iso_time({full.data(), full.size()});
+  if (!unix_ms) return std::nullopt;
+  return convert_temporal(*unix_ms, TypeId::timestamp, type);
+}
+
+void append_temporal(TypeId type, int64_t value, std::string& out) {
+  if (type != TypeId::time) {
+    const cctz::civil_day day = cctz::civil_day(1970, 1, 1) + convert_temporal(value, type, TypeId::date);
+    const std::string_view sign = day.year() < 0 ? "-" : day.year() > 9999 ? "+" : "";
+    out += fmt::format("{}{:04}-{:02}-{:02}", sign, std::abs(day.year()), day.month(), day.day());
+    if (type == TypeId::date) return;
+    out += 'T';
+  }
+  const int64_t ms = convert_temporal(value, TypeId::timestamp, TypeId::time);
+  out += fmt::format("{:02}:{:02}:{:02}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60);
+  if (type == TypeId::timestamp || ms % 1000 != 0) out += fmt::format(".{:03}", ms % 1000);
+}
+
+}  // namespace millrace::sql

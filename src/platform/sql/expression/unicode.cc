@@ -1,0 +1,133 @@
+#include "platform/sql/expression/unicode.h"
+
+#include <algorithm>
+#include <bit>
+#include <clocale>
+#include <cwctype>
+
+#include "base/utf8.h"
+
+namespace millrace::sql {
+namespace {
+
+/// The C library's Unicode tables. Without them only ASCII letters have a case.
+locale_t unicode_locale() {
+  static const locale_t kLocale = [] {
+    const locale_t unicode = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+    return unicode != nullptr ? unicode : ::newlocale(LC_CTYPE_MASK, "C", nullptr);
+  }();
+  return kLocale;
+}
+
+size_t take_utf16_units(std::string_view& text) {
+  return take_code_point(text) > 0xffff ? 2 : 1;
+}
+
+bool has_case(char32_t code) {
+  return class_of(code) <= CharacterClass::lower;
+}
+
+}  // namespace
+
+char32_t take_code_point(std::string_view& text) {
+  const auto lead = static_cast<uint8_t>(text[0]);
+  const auto size = static_cast<size_t>(std::countl_one(lead));
+  if (size == 0 || !is_utf8(as_bytes(text.substr(0, size)))) {
+    text.remove_prefix(1);
+    return size == 0 ? lead : U'\ufffd';
+  }
+  char32_t code = lead & (0x7fu >> size);
+  for (const uint8_t byte : as_bytes(text.substr(1, size - 1))) code = code << 6 | (byte & 0x3fu);
+  text.remove_prefix(size);
+  return code;
+}
+
+std::string_view take_character(std::string_view& text) {
+  const char* start = text.data();
+  take_code_point(text);
+  return {start, text.data()};
+}
+
+void append_code_point(char32_t code, std::string& out) {
+  if (code < 0x80) return out.push_back(static_cast<char>(code));
+  int following = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+  out += static_cast<char>(0xf80u >> following | code >> (6 * following));
+  while (following-- > 0) out += static_cast<char>(0x80 | (code >> (6 * following) & 0x3f));
+}
+
+std::string_view valid_utf8(std::string_view text, serde::Arena& arena) {
+  if (is_utf8(as_bytes(text))) return text;
+  std::string repaired;
+  while (!text.empty()) append_code_point(take_code_point(text), repaired);
+  return arena.string(repaired).as_string();
+}
+
+size_t utf16_length(std::string_view text) {
+  size_t units = 0;
+  while (!text.empty()) units += take_utf16_units(text);
+  return units;
+}
+
+std::string_view utf16_slice(std::string_view text, size_t begin, size_t end, serde::Arena& arena) {
+  if (begin >= end) return "";
+  size_t unit = 0;
+  while (unit < begin && !text.empty()) unit += take_utf16_units(text);
+  const bool cut_first = unit > begin;
+  const char* start = text.data();
+  while (unit < end && !text.empty()) unit += take_utf16_units(text);
+  const bool cut_last = unit > end;
+  const std::string_view whole(start, text.data() - (cut_last ? 4 : 0));
+  if (!cut_first && !cut_last) return whole;
+  return arena.string(std::string(cut_first ? "?" : "").append(whole).append(cut_last ? "?" : ""))
+      .as_string();
+}
+
+int compare_utf16(std::string_view a, std::string_view b) {
+  const auto [x, y] = std::mismatch(a.begin(), a.end(), b.begin(), b.end());
+  if (x == a.end() || y == b.end()) return (x != a.end()) - (y != b.end());
+  // U+E000 to U+FFFF, which start with these two bytes, come after the surrogates.
+  const auto rank = [](char byte) {
+    return static_cast<uint8_t>(byte) + (byte == '\xee' || byte == '\xef' ? 0x100 : 0);
+  };
+  return rank(*x) < rank(*y) ? -1 : 1;
+}
+
+std::string_view trim_controls(std::string_view text) {
+  while (!text.empty() && static_cast<uint8_t>(text.front()) <= ' ') text.remove_prefix(1);
+  while (!text.empty() && static_cast<uint8_t>(text.back()) <= ' ') text.remove_suffix(1);
+  return text;
+}
+
+CharacterClass class_of(char32_t code) {
+  if (code >= U'0' && code <= U'9') return CharacterClass::digit;
+  if (::iswupper_l(code, unicode_locale())) return CharacterClass::upper;
+  return ::iswlower_l(code, unicode_locale()) ? CharacterClass::lower : CharacterClass::other;
+}
+
+void append_upper_case(std::string_view text, std::string& out) {
+  while (!text.empty()) {
+    const char32_t code = take_code_point(text);
+    if (code == U'ß') {
+      out += "SS";
+    } else {
+      append_code_point(::towupper_l(code, unicode_locale()), out);
+    }
+  }
+}
+
+void append_lower_case(std::string_view text, std::string& out) {
+  for (char32_t previous = 0; !text.empty();) {
+    const char32_t code = take_code_point(text);
+    std::string_view ahead = text;
+    if (code == U'Σ' && has_case(previous) && (ahead.empty() || !has_case(take_code_point(ahead)))) {
+      out += "ς";  // at the end of a word
+    } else if (code == U'İ') {
+      out += "i\u0307";
+    } else {
+      append_code_point(::towlower_l(code, unicode_locale()), out);
+    }
+    previous = code;
+  }
+}
+
+}  // namespace millrace::sql

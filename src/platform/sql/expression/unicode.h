@@ -1,0 +1,34 @@
+// UTF-8 text with the lengths, indexes and order of Java's UTF-16 strings. Any bytes are safe: one that is not
+// part of a valid sequence counts as U+FFFD.
+#pragma once
+
+#include <string>
+
+#include "platform/serde/arena.h"
+
+namespace millrace::sql {
+
+/// Removes the first code point from `text`, which is not empty.
+char32_t take_code_point(std::string_view& text);
+/// Likewise, but returns its bytes.
+std::string_view take_character(std::string_view& text);
+void append_code_point(char32_t code, std::string& out);
+/// `text` if it is valid UTF-8, otherwise a repaired copy.
+std::string_view valid_utf8(std::string_view text, serde::Arena& arena);
+
+size_t utf16_length(std::string_view text);
+/// The units from `begin` to before `end`, as far as they exist. Half of a surrogate pair becomes '?', which
+/// is how Java encodes it.
+std::string_view utf16_slice(std::string_view text, size_t begin, size_t end, serde::Arena& arena);
+/// -1, 0 or 1.
+int compare_utf16(std::string_view a, std::string_view b);
+
+/// Without spaces and control characters at the ends, like String.trim().
+std::string_view trim_controls(std::string_view text);
+
+enum class CharacterClass : uint8_t { upper, lower, digit, other };
+CharacterClass class_of(char32_t code);
+void append_upper_case(std::string_view text, std::string& out);
+void append_lower_case(std::string_view text, std::string& out);
+
+}  // namespace millrace::sql

@@ -1,0 +1,330 @@
+// Aggregates whose state is a bounded collection. Most add a row by merging with the state of that row alone.
+#include <fmt/format.h>
+#include <algorithm>
+#include <bit>
+#include <cmath>
+#include "base/endian.h"
+#include "platform/sql/expression/cast.h"
+#include "platform/sql/expression/expression.h"
+#include "platform/sql/expression/values.h"
+#include "platform/sql/functions/built_in.h"
+
+namespace millrace::sql {
+namespace {
+
+constexpr int64_t kKeptValuesMax = 10'000;
+constexpr size_t kHistogramKeysMax = 1000;
+constexpr size_t kDistinctHashesMax = 4096;
+
+Value first_items(Call& call, std::span<const Value> items) {
+  return Value::array(items.first(std::min(items.size(), call.binding().limit)));
+}
+
+Value array_or_empty(Call&, Value state) {
+  return Value::array(items_or_none(state));
+}
+
+Value field_or_null(Value record, size_t index) {
+  return record.is_null() ? record : record[index];
+}
+
+template <Value (*kMerge)(Call&, Value, Value)>
+Value merge_row(Call& call, Value state) {
+  return kMerge(call, state, Value::array(call.arguments().first(1)));
+}
+
+/// Merges two arrays that are sorted upward (`direction` 1) or downward (-1); STRUCTs by their first field.
+/// Among equals, the items of `a` come first.
+std::span<Value> merge_sorted(Value a, Value b, int direction, Arena& arena) {
+  const auto key = [](Value item) { return item.kind() == serde::Kind::record ? item[0] : item; };
+  const auto x = items_or_none(a), y = items_or_none(b);
+  const auto all = arena.values(x.size() + y.size());
+  for (size_t i = 0, j = 0; Value & item : all) {
+    const bool from_b = i == x.size() || (j < y.size() && compare_values(key(x[i]), key(y[j])) == direction);
+    item = from_b ? y[j++] : x[i++];
+  }
+  return all;
+}
+
+Status bind_kept_count(Binding& binding, size_t argument) {
+  const Value count = binding.constants[argument].value_or(Value());
+  if (count.is_null() || count.as_integer() < 1 || count.as_integer() > kKeptValuesMax)
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("the count must be a constant from 1 to {}", kKeptValuesMax));
+  binding.limit = static_cast<size_t>(count.as_integer());
+  return {};
+}
+
+// COLLECT_LIST and COLLECT_SET
+
+template <size_t Scope::* kLimit>
+Status bind_collection_limit(Binding& binding, const Scope& scope) {
+  binding.limit = scope.*kLimit;
+  return {};
+}
+
+Value merge_lists(Call& call, Value a, Value b) {
+  return first_items(call, join_items(a, b, call.arena()));
+}
+
+std::span<Value> without_items(std::span<const Value> items, size_t first, size_t count, Arena& arena) {
+  return join_items(Value::array(items.first(first)), Value::array(items.subspan(first + count)), arena);
+}
+
+Value remove_from_list(Call& call, Value list) {
+  for (size_t i = items_or_none(list).size(); i-- > 0;) {
+    if (equal_values(list[i], call[0])) return Value::array(without_items(list.items(), i, 1, call.arena()));
+  }
+  return list;
+}
+
+Value add_to_set(Call& call, Value set) {
+  for (const Value item : items_or_none(set)) {
+    if (equal_values(item, call[0])) return set;
+  }
+  return merge_row<merge_lists>(call, set);
+}
+
+Value merge_sets(Call& call, Value a, Value b) {
+  return first_items(call, keep_distinct(join_items(a, b, call.arena()), call.arena()));
+}
+
+// TOPK and TOPKDISTINCT
+
+Status bind_top(Binding& binding, const Scope&) {
+  const size_t columns = binding.types.size() - 1;
+  std::vector<SqlField> fields;
+  for (size_t i = 0; i < columns; ++i)
+    fields.push_back({i == 0 ? "sort_col" : fmt::format("col{}", i - 1), binding.types[i]});
+  if (columns > 1) binding.result = SqlType::array(SqlType::structure(std::move(fields)));
+  return bind_kept_count(binding, columns);
+}
+
+Value merge_top(Call& call, Value a, Value b) {
+  return first_items(call, merge_sorted(a, b, -1, call.arena()));
+}
+
+Value add_to_top(Call& call, Value top) {
+  if (call[0].is_null()) return top;
+  const auto columns = call.arguments().first(call.size() - 1);
+  const Value item = columns.size() > 1 ? Value::record(call.arena().copy(columns)) : call[0];
+  return merge_top(call, top, Value::array({&item, 1}));
+}
+
+Value merge_distinct_top(Call& call, Value a, Value b) {
+  const auto all = merge_sorted(a, b, -1, call.arena());
+  return first_items(call, {all.begin(), std::unique(all.begin(), all.end(), equal_values)});
+}
+
+// EARLIEST_BY_OFFSET and LATEST_BY_OFFSET
+
+bool has_count_argument(const Binding& binding) {
+  return binding.types.size() > 1 && binding.types[1].id() == TypeId::integer;
+}
+
+Status bind_by_offset(Binding& binding, const Scope&) {
+  binding.state =
+      SqlType::array(SqlType::structure({{"OFFSET", TypeId::bigint}, {"VALUE", binding.types[0]}}));
+  binding.limit = 1;
+  return has_count_argument(binding) ? bind_kept_count(binding, 1) : Status();
+}
+
+Value keep_one_end(Call& call, std::span<const Value> items, bool latest) {
+  return latest ? Value::array(items.last(std::min(items.size(), call.binding().limit)))
+                : first_items(call, items);
+}
+
+template <bool kLatest>
+Value add_by_offset(Call& call, Value state) {
+  if (call[0].is_null() && call.arguments().back() != Value::boolean(false)) return state;
+  const Value item = call.arena().record({Value::integer(call.context().offset), call[0]});
+  return keep_one_end(call, join_items(state, Value::array({&item, 1}), call.arena()), kLatest);
+}
+
+template <bool kLatest>
+Value merge_by_offset(Call& call, Value a, Value b) {
+  return keep_one_end(call, merge_sorted(a, b, 1, call.arena()), kLatest);
+}
+
+Value values_by_offset(Call& call, Value state) {
+  const auto values = call.arena().copy(items_or_none(state));
+  for (Value& item : values) item = field_or_null(item, 1);
+  if (has_count_argument(call.binding())) return Value::array(values);
+  return values.empty() ? Value() : values[0];
+}
+
+template <bool kLatest>
+constexpr Implementation by_offset() {
+  return {.bind = bind_by_offset,
+          .takes_null = true,
+          .steps = {add_by_offset<kLatest>, nullptr, merge_by_offset<kLatest>, values_by_offset}};
+}
+
+// HISTOGRAM and ATTR
+
+Status bind_histogram(Binding& binding, const Scope&) {
+  binding.state = SqlType::map(binding.types[0], TypeId::bigint);
+  return {};
+}
+
+/// Counts in `b` can be negative. A key is removed when its count reaches 0.
+Value merge_histograms(Call& call, Value a, Value b) {
+  const auto bits = [](Value count) {
+    return count.is_null() ? 0 : static_cast<uint64_t>(count.as_integer());
+  };
+  const auto entries = join_items(a, b, call.arena());
+  const size_t known = std::min(items_or_none(a).size(), 2 * kHistogramKeysMax);
+  for (size_t i = known; i < entries.size(); i += 2) {
+    const Value* found = find_in_map(entries.first(known), entries[i]);
+    if (found == nullptr) continue;
+    Value& count = entries[static_cast<size_t>(found - entries.data())];
+    count = wrap_integer(bits(count) + bits(std::exchange(entries[i + 1], {})), TypeId::bigint);
+  }
+  size_t kept = 0;
+  for (size_t i = 0; i < entries.size() && kept < 2 * kHistogramKeysMax; i += 2) {
+    if (entries[i + 1].is_null() || entries[i + 1].as_integer() <= 0) continue;
+    entries[kept++] = entries[i];
+    entries[kept++] = entries[i + 1];
+  }
+  return Value::map(entries.first(kept));
+}
+
+template <int kWeight>
+Value histogram_row(Call& call, Value state) {
+  return merge_histograms(call, state, call.arena().map({call[0], Value::integer(kWeight)}));
+}
+
+Implementation from_histogram(Value (*result)(Call&, Value)) {
+  return {.bind = bind_histogram, .steps = {histogram_row<1>, histogram_row<-1>, merge_histograms, result}};
+}
+
+// COUNT_DISTINCT keeps the lowest 64-bit hashes, sorted and big-endian (the "k minimum values" sketch).
+
+/// One step of SplitMix64.
+uint64_t scramble(uint64_t bits) {
+  bits += 0x9e3779b97f4a7c15;
+  bits = (bits ^ bits >> 30) * 0xbf58476d1ce4e5b9;
+  bits = (bits ^ bits >> 27) * 0x94d049bb133111eb;
+  return bits ^ bits >> 31;
+}
+
+/// Part of the stored state, so it must never change.
+uint64_t stable_hash(Value value) {
+  using serde::Kind;
+  const Kind kind = value.is_wide_decimal() ? Kind::bytes : value.kind();
+  uint64_t hash = 0;
+  if (kind == Kind::null) return hash;
+  if (kind == Kind::boolean) hash = value.as_boolean() ? 1 : 0;
+  if (kind == Kind::integer) hash = static_cast<uint64_t>(value.as_integer());
+  if (kind == Kind::decimal) hash = static_cast<uint64_t>(value.unscaled());
+  if (kind == Kind::real)
+    hash = std::isnan(value.as_real()) ? UINT64_MAX : std::bit_cast<uint64_t>(value.as_real() + 0.0);
+  if (kind == Kind::string || kind == Kind::bytes) {
+    for (const uint8_t byte : value.as_bytes()) hash = scramble(hash) ^ byte;
+  } else if (kind == Kind::array || kind == Kind::record) {
+    for (const Value item : value.items()) hash = scramble(hash ^ 0x5555'5555'5555'5555) + stable_hash(item);
+  } else if (kind == Kind::map) {
+    for (size_t i = 0; i < value.items().size(); i += 2)
+      hash += stable_hash(Value::record(value.items().subspan(i, 2)));
+  }
+  return scramble(hash);
+}
+
+size_t hash_count(Value sketch) {
+  return sketch.is_null() ? 0 : sketch.as_bytes().size() / sizeof(uint64_t);
+}
+
+uint64_t hash_at(Value sketch, size_t i) {
+  return i < hash_count(sketch) ? load_be<uint64_t>(&sketch.as_bytes()[i * sizeof(uint64_t)]) : UINT64_MAX;
+}
+
+Value merge_sketches(Call& call, Value a, Value b) {
+  const auto all =
+      call.arena().allocate(std::min(hash_count(a) + hash_count(b), kDistinctHashesMax) * sizeof(uint64_t));
+  size_t size = 0;
+  for (size_t i = 0, j = 0; size < all.size() && (i < hash_count(a) || j < hash_count(b));
+       size += sizeof(uint64_t)) {
+    const uint64_t x = hash_at(a, i), y = hash_at(b, j);
+    store_be(&all[size], std::min(x, y));
+    if (x <= y) ++i;
+    if (y <= x) ++j;
+  }
+  return Value::bytes(all.first(size));
+}
+
+Value add_to_sketch(Call& call, Value sketch) {
+  const uint64_t hash = stable_hash(call[0]);
+  const size_t count = std::min(hash_count(sketch), kDistinctHashesMax);
+  size_t place = 0;
+  for (size_t step = std::bit_floor(count); step > 0; step /= 2) {
+    if (hash_at(sketch, place + step - 1) < hash) place += step;
+  }
+  if (place >= kDistinctHashesMax || (place < count && hash_at(sketch, place) == hash)) return sketch;
+  const auto grown = call.arena().allocate(std::min(count + 1, kDistinctHashesMax) * sizeof(hash));
+  const size_t at = place * sizeof(hash), after = at + sizeof(hash);
+  store_be(&grown[at], hash);
+  if (count > 0) {
+    std::memcpy(grown.data(), sketch.as_bytes().data(), at);
+    std::memcpy(grown.data() + after, sketch.as_bytes().data() + at, grown.size() - after);
+  }
+  return Value::bytes(grown);
+}
+
+Value count_of_sketch(Call&, Value sketch) {
+  if (hash_count(sketch) < kDistinctHashesMax) return count_value(hash_count(sketch));
+  constexpr double kFull = kDistinctHashesMax;
+  const double covered = (static_cast<double>(hash_at(sketch, kDistinctHashesMax - 1)) + 1) * 0x1p-64;
+  return Value::integer(truncate_real(std::max((kFull - 1) / covered, kFull), TypeId::bigint));
+}
+
+Status bind_sketch(Binding& binding, const Scope&) {
+  binding.state = TypeId::bytes;
+  return {};
+}
+
+}  // namespace
+
+void add_collecting_aggregates(FunctionRegistry& registry) {
+  const FunctionGroup group{registry, "AGGREGATE", FunctionKind::aggregate};
+  group.add("COLLECT_LIST(value T) ARRAY<T>",
+            "The first 1,000 values, also NULL (ksql.functions.collect_list.limit).",
+            {.bind = bind_collection_limit<&Scope::collect_list_limit>,
+             .takes_null = true,
+             .steps = {merge_row<merge_lists>, remove_from_list, merge_lists, array_or_empty}});
+  group.add("COLLECT_SET(value T) ARRAY<T>",
+            "The first 1,000 distinct values, also NULL (ksql.functions.collect_set.limit).",
+            {.bind = bind_collection_limit<&Scope::collect_set_limit>,
+             .takes_null = true,
+             .steps = {add_to_set, nullptr, merge_sets, array_or_empty}});
+  group.add(
+      "TOPK(value SCALAR, others ANY..., count INTEGER) ARRAY<SCALAR>",
+      "The highest values, in descending order. With other columns, each item is a STRUCT of sort_col, col0, "
+      "col1 and so on.",
+      {.bind = bind_top, .takes_null = true, .steps = {add_to_top, nullptr, merge_top, array_or_empty}});
+  group.add("TOPKDISTINCT(value SCALAR, count INTEGER) ARRAY<SCALAR>",
+            "The highest distinct values, in descending order.",
+            {.bind = bind_top,
+             .steps = {merge_row<merge_distinct_top>, nullptr, merge_distinct_top, array_or_empty}});
+  group.add("EARLIEST_BY_OFFSET(value T, ignore_nulls BOOLEAN?) T",
+            "The first value or values in the order of the partition. NULL is ignored by default.",
+            by_offset<false>());
+  group.add("EARLIEST_BY_OFFSET(value T, count INTEGER, ignore_nulls BOOLEAN?) ARRAY<T>", "",
+            by_offset<false>());
+  group.add("LATEST_BY_OFFSET(value T, ignore_nulls BOOLEAN?) T",
+            "The last value or values in the order of the partition. NULL is ignored by default.",
+            by_offset<true>());
+  group.add("LATEST_BY_OFFSET(value T, count INTEGER, ignore_nulls BOOLEAN?) ARRAY<T>", "",
+            by_offset<true>());
+  group.add("HISTOGRAM(value STRING) MAP<STRING, BIGINT>",
+            "How often each of the first 1,000 distinct values occurs.",
+            from_histogram([](Call&, Value state) { return Value::map(items_or_none(state)); }));
+  group.add("ATTR(value T) T", "The value if it is the same in all rows, otherwise NULL.",
+            from_histogram(
+                [](Call&, Value state) { return items_or_none(state).size() == 2 ? state[0] : Value(); }));
+  group.add(
+      "COUNT_DISTINCT(value ANY) BIGINT",
+      "The number of distinct values: exact below 4,096, then an estimate with a standard error of 1.6 %.",
+      {.bind = bind_sketch, .steps = {add_to_sketch, nullptr, merge_sketches, count_of_sketch}});
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,262 @@
+// Functions of STRING and BYTES. Positions in a STRING count UTF-16 units.
+#include <fmt/format.h>
+#include <algorithm>
+#include <cstring>
+#include "platform/sql/expression/unicode.h"
+#include "platform/sql/expression/values.h"
+#include "platform/sql/functions/built_in.h"
+
+namespace millrace::sql {
+namespace {
+
+constexpr size_t kNoMatch = std::string_view::npos;
+
+bool is_binary(Value text) {
+  return text.kind() == serde::Kind::bytes;
+}
+
+size_t length_of(Value text) {
+  return is_binary(text) ? text.as_bytes().size() : utf16_length(text.as_string());
+}
+
+/// `begin` is within the length.
+std::string_view slice_of(Value text, size_t begin, size_t count, Arena& arena) {
+  if (is_binary(text)) return text.as_string().substr(begin, count);
+  return utf16_slice(text.as_string(), begin, begin + count, arena);
+}
+
+/// Unlike string_view::find(), memmem() takes linear time.
+size_t find_text(std::string_view text, std::string_view part, size_t from = 0) {
+  if (from + part.size() > text.size()) return kNoMatch;
+  if (part.empty()) return from;
+  const void* found = ::memmem(text.data() + from, text.size() - from, part.data(), part.size());
+  return found != nullptr ? static_cast<size_t>(static_cast<const char*>(found) - text.data()) : kNoMatch;
+}
+
+/// At least one piece. An empty delimiter separates all characters.
+std::span<Value> split_text(Value text, std::string_view delimiter, Context& context) {
+  ValueList pieces(context);
+  for (std::string_view rest = text.as_string(); !context.failed();) {
+    size_t end = find_text(rest, delimiter);
+    if (std::string_view ahead = rest; delimiter.empty() && !rest.empty())
+      end = is_binary(text) ? 1 : take_character(ahead).size();
+    const std::string_view piece = rest.substr(0, end);
+    pieces.add(is_binary(text) ? Value::bytes(as_bytes(piece)) : Value::string(piece));
+    if (end >= rest.size()) break;
+    rest.remove_prefix(end + delimiter.size());
+  }
+  return pieces.values();
+}
+
+/// Skips NULLs.
+Value join_text(Call& call, std::span<const Value> pieces, std::string_view separator) {
+  if (!call.context().charge(pieces.size() * separator.size())) return {};
+  std::string& out = call.buffer();
+  std::string_view before = "";
+  for (const Value piece : pieces) {
+    if (!piece.is_null()) out.append(std::exchange(before, separator)).append(piece.as_string());
+  }
+  return call.copy_result(out);
+}
+
+Value concat_with_separator(Call& call) {
+  return call[0].is_null() ? Value() : join_text(call, call.arguments().subspan(1), call.text(0));
+}
+
+Value replace_text(Call& call) {
+  auto pieces = split_text(call[0], call.text(1), call.context());
+  if (call.text(1).empty()) {  // also matches at both ends
+    if (call.text(0).empty()) return call[2];
+    const Value end = call.arena().array({call[1]});
+    pieces = join_items(Value::array(join_items(end, Value::array(pieces), call.arena())), end, call.arena());
+  }
+  return join_text(call, pieces, call.text(2));
+}
+
+Value split_to_map(Call& call) {
+  if (call.text(1).empty() || call.text(2).empty()) return {};
+  ValueList entries(call.context());
+  for (const Value entry : split_text(call[0], call.text(1), call.context())) {
+    const std::string_view text = entry.as_string();
+    const size_t at = find_text(text, call.text(2));
+    if (at == kNoMatch) continue;
+    entries.add(Value::string(text.substr(0, at)));
+    entries.add(Value::string(text.substr(at + call.text(2).size())));
+  }
+  return call.context().failed() ? Value() : make_map(entries.values(), call.arena());
+}
+
+Value substring(Call& call) {
+  const int64_t start = call.integer(1), bytes = std::ssize(call.text(0));
+  const int64_t begin = start < 0 ? static_cast<int64_t>(length_of(call[0])) + start : start - 1;
+  const auto limited = [&](int64_t units) {
+    return static_cast<size_t>(std::clamp<int64_t>(units, 0, bytes));
+  };
+  return call.text_result(
+      slice_of(call[0], limited(begin), limited(call.size() > 2 ? call.integer(2) : bytes), call.arena()));
+}
+
+Value pad_text(Call& call, bool left) {
+  if (call.integer(1) < 0 || call.text(2).empty()) return {};
+  const size_t wanted = static_cast<size_t>(call.integer(1)), length = length_of(call[0]);
+  if (wanted <= length) return call.text_result(slice_of(call[0], 0, wanted, call.arena()));
+  const size_t missing = wanted - length, step = length_of(call[2]);
+  if (!call.context().charge(missing / step * call.text(2).size())) return {};
+  std::string& out = call.buffer();
+  if (!left) out += call.text(0);
+  for (size_t i = missing / step; i > 0; --i) out += call.text(2);
+  out += slice_of(call[2], 0, missing % step, call.arena());
+  if (left) out += call.text(0);
+  return call.copy_result(out);
+}
+
+std::string_view reverse_characters(std::string_view text, Arena& arena) {
+  const auto reversed = arena.allocate(text.size());
+  while (!text.empty()) {
+    const std::string_view character = take_character(text);
+    std::memcpy(&reversed[text.size()], character.data(), character.size());
+  }
+  return as_text(reversed);
+}
+
+Value position_in_string(Call& call) {
+  const Value none = Value::integer(0);
+  if (std::ranges::any_of(call.arguments(), &Value::is_null)) return none;
+  const int64_t start = call.size() > 2 ? call.integer(2) : 1;
+  int64_t occurrence = call.size() > 3 ? call.integer(3) : 1;
+  if (start == 0 || occurrence <= 0) return none;
+  const auto directed = [&](size_t i) {
+    return start < 0 ? reverse_characters(call.text(i), call.arena()) : call.text(i);
+  };
+  const std::string_view text = directed(0), part = directed(1);
+  std::string_view rest = text;
+  for (int64_t unit = 1; unit < std::abs(start); unit += take_code_point(rest) > 0xffff ? 2 : 1) {
+    if (rest.empty()) return none;
+  }
+  size_t at = find_text(text, part, text.size() - rest.size());
+  while (--occurrence > 0 && at != kNoMatch && call.context().charge(part.size()))
+    at = find_text(text, part, at + 1);
+  if (at == kNoMatch) return none;
+  return count_value(1 + utf16_length(start < 0 ? text.substr(at + part.size()) : text.substr(0, at)));
+}
+
+void append_capitalized(std::string_view text, std::string& out) {
+  while (!text.empty()) {
+    std::string_view word = text.substr(0, std::max<size_t>(text.find_first_of(" \t\n\v\f\r"), 1));
+    text.remove_prefix(word.size());
+    append_upper_case(take_character(word), out);
+    append_lower_case(word, out);
+  }
+}
+
+template <void (*kAppend)(std::string_view, std::string&)>
+Value change_case(Call& call) {
+  std::string& out = call.buffer();
+  kAppend(call.text(0), out);
+  return call.copy_result(out);
+}
+
+/// Masks the characters that have a unit from `begin` to before `end`. `masks` is by CharacterClass.
+Value mask_units(Call& call, int64_t begin, int64_t end, std::span<const Value> masks) {
+  constexpr std::string_view kDefaultMasks = "Xxn-";
+  std::string& out = call.buffer();
+  int64_t unit = 0;
+  for (std::string_view text = call.text(0); !text.empty();) {
+    char32_t code = take_code_point(text);
+    const int64_t first = std::exchange(unit, unit + (code > 0xffff ? 2 : 1));
+    const auto kind = static_cast<size_t>(class_of(code));
+    if (unit > begin && first < end && (kind >= masks.size() || !masks[kind].is_null())) {
+      std::string_view mask = kind < masks.size() ? masks[kind].as_string() : kDefaultMasks.substr(kind, 1);
+      if (mask.empty()) return call.fail("a mask must be a character or NULL");
+      code = take_code_point(mask);
+    }
+    append_code_point(code, out);
+  }
+  return call.copy_result(out);
+}
+
+Value mask_all(Call& call) {
+  return call[0].is_null() ? Value() : mask_units(call, 0, INT64_MAX, call.arguments().subspan(1));
+}
+
+template <bool kLeft, bool kKeep>
+Value mask_side(Call& call) {
+  if (call[0].is_null() || call[1].is_null()) return {};
+  if (call.integer(1) < 0) return call.fail("the count is negative");
+  const int64_t border = kLeft ? call.integer(1) : static_cast<int64_t>(length_of(call[0])) - call.integer(1);
+  const auto masks = call.arguments().subspan(2);
+  return kLeft == kKeep ? mask_units(call, border, INT64_MAX, masks) : mask_units(call, 0, border, masks);
+}
+
+Value argument_at(Call& call) {
+  const size_t n = call[0].is_null() ? 0 : static_cast<size_t>(call.integer(0));
+  return n >= 1 && n < call.size() ? call[n] : Value();
+}
+
+Value position_in_arguments(Call& call) {
+  for (size_t i = 1; i < call.size() && !call[0].is_null(); ++i) {
+    if (equal_values(call[0], call[i])) return count_value(i);
+  }
+  return count_value(0);
+}
+
+}  // namespace
+
+void add_string_functions(FunctionRegistry& registry) {
+  const FunctionGroup strings{registry, "STRING"};
+  strings.add("LEN(text TEXT) INTEGER", "The number of UTF-16 units or bytes.",
+              [](Call& call) { return count_value(length_of(call[0])); });
+  strings.add("CONCAT(parts TEXT...) TEXT", "Joins the parts that are not NULL.",
+              {.body = [](Call& call) { return join_text(call, call.arguments(), ""); }, .takes_null = true});
+  strings.add("CONCAT_WS(separator TEXT, parts TEXT...) TEXT", "Like CONCAT, with a separator.",
+              {.body = concat_with_separator, .takes_null = true});
+  strings.add("SUBSTRING(text TEXT, start INTEGER, length INTEGER?) TEXT",
+              "A part of the text. The first position is 1, the last -1.", substring);
+  strings.add(
+      "INSTR(text STRING, part STRING, start INTEGER?, occurrence INTEGER?) INTEGER",
+      "The position of the part, or 0, also for NULL. A negative start counts and searches from the end.",
+      {.body = position_in_string, .takes_null = true});
+  strings.add("REPLACE(text STRING, old STRING, new STRING) STRING", "Replaces every occurrence.",
+              replace_text);
+  strings.add("SPLIT(text TEXT, delimiter TEXT) ARRAY<TEXT>",
+              "The pieces between the delimiters, also empty ones. An empty delimiter gives the characters.",
+              [](Call& call) { return Value::array(split_text(call[0], call.text(1), call.context())); });
+  strings.add("SPLIT_TO_MAP(text STRING, entry_delimiter STRING, key_delimiter STRING) MAP<STRING, STRING>",
+              "Reads entries such as a=1;b=2. A repeated key has its last value.", split_to_map);
+  strings.add("LPAD(text TEXT, length INTEGER, padding TEXT) TEXT",
+              "Fills the text on the left, or cuts its end. NULL for a negative length or empty padding.",
+              [](Call& call) { return pad_text(call, true); });
+  strings.add("RPAD(text TEXT, length INTEGER, padding TEXT) TEXT", "Like LPAD, but fills on the right.",
+              [](Call& call) { return pad_text(call, false); });
+  strings.add("TRIM(text STRING) STRING", "Removes spaces and control characters at both ends.",
+              [](Call& call) { return Value::string(trim_controls(call.text(0))); });
+  strings.add("UCASE(text STRING) STRING", "The text in upper case.", change_case<append_upper_case>);
+  strings.add("LCASE(text STRING) STRING", "The text in lower case.", change_case<append_lower_case>);
+  strings.add("INITCAP(text STRING) STRING",
+              "Upper case at the start and after white space, lower case elsewhere.",
+              change_case<append_capitalized>);
+  strings.add("REVERSE(text STRING) STRING", "The characters in reverse order.",
+              [](Call& call) { return Value::string(reverse_characters(call.text(0), call.arena())); });
+  strings.add("ELT(n INTEGER, choices STRING...) STRING", "Choice number n, from 1, or NULL.",
+              {.body = argument_at, .takes_null = true});
+  strings.add("FIELD(text STRING, choices STRING...) INTEGER",
+              "The number of the first choice that equals the text, or 0, also for NULL.",
+              {.body = position_in_arguments, .takes_null = true});
+
+  const auto add_mask = [&](std::string_view name, const char* description, Value (*body)(Call&)) {
+    const std::string declaration =
+        fmt::format("{}(text STRING, {}upper STRING?, lower STRING?, digit STRING?, other STRING?) STRING",
+                    name, name == "MASK" ? "" : "count INTEGER, ");
+    strings.add(declaration.c_str(), description, {.body = body, .takes_null = true});
+  };
+  add_mask("MASK",
+           "Replaces each character by the mask of its class, by default X, x, n and -. A NULL mask keeps "
+           "the class.",
+           mask_all);
+  add_mask("MASK_LEFT", "MASK for the first characters.", mask_side<true, false>);
+  add_mask("MASK_RIGHT", "MASK for the last characters.", mask_side<false, false>);
+  add_mask("MASK_KEEP_LEFT", "MASK for all but the first characters.", mask_side<true, true>);
+  add_mask("MASK_KEEP_RIGHT", "MASK for all but the last characters.", mask_side<false, true>);
+}
+
+}  // namespace millrace::sql

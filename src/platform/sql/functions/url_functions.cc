@@ -1,0 +1,125 @@
+// Functions of URLs (RFC 3986) and of their parameters (application/x-www-form-urlencoded).
+#include <fmt/format.h>
+#include <algorithm>
+#include <charconv>
+#include "base/text.h"
+#include "platform/http/message.h"
+#include "platform/sql/expression/unicode.h"
+#include "platform/sql/functions/built_in.h"
+
+namespace millrace::sql {
+namespace {
+
+/// The port is an INTEGER, the others are STRINGs that are still encoded. Missing parts are NULL.
+struct UrlParts {
+  Value scheme, host, port, path, query, fragment;
+};
+
+bool is_url_word_or(char c, std::string_view others) {
+  return (c >= '0' && c <= '9') || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || others.find(c) != others.npos;
+}
+
+/// Removes the first `mark` and the text after it from `url`, and returns that text.
+Value take_url_suffix(std::string_view& url, char mark) {
+  const size_t at = url.find(mark);
+  return at == url.npos ? Value() : Value::string(std::exchange(url, url.substr(0, at)).substr(at + 1));
+}
+
+void read_authority(std::string_view authority, UrlParts& parts) {
+  authority.remove_prefix(authority.rfind('@') + 1);
+  const size_t colon = authority.find(':', authority.starts_with('[') ? authority.find(']') : 0);
+  if (colon != authority.npos && colon + 1 < authority.size()) {
+    int32_t port = -1;
+    const char* end = authority.data() + authority.size();
+    if (std::from_chars(&authority[colon + 1], end, port).ptr != end || port < 0) return;
+    parts.port = Value::integer(port);
+  }
+  if (const auto host = authority.substr(0, colon); !host.empty()) parts.host = Value::string(host);
+}
+
+UrlParts split_url(Call& call) {
+  std::string_view url = call.text(0);
+  const auto allowed = [](char c) {
+    return static_cast<uint8_t>(c) >= 0x80 || is_url_word_or(c, "-._~:/?#[]@!$&'()*+,;=%");
+  };
+  UrlParts parts;
+  if (!std::ranges::all_of(url, allowed) || url.starts_with(':')) {
+    call.fail("the text is not a valid URL");
+    return parts;
+  }
+  parts.fragment = take_url_suffix(url, '#');
+  if (url.find(':') < url.find_first_of("/?")) {
+    parts.scheme = Value::string(take_until(url, ':'));
+    if (!url.starts_with('/')) return parts;  // mailto:a@example.com
+  }
+  parts.query = take_url_suffix(url, '?');
+  if (take_prefix(url, "//")) {
+    const std::string_view authority = url.substr(0, url.find('/'));
+    read_authority(authority, parts);
+    url.remove_prefix(authority.size());
+  }
+  parts.path = Value::string(url);
+  return parts;
+}
+
+Value decode_url_part(Call& call, Value part) {
+  if (part.kind() != serde::Kind::string || part.as_string().find('%') == std::string_view::npos) return part;
+  const auto decoded = http::percent_decode(part.as_string());
+  return decoded ? call.arena().string(valid_utf8(*decoded, call.arena()))
+                 : call.fail("% needs two hex digits");
+}
+
+template <Value UrlParts::* kPart>
+Value extract_url_part(Call& call) {
+  return decode_url_part(call, split_url(call).*kPart);
+}
+
+Value extract_url_parameter(Call& call) {
+  const Value query = split_url(call).query;
+  for (std::string_view rest = query.is_null() ? "" : query.as_string(); !rest.empty();) {
+    std::string_view name = take_until(rest, '&');
+    const Value value = take_url_suffix(name, '=');
+    if (decode_url_part(call, Value::string(name)) == call[1]) return decode_url_part(call, value);
+  }
+  return {};
+}
+
+Value encode_url_parameter(Call& call) {
+  std::string& out = call.buffer();
+  for (const char c : call.text(0)) {
+    if (is_url_word_or(c, "-._* ")) {
+      out += c == ' ' ? '+' : c;
+    } else {
+      out += fmt::format("%{:02X}", static_cast<uint8_t>(c));
+    }
+  }
+  return call.copy_result(out);
+}
+
+Value decode_url_parameter(Call& call) {
+  std::string& text = call.buffer().append(call.text(0));
+  std::replace(text.begin(), text.end(), '+', ' ');
+  return decode_url_part(call, call.copy_result(text));
+}
+
+}  // namespace
+
+void add_url_functions(FunctionRegistry& registry) {
+  const FunctionGroup url{registry, "URL"};
+  url.add("URL_EXTRACT_PROTOCOL(url STRING) STRING", "The scheme, such as https, or NULL.",
+          extract_url_part<&UrlParts::scheme>);
+  url.add("URL_EXTRACT_HOST(url STRING) STRING", "The host, or NULL.", extract_url_part<&UrlParts::host>);
+  url.add("URL_EXTRACT_PORT(url STRING) INTEGER", "The port, or NULL.", extract_url_part<&UrlParts::port>);
+  url.add("URL_EXTRACT_PATH(url STRING) STRING", "The decoded path.", extract_url_part<&UrlParts::path>);
+  url.add("URL_EXTRACT_QUERY(url STRING) STRING", "The decoded text after ?, or NULL.",
+          extract_url_part<&UrlParts::query>);
+  url.add("URL_EXTRACT_FRAGMENT(url STRING) STRING", "The decoded text after #, or NULL.",
+          extract_url_part<&UrlParts::fragment>);
+  url.add("URL_EXTRACT_PARAMETER(url STRING, name STRING) STRING",
+          "The decoded value of the first parameter with this name, or NULL.", extract_url_parameter);
+  url.add("URL_ENCODE_PARAM(text STRING) STRING", "Encodes as an HTML form does; a space becomes +.",
+          encode_url_parameter);
+  url.add("URL_DECODE_PARAM(text STRING) STRING", "The reverse of URL_ENCODE_PARAM.", decode_url_parameter);
+}
+
+}  // namespace millrace::sql
