@@ -1,0 +1,368 @@
+#include "platform/sql/formats/foreign_schema.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <set>
+
+#include "base/contains.h"
+#include "base/text.h"
+#include "platform/serde/avro/from_model.h"
+#include "platform/serde/decimal.h"
+#include "platform/serde/json_codec.h"
+#include "platform/serde/protobuf/protobuf.h"
+#include "platform/serde/scalar_text.h"
+
+namespace millrace::sql {
+namespace {
+
+/// Connect's converters write some maps as an array of such records.
+const serde::Schema* map_entry_of(const serde::Schema& schema) {
+  if (schema.type != serde::Type::array) return nullptr;
+  const serde::Schema& entry = schema.element->non_null();
+  const bool is_pair = entry.type == serde::Type::record && entry.fields.size() == 2 &&
+                       entry.fields[0].name == "key" && entry.fields[1].name == "value";
+  return is_pair ? &entry : nullptr;
+}
+
+/// The name of a field. The branches of a union are named after their types, as in Connect.
+std::string foreign_field_name(const serde::Schema& parent, const serde::Field& field) {
+  if (parent.type == serde::Type::record) return field.name;
+  const serde::Schema& branch = *field.schema;
+  if (!branch.name.empty()) return branch.name.substr(branch.name.rfind('.') + 1);
+  switch (branch.type) {
+    case serde::Type::int32:
+      return "int";
+    case serde::Type::int64:
+      return "long";
+    case serde::Type::float32:
+      return "float";
+    case serde::Type::float64:
+      return "double";
+    default:
+      return std::string(serde::type_name(branch.type));
+  }
+}
+
+int64_t units_per_millisecond(serde::Logical logical) {
+  using enum serde::Logical;
+  if (logical == timestamp_nanos || logical == local_timestamp_nanos) return 1'000'000;
+  return logical == time_micros || logical == timestamp_micros || logical == local_timestamp_micros ? 1000
+                                                                                                    : 1;
+}
+
+SqlType infer_scalar_type(const serde::Schema& schema) {
+  constexpr int32_t kUndeclaredPrecision = 64, kUndeclaredScale = 18;
+  using serde::Logical;
+  switch (schema.kind()) {
+    case serde::Kind::boolean:
+      return TypeId::boolean;
+    case serde::Kind::real:
+      return TypeId::real;
+    case serde::Kind::bytes:
+      return TypeId::bytes;
+    case serde::Kind::decimal: {
+      const int32_t scale = schema.scale ? std::max<int32_t>(*schema.scale, 0) : kUndeclaredScale;
+      return SqlType::decimal(std::max(schema.precision > 0 ? schema.precision : kUndeclaredPrecision, scale),
+                              scale);
+    }
+    case serde::Kind::integer:
+      if (schema.logical == Logical::date) return TypeId::date;
+      if (schema.logical == Logical::time_millis || schema.logical == Logical::time_micros)
+        return TypeId::time;
+      if (schema.logical >= Logical::timestamp_millis && schema.logical <= Logical::local_timestamp_nanos)
+        return TypeId::timestamp;
+      return schema.type == serde::Type::int64 ? TypeId::bigint : TypeId::integer;
+    default:
+      return TypeId::string;
+  }
+}
+
+/// Whether the schema takes values of this type, as far as they are in its range.
+bool takes_scalars_of(const SqlType& type, const serde::Schema& schema) {
+  if (schema.type == serde::Type::variant || schema.type == serde::Type::any) return true;
+  serde::SchemaPool pool;
+  const serde::Kind kind = type.to_schema(pool)->non_null().kind();
+  return kind == schema.kind() || (kind == serde::Kind::integer && schema.kind() == serde::Kind::real);
+}
+
+/// Whether SchemaMapping::scalar_to_sql() accepts some values of the schema.
+bool gives_scalars_of(const SqlType& type, const serde::Schema& schema) {
+  if (type.id() == TypeId::string) return true;
+  if (schema.kind() == serde::Kind::integer) return type.is_numeric() || type.is_temporal();
+  return type.id() == infer_scalar_type(schema).id() ||
+         (type.id() == TypeId::real && schema.kind() == serde::Kind::decimal);
+}
+
+class TypeInference {
+ public:
+  TypeInference(serde::Format format, bool keep_case) : format_(format), keep_case_(keep_case) {}
+
+  /// TypeId::null stands for what SQL cannot hold.
+  Result<SqlType> of(const serde::Schema& declared) {
+    const serde::Schema& schema = declared.non_null();
+    if (++visited_ > kVisitsMax || open_.size() > serde::kValueDepthMax)
+      return Error(ErrorCode::invalid_argument, "the schema is too large");
+    if (schema.type == serde::Type::null || contains(open_, &schema)) return SqlType();
+    open_.push_back(&schema);
+    Result<SqlType> type = describe(schema);
+    open_.pop_back();
+    return type;
+  }
+
+ private:
+  static constexpr size_t kVisitsMax = 20'000;
+  static constexpr size_t kNameBytesMax = 1 << 20;
+
+  Result<SqlType> describe(const serde::Schema& schema) {
+    const serde::Schema* entry = map_entry_of(schema);
+    if (entry &&
+        (entry->name.ends_with("Entry") || serde::find_property(entry->properties, "connect.internal.type")))
+      return map_of(*entry->fields[0].schema, *entry->fields[1].schema);
+    if (schema.type == serde::Type::map) return map_of(*schema.key, *schema.element);
+    if (schema.type == serde::Type::array) {
+      TRY_ASSIGN(const SqlType element, of(*schema.element));
+      return element.id() == TypeId::null ? element : SqlType::array(element);
+    }
+    // JSON does not say which branch a value belongs to, so its unions are read as text.
+    if (schema.type == serde::Type::record ||
+        (schema.type == serde::Type::variant && format_ != serde::Format::json_schema))
+      return struct_of(schema);
+    return infer_scalar_type(schema);
+  }
+
+  Result<SqlType> map_of(const serde::Schema& keys, const serde::Schema& values) {
+    TRY_ASSIGN(const SqlType key, of(keys));
+    TRY_ASSIGN(const SqlType element, of(values));
+    return key.id() == TypeId::null || element.id() == TypeId::null ? SqlType() : SqlType::map(key, element);
+  }
+
+  Result<SqlType> struct_of(const serde::Schema& schema) {
+    std::vector<SqlField> fields;
+    std::set<std::string> names;
+    for (const serde::Field& field : schema.fields) {
+      TRY_ASSIGN(const SqlType type, of(*field.schema));
+      std::string name = foreign_field_name(schema, field);
+      if ((name_bytes_ += name.size()) > kNameBytesMax)
+        return Error(ErrorCode::invalid_argument, "the schema is too large");
+      if (type.id() == TypeId::null || name.empty()) continue;
+      if (!keep_case_) name = upper_case(name);
+      if (!names.insert(name).second)
+        return Error(ErrorCode::invalid_argument, fmt::format("two fields would be named `{}`", name));
+      fields.push_back({std::move(name), type});
+    }
+    return SqlType::structure(std::move(fields));
+  }
+
+  const serde::Format format_;
+  const bool keep_case_;
+  std::vector<const serde::Schema*> open_;
+  size_t visited_ = 0;
+  size_t name_bytes_ = 0;
+};
+
+}  // namespace
+
+Result<std::vector<int32_t>> message_path(const serde::ParsedSchema& schema, const std::string& name) {
+  if (name.empty() || schema.format() != serde::Format::protobuf) return std::vector<int32_t>();
+  return serde::protobuf_message_path(schema, name);
+}
+
+Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bool keep_case) {
+  TRY_ASSIGN(SqlType type, TypeInference(format, keep_case).of(schema));
+  if (type.id() == TypeId::null) return Error(ErrorCode::invalid_argument, "SQL has no such type");
+  TRY(type.check_limits());
+  return type;
+}
+
+SchemaMapping::SchemaMapping(SqlType type, const serde::Schema& schema)
+    : type_(std::move(type)), schema_(&schema.non_null()) {
+  const serde::Schema* entry = map_entry_of(*schema_);
+  if (type_.id() == TypeId::array && schema_->type == serde::Type::array) {
+    parts_.emplace_back(type_.element(), *schema_->element);
+  } else if (type_.id() == TypeId::map && (entry || schema_->type == serde::Type::map)) {
+    parts_.emplace_back(type_.key(), entry ? *entry->fields[0].schema : *schema_->key);
+    parts_.emplace_back(type_.element(), entry ? *entry->fields[1].schema : *schema_->element);
+  } else if (type_.id() == TypeId::structure &&
+             (schema_->type == serde::Type::record || schema_->type == serde::Type::variant)) {
+    match_fields();
+  }
+}
+
+void SchemaMapping::match_fields() {
+  std::map<std::string, size_t> indexes;
+  for (size_t i = 0; i < schema_->fields.size(); ++i) {
+    const std::string name = foreign_field_name(*schema_, schema_->fields[i]);
+    indexes[name] = i;
+    indexes.try_emplace(upper_case(serde::avro::legal_name(name)), i);
+  }
+  for (size_t i = 0; i < type_.fields().size(); ++i) {
+    const SqlField& field = type_.fields()[i];
+    auto found = indexes.find(field.name);
+    if (found == indexes.end()) found = indexes.find(upper_case(serde::avro::legal_name(field.name)));
+    if (found == indexes.end()) continue;
+    SchemaMapping& part = parts_.emplace_back(field.type, *schema_->fields[found->second].schema);
+    part.sql_index_ = i;
+    part.schema_index_ = found->second;
+  }
+}
+
+bool SchemaMapping::complete() const {
+  if (!type_.is_nested()) return takes_scalars_of(type_, *schema_);
+  return parts_.size() == type_.fields().size() && std::ranges::all_of(parts_, &SchemaMapping::complete);
+}
+
+Status SchemaMapping::check_types(Use use) const {
+  const bool is_struct = type_.id() == TypeId::structure;
+  for (const SchemaMapping& part : parts_) {
+    if (const Status inner = part.check_types(use); !inner.ok())
+      return is_struct ? serde::in_field(type_.fields()[part.sql_index_].name, inner.error()) : inner.error();
+  }
+  const serde::Type given = schema_->type;
+  if (!parts_.empty() || given == serde::Type::variant || given == serde::Type::any ||
+      given == serde::Type::null)
+    return {};
+  const bool fits = type_.is_nested()  ? is_struct && given == serde::Type::record
+                    : use == Use::read ? gives_scalars_of(type_, *schema_)
+                                       : takes_scalars_of(type_, *schema_);
+  return fits ? Status() : mismatch();
+}
+
+serde::Projection SchemaMapping::projection(const std::vector<bool>& wanted) const {
+  serde::Projection selected;
+  if (wanted.empty() || type_.id() != TypeId::structure || schema_->type != serde::Type::record)
+    return selected;
+  selected.fields.emplace_back();  // an empty list would select everything
+  for (const SchemaMapping& part : parts_) {
+    if (wanted[part.sql_index_])
+      selected.fields.push_back({.name = schema_->fields[part.schema_index_].name});
+  }
+  return selected;
+}
+
+Error SchemaMapping::mismatch() const {
+  return {ErrorCode::invalid_record, fmt::format("cannot convert between {} and the schema's {}",
+                                                 type_name(type_.id()), serde::type_name(schema_->type))};
+}
+
+Result<std::span<Value>> SchemaMapping::convert_items(std::span<const Value> items, Direction direction,
+                                                      Arena& arena) const {
+  const std::span<Value> converted = arena.values(items.size());
+  for (size_t i = 0; i < items.size(); ++i) {
+    TRY_ASSIGN(converted[i], (parts_[i % parts_.size()].*direction)(items[i], arena));
+  }
+  return converted;
+}
+
+Result<Value> SchemaMapping::to_sql(Value value, Arena& arena) const {
+  if (value.is_null()) return value;
+  if (value.kind() == serde::Kind::variant && parts_.empty())
+    return SchemaMapping(type_, *schema_->fields[value.branch()].schema).to_sql(value.content(), arena);
+  if (!type_.is_nested()) return scalar_to_sql(value, arena);
+  if (type_.id() == TypeId::structure) return struct_to_sql(value, arena);
+  if (parts_.empty()) return mismatch();
+  std::span<const Value> items = value.items();
+  if (type_.id() == TypeId::map && value.kind() == serde::Kind::array) {
+    const std::span<Value> pairs = arena.values(2 * items.size());
+    size_t count = 0;
+    for (const Value entry : items) {
+      if (entry.is_null() || entry[0].is_null()) continue;
+      pairs[count++] = entry[0];
+      pairs[count++] = entry[1];
+    }
+    items = pairs.first(count);
+  }
+  TRY_ASSIGN(items, convert_items(items, &SchemaMapping::to_sql, arena));
+  return type_.id() == TypeId::map ? Value::map(items) : Value::array(items);
+}
+
+Result<Value> SchemaMapping::struct_to_sql(Value value, Arena& arena) const {
+  const bool is_union = value.kind() == serde::Kind::variant;
+  if (!is_union && value.kind() != serde::Kind::record) return mismatch();
+  const std::span<Value> fields = arena.values(type_.fields().size());
+  for (const SchemaMapping& part : parts_) {
+    if (is_union && value.branch() != part.schema_index_) continue;
+    const Result<Value> field = part.to_sql(is_union ? value.content() : value[part.schema_index_], arena);
+    if (!field) return serde::in_field(type_.fields()[part.sql_index_].name, field.error());
+    fields[part.sql_index_] = *field;
+  }
+  return Value::record(fields);
+}
+
+Result<Value> SchemaMapping::scalar_to_sql(Value value, Arena& arena) const {
+  const TypeId id = type_.id();
+  const serde::Kind kind = value.kind();
+  if ((id == TypeId::string && kind == serde::Kind::string) ||
+      (id == TypeId::bytes && kind == serde::Kind::bytes) ||
+      (id == TypeId::real && kind == serde::Kind::real) ||
+      (id == TypeId::boolean && kind == serde::Kind::boolean))
+    return value;
+  if (id == TypeId::string) {
+    std::string text;
+    serde::append_scalar(*schema_, value, text);
+    if (kind >= serde::Kind::array) TRY(serde::append_json(*schema_, value, text));
+    return arena.string(text);
+  }
+  if (id == TypeId::decimal && (kind == serde::Kind::decimal || kind == serde::Kind::integer)) {
+    return serde::fit_decimal({.precision = type_.precision(), .scale = static_cast<int16_t>(type_.scale())},
+                              kind == serde::Kind::integer ? Value::decimal(value.as_integer(), 0) : value,
+                              arena);
+  }
+  if (id == TypeId::real && kind == serde::Kind::decimal)
+    return serde::scalar_from_text({.type = serde::Type::float64}, serde::decimal_to_text(value), arena);
+  if (kind != serde::Kind::integer || (!type_.is_numeric() && !type_.is_temporal())) return mismatch();
+  int64_t number = value.as_integer();
+  if (id == TypeId::real) return Value::real(static_cast<double>(number));
+  if (type_.is_temporal()) {
+    const int64_t units = units_per_millisecond(schema_->logical);
+    number = number / units - (number % units < 0 ? 1 : 0);
+  }
+  if (id != TypeId::bigint && id != TypeId::timestamp && !serde::in_range(serde::Type::int32, number))
+    return mismatch();
+  return Value::integer(number);
+}
+
+Result<Value> SchemaMapping::from_sql(Value value, Arena& arena) const {
+  if (value.is_null()) return value;
+  if (!type_.is_nested()) return scalar_from_sql(value, arena);
+  if (type_.id() == TypeId::structure) return struct_from_sql(value, arena);
+  if (parts_.empty()) return mismatch();
+  TRY_ASSIGN(const std::span<Value> items, convert_items(value.items(), &SchemaMapping::from_sql, arena));
+  if (type_.id() == TypeId::array) return Value::array(items);
+  if (schema_->type == serde::Type::map) return Value::map(items);
+  const std::span<Value> entries = arena.values(items.size() / 2);
+  for (size_t i = 0; i < entries.size(); ++i) entries[i] = Value::record(items.subspan(2 * i, 2));
+  return Value::array(entries);
+}
+
+Result<Value> SchemaMapping::struct_from_sql(Value value, Arena& arena) const {
+  const bool is_union = schema_->type == serde::Type::variant;
+  if (!is_union && schema_->type != serde::Type::record) return mismatch();
+  const std::span<Value> fields = arena.values(schema_->fields.size());
+  for (size_t i = 0; i < fields.size(); ++i) fields[i] = schema_->fields[i].default_value.value_or(Value());
+  for (const SchemaMapping& part : parts_) {
+    const Result<Value> field = part.from_sql(value[part.sql_index_], arena);
+    if (!field) return serde::in_field(type_.fields()[part.sql_index_].name, field.error());
+    if (is_union && !field->is_null()) return arena.variant(part.schema_index_, *field);
+    if (!field->is_null() || schema_->fields[part.schema_index_].schema->nullable())
+      fields[part.schema_index_] = *field;
+  }
+  return is_union ? Value() : Value::record(fields);
+}
+
+// The encoder checks the result against the schema.
+Result<Value> SchemaMapping::scalar_from_sql(Value value, Arena& arena) const {
+  if (schema_->type == serde::Type::variant) {
+    const std::optional<size_t> branch = serde::branch_of(*schema_, value);
+    if (!branch) return mismatch();
+    return arena.variant(*branch, value);
+  }
+  if (value.kind() != serde::Kind::integer) return value;
+  int64_t number = value.as_integer();
+  if (schema_->kind() == serde::Kind::real) return Value::real(static_cast<double>(number));
+  if (type_.is_temporal() && __builtin_mul_overflow(number, units_per_millisecond(schema_->logical), &number))
+    return mismatch();
+  return Value::integer(number);
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,52 @@
+// Between SQL types and the schemas that other programs have registered.
+#pragma once
+
+#include "platform/serde/parsed_schema.h"
+#include "platform/sql/expression/type.h"
+
+namespace millrace::sql {
+
+/// The message indexes of a Protobuf message; empty for other formats and for an empty name.
+Result<std::vector<int32_t>> message_path(const serde::ParsedSchema& schema, const std::string& name);
+
+/// Schema inference. Fields that contain their own record are left out. Errors: INVALID_ARGUMENT.
+Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bool keep_case);
+
+/// Converts values between a SQL type and a schema, which must outlive it. Fields match by name, in any case;
+/// numbers widen, and times change their unit. A value that does not fit gives INVALID_RECORD.
+class SchemaMapping {
+ public:
+  SchemaMapping(SqlType type, const serde::Schema& schema);
+
+  Result<Value> to_sql(Value value, Arena& arena) const;
+  Result<Value> from_sql(Value value, Arena& arena) const;
+
+  /// Whether the schema has a place for each field of the type, at all levels.
+  bool complete() const;
+  enum class Use : uint8_t { read, write };
+  /// Names the first field that both have, but with types between which no value converts.
+  Status check_types(Use use) const;
+  /// The fields of a record that hold these fields of the STRUCT.
+  serde::Projection projection(const std::vector<bool>& wanted) const;
+
+ private:
+  using Direction = Result<Value> (SchemaMapping::*)(Value, Arena&) const;
+
+  void match_fields();
+  Result<Value> scalar_to_sql(Value value, Arena& arena) const;
+  Result<Value> struct_to_sql(Value value, Arena& arena) const;
+  Result<Value> scalar_from_sql(Value value, Arena& arena) const;
+  Result<Value> struct_from_sql(Value value, Arena& arena) const;
+  Result<std::span<Value>> convert_items(std::span<const Value> items, Direction direction,
+                                         Arena& arena) const;
+  Error mismatch() const;
+
+  SqlType type_;
+  const serde::Schema* schema_;       // T for an optional T
+  std::vector<SchemaMapping> parts_;  // the element, the key and the value, or the fields that match
+  // If this is a field of a STRUCT:
+  size_t sql_index_ = 0;
+  size_t schema_index_ = 0;
+};
+
+}  // namespace millrace::sql

@@ -1,0 +1,40 @@
+// RowCodec: reads and writes the columns of an Encoding. A row is always a Kind::record with one value of the
+// right type for each column, also if the format has no record around a single column.
+#pragma once
+
+#include "platform/sql/formats/encoding.h"
+#include "platform/streams/record.h"
+
+namespace millrace::sql {
+
+/// For one thread. decode() gives null for the format's own null, such as JSON's `null`. Errors: see Serde.
+class RowCodec : public streams::Serde {
+ public:
+  /// Like decode(), for a record whose headers may name its schema.
+  virtual Result<Value> decode_record(ByteView data, record::HeaderRange /*headers*/, Arena& arena) {
+    return decode(data, arena);
+  }
+};
+
+/// `encoding` has passed check(). If `wanted` is not empty, it says for each column whether it must be decoded;
+/// the others may be null. The registry is first used for the first record.
+std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr& schemas,
+                                     const std::vector<bool>& wanted = {});
+
+/// Whether `row` is written as Kafka's null: an unwrapped NULL, or a key whose columns are all NULL.
+bool is_null_row(const Encoding& encoding, std::span<const Value> row);
+
+/// Many columns can share one large value, so the size of the input does not bound that of a row.
+inline constexpr size_t kEncodedBytesMax = 128 << 20;
+Error row_too_large();
+
+/// The value of the last header with this key.
+record::OptionalBytes last_header(record::HeaderRange headers, std::string_view key);
+
+// The codecs behind make_codec(). Their values have Encoding::type().
+std::unique_ptr<RowCodec> make_internal_codec(SqlType type);
+std::unique_ptr<RowCodec> make_json_codec(const SqlType& type, const std::vector<bool>& wanted);
+std::unique_ptr<RowCodec> make_schema_codec(const Encoding& encoding, const SchemasPtr& schemas,
+                                            const std::vector<bool>& wanted);
+
+}  // namespace millrace::sql

@@ -1,0 +1,133 @@
+// AVRO, PROTOBUF, JSON_SR and PROTOBUF_NOSR. Each record is read with the schema that it was written with.
+
+#include <fmt/format.h>
+
+#include "platform/sql/formats/foreign_schema.h"
+#include "platform/sql/formats/row_codec.h"
+
+namespace millrace::sql {
+namespace {
+
+class SchemaRowCodec final : public RowCodec {
+ public:
+  SchemaRowCodec(Encoding encoding, SchemasPtr schemas, std::vector<bool> wanted)
+      : encoding_(std::move(encoding)), schemas_(std::move(schemas)), wanted_(std::move(wanted)) {
+    if (encoding_.format == DataFormat::json_sr) json_ = make_json_codec(encoding_.type(), wanted_);
+  }
+
+  Result<Value> decode(ByteView data, Arena& arena) override { return decode_record(data, {}, arena); }
+
+  Result<Value> decode_record(ByteView data, record::HeaderRange headers, Arena& arena) override {
+    serde::SchemaTag tag;
+    if (const std::optional<serde::Format> format = encoding_.registry_format()) {
+      TRY_ASSIGN(const serde::Frame frame,
+                 serde::Frame::read(data, last_header(headers, serde::schema_header_name(encoding_.part))));
+      tag = frame.tag();
+      message_.clear();
+      TRY_ASSIGN(data, frame.payload(*format, message_));
+    }
+    if (json_) return json_->decode(data, arena);
+    for (Reader& reader : readers_) {
+      if (reader.tag == tag && reader.message == message_) return reader.read(data, arena);
+    }
+    TRY_ASSIGN(Reader reader, make_reader(tag));
+    if (readers_.size() < kReadersMax) return readers_.emplace_back(std::move(reader)).read(data, arena);
+    // Values can refer to their schema, and this one is not kept.
+    TRY_ASSIGN(const Value value, reader.read(data, arena));
+    return arena.clone(value);
+  }
+
+  Status encode(Value value, Bytes& out) override {
+    if (!writer_) TRY(make_writer());
+    scratch_.reset();
+    TRY_ASSIGN(const Value converted, writer_->mapping.from_sql(value, scratch_));
+    out.insert(out.end(), writer_->tag.begin(), writer_->tag.end());
+    return writer_->encoder->encode(converted, out);
+  }
+
+ private:
+  static constexpr size_t kReadersMax = 256;
+
+  struct Reader {
+    serde::SchemaTag tag;
+    std::vector<int32_t> message;
+    serde::ParsedSchemaPtr schema;
+    SchemaMapping mapping;
+    std::unique_ptr<serde::Decoder> decoder;
+
+    Result<Value> read(ByteView data, Arena& arena) {
+      TRY_ASSIGN(const Value value, decoder->decode(data, arena));
+      return mapping.to_sql(value, arena);
+    }
+  };
+
+  struct Writer {
+    Bytes tag;
+    serde::ParsedSchemaPtr schema;
+    SchemaMapping mapping;
+    std::unique_ptr<serde::Encoder> encoder;
+  };
+
+  Result<KnownSchema> registered(const serde::SchemaTag& tag) const {
+    if (!schemas_) return no_registry();
+    return schemas_->find(tag);
+  }
+
+  Result<KnownSchema> own_schema() const {
+    if (encoding_.schema_id) return registered(*encoding_.schema_id);
+    TRY_ASSIGN(const NewSchema schema, encoding_.generate_schema());
+    if (encoding_.registry_format()) return schemas_ ? schemas_->add(schema) : no_registry();
+    TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, serde::parse_schema(schema.format, schema.text));
+    return KnownSchema{.parsed = parsed};
+  }
+
+  /// A record that names a wrong schema is skipped, but no record is skipped because the registry is down.
+  Result<Reader> make_reader(const serde::SchemaTag& tag) const {
+    const auto refuse = [&](std::string_view reason) {
+      return Error(ErrorCode::invalid_record, fmt::format("schema {}: {}", serde::tag_text(tag), reason));
+    };
+    const Result<KnownSchema> known = encoding_.registry_format() ? registered(tag) : own_schema();
+    if (known.code() == ErrorCode::not_found || known.code() == ErrorCode::invalid_argument)
+      return refuse(known.error().message);
+    if (!known) return known.error();
+    const serde::ParsedSchema& schema = *known->parsed;
+    if (schema.format() != encoding_.registry_format().value_or(schema.format()))
+      return refuse(fmt::format("its type is {}", serde::format_name(schema.format())));
+    const Result<const serde::Schema*> model = schema.model(message_);
+    if (!model) return refuse(model.error().message);
+    SchemaMapping mapping(encoding_.type(), **model);
+    auto decoder = schema.decoder(mapping.projection(wanted_), message_);
+    if (!decoder) return refuse(decoder.error().message);
+    return Reader{tag, message_, known->parsed, std::move(mapping), std::move(*decoder)};
+  }
+
+  Status make_writer() {
+    TRY_ASSIGN(const KnownSchema known, own_schema());
+    TRY_ASSIGN(const std::vector<int32_t> message, message_path(*known.parsed, encoding_.schema_name));
+    TRY_ASSIGN(const serde::Schema* model, known.parsed->model(message));
+    TRY_ASSIGN(auto encoder, known.parsed->encoder(message));
+    Bytes tag;
+    if (encoding_.registry_format()) serde::append_tag(known.id, known.parsed->format(), message, tag);
+    writer_ = std::make_unique<Writer>(
+        Writer{std::move(tag), known.parsed, SchemaMapping(encoding_.type(), *model), std::move(encoder)});
+    return {};
+  }
+
+  const Encoding encoding_;
+  const SchemasPtr schemas_;
+  const std::vector<bool> wanted_;
+  std::unique_ptr<RowCodec> json_;  // JSON is read without its schema
+  std::vector<Reader> readers_;
+  std::unique_ptr<Writer> writer_;
+  std::vector<int32_t> message_;  // of the current record
+  Arena scratch_;
+};
+
+}  // namespace
+
+std::unique_ptr<RowCodec> make_schema_codec(const Encoding& encoding, const SchemasPtr& schemas,
+                                            const std::vector<bool>& wanted) {
+  return std::make_unique<SchemaRowCodec>(encoding, schemas, wanted);
+}
+
+}  // namespace millrace::sql
