@@ -1,5 +1,5 @@
 # Three brokers without logins: on the host at localhost:9092, for other containers of this project at broker-1:29092.
-# The schema registry is on port 8081 and the REST proxy on 8082.
+# The schema registry is on port 8081, the REST proxy on 8082 and the SQL server on 8088.
 #   docker build -f docker/Dockerfile -t millrace .
 #   docker compose -f docker/compose.three.yaml up -d
 x-broker: &broker
@@ -17,12 +17,14 @@ x-settings: &settings
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@broker-1:29093,2@broker-2:29093,3@broker-3:29093
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   MILLRACE_ADMIN_LISTENER: 0.0.0.0:9644
-  KAFKA_PROCESS_ROLES: broker,controller,registry,rest
+  KAFKA_PROCESS_ROLES: broker,controller,registry,rest,sql
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
   MILLRACE_REGISTRY_LISTENERS: http://0.0.0.0:8081
   MILLRACE_REGISTRY_ALLOW_UNAUTHENTICATED: "true"
   MILLRACE_REST_LISTENERS: http://0.0.0.0:8082
   MILLRACE_REST_ALLOW_UNAUTHENTICATED: "true"
+  MILLRACE_SQL_LISTENERS: http://0.0.0.0:8088
+  MILLRACE_SQL_ALLOW_UNAUTHENTICATED: "true"
 
 services:
   broker-1:
@@ -31,8 +33,9 @@ services:
       <<: *settings
       KAFKA_NODE_ID: 1
       MILLRACE_REGISTRY_HOST_NAME: broker-1
+      MILLRACE_SQL_HOST_NAME: broker-1
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INSIDE://broker-1:29092,CONTROLLER://broker-1:29093
-    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081", "127.0.0.1:8082:8082"]
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081", "127.0.0.1:8082:8082", "127.0.0.1:8088:8088"]
     volumes: ["data-1:/var/lib/kafka/data"]
   broker-2:
     <<: *broker
@@ -40,6 +43,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: 2
       MILLRACE_REGISTRY_HOST_NAME: broker-2
+      MILLRACE_SQL_HOST_NAME: broker-2
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9192,INSIDE://broker-2:29092,CONTROLLER://broker-2:29093
     ports: ["127.0.0.1:9192:9092", "127.0.0.1:9645:9644"]
     volumes: ["data-2:/var/lib/kafka/data"]
@@ -49,6 +53,7 @@ services:
       <<: *settings
       KAFKA_NODE_ID: 3
       MILLRACE_REGISTRY_HOST_NAME: broker-3
+      MILLRACE_SQL_HOST_NAME: broker-3
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9292,INSIDE://broker-3:29092,CONTROLLER://broker-3:29093
     ports: ["127.0.0.1:9292:9092", "127.0.0.1:9646:9644"]
     volumes: ["data-3:/var/lib/kafka/data"]

@@ -16,7 +16,7 @@ foreach(room base io wire link record log raft meta control group txn replica pa
 endforeach()
 millrace_room(server
   EXCLUDE "/server/(cluster|config|config_environment|config_loader|image_variables|listener_security|listeners|sasl_settings)\\.cc$"
-  DEPS ${server_deps} serde http registry rest
+  DEPS ${server_deps} serde http registry rest sql
   LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
 
 add_executable(millrace main.cc)
@@ -24,6 +24,7 @@ add_executable(millrace main.cc)
 target_link_libraries(millrace PRIVATE millrace_broker millrace_partition millrace_log millrace_record millrace_link
   millrace_net millrace_group millrace_replica millrace_io millrace_base millrace_wire)
 target_link_libraries(millrace PRIVATE millrace_server millrace_cli CLI11::CLI11 millrace_warnings)
+target_link_options(millrace PRIVATE $<$<CONFIG:Release>:-Wl,--gc-sections>)
 
 # The embedded cluster for other people's programs: one shared library that shows nothing but its header.
 #   cmake --install build/release --component cluster --prefix DIR, then find_package(Millrace); or add_subdirectory

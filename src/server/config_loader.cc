@@ -370,7 +370,7 @@ class ConfigLoader {
     if (!config_.is_broker && !config_.is_controller) {
       fault_at("process.roles",
                "process.roles: a node must be a broker, a controller or both; "
-               "`millrace registry` and `millrace rest` run a service alone");
+               "`millrace registry`, `millrace rest` and `millrace sql --config` run a service alone");
     }
     for (const ServiceRole& role : kServiceRoles) {
       if (has(role.name)) {

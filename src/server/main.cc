@@ -5,7 +5,9 @@
 #include <CLI/CLI.hpp>
 
 #include "cli/commands.h"
+#include "cli/sql/shell.h"
 #include "millrace/version.h"
+#include "platform/sql/testing/test_command.h"
 #include "server/daemon.h"
 #include "server/dev_daemon.h"
 #include "server/doctor.h"
@@ -52,6 +54,8 @@ class NodeCommandLine {
         ->footer("Exit codes: 0 healthy, 1 not healthy");
   }
 
+  DaemonOptions& options() { return options_; }
+
   int run() {
     if (server_->parsed() || options_.service != nullptr) return millrace::server::run_daemon(options_);
     if (options_.config_file.empty() && (::access(kInstalledConfig, F_OK) == 0 || errno == EACCES))
@@ -75,6 +79,81 @@ class NodeCommandLine {
   bool json_ = false;
   CLI::App* server_ = nullptr;
   CLI::App* doctor_ = nullptr;
+};
+
+// `millrace sql` is a client, unless an option of the server is given.
+class SqlCommandLine {
+ public:
+  SqlCommandLine(CLI::App& app, DaemonOptions& server) : sql_(app.get_subcommand("sql")) {
+    sql_->description("Send SQL to a server, test SQL files, or run a SQL server alone");
+    sql_->footer(fmt::format(
+        "Exit codes of the client: 0 ok, 1 failed, 2 usage, 3 no server reachable, 4 file not found, 5 "
+        "statement refused, 130 interrupted\nServer: {}",
+        sql_->get_footer()));
+    server_options_ = {sql_->get_option("--config"), sql_->get_option("--set"),
+                       sql_->add_flag("--serve")->description(
+                           "Run a server until SIGTERM; the other options of the server imply it"),
+                       sql_->add_option_function<std::string>(
+                               "--queries-file",
+                               [&server](const std::string& file) {
+                                 server.settings.push_back("ksql.queries.file=" + file);
+                               },
+                               "Run only the queries in this file (headless mode)")
+                           ->type_name("FILE")};
+    for (CLI::Option* option : server_options_) option->group("Options of the server");
+    add_client_options();
+
+    sql_->require_subcommand(0, 1);
+    test_ = sql_->add_subcommand("test",
+                                 "Run statements with given inputs and expected outputs, without a broker");
+    test_->footer("Exit codes: 0 all tests passed, 1 failed, 2 usage");
+    test_->add_option("paths,--test-directory", test_paths_, "Files, or directories with *.sql files")
+        ->required();
+    test_->add_option("--extension-dir", extension_dir_, "Directory with user functions")->type_name("DIR");
+  }
+
+  bool parsed_without_server() const {
+    return sql_->parsed() && std::ranges::all_of(server_options_, &CLI::Option::empty);
+  }
+  int run() const {
+    if (test_->parsed()) return millrace::sql::run_sql_tests(test_paths_, extension_dir_);
+    return static_cast<int>(millrace::cli::run_sql_shell(options_));
+  }
+
+ private:
+  void add_client_options() {
+    CLI::Option* url = sql_->add_option("url", options_.url, "The server (default: http://localhost:8088)");
+    CLI::Option* execute =
+        sql_->add_option("-e,--execute", options_.execute, "Run these statements and exit")->type_name("SQL");
+    CLI::Option* file = sql_->add_option("-f,--file", options_.file, "Run the statements in a file and exit")
+                            ->type_name("FILE");
+    execute->excludes(file);
+    for (CLI::Option* option : server_options_) option->excludes(url, execute, file);
+    sql_->add_option("-o,--output", options_.output, "Format of the results (default: tabular)")
+        ->transform(CLI::IsMember({"tabular", "json"}, CLI::ignore_case));
+    sql_->add_option("-d,--define", options_.definitions, "A variable; may be repeated")
+        ->type_name("NAME=VALUE")
+        ->allow_extra_args(false);
+    sql_->add_option("-u,--user", options_.user, "Log in as this user");
+    sql_->add_option("-p,--password", options_.password, "The user's password (default: ask on the terminal)")
+        ->envname("MILLRACE_SQL_PASSWORD");
+    sql_->add_option("--command-config,--config-file", options_.command_config,
+                     "Client properties with TLS settings and a login")
+        ->type_name("FILE")
+        ->envname("MILLRACE_COMMAND_CONFIG");
+    sql_->add_option("--query-row-limit", options_.row_limit, "End each SELECT after this many rows")
+        ->check(CLI::NonNegativeNumber);
+    sql_->add_option("--query-timeout", options_.query_timeout_ms,
+                     "End each query after this many milliseconds")
+        ->check(CLI::NonNegativeNumber);
+  }
+
+  CLI::App* sql_;
+  CLI::App* test_ = nullptr;
+  std::vector<CLI::Option*> server_options_;
+  millrace::cli::SqlOptions options_;
+  std::vector<std::string> test_paths_;
+  std::string extension_dir_;
 };
 
 // `millrace dev` runs brokers; `millrace dev VERB` sends a command to the process that runs them.
@@ -131,6 +210,11 @@ class DevCommandLine {
   bool chosen_ = false;
 };
 
+struct NoCommands final : millrace::cli::Commands {
+  bool chosen() const override { return false; }
+  int run() override { return 0; }
+};
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -141,7 +225,14 @@ int main(int argc, char** argv) {
   NodeCommandLine node(app);
   DevCommandLine dev(app);
 
-  const auto tool = millrace::cli::add_commands(app);
-  return millrace::cli::parse_and_run(app, *tool, argc, argv,
-                                      [&] { return dev.parsed() ? dev.run() : node.run(); });
+  // A broker would keep the options of all the tool's commands in memory for as long as it runs.
+  const bool is_broker = argc > 1 && std::string_view(argv[1]) == "server";
+  const std::unique_ptr<millrace::cli::Commands> tool =
+      is_broker ? std::make_unique<NoCommands>() : millrace::cli::add_commands(app);
+  std::optional<SqlCommandLine> sql;
+  if (!is_broker) sql.emplace(app, node.options());
+  return millrace::cli::parse_and_run(app, *tool, argc, argv, [&] {
+    if (sql && sql->parsed_without_server()) return sql->run();
+    return dev.parsed() ? dev.run() : node.run();
+  });
 }

@@ -23,6 +23,7 @@ inline constexpr ServiceRole kServiceRoles[] = {
     {"registry", "schema registry", 8081, "SCHEMA_REGISTRY_", "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS",
      "kafkastore.", "/config"},
     {"rest", "REST proxy", 8082, "KAFKA_REST_", "KAFKA_REST_BOOTSTRAP_SERVERS", "client.", "/brokers"},
+    {"sql", "SQL server", 8088, "KSQL_", "KSQL_BOOTSTRAP_SERVERS", "", "/healthcheck"},
 };
 
 /// The keys of one service, without the name of its role.

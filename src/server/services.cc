@@ -8,13 +8,15 @@
 #include "platform/registry/service.h"
 #include "platform/rest/service.h"
 #include "platform/service/service.h"
+#include "platform/sql/service/service.h"
 #include "server/http_logins.h"
 #include "server/node.h"
 
 namespace millrace::server {
 namespace {
 
-constexpr service::Factory kServiceFactories[] = {registry::make_service, rest::make_service};
+constexpr service::Factory kServiceFactories[] = {registry::make_service, rest::make_service,
+                                                  sql::make_service};
 static_assert(std::size(kServiceFactories) == std::size(kServiceRoles));
 
 Result<std::unique_ptr<service::Service>> create_service(const ServiceRole& role,
@@ -52,6 +54,8 @@ Result<ServiceKeys> completed_keys(const ServiceRole& role, const ServerConfig& 
   const auto given = config.services.find(role.name);
   ServiceKeys keys = given == config.services.end() ? ServiceKeys() : given->second;
   keys.emplace("listeners", fmt::format("http://localhost:{}", port));
+  if (role.name == "sql" && config.is_node() && !config.log_dirs.empty())
+    keys.emplace("ksql.streams.state.dir", config.log_dirs.front() + "/sql-state");
   if (!host.bootstrap.empty()) keys.emplace("bootstrap.servers", host.bootstrap);
   const std::string prefix(role.client_prefix);
   if (config.listeners.empty() || keys.contains("bootstrap.servers") ||

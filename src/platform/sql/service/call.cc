@@ -1,0 +1,111 @@
+#include "platform/sql/service/call.h"
+
+#include <nlohmann/json.hpp>
+#include "base/text.h"
+#include "platform/sql/service/topics.h"
+
+namespace millrace::sql {
+namespace {
+
+/// The members of the object `key`, with numbers and booleans as text.
+Result<http::Fields> text_members(const Json& body, std::string_view key) {
+  http::Fields all;
+  const Json* object = serde::find_member(body, key);
+  if (object == nullptr || object->empty()) return all;
+  if (!object->is_object()) return refusal(Refusal::bad_request, fmt::format("'{}' must be an object.", key));
+  for (const auto& item : object->items()) {
+    const Json& value = item.value();
+    if (!value.is_null())
+      all.emplace_back(item.key(), value.is_string() ? value.get<std::string>() : serde::dump_json(value));
+  }
+  return all;
+}
+
+}  // namespace
+
+Result<Json> parse_body(std::string_view text) {
+  Result<Json> body = serde::parse_json(text, {.depth_max = 10, .members_max = 1'000, .values_max = 10'000});
+  if (!body.ok())
+    return refusal(Refusal::bad_request, "Invalid JSON in the request: " + body.error().message);
+  if (!body->is_object()) return refusal(Refusal::bad_request, "The request must be a JSON object.");
+  return body;
+}
+
+Json member_at(const Json& root, std::initializer_list<std::string_view> path) {
+  const Json* at = &root;
+  for (const std::string_view key : path) {
+    if (at != nullptr) at = serde::find_member(*at, key);
+  }
+  return at != nullptr ? *at : Json();
+}
+
+Status ClientCall::read_properties(const Json& body, std::string_view key) {
+  TRY_ASSIGN(const http::Fields properties, text_members(body, key));
+  for (const auto& [name, value] : properties) {
+    if (const Status set = override_property(overrides, name, value); !set.ok())
+      return refusal(Refusal::bad_request, set.error().message);
+  }
+  return {};
+}
+
+Result<std::vector<ast::Statement>> ClientCall::read_statements(const Json& body) {
+  auto text = serde::string_member(body, "ksql");
+  if (!text) text = serde::string_member(body, "sql");
+  if (!text) return refusal(Refusal::bad_request, "The request has no member 'ksql' or 'sql'.");
+  TRY(read_properties(body, "streamsProperties"));
+  TRY(read_properties(body, "properties"));
+  TRY_ASSIGN(const http::Fields defined, text_members(body, "sessionVariables"));
+  variables.insert(defined.begin(), defined.end());
+  return parse_script(*text, engine.config.substitute_variables ? &variables : nullptr);
+}
+
+Result<Catalog> ClientCall::visible_catalog() const {
+  TRY_ASSIGN(const StatePtr state, engine.current_state());
+  return caller->visible(state->catalog);
+}
+
+Status ClientCall::check_read(const std::vector<SourcePtr>& sources) const {
+  for (const SourcePtr& source : sources) TRY(caller->check(security::Operation::read, source->topic));
+  return {};
+}
+
+Status ClientCall::check_write(const std::string& topic) const {
+  if (is_reserved_topic(topic)) return bad_statement(fmt::format("The topic '{}' is read-only.", topic));
+  return caller->check(security::Operation::write, topic);
+}
+
+Status ClientCall::check_administrator() const {
+  return caller->check(security::Operation::write, engine.config.command_topic());
+}
+
+std::vector<TransientQuery> ClientCall::transient_queries() const {
+  std::vector<TransientQuery> all = engine.jobs.queries();
+  const auto foreign = [this](const TransientQuery& query) { return query.user != user(); };
+  if (std::ranges::any_of(all, foreign) && !check_administrator().ok()) std::erase_if(all, foreign);
+  return all;
+}
+
+std::optional<TransientQuery> ClientCall::transient_query(std::string_view id) const {
+  for (const TransientQuery& query : transient_queries()) {
+    if (upper_case(query.id) == upper_case(id)) return query;
+  }
+  return std::nullopt;
+}
+
+bool ClientCall::close_query(std::string_view id) const {
+  const std::optional<TransientQuery> query = transient_query(id);
+  if (query) engine.jobs.stop_query(query->id);
+  return query.has_value();
+}
+
+void respond_json(http::Exchange& exchange, const Json& body, int status) {
+  const auto type = exchange.request().negotiate({"application/json", "application/vnd.ksql.v1+json"});
+  exchange.respond({status, serde::dump_json(body), std::string(type.value_or(""))});
+}
+
+Status ClientCall::respond(const Json& body) const {
+  respond_json(job.exchange(), body, 200);
+  return {};
+}
+
+}  // namespace millrace::sql

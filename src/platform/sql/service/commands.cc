@@ -1,0 +1,203 @@
+#include <nlohmann/json.hpp>
+#include "base/text.h"
+#include "platform/sql/functions/regex.h"
+#include "platform/sql/service/handlers.h"
+#include "platform/sql/service/topics.h"
+
+namespace millrace::sql {
+namespace {
+
+constexpr int kCommandAttemptsMax = 200;
+
+std::string command_id(const ast::Statement& s) {
+  using enum ast::StatementKind;
+  const char* control = s.kind == terminate ? "terminate"
+                        : s.kind == pause   ? "pause"
+                        : s.kind == resume  ? "resume"
+                                            : nullptr;
+  if (control != nullptr) return fmt::format("{}/{}/execute", control, s.all ? "ALL" : s.name.text);
+  const char* action = s.kind == drop_source || s.kind == drop_type ? "drop"
+                       : s.kind == alter_source                     ? "alter"
+                                                                    : "create";
+  if (s.kind == create_type || s.kind == drop_type) return fmt::format("type/{}/{}", s.name.text, action);
+  return fmt::format("{}/`{}`/{}", s.table ? "table" : "stream", s.name.text, action);
+}
+
+Json command_status(const CommandOutcome& outcome) {
+  return {{"status", "SUCCESS"},
+          {"message", outcome.message},
+          {"queryId", outcome.query_id.empty() ? Json() : Json(outcome.query_id)}};
+}
+
+Json command_entity(const CommandOutcome& outcome) {
+  return {{"@type", "currentStatus"},
+          {"commandId", outcome.id},
+          {"commandStatus", command_status(outcome)},
+          {"commandSequenceNumber", outcome.sequence}};
+}
+
+Status delete_data(Caller& caller, const std::string& topic, const std::vector<std::string>& subjects) {
+  const auto remains = [](const std::string& what, const Error& why) {
+    return Error(why.code,
+                 fmt::format("The stream or table was dropped, but '{}' may not be deleted: {} ({})", what,
+                             why.message, error_name(why.code)));
+  };
+  const Status deleted = client::delete_topic(caller.session(), topic);
+  if (!deleted.ok() && deleted.code() != ErrorCode::unknown_topic_or_partition)
+    return remains(topic, deleted.error());
+  if (caller.registry_client() == nullptr) return {};
+  for (const std::string& subject : subjects) {
+    const auto answer =
+        caller.registry_client()->call("DELETE", fmt::format("/subjects/{}", http::percent_encode(subject)));
+    if (!answer.ok() && answer.code() != ErrorCode::not_found) return remains(subject, answer.error());
+  }
+  return {};
+}
+
+Error lost_race() {
+  return refusal(Refusal::overloaded, "Other statements came first. This one had no effect; send it again.");
+}
+
+/// The topics of query results whose whole name matches one of the regular expressions.
+Result<std::set<std::string>> listed_topics(const Json& patterns, const Catalog& catalog) {
+  if (!patterns.is_null() && !patterns.is_array()) return bad_statement("it must be an array");
+  std::set<std::string> topics;
+  Arena arena;
+  Context context({}, arena);
+  Regex regex;
+  for (const Json& item : patterns) {
+    if (!item.is_string()) return bad_statement("its items must be strings");
+    const auto pattern = item.get<std::string>();
+    TRY(regex.compile(pattern, context));  // alone first, so that it cannot close the group below
+    TRY(regex.compile(fmt::format("^(?:{})$", pattern), context));
+    for (const auto& [name, source] : catalog.sources) {
+      regex.start(source->topic, context);
+      if (source->derived && regex.find()) topics.insert(source->topic);
+    }
+    TRY(context.finish({}));
+  }
+  return topics;
+}
+
+}  // namespace
+
+// Rights follow from what changes, so that no kind of statement can be forgotten.
+Status check_command(const ClientCall& call, const ServiceState& base, const Prepared& prepared) {
+  const Catalog& before = base.catalog;
+  const Catalog& after = prepared.change.catalog;
+  for (const std::string& topic : prepared.topics_read)
+    TRY(call.caller->check(security::Operation::read, topic));
+  for (const std::string& topic : prepared.topics_written) TRY(call.check_write(topic));
+  if (prepared.create_topic) TRY(call.check_write(prepared.create_topic->name));
+  if (prepared.delete_topic) {
+    TRY(call.check_write(*prepared.delete_topic));
+    TRY(call.caller->check(security::Operation::remove, *prepared.delete_topic));
+  }
+  const auto check_change = [&](const std::string& name) {
+    if (base.source_owners.at(name) == call.user()) return Status();
+    return call.caller->check(security::Operation::write, before.sources.at(name)->topic);
+  };
+  for (const auto& [name, source] : before.sources) {
+    if (!after.sources.contains(name) || after.sources.at(name) != source) TRY(check_change(name));
+  }
+  for (const auto& [id, query] : before.queries) {
+    if (after.queries.contains(id) && after.queries.at(id) == query) continue;
+    TRY(query->kind == PersistentQuery::Kind::source_table
+            ? check_change(query->sink)
+            : call.check_write(before.sources.at(query->sink)->topic));
+  }
+  for (const auto& [name, owner] : base.type_owners) {
+    if (!after.types.contains(name) && owner != call.user()) TRY(call.check_administrator());
+  }
+  if (after.queries.size() > before.queries.size() &&
+      std::ssize(after.queries) > call.engine.config.persistent_queries_max)
+    return bad_statement(
+        "There are too many persistent queries (ksql.query.persistent.active.limit). Terminate one first.");
+  return {};
+}
+
+Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {
+  if (statement.kind == ast::StatementKind::terminate && call.close_query(statement.name.text))
+    return Json{{"@type", "terminate_query"}, {"queryId", statement.name.text}, {"wasTerminated", true}};
+  for (int attempt = 0; attempt < kCommandAttemptsMax && !call.job.stopped(); ++attempt) {
+    TRY_ASSIGN(const StatePtr base, call.engine.current_state());
+    TRY_ASSIGN(const Prepared prepared, prepare(statement, call.environment(base->catalog)));
+    if (prepared.change.skipped) {
+      const bool drops = statement.kind == ast::StatementKind::drop_source ||
+                         statement.kind == ast::StatementKind::drop_type;
+      if (!drops) return warning_entity(prepared.change.message);
+      return command_entity(
+          {.sequence = base->sequence - 1, .id = command_id(statement), .message = prepared.change.message});
+    }
+    TRY(check_command(call, *base, prepared));
+    TRY(create_resources(prepared, *call.caller));
+    StoredCommand stored{.id = command_id(statement), .user = call.user(), .command = prepared.command};
+    stored.command.overrides = call.overrides;
+    if (prepared.change.query) {
+      for (const std::string& topic : prepared.topics_read) {
+        TRY_ASSIGN(const client::TopicInfo info, call.caller->session().topic(topic));
+        TRY_ASSIGN(stored.starts[streams::ApplicationOptions::start_key(topic, info.id)],
+                   stable_end_offsets(call.caller->session(), topic));
+      }
+    }
+    TRY_ASSIGN(const auto outcome, call.engine.submit(*base, std::move(stored)));
+    if (!outcome) continue;
+    call.warnings = prepared.warnings;
+    if (!call.engine.runner.await(*outcome))
+      call.warnings.emplace_back(
+          "The statement is stored, but has not taken effect yet. See SHOW QUERIES EXTENDED.");
+    if (prepared.delete_topic)
+      TRY(delete_data(*call.caller, *prepared.delete_topic, prepared.delete_subjects));
+    return command_entity(*outcome);
+  }
+  return lost_race();
+}
+
+Status serve_termination(ClientCall& call) {
+  TRY(call.check_administrator());
+  TRY_ASSIGN(Json body, parse_body(call.request().body.empty() ? "{}" : call.request().body));
+  TRY_ASSIGN(const StatePtr base, call.engine.current_state());
+  const auto topics = listed_topics(body["deleteTopicList"], base->catalog);
+  if (!topics.ok())
+    return refusal(Refusal::bad_request, fmt::format("deleteTopicList: {}", topics.error().message));
+  TRY_ASSIGN(
+      const auto outcome,
+      call.engine.submit(*base, {.id = "terminate/CLUSTER/execute", .user = call.user(), .clears = true}));
+  if (!outcome) return lost_race();
+  call.engine.runner.await(*outcome);
+  for (const auto& [name, source] : base->catalog.sources) {
+    if (!source->derived || !topics->contains(source->topic)) continue;
+    std::vector<std::string> subjects;
+    for (const Encoding* part : {&source->key, &source->value}) {
+      if (part->registry_format()) subjects.push_back(part->subject);
+    }
+    TRY(delete_data(*call.caller, source->topic, subjects));
+  }
+  Json entity = command_entity(*outcome);
+  entity.update({{"statementText", "TERMINATE CLUSTER;"}, {"warnings", Json::array()}});
+  return call.respond(Json::array({entity}));
+}
+
+Status serve_command_statuses(ClientCall& call) {
+  TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  Json all = Json::object();
+  for (const auto& outcome : state->outcomes) all[outcome->id] = "SUCCESS";
+  return call.respond({{"commandStatuses", all}});
+}
+
+Status serve_command_status(ClientCall& call) {
+  TRY_ASSIGN(const StatePtr state, call.engine.current_state());
+  const auto plain = [](std::string text) {
+    std::erase(text, '`');
+    return upper_case(text);
+  };
+  const http::Request& request = call.request();
+  const std::string id =
+      plain(fmt::format("{}/{}/{}", request.param("type"), request.param("entity"), request.param("action")));
+  const auto found = std::find_if(state->outcomes.rbegin(), state->outcomes.rend(),
+                                  [&](const auto& o) { return plain(o->id) == id; });
+  if (found == state->outcomes.rend()) return refusal(Refusal::not_found, "Command not found");
+  return call.respond(command_status(**found));
+}
+
+}  // namespace millrace::sql

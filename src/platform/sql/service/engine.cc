@@ -1,0 +1,172 @@
+#include "platform/sql/service/engine.h"
+
+#include <nlohmann/json.hpp>
+#include "io/posix_random.h"
+#include "platform/service/peers.h"
+#include "platform/sql/service/topics.h"
+#include "platform/sql/syntax/parser.h"
+
+namespace millrace::sql {
+namespace {
+
+http::ClientConfig peer_client(const ServiceConfig& config, int64_t timeout_ms) {
+  return {.tls = service::peer_tls(config.server.tls), .connect_timeout_ms = 2'000, .timeout_ms = timeout_ms};
+}
+
+}  // namespace
+
+Engine::Engine(const ServiceConfig& settings, const FunctionRegistry& known_functions,
+               blocking::SessionSetup connection, streams::StateDirectory& state_directory,
+               std::string own_url, const Trace& parent_trace)
+    : config(settings),
+      functions(known_functions),
+      directory(state_directory),
+      url(std::move(own_url)),
+      trace(parent_trace),
+      session(std::move(connection)),
+      callers(config, session),
+      log(config.log, session, trace),
+      runner(config, callers.server(), directory, log, url, trace),
+      peers(peer_client(config, 5'000)),
+      scanning_peers(peer_client(config, 600'000)),
+      jobs(config.requests_max, config.push_queries_max) {
+  if (config.headless) {
+    headless_ = std::thread([this] { run_headless(); });
+  } else {
+    commands_.emplace(config, callers.server().session(), functions, trace,
+                      [this](StatePtr next) { publish(std::move(next)); });
+  }
+}
+
+Engine::~Engine() {
+  jobs.stop();
+  callers.cancel();
+  if (commands_) commands_->stop();
+  if (headless_.joinable()) headless_.join();
+  jobs.join();
+}
+
+void Engine::publish(StatePtr next) {
+  runner.follow(next);
+  const std::lock_guard lock(mutex_);
+  state_.swap(next);
+  published_.notify_all();
+}
+
+Result<StatePtr> Engine::state() const {
+  const std::lock_guard lock(mutex_);
+  if (!state_) return refusal(Refusal::not_ready, "The server has not loaded its statements yet.");
+  if (state_->damage.empty()) return state_;
+  return refusal(Refusal::degraded, fmt::format("The server cannot use its command topic {}. {}",
+                                                config.command_topic(), state_->damage));
+}
+
+Result<StatePtr> Engine::current_state() {
+  TRY(commands_->sync());
+  {
+    std::unique_lock lock(mutex_);
+    published_.wait_for(lock, std::chrono::seconds(1), [this] { return state_ != nullptr; });
+  }
+  if (!has_log_) {
+    TRY_ASSIGN(const StatePtr base, state());
+    TRY(create_processing_log(*base));
+    has_log_ = true;
+  }
+  return state();
+}
+
+// The first request does this, so that a server that nobody uses creates no topic.
+Status Engine::create_processing_log(const ServiceState& base) {
+  TRY(log.create_topic(callers.server().session()));
+  if (base.sequence > 0 || config.log.stream.empty()) return {};
+  TRY_ASSIGN(const ast::Statement statement, parse_statement(log.create_stream_statement()));
+  TRY_ASSIGN(const Prepared prepared, prepare(statement, environment(base.catalog, callers.server(), {})));
+  TRY(submit(base,
+             {.id = fmt::format("stream/`{}`/create", config.log.stream), .command = prepared.command}));
+  return {};
+}
+
+Result<std::optional<CommandOutcome>> Engine::submit(const ServiceState& base, StoredCommand command) {
+  command.sequence = base.sequence;
+  command.nonce = io::PosixRandom().uuid().to_string();
+  // A record that cannot be applied would stop every server.
+  ServiceState trial = base;
+  trial.fold(command.encode(), functions);
+  if (trial.sequence == base.sequence)
+    return bad_statement("The statement cannot be stored. " + trial.damage);
+
+  TRY(commands_->append(command));
+  std::unique_lock lock(mutex_);
+  if (published_.wait_for(lock, std::chrono::seconds(5),
+                          [&] { return state_ && state_->sequence > base.sequence; })) {
+    for (const auto& outcome : state_->outcomes) {
+      if (outcome->sequence == command.sequence)
+        return outcome->nonce == command.nonce ? std::optional(*outcome) : std::nullopt;
+    }
+  }
+  return Error(ErrorCode::timed_out,
+               "The statement may or may not take effect: this server has not read it back.");
+}
+
+Environment Engine::environment(const Catalog& catalog, Caller& caller, const SqlSettings& overrides) const {
+  return {catalog, functions, config.with(overrides),
+          [&caller](const std::string& name) { return topic_shape(caller.session(), name); },
+          caller.schemas()};
+}
+
+// Retries, because brokers, input topics and schemas may appear after the server has started.
+void Engine::run_headless() {
+  std::string reported;
+  do {
+    const Status loaded = load_queries_file();
+    if (loaded.ok() || loaded.code() == ErrorCode::cancelled) return;
+    if (std::exchange(reported, loaded.error().message) != loaded.error().message)
+      trace.error("ksql.queries.file: {} (retrying)", reported);
+  } while (callers.server().session().pause(1'000).ok());
+}
+
+Status Engine::load_queries_file() {
+  ServiceState loaded;
+  SqlSettings overrides;
+  int64_t insert_count = 0;
+  for (const ast::Statement& statement : *config.headless) {
+    if (statement.kind == ast::StatementKind::set)
+      TRY(override_property(overrides, statement.name.text, statement.value));
+    if (statement.kind == ast::StatementKind::unset)
+      TRY(override_property(overrides, statement.name.text, std::nullopt));
+    if (!is_command(statement.kind)) continue;
+    // A query keeps its id, and so its offsets and state, when other statements are added to the file.
+    loaded.catalog.next_query_number =
+        statement.kind == ast::StatementKind::insert_select ? insert_count++ : 0;
+    TRY_ASSIGN(Prepared prepared,
+               prepare(statement, environment(loaded.catalog, callers.server(), overrides)));
+    if (prepared.change.skipped) continue;
+    TRY(create_resources(prepared, callers.server()));
+    prepared.command.overrides = overrides;
+    TRY_ASSIGN(Change change, sql::apply(prepared.command, loaded.catalog, functions));
+    loaded.catalog = std::move(change.catalog);
+  }
+  TRY(log.create_topic(callers.server().session()));
+  publish(std::make_shared<const ServiceState>(std::move(loaded)));
+  return {};
+}
+
+Status create_resources(const Prepared& prepared, Caller& caller) {
+  for (const NewSchema& schema : prepared.register_schemas) {
+    if (!caller.schemas()) return no_registry();
+    // Not through the client's cache: the subject may have been deleted since.
+    const std::string body = fmt::format(R"({{"schemaType":"{}","schema":{}}})",
+                                         serde::format_name(schema.format), http::json_quoted(schema.text));
+    const auto added = caller.registry_client()->call(
+        "POST", fmt::format("/subjects/{}/versions", http::percent_encode(schema.subject)), body);
+    if (!added.ok())
+      return Error(added.code(), fmt::format("Cannot register the schema of {}: {}", schema.subject,
+                                             added.error().message));
+  }
+  if (!prepared.create_topic) return {};
+  const TopicToCreate& topic = *prepared.create_topic;
+  const auto replicas = static_cast<int16_t>(std::min<int32_t>(topic.shape.replicas, INT16_MAX));
+  return ensure_topic(caller.session(), {topic.name, topic.shape.partitions, replicas, topic.configs});
+}
+
+}  // namespace millrace::sql

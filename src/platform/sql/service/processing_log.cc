@@ -1,0 +1,128 @@
+#include "platform/sql/service/processing_log.h"
+
+#include <nlohmann/json.hpp>
+#include "platform/sql/service/errors.h"
+#include "platform/sql/service/topics.h"
+#include "platform/sql/syntax/printer.h"
+#include "security/crypto.h"
+
+namespace millrace::sql {
+namespace {
+
+enum EntryType : size_t {
+  kDeserializationEntry,
+  kProcessingEntry,
+  kProductionEntry,
+  kSerializationEntry,
+  kThreadEntry
+};
+constexpr std::string_view kEntryMembers[] = {"deserializationError", "recordProcessingError",
+                                              "productionError", "serializationError",
+                                              "kafkaStreamsThreadError"};
+constexpr size_t kLoggedBytesMax = 64 << 10;
+
+}  // namespace
+
+ProcessingLog::ProcessingLog(const ProcessingLogConfig& config, blocking::Session& session, Trace trace)
+    : config_(config),
+      session_(session),
+      trace_(std::move(trace)),
+      producer_(session, {.create_topics = false}, 8 << 20) {}
+
+ProcessingLog::~ProcessingLog() {
+  const int64_t deadline_ms = session_.mono_ms() + 1'000;
+  while (in_flight_ > 0 && session_.mono_ms() < deadline_ms && session_.pause(5).ok()) continue;
+}
+
+Status ProcessingLog::create_topic(client::Session& session) const {
+  if (config_.topic.empty()) return {};
+  return ensure_topic(session, {config_.topic,
+                                static_cast<int32_t>(config_.partitions),
+                                static_cast<int16_t>(config_.replicas),
+                                {{"retention.bytes", std::to_string(1 << 30)}}});
+}
+
+std::string ProcessingLog::create_stream_statement() const {
+  return fmt::format(R"(CREATE STREAM IF NOT EXISTS {} (
+  logger STRING, level STRING, `TIME` BIGINT, message STRUCT<
+    `TYPE` INT,
+    deserializationError STRUCT<target STRING, errorMessage STRING, recordB64 STRING, cause ARRAY<STRING>,
+      `topic` STRING, `PARTITION` INT, `OFFSET` BIGINT>,
+    recordProcessingError STRUCT<errorMessage STRING, record STRING, cause ARRAY<STRING>,
+      `topic` STRING, `PARTITION` INT, `OFFSET` BIGINT>,
+    productionError STRUCT<errorMessage STRING>,
+    serializationError STRUCT<target STRING, errorMessage STRING, record STRING, cause ARRAY<STRING>,
+      `topic` STRING, `PARTITION` INT, `OFFSET` BIGINT>,
+    kafkaStreamsThreadError STRUCT<errorMessage STRING, threadName STRING, cause ARRAY<STRING>>>)
+  WITH (KAFKA_TOPIC={}, KEY_FORMAT='KAFKA', VALUE_FORMAT='JSON');)",
+                     quote_name(config_.stream), quote_string(config_.topic));
+}
+
+std::function<Status(const streams::Problem&)> ProcessingLog::reporter(const std::string& query_id,
+                                                                       const SqlSettings& properties) {
+  const bool strict = properties.at(kFailOnBadInputKey) == "true";
+  return [this, query_id, strict](const streams::Problem& problem) -> Status {
+    report(query_id, problem);
+    if (!strict || problem.kind != streams::ProblemKind::deserialization) return {};
+    return Error(ErrorCode::invalid_record,
+                 fmt::format("Cannot read offset {} of {}-{}, and {} is set.", problem.offset, problem.topic,
+                             problem.partition, kFailOnBadInputKey));
+  };
+}
+
+void ProcessingLog::report(const std::string& query_id, const streams::Problem& problem) {
+  const std::string_view message = problem.message.substr(0, kLoggedBytesMax);
+  {
+    const std::lock_guard lock(mutex_);
+    if (uint64_t held_back = 0; warnings_.admit(session_.mono_ms(), held_back))
+      trace_.warn("query {} could not process offset {} of {}-{}: {}", query_id, problem.offset,
+                  problem.topic, problem.partition, http::json_quoted(message.substr(0, 300)));
+  }
+  // A query that fails on the entries of this log would otherwise feed itself.
+  if (problem.topic == config_.topic) return;
+  const bool unreadable = problem.kind == streams::ProblemKind::deserialization;
+  const bool in_key = message.starts_with("Failed to deserialize the key");
+  Json details{{"errorMessage", message},
+               {"cause", Json::array()},
+               {"topic", problem.topic},
+               {"partition", problem.partition},
+               {"offset", problem.offset}};
+  if (problem.kind != streams::ProblemKind::processing) details["target"] = in_key ? "key" : "value";
+  if (const auto& data = in_key ? problem.key : problem.value; data && config_.include_rows) {
+    const ByteView shown = data->first(std::min(data->size(), kLoggedBytesMax));
+    details[unreadable ? "recordB64" : "record"] =
+        unreadable ? security::to_base64(shown) : std::string(as_text(shown));
+  }
+  const EntryType otherwise =
+      problem.kind == streams::ProblemKind::processing ? kProcessingEntry : kSerializationEntry;
+  write(fmt::format("{}.{}", query_id, problem.step), unreadable ? kDeserializationEntry : otherwise,
+        details);
+}
+
+void ProcessingLog::report_failure(const std::string& query_id, const Error& error) {
+  write(query_id, kThreadEntry,
+        {{"errorMessage", error.message},
+         {"threadName", query_id},
+         {"cause", Json::array({error_name(error.code)})}});
+}
+
+void ProcessingLog::write(const std::string& logger, size_t type, const Json& details) {
+  if (config_.topic.empty()) return;
+  const std::string text =
+      fmt::format(R"({{"level":"ERROR","logger":{},"time":{},"message":{{"type":{},"{}":{}}}}})",
+                  http::json_quoted("processing." + logger), session_.wall_ms(), type, kEntryMembers[type],
+                  serde::dump_json(details));
+  std::vector<client::ProducerRecord> records(1);
+  records[0].topic = config_.topic;
+  records[0].value.emplace(text.begin(), text.end());
+  const auto finish = [this](bool stored) {
+    if (!stored) ++dropped_;
+    --in_flight_;
+  };
+  ++in_flight_;
+  if (!producer_.enqueue(std::move(records), [finish](const blocking::Deliveries& d) { finish(d[0].ok()); })
+           .ok())
+    finish(false);
+}
+
+}  // namespace millrace::sql

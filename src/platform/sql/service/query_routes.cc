@@ -1,0 +1,122 @@
+// The routes for SELECT and PRINT, and push queries.
+#include <nlohmann/json.hpp>
+#include "io/posix_random.h"
+#include "platform/http/websocket.h"
+#include "platform/sql/service/handlers.h"
+#include "platform/sql/service/query_kinds.h"
+
+namespace millrace::sql {
+namespace {
+
+constexpr int64_t kKeepAliveMs = 10'000;
+constexpr std::string_view kDelimitedType = "application/vnd.ksqlapi.delimited.v1";
+constexpr std::string_view kTaggedType = "application/vnd.ksql.v1+json";
+constexpr std::string_view kProtobufType = "application/vnd.ksql.v1+protobuf";
+
+std::string new_query_id(std::string_view kind) {
+  return fmt::format("{}_{}", kind, io::PosixRandom().next_u64() >> 1);
+}
+
+Status run_push_query(ClientCall& call, const std::string& id, const Selection& selection, RowWriter& out) {
+  Engine& engine = call.engine;
+  const SqlSettings properties = engine.config.with(call.overrides);
+  TRY_ASSIGN(streams::ApplicationOptions options, runtime_options(properties, selection.sources));
+  options.transient = true;
+  options.stop_at_end = selection.kind == Selection::Kind::stream_pull;
+  options.from_beginning |= options.stop_at_end;
+  const auto on_row = [&out](std::span<const Value> row, bool tombstone) { out.row(row, tombstone); };
+  TRY_ASSIGN(auto topology,
+             build_topology(selection.plan, engine.config.prefix() + id, call.caller->schemas(), on_row));
+  // The header tells the client that records which it writes from now on will be seen.
+  const auto application = streams::Application::start(
+      call.caller->session(), engine.directory, std::move(topology), std::move(options),
+      {.on_started = [&out] { out.begin(); },
+       .on_problem = engine.log.reporter(id, properties),
+       .on_ended = [&call](const Status& outcome) { call.job.stop(outcome); }});
+  if (!application.ok()) return refusal(Refusal::overloaded, application.error().message);
+  while (call.job.pause(kKeepAliveMs)) out.keep_alive();
+  return {};
+}
+
+Status run_select(ClientCall& call, const Json& body, const ast::Statement& statement, RowWriter& out) {
+  // A lookup in a table that this server knows does not wait for any broker.
+  TRY_ASSIGN(StatePtr state, call.engine.state());
+  const auto known = state->catalog.sources.find(statement.query.from.name.text);
+  if (known == state->catalog.sources.end() || !known->second->table ||
+      statement.query.emit != ast::Emit::none ||
+      serde::integer_member(body, "commandSequenceNumber") >= state->sequence) {
+    TRY_ASSIGN(state, call.engine.current_state());
+  }
+  TRY_ASSIGN(const Selection selection, plan_select(statement.query, call.environment(state->catalog)));
+  TRY(call.check_read(selection.sources));
+  const std::string id = new_query_id(selection.kind == Selection::Kind::push ? "transient" : "pull");
+  TRY(out.describe(id, selection.columns));
+  out.set_limit(selection.limit);
+  if (selection.kind == Selection::Kind::table_pull)
+    return run_pull_query(call, *state, statement, selection, out);
+  TRY(call.engine.jobs.declare(call.job, {id, statement.text, call.user()}));
+  return run_push_query(call, id, selection, out);
+}
+
+Status run_streamed(ClientCall& call, std::string_view request, RowWriter& out) {
+  TRY_ASSIGN(const Json body, parse_body(request));
+  TRY_ASSIGN(const auto statements, call.read_statements(body));
+  if (statements.size() != 1)
+    return bad_statement(fmt::format("Expected one statement, found {}.", statements.size()));
+  const ast::Statement& statement = statements[0];
+  if (statement.kind == ast::StatementKind::query) return run_select(call, body, statement, out);
+  if (statement.kind != ast::StatementKind::print)
+    return bad_statement("Only SELECT and PRINT are served here. Send other statements to /ksql.");
+  TRY(call.engine.jobs.declare(call.job, {new_query_id("print"), statement.text, call.user()}));
+  out.set_limit(statement.print.limit);
+  return print_topic(call, statement, out);
+}
+
+Status stream_result(ClientCall& call, std::string_view request, RowLayout layout, http::Response head) {
+  RowWriter out(call.job, layout, std::move(head));
+  call.job.stop(run_streamed(call, request, out));
+  out.finish(call.job.stop_reason());
+  return {};
+}
+
+Status negotiate_result(ClientCall& call, bool tagged) {
+  const auto type = call.request().negotiate({tagged ? kTaggedType : kDelimitedType, kDelimitedType,
+                                              kTaggedType, "application/json", kProtobufType});
+  if (!type)
+    return refusal(Refusal::not_acceptable,
+                   fmt::format("Accept must allow {}, {} or application/json.", kDelimitedType, kTaggedType));
+  RowLayout layout = tagged || type == kTaggedType ? RowLayout::tagged_array : RowLayout::plain_array;
+  if (type == kDelimitedType) layout = tagged ? RowLayout::tagged_lines : RowLayout::plain_lines;
+  if (type == kProtobufType) layout = RowLayout::protobuf;
+  return stream_result(call, call.request().body, layout, {.content_type = std::string(*type)});
+}
+
+}  // namespace
+
+Status serve_query(ClientCall& call) {
+  // Clients that speak HTTP/2 without TLS were written for the layout of /query-stream.
+  return negotiate_result(call, !call.request().http2 || call.request().tls);
+}
+
+Status serve_query_stream(ClientCall& call) {
+  return negotiate_result(call, false);
+}
+
+Status serve_websocket_query(ClientCall& call) {
+  std::optional<http::Response> head = http::accept_websocket(call.request());
+  if (!head) return refusal(Refusal::bad_request, "This route needs a WebSocket handshake.");
+  return stream_result(call, call.request().query("request").value_or(""), RowLayout::websocket,
+                       std::move(*head));
+}
+
+Status serve_close_query(ClientCall& call) {
+  TRY_ASSIGN(const Json body, parse_body(call.request().body));
+  const std::string id = serde::string_member(body, "queryId").value_or("");
+  // Database drivers close every cursor, also that of a pull query that has ended.
+  if (!call.close_query(id) && !id.starts_with("pull_"))
+    return refusal(Refusal::bad_request, "No query with id " + id);
+  call.job.exchange().respond({});
+  return {};
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,205 @@
+#include "platform/sql/service/query_runner.h"
+
+#include "base/contains.h"
+#include "base/text.h"
+#include "platform/sql/analysis/queries.h"
+#include "platform/streams/state/state_directory.h"
+
+namespace millrace::sql {
+
+streams::ApplicationStatus RunningQuery::status() const {
+  const std::shared_lock lock(mutex_);
+  return application_ ? application_->status() : without_application_;
+}
+
+std::vector<streams::TaskHosts> RunningQuery::hosts(size_t sub_topology) const {
+  const std::shared_lock lock(mutex_);
+  return application_ ? application_->hosts(sub_topology) : std::vector<streams::TaskHosts>();
+}
+
+Status RunningQuery::read(streams::TaskId task, int64_t lag_max,
+                          const std::function<void(streams::TaskState&)>& reader) const {
+  const std::shared_lock lock(mutex_);
+  if (!application_) return Error(ErrorCode::not_leader_or_follower, "the query has stopped");
+  return application_->read(task, lag_max, reader);
+}
+
+void RunningQuery::sample_output(int64_t mono_ms) {
+  const double seconds = static_cast<double>(mono_ms - sampled_mono_ms_) / 1000;
+  if (seconds < 1) return;
+  const int64_t output = status().records.produced;
+  output_rate_ = static_cast<double>(output - sampled_output_) / seconds;
+  sampled_output_ = output;
+  sampled_mono_ms_ = mono_ms;
+}
+
+QueryRunner::QueryRunner(const ServiceConfig& config, Caller& server, streams::StateDirectory& directory,
+                         ProcessingLog& log, std::string url, Trace trace)
+    : config_(config),
+      server_(server),
+      directory_(directory),
+      log_(log),
+      url_(std::move(url)),
+      trace_(std::move(trace)),
+      thread_([this] { run(); }) {}
+
+QueryRunner::~QueryRunner() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  changed_.notify_all();
+  thread_.join();
+  reconcile({});
+}
+
+void QueryRunner::follow(StatePtr state) {
+  const std::lock_guard lock(mutex_);
+  wanted_ = state && state->damage.empty() ? std::move(state) : nullptr;
+  changed_.notify_all();
+}
+
+bool QueryRunner::await(const CommandOutcome& command) {
+  const int64_t deadline_ms = server_.session().mono_ms() + 30'000;
+  std::unique_lock lock(mutex_);
+  while (server_.session().mono_ms() < deadline_ms && !server_.session().cancelled()) {
+    if (reached_sequence_ > command.sequence) {
+      const auto found = running_.find(command.query_id);
+      if (found == running_.end() || found->second->started_) return true;
+      if (found->second->status().state == streams::ApplicationState::error) return false;
+    }
+    changed_.wait_for(lock, std::chrono::milliseconds(50));
+  }
+  return false;
+}
+
+QueryRunner::Queries QueryRunner::all() const {
+  const std::lock_guard lock(mutex_);
+  return running_;
+}
+
+std::shared_ptr<const RunningQuery> QueryRunner::find(const PersistentQuery& query) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = running_.find(query.id);
+  return found != running_.end() && found->second->plan_ == query.plan ? found->second : nullptr;
+}
+
+void QueryRunner::run() {
+  StatePtr state;
+  std::unique_lock lock(mutex_);
+  while (true) {
+    const bool changes =
+        changed_.wait_for(lock, std::chrono::seconds(2), [&] { return stopping_ || wanted_ != state; });
+    if (stopping_) return;
+    state = wanted_;
+    lock.unlock();
+    const auto failed = [](const auto& entry) { return !entry.second->application_; };
+    if (changes || std::ranges::any_of(all(), failed)) reconcile(state ? *state : ServiceState());
+    // Without any command, the broker that was asked may just not know the command topic yet.
+    if (state && state->sequence > 0 && (changes || cleaned_.size() < state->ended.size())) clean_up(*state);
+    report_failures();
+    for (const auto& [id, running] : all()) running->sample_output(server_.session().mono_ms());
+    lock.lock();
+    reached_sequence_ = state ? state->sequence : 0;
+    changed_.notify_all();
+  }
+}
+
+void QueryRunner::reconcile(const ServiceState& state) {
+  const Catalog& catalog = state.catalog;
+  Queries outdated = all();
+  Queries next;
+  for (const auto& [id, query] : catalog.queries) {
+    if (find(*query)) next.insert(outdated.extract(id));
+  }
+  for (const auto& [id, running] : outdated) {
+    if (running->application_) running->application_->request_stop();
+  }
+  for (const auto& [id, running] : outdated) {
+    std::unique_ptr<streams::Application> stopped;  // is destroyed without the lock
+    const std::lock_guard lock(running->mutex_);
+    stopped.swap(running->application_);
+    trace_.info("stopping query {}", id);
+  }
+  for (const auto& [id, query] : catalog.queries) {
+    std::shared_ptr<RunningQuery>& running = next[id];
+    if (running && running->application_) {
+      running->application_->set_paused(query->paused);
+      continue;
+    }
+    const auto earlier_attempt = std::exchange(running, std::make_shared<RunningQuery>());
+    if (const Status started = start(*query, state, *running); started.ok()) {
+      trace_.info("starting query {}", id);
+    } else if (earlier_attempt) {
+      running = earlier_attempt;  // its error is reported already
+    } else {
+      trace_.error("query {} cannot start: {}", id, started.error().message);
+      running->without_application_ = {streams::ApplicationState::error,
+                                       {{server_.session().wall_ms(), started.error()}}};
+    }
+  }
+  const std::lock_guard lock(mutex_);
+  running_.swap(next);
+}
+
+Status QueryRunner::start(const PersistentQuery& query, const ServiceState& state, RunningQuery& running) {
+  running.plan_ = query.plan;
+  running.sampled_mono_ms_ = server_.session().mono_ms();
+  std::vector<SourcePtr> sources;
+  for (const std::string& name : query.sources) {
+    TRY_ASSIGN(sources.emplace_back(), state.catalog.source({name}));
+  }
+  const SqlSettings properties = config_.with(query.overrides);
+  TRY_ASSIGN(streams::ApplicationOptions options, runtime_options(properties, sources));
+  options.endpoint = url_;
+  options.paused = query.paused;
+  if (state.starts.contains(query.id)) options.start_offsets = *state.starts.at(query.id);
+  // A table that is derived from only the newer rows of another would be wrong.
+  options.from_beginning |= std::ranges::all_of(sources, &Source::table);
+  TRY_ASSIGN(running.topology_, build_topology(query.plan, config_.application_id(query), server_.schemas()));
+  streams::ApplicationEvents events{.on_problem = log_.reporter(query.id, properties)};
+  events.on_started = [this, &running] {
+    running.started_ = true;
+    changed_.notify_all();
+  };
+  TRY_ASSIGN(running.application_,
+             streams::Application::start(server_.session(), directory_, running.topology_, std::move(options),
+                                         std::move(events), trace_));
+  return {};
+}
+
+void QueryRunner::clean_up(const ServiceState& state) {
+  std::set<std::string> needed;
+  for (const auto& [id, query] : state.catalog.queries) needed.insert(config_.application_id(*query));
+  for (const std::string& application : directory_.applications()) {
+    std::string_view id = application;
+    if (!take_prefix(id, config_.application_prefix()) || needed.contains(application)) continue;
+    if (const Status removed = directory_.remove_application(application); !removed.ok())
+      trace_.warn("cannot delete the state of query {}: {}", id, removed.error().message);
+  }
+  std::erase_if(cleaned_, [&](const PersistentQueryPtr& query) { return !contains(state.ended, query); });
+  for (const PersistentQueryPtr& query : state.ended) {
+    if (cleaned_.contains(query)) continue;
+    const auto topology = build_topology(query->plan, config_.application_id(*query), server_.schemas());
+    const Status deleted = topology.ok() ? streams::delete_from_cluster(server_.session(), **topology)
+                                         : Status(topology.error());
+    if (deleted.code() == ErrorCode::non_empty_group) continue;  // another server has not stopped it yet
+    if (deleted.code() == ErrorCode::cancelled || client::is_temporary(deleted.code())) return;
+    if (!deleted.ok())
+      trace_.warn("cannot delete the internal topics of query {}: {} ({})", query->id,
+                  deleted.error().message, error_name(deleted.code()));
+    cleaned_.insert(query);
+  }
+}
+
+void QueryRunner::report_failures() {
+  for (const auto& [id, running] : all()) {
+    for (const auto& failure : running->status().failures) {
+      if (failure.wall_ms <= running->reported_wall_ms_) continue;
+      running->reported_wall_ms_ = failure.wall_ms;
+      log_.report_failure(id, failure.error);
+    }
+  }
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,247 @@
+#include "platform/sql/service/service_config.h"
+
+#include <fmt/core.h>
+#include <unistd.h>
+#include "base/text.h"
+#include "io/local_file.h"
+#include "platform/http/syntax.h"
+#include "platform/service/peers.h"
+#include "platform/sql/analysis/command.h"
+#include "platform/sql/service/errors.h"
+#include "platform/sql/syntax/parser.h"
+
+namespace millrace::sql {
+namespace {
+
+constexpr std::string_view kRuntimePrefix = "ksql.streams.";
+
+/// The runtime's keys that a session may set, with the greatest value if that must be limited.
+constexpr std::pair<std::string_view, uint64_t> kSessionRuntimeKeys[] = {
+    {"auto.offset.reset", 0},
+    {"processing.guarantee", 0},
+    {"commit.interval.ms", 0},
+    {"max.task.idle.ms", 0},
+    {"compression.type", 0},
+    {"num.stream.threads", 16},
+    {"num.standby.replicas", 8},
+    {"cache.max.bytes.buffering", 256 << 20},
+    {"statestore.cache.max.bytes", 256 << 20}};
+
+SqlSettings default_properties() {
+  SqlSettings all = default_plan_settings();
+  all.insert({{kStandbyReadsKey, "false"},
+              {kStandbyLagKey, std::to_string(INT64_MAX)},
+              {kPullWaitKey, "5000"},
+              {kFailOnBadInputKey, "false"},
+              {"ksql.streams.auto.offset.reset", "latest"}});
+  return all;
+}
+
+/// A value must be of the same kind as the default.
+Result<std::string> checked_property(const std::string& key, const std::string& value) {
+  constexpr size_t kValueBytesMax = 256;
+  const auto is_flag = [](std::string_view text) { return text == "true" || text == "false"; };
+  const auto is_number = [](std::string_view text) {
+    return http::parse_unsigned(text).value_or(UINT64_MAX) <= INT64_MAX;
+  };
+  const std::string usual = default_properties()[key];
+  if (value.size() > kValueBytesMax) return bad_statement(key + ": the value is too long");
+  if (is_flag(usual) && !is_flag(lower_case(value))) return bad_statement(key + " must be true or false");
+  if (is_number(usual) && !is_number(value)) return bad_statement(key + " must be a number");
+  return is_flag(usual) ? lower_case(value) : value;
+}
+
+Status read_properties(const service::Settings& settings, SqlSettings& out) {
+  out = default_properties();
+  for (auto& [key, value] : out) {
+    TRY_ASSIGN(value, checked_property(key, settings.text(key, value)));
+  }
+  for (const std::string& key : settings.unread()) {
+    std::string_view name = key;
+    take_prefix(name, kRuntimePrefix);
+    if (!streams::ApplicationOptions::knows(name)) continue;
+    if (!take_prefix(name, "consumer.")) take_prefix(name, "producer.");
+    out[std::string(kRuntimePrefix).append(name)] = settings.text(key);
+  }
+  TRY(runtime_options(out, {}));
+  return {};
+}
+
+Status read_processing_log(const service::Settings& settings, ServiceConfig& out) {
+  const std::string stem = "ksql.logging.processing.";
+  TRY_ASSIGN(const bool topic, settings.flag(stem + "topic.auto.create", true));
+  TRY_ASSIGN(const bool stream, settings.flag(stem + "stream.auto.create", true));
+  if (topic) out.log.topic = settings.text(stem + "topic.name", out.service_id + "ksql_processing_log");
+  if (topic && stream)
+    out.log.stream = upper_case(settings.text(stem + "stream.name", "KSQL_PROCESSING_LOG"));
+  TRY_ASSIGN(out.log.partitions, settings.number(stem + "topic.partitions", 1, 1, 10'000));
+  TRY_ASSIGN(out.log.replicas, settings.number(stem + "topic.replication.factor", -1, -1, INT16_MAX));
+  TRY_ASSIGN(out.log.include_rows, settings.flag(stem + "rows.include", false));
+  return {};
+}
+
+Result<std::vector<ast::Statement>> read_queries_file(const std::string& path) {
+  using enum ast::StatementKind;
+  TRY_ASSIGN(const std::string script, io::read_local_file(path));
+  const Variables none;
+  TRY_ASSIGN(std::vector<ast::Statement> statements, parse_script(script, &none));
+  bool has_query = false;
+  for (const ast::Statement& s : statements) {
+    if (s.kind == create_as || s.kind == insert_select) {
+      has_query = true;
+    } else if (SqlSettings unused; s.kind == set) {
+      TRY(override_property(unused, s.name.text, s.value));
+    } else if (s.kind != create_source && s.kind != create_type && s.kind != unset && s.kind != define &&
+               s.kind != undefine) {
+      return error_at(
+          s.position,
+          "the file may only create streams, tables, types and queries, and set properties and variables");
+    }
+  }
+  if (!has_query) return bad_statement("there is no CREATE ... AS SELECT or INSERT INTO ... SELECT");
+  return statements;
+}
+
+bool presents_certificate(const security::TlsConfig& tls) {
+  return !tls.keystore_location.empty() || !tls.key_location.empty() || !tls.key_pem.empty();
+}
+
+/// Without client.login.shared, a caller must have no rights but its own.
+Status choose_logins(const service::Settings& settings, ServiceConfig& out) {
+  TRY_ASSIGN(const bool shared, settings.flag("client.login.shared", false));
+  if (shared || out.headless) return {};
+  const std::string hint = ", or set client.login.shared=true to give all callers the rights of the server";
+  if (presents_certificate(out.schemas.http.tls) || presents_certificate(out.connect.tls) ||
+      (out.schemas.urls + out.connect_url).find('@') != std::string::npos)
+    return bad_statement("log in at the registry and at Connect only with basic.auth.user.info" + hint);
+  out.separate_logins = out.brokers.login && out.server.needs_login();
+  const bool identified = out.brokers.login || (out.brokers.tls && presents_certificate(*out.brokers.tls)) ||
+                          out.server.needs_login() ||
+                          out.server.tls.client_auth != security::ClientAuth::none ||
+                          !out.schemas.http.credentials.user.empty() || !out.connect.credentials.user.empty();
+  if (identified && !out.separate_logins)
+    return bad_statement(
+        "callers must log in as users of the cluster: set authentication.method and a security.protocol with "
+        "SASL" +
+        hint);
+  return {};
+}
+
+std::string url_setting(const service::Settings& settings, std::string_view key) {
+  std::string url = settings.text(key);
+  if (url.ends_with('/')) url.pop_back();
+  return url;
+}
+
+Status read_connections(const service::Settings& settings, ServiceConfig& out) {
+  TRY_ASSIGN(out.server, settings.http_server());
+  out.host_name = settings.text("host.name");
+  out.advertised_url = url_setting(settings, "ksql.advertised.listener");
+  const std::string url = out.advertised_url.empty()
+                              ? service::advertised_url(out.server.listeners, out.host_name)
+                              : out.advertised_url;
+  std::string_view authority = url;
+  if (!take_prefix(authority, "http://") && !take_prefix(authority, "https://"))
+    return bad_statement("ksql.advertised.listener must begin with http:// or https://");
+  out.server.allowed_hosts.push_back(lower_case(take_until(authority, ':')));
+
+  TRY_ASSIGN(out.brokers, settings.brokers(""));
+  if (out.brokers.client_id.empty()) out.brokers.client_id = "millrace-sql";
+  out.schemas.urls = settings.text("ksql.schema.registry.url", settings.text("schema.registry.url"));
+  TRY_ASSIGN(out.schemas.http, settings.http_client("ksql.schema.registry."));
+  out.schemas.http.timeout_ms = 10'000;
+  out.schemas.retries = 1;
+  out.connect_url = url_setting(settings, "ksql.connect.url");
+  TRY_ASSIGN(out.connect, settings.http_client("ksql.connect."));
+  return choose_logins(settings, out);
+}
+
+Status read_service_config(const service::Settings& settings, ServiceConfig& out) {
+  out.service_id = settings.text("ksql.service.id", "default_");
+  if (out.service_id.empty() || out.service_id.size() > 64 ||
+      !std::ranges::all_of(out.service_id, [](char c) { return http::is_alphanumeric_or(c, "._-"); }))
+    return bad_statement("ksql.service.id must have 1 to 64 letters, digits, '.', '_' or '-'");
+  if (const std::string path = settings.text("ksql.queries.file"); !path.empty()) {
+    auto statements = read_queries_file(path);
+    if (!statements.ok())
+      return bad_statement(fmt::format("ksql.queries.file {}: {}", path, statements.error().message));
+    out.headless = std::move(*statements);
+  }
+  TRY(read_connections(settings, out));
+  out.state_directory = settings.text("ksql.streams.state.dir",
+                                      fmt::format("/tmp/millrace-sql-{}-{}-{}", getuid(), out.service_id,
+                                                  out.server.listeners.front().endpoint.port));
+  TRY_ASSIGN(out.block_cache_bytes,
+             settings.number("ksql.plugins.rocksdb.cache.size", 16 << 20, 1 << 20, INT64_MAX));
+  out.extension_directory = settings.text("ksql.extension.dir");
+  TRY_ASSIGN(out.command_replicas, settings.number("ksql.internal.topic.replicas", 3, 1, INT16_MAX));
+  TRY_ASSIGN(out.push_queries_max, settings.number("ksql.max.push.queries", 100, 0, 5'000));
+  TRY_ASSIGN(out.requests_max,
+             settings.number("ksql.max.concurrent.requests", out.push_queries_max + 400, 1, 10'000));
+  TRY_ASSIGN(out.persistent_queries_max,
+             settings.number("ksql.query.persistent.active.limit", 200, 0, INT32_MAX));
+  TRY_ASSIGN(out.substitute_variables, settings.flag("ksql.variable.substitution.enable", true));
+  TRY(read_processing_log(settings, out));
+  return read_properties(settings, out.properties);
+}
+
+}  // namespace
+
+SqlSettings ServiceConfig::with(SqlSettings overrides) const {
+  overrides.insert(properties.begin(), properties.end());
+  return overrides;
+}
+
+Result<ServiceConfig> service_config_of(const service::Settings& settings) {
+  ServiceConfig config;
+  const Status read = read_service_config(settings, config);
+  if (!read.ok()) return Error(ErrorCode::invalid_config, read.error().message);
+  return config;
+}
+
+Result<std::string> session_property(std::string_view name) {
+  if (default_properties().contains(std::string(name))) return std::string(name);
+  std::string_view stem = name;
+  take_prefix(stem, kRuntimePrefix);
+  if (!take_prefix(stem, "consumer.")) take_prefix(stem, "producer.");
+  for (const auto& [key, most] : kSessionRuntimeKeys) {
+    if (key == stem) return std::string(kRuntimePrefix).append(stem);
+  }
+  // These tune ksqlDB, or switch on what is always on here.
+  if (name.starts_with("ksql.query.pull.") || name.starts_with("ksql.query.push.") ||
+      (name.starts_with("ksql.") && name.ends_with(".enabled")))
+    return std::string();
+  return bad_statement(fmt::format("'{}' is not a property that a session can set.", bounded_text(name)));
+}
+
+Status override_property(SqlSettings& overrides, std::string_view name,
+                         const std::optional<std::string>& value) {
+  TRY_ASSIGN(const std::string key, session_property(name));
+  if (!value || key.empty()) {
+    overrides.erase(key);
+    return {};
+  }
+  TRY_ASSIGN(const std::string checked, checked_property(key, *value));
+  TRY(runtime_options({{key, checked}}, {}));
+  for (const auto& [limited, most] : kSessionRuntimeKeys) {
+    if (most > 0 && key.ends_with(limited) && http::parse_unsigned(checked).value_or(UINT64_MAX) > most)
+      return bad_statement(fmt::format("A session can set {} to at most {}.", limited, most));
+  }
+  overrides[key] = checked;
+  return {};
+}
+
+Result<streams::ApplicationOptions> runtime_options(const SqlSettings& properties,
+                                                    const std::vector<SourcePtr>& sources) {
+  streams::ApplicationOptions::Values values;
+  for (const auto& [key, value] : properties) {
+    if (key.starts_with(kRuntimePrefix)) values.emplace(key.substr(kRuntimePrefix.size()), value);
+  }
+  TRY_ASSIGN(streams::ApplicationOptions options, streams::ApplicationOptions::read(values));
+  for (const SourcePtr& source : sources) {
+    if (source->table && sources.size() > 1) options.whole_topics.insert(source->topic);
+  }
+  return options;
+}
+
+}  // namespace millrace::sql

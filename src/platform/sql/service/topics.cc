@@ -1,0 +1,71 @@
+#include "platform/sql/service/topics.h"
+
+#include <fmt/core.h>
+
+#include "client/admin/group_description.h"
+
+namespace millrace::sql {
+
+Result<std::optional<TopicShape>> topic_shape(client::Session& session, const std::string& name) {
+  session.on_loop([&] { session.client().forget_topic(name); });
+  const Result<client::TopicInfo> topic = session.topic(name);
+  if (topic.code() == ErrorCode::unknown_topic_or_partition) return std::optional<TopicShape>();
+  if (!topic.ok())
+    return Error(topic.code(),
+                 fmt::format("Cannot describe the topic '{}': {}", name, error_name(topic.code())));
+  TopicShape shape{static_cast<int32_t>(topic->partitions.size())};
+  if (shape.partitions > 0) shape.replicas = static_cast<int32_t>(topic->partitions[0].replicas.size());
+  return std::optional(shape);
+}
+
+Status ensure_topic(client::Session& session, const client::NewTopic& topic) {
+  constexpr int64_t kSpreadMs = 2'000;
+  TRY_ASSIGN(const auto existing, topic_shape(session, topic.name));
+  if (existing) return {};
+  const Status created = client::create_topic(session, topic);
+  if (!created.ok() && created.code() != ErrorCode::topic_already_exists)
+    return Error(created.code(), fmt::format("Cannot create the topic '{}': {} ({})", topic.name,
+                                             created.error().message, error_name(created.code())));
+
+  // The next statement may ask any broker. One that is slow or down is not waited for.
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>()));
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.topics.emplace().emplace_back().name = topic.name;
+  const int64_t deadline_ms = session.mono_ms() + kSpreadMs;
+  for (const auto& broker : view.brokers()) {
+    const auto ask = [&](client::Done<wire::MetadataResponse> done) {
+      session.client().call<wire::MetadataRequest>(client::Target::broker(broker.first), request,
+                                                   {.timeout_ms = kSpreadMs, .once = true}, nullptr,
+                                                   std::move(done));
+    };
+    while (session.mono_ms() < deadline_ms) {
+      const auto answer = session.wait<wire::MetadataResponse>(ask);
+      if (!answer.ok() || answer->topics.empty() || answer->topics[0].error_code == 0) break;
+      TRY(session.pause(10));
+    }
+  }
+  return {};
+}
+
+Result<std::vector<int64_t>> stable_end_offsets(client::Session& session, const std::string& name) {
+  TRY_ASSIGN(const client::TopicInfo topic, session.topic(name));
+  std::map<client::TopicPartition, int64_t> asked;
+  for (const client::PartitionInfo& partition : topic.partitions)
+    asked[{name, partition.id}] = client::kLatest;
+  TRY_ASSIGN(const auto found, client::offsets_at(session, asked, true));
+  std::vector<int64_t> ends;
+  for (const auto& [where, at] : found) {
+    if (at.error != ErrorCode::none)
+      return Error(at.error,
+                   fmt::format("Cannot find the end of {}: {}", to_string(where), error_name(at.error)));
+    ends.push_back(at.offset);
+  }
+  return ends;
+}
+
+bool is_reserved_topic(std::string_view name) {
+  return name.starts_with("_confluent") || name.starts_with("__") || name == "_schemas";
+}
+
+}  // namespace millrace::sql
