@@ -606,7 +606,8 @@ void add_secure_init(CommandTable& table) {
       ->check(CLI::Range(1, 3650))
       ->capture_default_str();
   c->add_flag("--services", o.services,
-              "First run only: every node also runs the schema registry and the REST proxy, on 8081 and 8082 "
+              "First run only: every node also runs the schema registry, the REST proxy and the SQL server, "
+              "on 8081, 8082 and 8088 "
               "(moved by as much as PORT differs from 9092)");
   c->add_flag("--renew", o.renew, "Give all nodes new keys and certificates");
 }

@@ -7,15 +7,10 @@
 #include "io/local_file.h"
 
 namespace millrace::cli {
-namespace {
 
-Result<http::Credentials> registry_credentials(const client::ClientProperties& properties,
-                                               std::string_view urls) {
+Result<http::Credentials> cluster_login_for_http(const client::ClientProperties& properties,
+                                                 std::string_view urls) {
   using Kind = http::Credentials::Kind;
-  if (std::string_view rest = properties.registry_user_info; !rest.empty()) {
-    const std::string user(take_until(rest, ':'));
-    return http::Credentials{Kind::basic, user, std::string(rest)};
-  }
   // SCRAM keeps a password off the network, but HTTP does not. So the brokers' login goes only over TLS.
   const bool encrypted =
       std::ranges::all_of(split_list(urls), [](std::string_view url) { return url.starts_with("https://"); });
@@ -26,15 +21,18 @@ Result<http::Credentials> registry_credentials(const client::ClientProperties& p
   return http::Credentials{Kind::bearer, "", token};
 }
 
-}  // namespace
-
 Result<std::unique_ptr<registry::Client>> open_registry(const Context& context) {
   TRY_ASSIGN(const client::ClientProperties properties, read_client_properties(context.connection));
   registry::ClientConfig config;
   if (!properties.registry_urls.empty()) config.urls = properties.registry_urls;
   if (!context.registry_urls.empty()) config.urls = context.registry_urls;
   if (properties.tls) config.http.tls = *properties.tls;
-  TRY_ASSIGN(config.http.credentials, registry_credentials(properties, config.urls));
+  if (std::string_view rest = properties.registry_user_info; !rest.empty()) {
+    const std::string user(take_until(rest, ':'));
+    config.http.credentials = {http::Credentials::Kind::basic, user, std::string(rest)};
+  } else {
+    TRY_ASSIGN(config.http.credentials, cluster_login_for_http(properties, config.urls));
+  }
   config.http.timeout_ms = context.connection.timeout_ms;
   return std::make_unique<registry::Client>(std::move(config));
 }

@@ -10,6 +10,10 @@
 
 namespace millrace::cli {
 
+/// The login for the brokers as credentials for a service, or none unless all `urls` are https.
+Result<http::Credentials> cluster_login_for_http(const client::ClientProperties& properties,
+                                                 std::string_view urls);
+
 /// Does not connect yet. Errors: those of read_client_properties().
 Result<std::unique_ptr<registry::Client>> open_registry(const Context& context);
 

@@ -53,7 +53,7 @@ super.users=User:admin;User:millrace-node{service_user}
 )";
 
 constexpr std::string_view kServiceProperties = R"(
-# Callers of the schema registry and of the REST proxy log in as users of the cluster.
+# Callers of the services log in as users of the cluster.
 registry.listeners=https://{registry_bound}
 registry.host.name={host}
 registry.authentication.method=BASIC
@@ -74,7 +74,22 @@ rest.client.ssl.truststore.location={home}/ca.pem
 rest.client.sasl.mechanism=SCRAM-SHA-512
 rest.schema.registry.url=https://{registry_address}
 rest.schema.registry.ssl.truststore.location={home}/ca.pem
+
+# Persistent queries run as millrace-sql, after the ACLs of the caller who creates them were checked.
+sql.listeners=https://{sql_bound}
+sql.host.name={host}
+sql.authentication.method=BASIC
+sql.ssl.keystore.location={home}/node.pem
+sql.ssl.truststore.location={home}/ca.pem
+sql.security.protocol=SASL_SSL
+sql.sasl.mechanism=SCRAM-SHA-512
+sql.sasl.username=millrace-sql
+sql.sasl.password=${{file:{home}/sql.secret}}
+sql.ksql.schema.registry.url=https://{registry_address}
+sql.ksql.schema.registry.ssl.truststore.location={home}/ca.pem
+sql.ksql.schema.registry.basic.auth.user.info=millrace-sql:${{file:{home}/sql.secret}}
 )";
+constexpr int kSqlPortOffset = 8088 - 9092;
 constexpr int kRegistryPortOffset = 8081 - 9092;  // from a node's client port; the proxy has the next port
 
 struct PlannedNode {
@@ -175,7 +190,7 @@ Result<ClusterPlan> plan_cluster(const std::string& text, const SecureInit& opti
       plan.settings[p.key] = p.value;
     }
   }
-  if (options.services && text.empty()) plan.settings["services"] = "registry,rest";
+  if (options.services && text.empty()) plan.settings["services"] = "registry,rest,sql";
   if (options.services && !plan.has_services())
     return Error(ErrorCode::invalid_argument,
                  "--services is for a new cluster; services.md shows how to add them later");
@@ -206,16 +221,18 @@ std::string node_properties(const ClusterPlan& plan, const PlannedNode& node, co
   std::string roles = node.voter ? "broker,controller" : "broker";
   std::string pattern(kNodeProperties);
   if (plan.has_services()) {
-    roles += ",registry,rest";
+    roles += ",registry,rest,sql";
     pattern += kServiceProperties;
   }
   const int registry_port = node.port + kRegistryPortOffset;
   const std::string http_bound = bound.empty() ? "0.0.0.0" : bound;
   return fmt::format(
       fmt::runtime(pattern), fmt::arg("id", node.id), fmt::arg("home", home), fmt::arg("roles", roles),
-      fmt::arg("host", host), fmt::arg("service_user", plan.has_services() ? ";User:millrace-registry" : ""),
+      fmt::arg("host", host),
+      fmt::arg("service_user", plan.has_services() ? ";User:millrace-registry;User:millrace-sql" : ""),
       fmt::arg("registry_bound", host_and_port(http_bound, registry_port)),
       fmt::arg("rest_bound", host_and_port(http_bound, registry_port + 1)),
+      fmt::arg("sql_bound", host_and_port(http_bound, node.port + kSqlPortOffset)),
       fmt::arg("registry_address", host_and_port(host, registry_port)),
       fmt::arg("voters", fmt::join(voters, ",")), fmt::arg("replicas", std::min<size_t>(3, voters.size())),
       fmt::arg("data", setting("data.dir", home == folder ? folder + "/data" : "/var/lib/millrace")),
@@ -231,7 +248,10 @@ Result<FileTexts> create_cluster_secrets(const ClusterPlan& plan, const std::str
   TRY_ASSIGN(const CertifiedKey ca, create_authority("Millrace CA " + random_password().substr(0, 8)));
   FileTexts files = {{"ca.key", ca.key}, {"ca.pem", ca.certificate}, {"token.secret", random_password()}};
   std::map<std::string, std::string> passwords = {{"admin", admin_password}};
-  if (plan.has_services()) passwords["millrace-registry"] = files["registry.secret"] = random_password();
+  if (plan.has_services()) {
+    passwords["millrace-registry"] = files["registry.secret"] = random_password();
+    passwords["millrace-sql"] = files["sql.secret"] = random_password();
+  }
   for (const auto& [user, password] : passwords) {
     for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
       const auto credential = security::credential_of_password(
@@ -250,6 +270,7 @@ Result<FileTexts> read_cluster_secrets(const ClusterPlan& plan, const std::strin
   }
   if (plan.has_services()) {
     TRY_ASSIGN(files["registry.secret"], io::read_local_file(root + "/ca/registry.secret"));
+    TRY_ASSIGN(files["sql.secret"], io::read_local_file(root + "/ca/sql.secret"));
   }
   return files;
 }
@@ -273,7 +294,9 @@ Status prepare_nodes(const SecureInit& options, const std::string& root, const C
     if (node.added) {
       TRY(check_unused(folder));
       for (const char* shared : {"ca.pem", "token.secret", "users"}) files[shared] = secrets.at(shared);
-      if (plan.has_services()) files["registry.secret"] = secrets.at("registry.secret");
+      if (plan.has_services()) {
+        for (const char* secret : {"registry.secret", "sql.secret"}) files[secret] = secrets.at(secret);
+      }
       files["millrace.properties"] = node_properties(plan, node, folder);
     }
     out.report += fmt::format("{}: {} for {}, valid for {} days\n", folder,
