@@ -195,8 +195,12 @@ if [ -n "$release" ]; then
   run authorization tests/e2e/authorization.py
   run service-roles tests/e2e/service_roles.py
   run users tests/e2e/users.py
+  run sql tests/e2e/sql.py
   run registry tests/e2e/registry.py
   run registry-failover tests/e2e/registry_failover.py
+  run sql-cli tests/e2e/sql_cli.py
+  run sql-tutorial tests/e2e/sql_tutorial.py
+  run sql-failover tests/e2e/sql_failover.py
   run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py
@@ -205,6 +209,7 @@ if [ -n "$release" ]; then
       run client-zoo scripts/client_zoo
       run zoo-logins tests/e2e/zoo_logins.py
       suite zoo-registry build/zoo/venv/bin/python tests/e2e/zoo_registry.py
+      suite zoo-sql build/zoo/sql/venv/bin/python tests/e2e/zoo_sql.py
       suite protobuf-corpus build/zoo/venv/bin/python tests/e2e/protobuf_corpus.py
       run mission scripts/mission
       run messages scripts/check_messages --msgc build/release/msgc --jar build/zoo/java/clients-4/kafka-clients-*.jar
@@ -236,6 +241,8 @@ if [ -n "$release" ]; then
       suite client-metrics build/zoo/venv/bin/python tests/e2e/client_metrics.py
       suite admin-client python3 tests/e2e/admin_client.py
       suite avro-java tests/avro/compare
+      suite sql-java-time tests/sql/java_time/compare
+      suite streams-java tests/streams/compare
       suite kafka-platform build/zoo/venv/bin/python tests/e2e/kafka_platform.py
       suite kafka-streams build/zoo/venv/bin/python tests/e2e/kafka_streams.py
     else

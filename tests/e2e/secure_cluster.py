@@ -7,14 +7,12 @@ import json
 import os
 import pathlib
 import re
-import signal
 import ssl
 import subprocess
-import sys
-import tempfile
 
 from certificates import openssl
 from harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, Connection, eventually
+from page_reader import reader_shell, use_own_ports
 from schema_validation import VALUES, stored_schema, tag
 
 checks = Checks()
@@ -61,8 +59,7 @@ def admin_with(*lines):
 def follow(shell, command, shown):
     """A reader is slower than this program, and repeats a command if the cluster is not ready yet."""
     def as_shown():
-        print(f"{{ {command}\n}} < /dev/null > output 2>&1; echo $?", file=shell.stdin, flush=True)
-        failed = shell.stdout.readline() != "0\n"
+        failed = not shell(command)
         return failed == shown.startswith("millrace:") and shown in read("output")
     if not checks.that(command, eventually(as_shown, 60, 0.2), read("output")):
         raise RuntimeError("\n".join(read(log)[-1500:] for log in pathlib.Path().glob("?.log")))
@@ -188,33 +185,19 @@ def schema_validation():
 
 
 def main():
-    if sys.argv[1:] != ["--inside"]:
-        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
-        if subprocess.run([*unshare, "true"]).returncode != 0:
-            return print("SKIPPED secure-cluster: network namespaces are not allowed")
-        os.execvp("unshare", [*unshare, sys.executable, __file__, "--inside"])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    use_own_ports("secure-cluster")
     first, *steps, last = [(command, re.sub("(?m)^    ", "", shown)) for command, shown in
                            re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/secure-cluster.md"))]
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
-        os.symlink(BINARY, "millrace")
-        shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, start_new_session=True,
-                                 env={**OWN_ENVIRONMENT, "PATH": f"{folder}:{os.environ['PATH']}"})
-        signal.signal(signal.SIGALRM, signal.default_int_handler)  # for a command that never ends
-        signal.alarm(300)
-        try:
-            follow(shell, *first)
-            first_output = read("output")
-            for step in steps:
-                follow(shell, *step)
-            files(first_output)
-            for part in (nodes, schema_validation, logins, users, acls, quotas):
-                with checks.group(part.__name__):
-                    part()
-            follow(shell, *last)
-        finally:
-            os.killpg(shell.pid, signal.SIGKILL)
+    with reader_shell() as shell:
+        follow(shell, *first)
+        first_output = read("output")
+        for step in steps:
+            follow(shell, *step)
+        files(first_output)
+        for part in (nodes, schema_validation, logins, users, acls, quotas):
+            with checks.group(part.__name__):
+                part()
+        follow(shell, *last)
     checks.finish()
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The ways to run the schema registry and the REST proxy (docs/services.md), and the commands of docs/schemas-cli.md."""
+"""The ways to run the services (docs/services.md), and the commands of docs/schemas-cli.md."""
 
 import contextlib
 import json
@@ -15,10 +15,12 @@ import types
 from harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, eventually, free_ports
 from registry_clients import SOURCE, Proxy
 from services import Http, Service, millrace, start_platform, with_services
+from sql_client import Sql
 
 checks = Checks()
 PAYMENT = '{"id":"p","amount":1.5}'
 REGISTRY_OFFSET = 8081 - 9092
+SQL_OFFSET = 8088 - 9092
 
 
 def expect(node, words, code=0, pattern="", given=""):
@@ -81,9 +83,11 @@ def refusals(node):
 def alone(node):
     bootstrap = f"PLAINTEXT://127.0.0.1:{node.port}"
     for role, prefix, brokers, path, item in (("registry", "SCHEMA_REGISTRY_", "KAFKASTORE_BOOTSTRAP_SERVERS", "/subjects", "pay"),
-                                              ("rest", "KAFKA_REST_", "BOOTSTRAP_SERVERS", "/topics", "t")):
+                                              ("rest", "KAFKA_REST_", "BOOTSTRAP_SERVERS", "/topics", "t"),
+                                              ("sql", "KSQL_", "BOOTSTRAP_SERVERS", "/info", "KsqlServerInfo")):
         with Service(node.folder, role, bootstrap) as service:
-            variables = {prefix + "LISTENERS": service.http.url, prefix + brokers: bootstrap, prefix + "NO_SUCH": "1"}
+            variables = {prefix + "LISTENERS": service.http.url, prefix + brokers: bootstrap, prefix + "NO_SUCH": "1",
+                         "KSQL_KSQL_STREAMS_STATE_DIR": f"{node.folder}/state"}
             service.start(arguments=["--config", ROOT / f"config/{role}.properties"], environment=variables)
             checks.that(f"{role}: variables override the example file", item in service.http.get(path)[1])
             checks.equal(f"{role}: SIGTERM", service.stop(), 0)
@@ -112,16 +116,36 @@ def dev(folder):
 
 
 def free_port_groups(count):
-    """Client ports for which the ports of nodes, registry and proxy are free as well."""
+    """Client ports for which the ports of nodes and services are free as well."""
     ports = []
     with contextlib.ExitStack() as held:
         while len(ports) < count:
             port, = free_ports(1)
             with contextlib.suppress(OSError):
-                for offset in (0, 1, REGISTRY_OFFSET, REGISTRY_OFFSET + 1):
+                for offset in (0, 1, REGISTRY_OFFSET, REGISTRY_OFFSET + 1, SQL_OFFSET):
                     held.enter_context(socket.create_server(("127.0.0.1", port + offset)))
                 ports.append(port)
     return ports
+
+
+def sql_rights(admin, ann, grant):
+    """The two clients use different nodes."""
+    admin.run("""CREATE STREAM paid WITH (KAFKA_TOPIC='paid', VALUE_FORMAT='AVRO'); CREATE TYPE money AS DOUBLE;
+                 CREATE TABLE totals AS SELECT id, SUM(amount) FROM paid GROUP BY id;""")
+    checks.becomes("a query runs in a secure cluster", lambda: admin.table("SELECT * FROM totals;"), [["p", 1.5]], 60)
+    checks.becomes("the SQL server knows her", lambda: ann.error_code("SHOW TYPES;"), 0, 60)
+    checks.equal("it shows her no table", ann.run("SHOW TABLES;")[0]["tables"], [])
+    for text in ("SELECT * FROM totals;", "SELECT * FROM paid;", "PRINT paid FROM BEGINNING LIMIT 1;"):
+        checks.equal(f"she cannot {text}", ann.error_code(text, "/query"), 40301)
+    grant("--topic mine --operation all")
+    grant("--topic TOTALS --operation read")
+    checks.becomes("Read allows pull queries", lambda: ann.error_code("SELECT * FROM totals;", "/query"), 0, 60)
+    for text in ("INSERT INTO totals VALUES ('x', 1);", "DROP TABLE totals;", "PAUSE ALL;", "DROP TYPE money;",
+                 "CREATE STREAM stolen WITH (KAFKA_TOPIC='mine', PARTITIONS=1) AS SELECT * FROM paid;"):
+        checks.equal(f"she cannot {text}", ann.error_code(text), 40301)
+    checks.equal("nor terminate the service", ann.error_code("", "/ksql/terminate"), 40301)
+    checks.becomes("she can drop her own stream",
+                   lambda: ann.error_code("CREATE OR REPLACE STREAM hers WITH (KAFKA_TOPIC='TOTALS', VALUE_FORMAT='AVRO'); DROP STREAM hers;"), 0)
 
 
 def secure(folder):
@@ -131,13 +155,14 @@ def secure(folder):
     expect(cli, "secure-init s --services" + "".join(f" --node 127.0.0.1:{port}" for port in ports))
     tls = ssl.create_default_context(cafile="s/client/ca.pem")
 
-    def http(port, user=None):
+    def http(port, user=None, client=Http, offset=REGISTRY_OFFSET):
         login = user and (user[0], re.search("sasl.password=(.*)", pathlib.Path(user[1], "millrace.properties").read_text())[1])
-        return Http(f"https://127.0.0.1:{port + REGISTRY_OFFSET}", login, tls)
+        return client(f"https://127.0.0.1:{port + offset}", login, tls)
 
     with Broker(folder, "one") as one, Broker(folder, "two") as two:
         for n, node in enumerate((one, two), 1):
-            node.spawn(["--config", f"s/node-{n}/millrace.properties", "--set", "admin.listener="])
+            node.spawn(["--config", f"s/node-{n}/millrace.properties", "--set", "admin.listener=", "--set", "group.initial.rebalance.delay.ms=0",
+                        "--set", "offsets.topic.num.partitions=2"])
         for port in ports:
             registry = http(port, ("admin", "s/client"))
             checks.that("a secure node serves", eventually(lambda: http(port + 1).serves("rest") and registry.get("/subjects")[0] == 200, 60),
@@ -155,6 +180,12 @@ def secure(folder):
                        lambda: millrace(cli, "schema", "get", "--id", 1, "--command-config", "ann/millrace.properties")[0], 0, 60)
         checks.becomes("the proxy shows her no topic", lambda: http(ports[0] + 1, ("ann", "ann")).get("/topics"), (200, []), 60)
         checks.becomes("she cannot delete a schema", lambda: http(ports[0], ("ann", "ann")).delete(f"/subjects/at-{ports[0]}")[0], 403, 60)
+        sql_rights(http(ports[0], ("admin", "s/client"), Sql, SQL_OFFSET), http(ports[1], ("ann", "ann"), Sql, SQL_OFFSET),
+                   lambda right: expect(cli, f"acl add --user ann {right} {admin}"))
+        shell = f"sql https://127.0.0.1:{ports[0] + SQL_OFFSET}"
+        expect(cli, f"{shell} {admin}", 0, "Stream Name", "SHOW STREAMS")
+        expect(cli, f"{shell} {admin} --user ann --password wrong", 5, "log in with", "SHOW STREAMS")
+        expect(cli, shell, 3, "certificate", "SHOW STREAMS")
         checks.that("all keys have an effect, and no secret is logged",
                     not re.search("without effect|" + pathlib.Path("s/ca/registry.secret").read_text(), one.log()), one.log()[-1500:])
 

@@ -1,6 +1,7 @@
-"""Starts the schema registry and the REST proxy, as roles of a node or as processes of their own, and calls them by HTTP."""
+"""Starts services such as the schema registry, as roles of a node or as processes of their own, and calls them by HTTP."""
 
 import base64
+import contextlib
 import http.client
 import json
 import subprocess
@@ -8,7 +9,7 @@ import urllib.parse
 
 from harness import BINARY, OWN_ENVIRONMENT, Broker, eventually, free_ports
 
-READY_PATH = {"registry": "/subjects", "rest": "/topics"}
+READY_PATH = {"registry": "/subjects", "rest": "/topics", "sql": "/chc/ready"}
 
 
 class Http:
@@ -18,8 +19,9 @@ class Http:
         self.url, self.login, self.tls = url, login, tls
         self.port = urllib.parse.urlsplit(url).port
 
-    def call(self, method, path, body=None, headers=None, timeout=60):
-        """(status, answer). A body other than bytes is sent as JSON; an answer that is not JSON is returned as text."""
+    @contextlib.contextmanager
+    def open(self, method, path, body=None, headers=None, timeout=60):
+        """Gives the response as a stream. A body other than bytes is sent as JSON."""
         address = urllib.parse.urlsplit(self.url).netloc
         connection = (http.client.HTTPSConnection(address, timeout=timeout, context=self.tls) if self.url.startswith("https")
                       else http.client.HTTPConnection(address, timeout=timeout))
@@ -29,10 +31,14 @@ class Http:
         try:
             connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body),
                                {**usual, **(headers or {})})
-            response = connection.getresponse()
-            text = response.read().decode(errors="replace")
+            yield connection.getresponse()
         finally:
             connection.close()
+
+    def call(self, *request, **how):
+        """As open(), but returns (status, answer). An answer that is not JSON is returned as text."""
+        with self.open(*request, **how) as response:
+            text = response.read().decode(errors="replace")
         try:
             return response.status, json.loads(text)
         except ValueError:
@@ -76,16 +82,19 @@ def start_platform(folder, roles=("registry", "rest"), settings=(), name="broker
     return await_services(node.start())
 
 
+def command_environment(node):
+    return {**OWN_ENVIRONMENT, "MILLRACE_BOOTSTRAP": f"127.0.0.1:{node.port}", "MILLRACE_SCHEMA_REGISTRY": node.registry.url}
+
+
 def millrace(node, *words, given=""):
     """Runs a command against a node with a registry: (exit code, both outputs)."""
-    addresses = {"MILLRACE_BOOTSTRAP": f"127.0.0.1:{node.port}", "MILLRACE_SCHEMA_REGISTRY": node.registry.url}
     done = subprocess.run([BINARY, *map(str, words)], input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          encoding="utf-8", timeout=120, env={**OWN_ENVIRONMENT, **addresses})
+                          encoding="utf-8", timeout=120, env=command_environment(node))
     return done.returncode, done.stdout
 
 
 class Service(Broker):
-    """`millrace registry` or `millrace rest`. `http` is its client."""
+    """A service as a process of its own. `http` is its client."""
 
     def __init__(self, folder, role, bootstrap, settings=(), name=None):
         super().__init__(folder, name or role)

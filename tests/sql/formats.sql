@@ -1,0 +1,210 @@
+-- Formats, schemas, headers and timestamps. The bytes were worked out from the specifications of the formats.
+
+--@test: all types pass through all formats, by inferred schemas
+CREATE STREAM s (k INT KEY, b BOOLEAN, l BIGINT, r DOUBLE, d DECIMAL(25, 2), y BYTES, dt DATE, t TIME, ts TIMESTAMP,
+    a ARRAY<STRUCT<x STRING>>, m MAP<STRING, ARRAY<INT>>) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
+CREATE STREAM a WITH (FORMAT='AVRO') AS SELECT * FROM s;
+CREATE STREAM a2 WITH (KAFKA_TOPIC='A', FORMAT='AVRO');
+CREATE STREAM p WITH (FORMAT='PROTOBUF') AS SELECT * FROM a2;
+CREATE STREAM p2 WITH (KAFKA_TOPIC='P', FORMAT='PROTOBUF');
+CREATE STREAM j WITH (FORMAT='JSON_SR') AS SELECT * FROM p2;
+CREATE STREAM j2 WITH (KAFKA_TOPIC='J', FORMAT='JSON_SR');
+CREATE STREAM n WITH (FORMAT='PROTOBUF_NOSR') AS SELECT * FROM j2;
+CREATE STREAM o WITH (FORMAT='JSON') AS SELECT * FROM n;
+ASSERT STREAM o (ROWKEY INT KEY, b BOOLEAN, l BIGINT, r DOUBLE, d DECIMAL(25, 2), y BYTES, dt DATE, t TIME, ts TIMESTAMP,
+    a ARRAY<STRUCT<x STRING>>, m MAP<STRING, ARRAY<INT>>);
+INSERT INTO s VALUES (7, true, -5000000000, 0.25, -12345678901234567890123.4, TO_BYTES('hi', 'utf8'), '1970-01-03', '00:00:01',
+    '1969-12-31T23:59:59.999', ARRAY[STRUCT(x := 'é')], MAP('k' := ARRAY[1, 2]));
+--@logged:
+--@consume: O | 7 | {"B":true,"L":-5000000000,"R":0.25,"D":-12345678901234567890123.40,"Y":"aGk=","DT":2,"T":1000,"TS":-1,"A":[{"X":"é"}],"M":{"k":[1,2]}}
+
+--@test: JSON names match in any case, values are coerced, and bad records are skipped
+CREATE STREAM s (k INT KEY, n INT, text STRING, unread INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT n, text FROM s EMIT CHANGES;
+--@produce: s | null | {"other":1,"Text":{"a":1},"n":"5","unread":"x"}
+--@produce: s | null | {"n":"five"}
+--@logged: Failed to deserialize the value as JSON: field N
+--@produce: s | null | {"n":
+--@logged: invalid JSON
+--@produce: s | abc | {"n":1}
+--@logged: Failed to deserialize the key as KAFKA
+--@produce: s | null | \x00\x00\x00\x00\x01{"n":6}
+--@rows: [5,"{\"a\":1}"], [6,null]
+
+--@test: JSON members change their order and spelling, and numbers are checked
+CREATE STREAM s (a INT, ab DOUBLE, t STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | null | {"a":1,"ab":2,"t":""}
+--@produce: s | null | {"ab":1e-1,"\u0061":2.0,"t":"\n"}
+--@produce: s | null | {"a":-2147483648,"\u0062":3,"t":"x" }
+--@produce: s | null | {"a":2147483648}
+--@produce: s | null | {"a":01}
+--@produce: s | null | {"ab":1e999}
+--@produce: s | null | {"t":x"y"}
+--@rows: [1,2.0,""], [2,0.1,"\n"], [-2147483648,null,"x"]
+
+--@test: equal JSON keys are one group, however they are spelled
+CREATE STREAM s (a INT KEY, b INT KEY, n INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
+SELECT a, b, COUNT(*) FROM s GROUP BY a, b EMIT CHANGES;
+--@produce: s | {"a":1,"b":2} | {}
+--@produce: s | { "B": 2, "A": 1 } | {}
+--@rows: [1,2,1], [1,2,2]
+
+--@test: delimiters
+CREATE STREAM s (a INT KEY, b INT KEY, text STRING, d DECIMAL(3, 2))
+  WITH (KAFKA_TOPIC='s', FORMAT='DELIMITED', KEY_DELIMITER=':', VALUE_DELIMITER='TAB');
+CREATE STREAM o WITH (VALUE_DELIMITER='SPACE') AS SELECT * FROM s;
+--@produce: s | 1:2 | a b\x091.5
+--@consume: O | 1:2 | "a b" 1.50
+CREATE STREAM x AS SELECT a, b, ARRAY[d] AS ds FROM s;
+--@refused: DELIMITED does not support the type ARRAY of `DS`
+CREATE STREAM x WITH (VALUE_DELIMITER='::') AS SELECT * FROM s;
+--@refused: one ASCII character
+CREATE STREAM x WITH (VALUE_FORMAT='JSON', VALUE_DELIMITER=';') AS SELECT * FROM s;
+--@refused: JSON does not support VALUE_DELIMITER
+
+--@test: single values without a record around them
+CREATE STREAM s (k BIGINT KEY, r DOUBLE) WITH (KAFKA_TOPIC='s', FORMAT='KAFKA');
+CREATE STREAM o WITH (FORMAT='JSON', WRAP_SINGLE_VALUE=false) AS SELECT k, NULLIF(r, 2e0) FROM s;
+INSERT INTO s VALUES (1, 1);
+INSERT INTO s VALUES (1, 2);
+--@consume: s | \x00\x00\x00\x00\x00\x00\x00\x01 | \x3f\xf0\x00\x00\x00\x00\x00\x00
+--@consume: O | 1 | 1.0
+--@consume: O | 1 | null
+CREATE STREAM x WITH (FORMAT='PROTOBUF', WRAP_SINGLE_VALUE=false) AS SELECT * FROM s;
+--@refused: does not support WRAP_SINGLE_VALUE
+
+--@test: Avro records are read with the schema of their writer
+--@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"old","type":"string"},{"name":"n","type":"int"}]}
+--@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"n","type":"long"},{"name":"added","type":"string","default":"d"}]}
+CREATE STREAM s (k STRING KEY) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+ASSERT STREAM s (k STRING KEY, n BIGINT, added STRING);
+SELECT n, added FROM s EMIT CHANGES;
+INSERT INTO s (k, n) VALUES ('k', 1);
+--@consume: s | k | \x00\x00\x00\x00\x02\x02\x02d
+--@produce: s | k | \x00\x00\x00\x00\x01\x02x\x04
+--@produce: s | k | \x00\x00\x00\x00\x09\x02
+--@logged: Schema 9 not found
+--@rows: [1,"d"], [2,null]
+INSERT INTO s (k) VALUES ('k');
+--@refused: Could not serialize the value: field n
+
+--@test: a schema id in a header is not passed on
+--@schema: s-value | AVRO | "int"
+CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+--@refused: Add WRAP_SINGLE_VALUE=false
+CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', WRAP_SINGLE_VALUE=false);
+CREATE STREAM o AS SELECT rowval FROM s;
+--@produce: s | null | \x06 | 0 | __value_schema_id=\x00\x00\x00\x00\x01
+--@consume: O | null | \x00\x00\x00\x00\x02\x02\x06
+
+--@test: Avro types that SQL lacks
+--@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"e","type":{"type":"enum","name":"E","symbols":["X","Y"]}},{"name":"u","type":["null","int","string"]},{"name":"ts","type":{"type":"long","logicalType":"timestamp-micros"}},{"name":"next","type":["null","R"]}]}
+CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+ASSERT STREAM s (e STRING, u STRUCT<`INT` INT, `STRING` STRING>, ts TIMESTAMP);
+INSERT INTO s VALUES ('Y', STRUCT(`STRING` := 'a'), FROM_UNIXTIME(1));
+--@consume: s | null | \x00\x00\x00\x00\x01\x02\x04\x02a\xd0\x0f\x00
+SELECT * FROM s;
+--@rows: ["Y",{"INT":null,"STRING":"a"},1]
+--@schema: s-value | AVRO | {"type":"record","name":"R","fields":[]}
+CREATE STREAM declared (e ARRAY<INT>, u STRING, ts BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+SELECT u, ts FROM declared;
+--@rows: ["a",1000]
+SELECT e FROM declared;
+--@logged: field E: cannot convert
+
+--@test: a schema id keeps the case of names, and selects the schema to write with
+--@schema: shared | PROTOBUF | syntax="proto3"; package p; message A { bool b = 1; } message B { map<string, int32> counts = 3; }
+CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='PROTOBUF', VALUE_SCHEMA_ID=1, VALUE_SCHEMA_FULL_NAME='p.B');
+CREATE STREAM o WITH (VALUE_SCHEMA_ID=1) AS SELECT `counts`['k'] = 5 AS b FROM s;
+INSERT INTO s VALUES (MAP('k' := 5));
+--@consume: s | null | \x00\x00\x00\x00\x01\x02\x02\x1a\x05\x0a\x01k\x10\x05
+--@consume: O | null | \x00\x00\x00\x00\x01\x00\x08\x01
+CREATE STREAM x WITH (VALUE_SCHEMA_ID=1) AS SELECT * FROM s;
+--@refused: no matching field
+CREATE STREAM x WITH (KAFKA_TOPIC='x', VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1);
+--@refused: is of type PROTOBUF
+CREATE STREAM x WITH (KAFKA_TOPIC='x', VALUE_FORMAT='AVRO');
+--@refused: no subject 'x-value'
+
+--@test: NULL in Protobuf
+CREATE STREAM s (n INT, m INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='PROTOBUF_NOSR', VALUE_PROTOBUF_NULLABLE_REPRESENTATION='OPTIONAL');
+CREATE STREAM w WITH (VALUE_PROTOBUF_NULLABLE_REPRESENTATION='WRAPPER') AS SELECT * FROM s;
+CREATE STREAM d WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM w;
+INSERT INTO s VALUES (NULL, 0);
+--@consume: s | null | \x10\x00
+--@consume: W | null | \x12\x00
+ASSERT VALUES d VALUES (0, 0);
+
+--@test: a key column hides the field of the value that repeats it
+--@schema: s-value | JSON | {"type":"object","properties":{"id":{"type":"string"},"n":{"type":"number"},"any":{}}}
+CREATE TABLE s (id STRING PRIMARY KEY) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON_SR');
+ASSERT TABLE s (id STRING PRIMARY KEY, n DOUBLE, any STRING);
+
+--@test: added columns give compatible schemas
+CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+CREATE STREAM p WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM s;
+CREATE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT * FROM p;
+INSERT INTO s VALUES (1);
+ALTER STREAM s ADD COLUMN `a b` INT;
+CREATE OR REPLACE STREAM p WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM s;
+CREATE OR REPLACE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT * FROM p;
+INSERT INTO s VALUES (2, 3);
+SELECT * FROM j;
+--@rows: [1,null], [2,3]
+
+--@test: header columns
+CREATE STREAM s (n INT, a BYTES HEADER('a'), every ARRAY<STRUCT<key STRING, value BYTES>> HEADERS)
+  WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT FROM_BYTES(a, 'utf8'), every[3] FROM s EMIT CHANGES;
+--@produce: s | null | {} | 0 | a=1 | a=2 | b=null
+INSERT INTO s VALUES (1);
+--@rows: ["2",{"KEY":"b","VALUE":null}], [null,null]
+INSERT INTO s (a) VALUES (TO_BYTES('x', 'utf8'));
+--@refused: read-only column `A`
+CREATE STREAM x (a STRING HEADER('a')) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+--@refused: must have the type BYTES
+
+--@test: timestamps from columns
+CREATE STREAM s (timestamp STRING, n BIGINT)
+  WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', TIMESTAMP='timestamp', TIMESTAMP_FORMAT='yyyy-MM-dd HH:mm:ss X');
+CREATE STREAM kept AS SELECT n FROM s;
+CREATE STREAM moved WITH (TIMESTAMP='later') AS SELECT ROWTIME + n AS later FROM s;
+INSERT INTO s VALUES ('yesterday', 1);
+--@logged: Failed to extract the timestamp from `TIMESTAMP`
+INSERT INTO s VALUES (NULL, 1);
+--@logged: it is NULL
+INSERT INTO s VALUES ('1970-01-01 01:00:02 +0100', 5);
+--@consume: KEPT | null | {"N":5} | 2000
+--@consume: MOVED | null | {"LATER":2005} | 2005
+CREATE STREAM x WITH (TIMESTAMP='timestamp') AS SELECT * FROM s;
+--@refused: STRING with a TIMESTAMP_FORMAT
+
+--@test: a JSON value without columns is still JSON
+CREATE STREAM s (k INT KEY) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
+INSERT INTO s VALUES (1);
+--@consume: s | 1 | {}
+
+--@test: a schema that could take no record is refused at once
+--@schema: o-value | AVRO | {"type":"record","name":"R","fields":[{"name":"n","type":"double"}]}
+CREATE STREAM s (n STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT n FROM s;
+--@refused: no matching field
+CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT LEN(n) AS n FROM s;
+
+--@test: declared types that cannot read the subject are refused
+--@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"n","type":"int"},{"name":"a","type":{"type":"array","items":"double"}}]}
+CREATE STREAM s (n BOOLEAN) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+--@refused: incompatible with the subject 's-value'
+CREATE STREAM s (a ARRAY<INT>) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+--@refused: cannot convert between INTEGER
+CREATE STREAM s (n DOUBLE, more INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
+ALTER STREAM s ADD COLUMN a STRUCT<x INT>;
+--@refused: cannot convert between STRUCT
+ALTER STREAM s ADD COLUMN a STRING;
+
+--@test: a DELIMITED DOUBLE can have spaces and a plus sign
+CREATE STREAM s (x DOUBLE, y DOUBLE) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='DELIMITED');
+--@produce: s | null | +53.8, -1.5
+SELECT * FROM s;
+--@rows: [53.8,-1.5]

@@ -1,0 +1,1 @@
+CREATE STREAM filtered AS SELECT * FROM s WHERE n >= ${least};
