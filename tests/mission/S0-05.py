@@ -1,11 +1,12 @@
-"""A Java KafkaProducer<String, Payment> writes ten Avro records, keyed by the payment's id"""
+"""A Java KafkaProducer<String, Payment> writes ten Avro records, keyed by the payment's id
+
+Open: Confluent's own serializer, which is not on Maven Central
+"""
 
 import json
 
 from registry_clients import Program, Proxy
 from services import millrace
-
-OPEN = "Confluent's own serializer, which is not on Maven Central"
 
 
 def run(checks, node):

@@ -1,6 +1,9 @@
 """Any language, "REST proxy if not": curl exchanges records with a native client
 
 scripts/client_zoo covers the native clients of Java, Go, C, Python and JavaScript.
+
+
+Open: .NET
 """
 
 import json
@@ -9,7 +12,6 @@ import subprocess
 from harness import eventually
 from services import millrace
 
-OPEN = ".NET"
 V2, JSON = "application/vnd.kafka.v2+json", "application/vnd.kafka.json.v2+json"
 
 

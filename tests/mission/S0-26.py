@@ -1,8 +1,8 @@
-"""The registry stores, returns and compares Avro, Protobuf and JSON Schema"""
+"""The registry stores, returns and compares Avro, Protobuf and JSON Schema; SQL converts between them, JSON and CSV"""
 
 from registry_clients import SOURCE
+from services import millrace
 
-OPEN = "CSV, which is a format of streaming SQL"
 # The schema type, and two replacements in the schema of a payment: a compatible and an incompatible one.
 CHANGES = {
     "avsc": ("AVRO", ('"double"', '["null", "double"]'), ('"double"', '"string"')),
@@ -22,3 +22,11 @@ def run(checks, node):
             verdict = node.registry.post(f"/compatibility{versions}/latest", body)[1]["is_compatible"]
             checks.equal(f"{kind}: {change[0]} becomes {change[1]}", (verdict, node.registry.post(versions, body)[0]), expected)
         checks.equal(f"{kind} has two versions", node.registry.get(versions), (200, [1, 2]))
+
+    line, source = '"p,1",9.5\n', "csv"
+    millrace(node, "produce", source, given=line)
+    node.sql.run("CREATE STREAM csv (id VARCHAR, amount DOUBLE) WITH (KAFKA_TOPIC='csv', VALUE_FORMAT='DELIMITED');")
+    for form in ("AVRO", "PROTOBUF", "JSON_SR", "JSON", "DELIMITED"):
+        node.sql.run(f"CREATE STREAM AS_{form} WITH (VALUE_FORMAT='{form}') AS SELECT * FROM {source};")
+        source = f"AS_{form}"
+    checks.equal("a CSV line passes through all formats", millrace(node, "consume", source, "-n", 1), (0, line))

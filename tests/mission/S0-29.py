@@ -1,9 +1,10 @@
-"""Java, Python and Go exchange Avro records by way of the registry"""
+"""Java, Python and Go exchange Avro records by way of the registry
+
+Open: .NET; Confluent's own serializer for Java
+"""
 
 from registry_clients import Program
 from services import millrace
-
-OPEN = ".NET; Confluent's own serializer for Java"
 
 
 def run(checks, node):

@@ -1,9 +1,10 @@
-"""A CI job stops an incompatible schema between the IDE and production"""
+"""A CI job stops an incompatible schema between the IDE and production
+
+Open: the Maven and Gradle plugins themselves; only their request is sent
+"""
 
 from registry_clients import SOURCE
 from services import millrace
-
-OPEN = "the Maven and Gradle plugins themselves; only their request is sent"
 
 
 def run(checks, node):

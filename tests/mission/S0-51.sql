@@ -1,0 +1,7 @@
+-- One process is the platform: a record passes the REST proxy, the log, SQL and the registry
+-- Open: connectors
+CREATE STREAM greetings (word VARCHAR) WITH (KAFKA_TOPIC='greetings', VALUE_FORMAT='JSON', PARTITIONS=1);
+CREATE STREAM shouts WITH (VALUE_FORMAT='PROTOBUF') AS SELECT UCASE(word) AS word FROM greetings;
+--$ curl -sf $REST/topics/greetings -H 'Content-Type: application/vnd.kafka.json.v2+json' -d '{"records":[{"value":{"word":"hi"}}]}'
+--$ millrace consume SHOUTS --protobuf --exit-at-end
+--> {"WORD":"HI"}

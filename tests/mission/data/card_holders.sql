@@ -1,0 +1,5 @@
+CREATE STREAM customer (id INT, name VARCHAR, country VARCHAR, card VARCHAR, ts BIGINT)
+  WITH (KAFKA_TOPIC='customer', VALUE_FORMAT='JSON', PARTITIONS=1, TIMESTAMP='ts');
+INSERT INTO customer VALUES (1, 'Ada', 'UK', '0000-1111', 1000);
+INSERT INTO customer VALUES (2, 'Bo', 'Germany', '0000-2222', 2000);
+INSERT INTO customer VALUES (3, 'Cy', 'UK', '0000-3333', 3000);

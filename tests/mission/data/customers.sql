@@ -1,0 +1,1 @@
+--$ millrace produce asgard.demo.CUSTOMERS --value-schema data/customers.avsc --key-separator '|' --timestamp 1 < data/customers.txt
