@@ -6,6 +6,7 @@ namespace millrace::client {
 namespace {
 
 constexpr int64_t kCommitTimeoutMs = 10'000;
+constexpr int64_t kEndOffsetAgeMaxMs = 100;
 
 }  // namespace
 
@@ -154,10 +155,14 @@ Result<std::vector<FetchedPartition>> Consumer::take_fetched(const Partitions& w
     ASSERT(partitions_.contains(where));
     Partition& p = partitions_[where];
     p.awaited = p.ready.empty();
-    if (!p.awaited) active_ms_ = p.taken_ms = client_.now_ms();
     out.push_back({{std::move_iterator(p.ready.begin()), std::move_iterator(p.ready.end())},
                    p.fetch_offset,
                    p.end_offset});
+    if (p.awaited) continue;
+    active_ms_ = client_.now_ms();
+    // The partition was not fetched while these records waited, at most since the previous ones were taken.
+    if (active_ms_ - p.taken_ms > kEndOffsetAgeMaxMs && p.fetch_offset >= p.end_offset) p.end_offset = -1;
+    p.taken_ms = active_ms_;
     p.ready.clear();
     p.ready_bytes = 0;
   }

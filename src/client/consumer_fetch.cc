@@ -27,6 +27,7 @@ Error partition_error(const TopicPartition& where, ErrorCode code) {
 void Consumer::note_error(Partition& p, ErrorCode code) const {
   if (p.error == ErrorCode::none) p.error_since_ms = client_.now_ms();
   p.error = code;
+  if (code != ErrorCode::none) p.end_offset = -1;  // another leader may have more records
 }
 
 std::optional<Consumer::Trouble> Consumer::trouble() const {

@@ -168,6 +168,21 @@ TEST_CASE("records that a merging reader leaves in a full buffer do not block th
   CHECK(take(0).next_offset == 3);
 }
 
+TEST_CASE("a merging reader gets no end offset of a partition that has not been fetched for a while") {
+  ConsumerRig rig({.on_fetched = [] {}});
+  const auto take = [&] { return rig.consumer->take_fetched({{"t", 0}})->at(0); };
+  rig.logs[0].append({"a"});
+  rig.consumer->assign({{{"t", 0}, 0}});
+  rig.loop.run(1'000);
+  CHECK(take().end_offset == 1);
+  CHECK(take().end_offset == -1);
+  rig.loop.run(50);
+  CHECK(take().end_offset == 1);
+  rig.fetch_errors[0] = ErrorCode::not_leader_or_follower;
+  rig.loop.run(50);
+  CHECK(take().end_offset == -1);
+}
+
 TEST_CASE("partitions of several leaders are read together") {
   ConsumerRig rig;
   rig.logs[0].append({"a"});
