@@ -108,6 +108,19 @@ TEST_CASE("task: the latest valid clocks are restored") {
   CHECK(second.task->stream_time_ms() == 7);
 }
 
+TEST_CASE("task: a replay on state that is ahead does not begin expired windows again") {
+  const WindowKind kind = GENERATE(WindowKind::tumbling, WindowKind::sliding, WindowKind::session);
+  Builder b;
+  LoneTask t(b.show(b.aggregate(b.events("in"), concatenation("all", {kind, 10}))));
+  const auto records = {"k=a@21", "k=b@22", "k=c@95"};
+  t.add(0, records);
+  t.run();
+  t.task = Task::make(t.topology, 0, 0, *t.state, t);
+  t.add(0, records);
+  CHECK(t.run().find_first_of("ab") == std::string::npos);
+  CHECK(t.task->counters().late == 2);
+}
+
 TEST_CASE("table reader: selects keys and windows, also in pieces") {
   const size_t piece = GENERATE(1u, 100u);
   const auto rows = [&](WindowKind kind, TableQuery query) {

@@ -53,6 +53,7 @@ class WindowedAggregate : public StreamAggregate {
     if (event.value.is_null() && node_.windows.kind == WindowKind::sliding) return count_dropped();
     Event keyed = event;
     if (!prepare(keyed)) return;
+    if (!std::exchange(started_, true)) find_expired();
     const int64_t first_open_ms = stream_time_ms_ - open_ms_ + 1;
     stream_time_ms_ = std::max(stream_time_ms_, event.timestamp_ms);
     // First, because the store can expire the closed windows when it gets a new one.
@@ -64,9 +65,9 @@ class WindowedAggregate : public StreamAggregate {
   /// Adds the record to its windows; it may change `event.window`.
   virtual void add(Event& event) = 0;
 
-  /// Call it before a window is written. Counts a late record if it is closed.
+  /// Call it before a window is written. Counts a late record if it is closed or has expired.
   bool admit(int64_t anchor_ms) {
-    if (is_closed(anchor_ms)) {
+    if (is_closed(anchor_ms) || anchor_ms <= expired_ms_) {
       ++context_.counts.late;
       return false;
     }
@@ -79,18 +80,31 @@ class WindowedAggregate : public StreamAggregate {
  private:
   bool is_closed(int64_t anchor_ms) const { return anchor_ms <= stream_time_ms_ - open_ms_; }
 
+  /// With at-least-once, the restored store can be ahead of the committed stream time, and so lack windows that
+  /// look open. Their results are complete; a replay would replace them by those of single records.
+  void find_expired() {
+    scan_from(stream_time_ms_ + 1, [&](const StoreEntry& entry) {
+      expired_ms_ = std::max(expired_ms_, anchor_of(entry) - node_.windows.retention_ms);
+      return true;
+    });
+  }
+
   void emit_closed(int64_t first_open_ms, const Event& cause) {
     const int64_t from_ms = std::max(first_open_ms, next_to_close_ms_);
     next_to_close_ms_ = INT64_MAX;
-    const auto visit = [&](const StoreEntry& entry) {
-      const int64_t anchor_ms = sessions_ ? entry.end : entry.start;
-      if (!is_closed(anchor_ms)) {
-        next_to_close_ms_ = anchor_ms;
+    scan_from(from_ms, [&](const StoreEntry& entry) {
+      if (!is_closed(anchor_of(entry))) {
+        next_to_close_ms_ = anchor_of(entry);
         return false;
       }
       forward_entry(entry, cause);
       return true;
-    };
+    });
+  }
+
+  int64_t anchor_of(const StoreEntry& entry) const { return sessions_ ? entry.end : entry.start; }
+
+  void scan_from(int64_t from_ms, StoreVisitor visit) {
     if (sessions_) return sessions_->scan_all(from_ms, INT64_MAX, visit);
     windows_->scan_all(from_ms, INT64_MAX, visit);
   }
@@ -99,6 +113,8 @@ class WindowedAggregate : public StreamAggregate {
   const Emit emit_;
   int64_t& stream_time_ms_;
   int64_t next_to_close_ms_ = 0;  // no open window has an earlier anchor
+  int64_t expired_ms_ = -1;       // the restored store has dropped the windows up to this anchor
+  bool started_ = false;
 };
 
 /// Also for tumbling windows, which advance by their size. Windows start at multiples of the advance.
