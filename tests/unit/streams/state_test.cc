@@ -42,6 +42,33 @@ TEST_CASE("state: expired windows leave the backend") {
   CHECK(pairs == 6);  // three segments, each with its entry in the order of time
 }
 
+TEST_CASE("state: a scan in the order of time does not fill the cache") {
+  const auto state =
+      TaskState::in_memory({{"windows", StoreKind::window, 1000, false, true}}, {.cache_bytes = 1});
+  for (int64_t start = 0; start < 100; ++start) state->window(0).put(as_bytes("k"), start, as_bytes("v"), 0);
+  REQUIRE(state->checkpoint(Checkpoint::now).ok());
+  int found = 0;
+  state->window(0).scan_all(0, 99,
+                            [&](const StoreEntry& e) { return as_text(e.value) == "v" && ++found > 0; });
+  CHECK(found == 100);
+  CHECK(state->cached_bytes() == 0);
+}
+
+TEST_CASE("state: a merged session is logged before the deletion of its parts") {
+  const auto state = TaskState::in_memory({{"sessions", StoreKind::session}}, {.coalesce = true});
+  std::string log;
+  state->set_changelog([&](size_t, ByteView, std::optional<ByteView> value, int64_t) {
+    log += fmt::format("{} ", value ? as_text(*value) : "null");
+  });
+  SessionStore& sessions = state->session(0);
+  sessions.put(as_bytes("k"), 1, 1, as_bytes("a"), 1);
+  REQUIRE(state->flush().ok());
+  sessions.put(as_bytes("k"), 1, 1, std::nullopt, 2);
+  sessions.put(as_bytes("k"), 1, 2, as_bytes("ab"), 2);
+  REQUIRE(state->flush().ok());
+  CHECK(log == "a ab null ");
+}
+
 TEST_CASE("state: a directory is refused with the way out") {
   const io::TempDirectory folder;
   const auto check_refusal = [&](std::string_view service, std::string_view reason) {

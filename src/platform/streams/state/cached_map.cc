@@ -52,6 +52,17 @@ std::optional<StoredValue> CachedMap::get(ByteView key) {
   return StoredValue{cache_.value(entry), entry.timestamp};
 }
 
+std::optional<StoredValue> CachedMap::peek(ByteView key, Bytes& buffer) {
+  if (const EntryId id = cache_.find(key)) {
+    if (!cache_[id].exists) return std::nullopt;
+    return StoredValue{cache_.value(cache_[id]), cache_[id].timestamp};
+  }
+  const std::optional<ByteView> bytes = backend_.get(with_number(buffers_[0], number_, key));
+  if (!bytes) return std::nullopt;
+  buffer.assign(bytes->begin(), bytes->end());
+  return from_backend(buffer);
+}
+
 void CachedMap::put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged) {
   const EntryCache::Found found = cache_.find_or_add(key);
   CacheEntry& entry = cache_[found.id];

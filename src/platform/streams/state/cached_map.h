@@ -17,6 +17,8 @@ class CachedMap {
   void reset(bool stored);
 
   std::optional<StoredValue> get(ByteView key);
+  /// Like get(), but adds nothing to the cache. The value may be a view of `buffer`.
+  std::optional<StoredValue> peek(ByteView key, Bytes& buffer);
   /// With `unlogged`, the next flush() reports the entry.
   void put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged);
   /// Visits from <= key < to. The bounds must stay valid. Returns false if `visit` has ended the scan.

@@ -30,19 +30,27 @@ EntryCache::Found EntryCache::find_or_add(ByteView wanted) {
   if (last_ != 0 && key(last_) == as_text(wanted)) return {last_, false};
   if (count_ * 5 >= slots_.size() * 4) grow();
   const uint32_t hash = cache_hash(wanted, seed_);
-  const size_t mask = slots_.size() - 1;
-  size_t i = hash & mask;
-  for (; slots_[i].id != 0; i = (i + 1) & mask) {
-    if (slots_[i].hash != hash || key(slots_[i].id) != as_text(wanted)) continue;
-    last_ = slots_[i].id;
-    return {last_, false};
-  }
+  const size_t i = slot_of(wanted, hash);
+  last_ = slots_[i].id;
+  if (last_ != 0) return {last_, false};
   last_ = allocate(sizeof(CacheEntry) + wanted.size());
   new (at(last_)) CacheEntry{.value = last_, .key_size = static_cast<uint32_t>(wanted.size())};
   std::copy(wanted.begin(), wanted.end(), at(last_) + sizeof(CacheEntry));
   slots_[i] = {hash, last_};
   ++count_;
   return {last_, true};
+}
+
+EntryId EntryCache::find(ByteView wanted) const {
+  return slots_.empty() ? 0 : slots_[slot_of(wanted, cache_hash(wanted, seed_))].id;
+}
+
+size_t EntryCache::slot_of(ByteView wanted, uint32_t hash) const {
+  const size_t mask = slots_.size() - 1;
+  size_t i = hash & mask;
+  while (slots_[i].id != 0 && (slots_[i].hash != hash || key(slots_[i].id) != as_text(wanted)))
+    i = (i + 1) & mask;
+  return i;
 }
 
 void EntryCache::set_value(CacheEntry& entry, ByteView bytes) {

@@ -34,6 +34,8 @@ class EntryCache {
   };
 
   Found find_or_add(ByteView key);
+  /// 0 if there is no such entry.
+  EntryId find(ByteView key) const;
   CacheEntry& operator[](EntryId id) const { return *std::launder(reinterpret_cast<CacheEntry*>(at(id))); }
   std::string_view key(EntryId id) const { return as_text((*this)[id].key()); }
 
@@ -55,6 +57,8 @@ class EntryCache {
   uint8_t* at(EntryId id) const {
     return chunks_[id / kChunkUnits - 1].get() + id % kChunkUnits * kUnitBytes;
   }
+  /// The slot that has the key, or the free one in which it belongs.
+  size_t slot_of(ByteView key, uint32_t hash) const;
   EntryId allocate(size_t size);
   EntryId add_chunk(size_t size);
   void grow();

@@ -31,7 +31,7 @@ class LoggedStore {
   virtual StateStore& interface() = 0;
   virtual void restore(ByteView key, std::optional<ByteView> value, int64_t timestamp) = 0;
   /// Returns whether there was anything to flush.
-  bool flush();
+  virtual bool flush();
   /// Adds the changes since the last call to the backend's batch.
   void store();
   /// See CachedMap::reset().

@@ -56,6 +56,14 @@ class SegmentedStore : public LoggedStore {
     if (id.time >= earliest_time()) entries_.put(key.view(), value, timestamp, false);
   }
 
+  bool flush() override {
+    const bool flushed = LoggedStore::flush();
+    for (const StoreEntry& entry : std::exchange(deleted_sessions_, {})) {
+      if (setting_.backend.status().ok()) log(entry.key.subspan(kSegmentHeadBytes), entry);
+    }
+    return flushed;
+  }
+
  protected:
   struct Id {
     ByteView key;
@@ -99,11 +107,13 @@ class SegmentedStore : public LoggedStore {
     else
       begin.number(ordered ? from : segment_of(from));
     end.number(static_cast<uint64_t>(to) + 1);
+    Bytes buffer;
     (ordered ? by_time_ : entries_)
         .scan(begin.view(), end.view(), ScanOrder::ascending, [&](const StoreEntry& found) {
           StoreEntry entry = found;
           if (ordered) {
-            const std::optional<StoredValue> stored = entries_.get(found.value);
+            // One record can close any number of windows, and the cache cannot be emptied meanwhile.
+            const std::optional<StoredValue> stored = entries_.peek(found.value, buffer);
             if (!stored) return true;  // after an error of the backend
             entry = {.key = found.value, .value = stored->value, .timestamp = stored->timestamp};
           }
@@ -166,12 +176,19 @@ class SegmentedStore : public LoggedStore {
   }
 
   void publish(const StoreEntry& entry) override {
-    log(entry.key.subspan(kSegmentHeadBytes), entry);
+    if (sessions_ && setting_.coalesce && entry.deleted) {
+      deleted_sessions_.push_back(entry);
+    } else {
+      log(entry.key.subspan(kSegmentHeadBytes), entry);
+    }
     notify(decode(entry));
   }
 
   const bool sessions_ = setting_.spec.kind == StoreKind::session;
   const int64_t segment_ms_ = std::max(setting_.spec.retention_ms / 2, kSegmentMsMin);
+  /// A flush logs them last. Without transactions, a crash can cut it short, and a deleted session would be lost
+  /// if the one into which it was merged were not logged yet.
+  std::vector<StoreEntry> deleted_sessions_;
 };
 
 class SegmentedWindowStore final : public WindowStore, public SegmentedStore {
