@@ -13,6 +13,7 @@ namespace millrace::streams {
 namespace {
 
 constexpr int64_t kLastCommitWaitMs = 5'000;
+constexpr std::chrono::seconds kReadWait{5};
 /// Left for RocksDB and for the requests with which a user can end an application.
 constexpr int64_t kSpareThreads = 8;
 
@@ -60,6 +61,8 @@ class ThreadedApplication final : public Application {
     request_stop();
     if (instance_.options.transient) return;
     for (StreamThread& thread : threads_) thread.await_end(stop_ms_ + kLastCommitWaitMs - session_.mono_ms());
+    // All at once, because each thread can need seconds to leave the group.
+    for (StreamThread& thread : threads_) thread.cancel();
   }
 
   void request_stop() override {
@@ -96,7 +99,11 @@ class ThreadedApplication final : public Application {
     if (!task)
       return Error(ErrorCode::not_leader_or_follower,
                    fmt::format("task {} is not on this server", id.name()));
-    const std::lock_guard lock(*task);
+    // The system clock, because ThreadSanitizer does not see a lock that waits by the steady one.
+    const std::unique_lock lock(*task, std::chrono::system_clock::now() + kReadWait);
+    if (!lock)
+      return Error(ErrorCode::replica_not_available,
+                   fmt::format("task {} is busy, or cannot write its results", id.name()));
     const int64_t lag = task->lag;
     if (task->state == nullptr || (task->role != TaskRole::active && (lag < 0 || lag > lag_max)))
       return Error(ErrorCode::replica_not_available,

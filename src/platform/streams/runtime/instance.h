@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <mutex>
 
 #include "platform/streams/runtime/application.h"
@@ -17,6 +18,11 @@ class SharedTask {
     const std::lock_guard turn(turnstile_);
     mutex_.lock();
   }
+  /// The task's thread keeps the lock while it waits for room in the producer.
+  bool try_lock_until(std::chrono::system_clock::time_point deadline) {
+    const std::unique_lock turn(turnstile_, deadline);
+    return turn && mutex_.try_lock_until(deadline);
+  }
   void unlock() { mutex_.unlock(); }
 
   TaskState* state = nullptr;
@@ -24,8 +30,8 @@ class SharedTask {
   std::atomic<int64_t> lag{-1};
 
  private:
-  std::mutex turnstile_;
-  std::mutex mutex_;
+  std::timed_mutex turnstile_;
+  std::timed_mutex mutex_;
 };
 
 struct Instance {

@@ -34,12 +34,14 @@ StreamThread::StreamThread(const blocking::Session& parent, Instance& instance, 
       thread_([this] { run(); }) {}
 
 StreamThread::~StreamThread() {
-  ASSERT(instance_.stopping);
-  {
-    const std::lock_guard lock(session_mutex_);
-    session_->cancel();
-  }
+  cancel();
   thread_.join();
+}
+
+void StreamThread::cancel() {
+  ASSERT(instance_.stopping);
+  const std::lock_guard lock(session_mutex_);
+  session_->cancel();
 }
 
 void StreamThread::run() {

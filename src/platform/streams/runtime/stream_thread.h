@@ -16,9 +16,11 @@ struct GroupAssignment;
 class StreamThread {
  public:
   StreamThread(const blocking::Session& parent, Instance& instance, int64_t number);
-  /// Requires Instance::stopping. Cancels requests that are still waiting.
+  /// Calls cancel().
   ~StreamThread();
 
+  /// Requires Instance::stopping. Cancels requests that are still waiting.
+  void cancel();
   /// Call it after a change of Instance::paused or Instance::stopping.
   void wake() { wakeup_.notify(); }
   void await_end(int64_t timeout_ms) { ended_.wait(timeout_ms); }
