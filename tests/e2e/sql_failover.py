@@ -4,9 +4,11 @@
 usage: sql_failover.py [--long] [PART...]
   --long   the parts below that CI does not run; "kafka" needs build/zoo/venv/bin/python
   CI       scaling: both guarantees, standbys, a killed server, a stopped one, a killed broker; alone: one server's life cycle;
-           broken_topics: topics refuse records, are deleted, or are created again; lost_offsets: a group is deleted
+           broken_topics: topics refuse records, are deleted, or are created again; lost_offsets: a group is deleted;
+           replay: a server is killed between its results and their commit
   long     kills: 200 times kill -9 during 10 million orders; restart: a task with 1 million keys;
            awaited_table: servers are killed while a join waits for their part of a table; health: a broker hangs;
+           stuck_sink: results cannot be written;
            limits: slow clients, idle queries, an outage; expiry: of offsets; kafka: CI's parts on Apache Kafka
 """
 
@@ -314,6 +316,52 @@ def lost_offsets(folder, brokers):
         vote("after a reset nothing is counted twice", 2)
 
 
+def replay(folder, brokers):
+    with Deployment(folder, brokers, "replay") as sql:
+        server = sql.add("group.instance.id=one", "session.timeout.ms=600000", "commit.interval.ms=600000",
+                         "transaction.timeout.ms=700000", "metadata.max.age.ms=600000", "cache.max.bytes.buffering=0")
+        sql.source("STREAM", "votes", "k STRING KEY, ts BIGINT", 1, ", timestamp='ts'")
+        sql.derive("TABLE", "totals", "SELECT k, COUNT(*) AS c FROM votes GROUP BY k", EXACTLY_ONCE)
+        sql.derive("TABLE", "minutes", "SELECT k, COUNT(*) AS c FROM votes WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS) GROUP BY k")
+        start_ms = (int(time.time()) // 60 - 10) * 60_000
+
+        def written(topic, what="%s"):
+            """Also the records of open and aborted transactions."""
+            return sql.cli("consume", topic, "--from", "beginning", "--exit-at-end", "-f", what + r"\n").split()
+
+        def vote(*seconds):
+            sql.write("votes", [f"a:{start_ms + 1000 * s}" for s in seconds])
+
+        vote(0)  # a task commits its start offsets, and then its first records
+        checks.becomes("the first results do not wait for the commit interval",
+                       lambda: [sql.explain(server, query)["counters"]["commits"] for query in sql.queries], [2, 2], PATIENCE)
+        changelogs = [topic for topic in sql.cli("topic", "list").split() if topic.endswith("changelog")]
+        vote(1, 2, 60)
+        checks.becomes("the next ones are written", lambda: [len(written(topic, "%o")) for topic in changelogs], [4, 4], PATIENCE)
+        checks.equal("but not committed", (written("totals"), sql.counts("totals")), (list("1234"), {"a": 1}))
+        server.kill()
+        server.start()
+        checks.becomes("exactly-once counts them once", lambda: sql.read("totals"), ["a:1", "a:2", "a:3", "a:4"], PATIENCE)
+        checks.becomes("at-least-once counts them again, and keeps the result of a window that has expired",
+                       lambda: written("minutes"), ["1", "2", "3", "1", "2"], PATIENCE)
+
+
+def stuck_sink(folder, brokers):
+    with Deployment(folder, brokers, "stuck", 3) as sql:
+        server = sql.add("commit.interval.ms=600000", "cache.max.bytes.buffering=0", "num.stream.threads=6", "session.timeout.ms=600000")
+        sql.source("STREAM", "notes", "k STRING KEY, text STRING", 1)
+        sql.derive("TABLE", "last", "SELECT k, RPAD(LATEST_BY_OFFSET(text), 10000, 'x') AS text FROM notes GROUP BY k")
+        sql.write("notes", ["a:a"])
+        checks.becomes("a query runs", lambda: sql.explain(server, "last")["counters"]["commits"], 2, PATIENCE)
+        sql.cli("config", "set", "--topic", "last", "min.insync.replicas=3")
+        brokers[1].stop()
+        sql.write("notes", ["a:a"] * 1000)
+        checks.becomes("while its sink takes no records, a pull query fails and does not hang",
+                       lambda: server.sql.table("SELECT k FROM last;"), None, PATIENCE)
+        brokers[0].process.send_signal(signal.SIGSTOP)
+        checks.equal("many threads stop as fast as one", server.stop(15), 0)
+
+
 def awaited_table(folder, brokers):
     """Keys that are JSON arrays send a table through a repartition topic. The stream's backlog exceeds the fetch buffers."""
     with Deployment(folder, brokers, "awaited") as sql:
@@ -467,11 +515,11 @@ def kafka(folder, _):
 
 
 def main():
-    brokers_of = {scaling: 3, alone: 1, broken_topics: 1, lost_offsets: 1, awaited_table: 1, health: 1, expiry: 0,
-                  kills: 1, restart: 1, limits: 1, kafka: 0}
+    brokers_of = {scaling: 3, alone: 1, broken_topics: 1, lost_offsets: 1, replay: 1, stuck_sink: 3, awaited_table: 1,
+                  health: 1, expiry: 0, kills: 1, restart: 1, limits: 1, kafka: 0}
     named = [part for part in brokers_of if part.__name__ in sys.argv]
-    short = [alone, broken_topics, lost_offsets, scaling]
-    for part in named or ([restart, limits, awaited_table, health, expiry, kills, kafka] if "--long" in sys.argv else short):
+    short = [alone, broken_topics, lost_offsets, replay, scaling]
+    for part in named or ([restart, limits, awaited_table, stuck_sink, health, expiry, kills, kafka] if "--long" in sys.argv else short):
         with checks.group(part.__name__), tempfile.TemporaryDirectory() as folder, millrace_brokers(folder, brokers_of[part]) as nodes:
             part(folder, nodes)
     checks.finish()
