@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "platform/serde/decimal.h"
 #include "platform/sql/analysis/messages.h"
 #include "platform/sql/expression/compiler.h"
 #include "platform/sql/expression/evaluators.h"
@@ -12,6 +13,7 @@ namespace {
 /// Of all enclosing lambdas. It bounds their nesting, in which each REDUCE can double the work of compiling.
 constexpr size_t kLambdaVariablesMax = 10;
 constexpr int kParsedStringDistance = 100;  // more than any widening
+constexpr int32_t kStateExtraDigits = 10;   // for a DECIMAL that REDUCE adds to, as in SUM
 
 bool is_lambda(const ast::Expression& syntax) {
   return syntax.kind == ast::ExpressionKind::lambda;
@@ -22,6 +24,16 @@ int widening_distance(const SqlType& from, const SqlType& to) {
   if (from.id() == TypeId::array || from.id() == TypeId::map)
     return widening_distance(from.element(), to.element());
   return static_cast<int>(to.id()) - static_cast<int>(from.id());
+}
+
+/// Each DECIMAL in the type gets more digits before the point.
+SqlType with_more_digits(const SqlType& type, int32_t digits) {
+  if (type.id() == TypeId::decimal)
+    return SqlType::decimal(std::min(type.precision() + digits, serde::kDecimalDigitsMax), type.scale());
+  if (!type.is_nested()) return type;
+  std::vector<SqlField> fields(type.fields().begin(), type.fields().end());
+  for (SqlField& field : fields) field.type = with_more_digits(field.type, digits);
+  return type.with_fields(std::move(fields));
 }
 
 Error unknown_function(const ast::Expression& syntax, const FunctionRegistry& functions) {
@@ -133,22 +145,25 @@ Status Compiler::build_lambda(const ast::Expression& syntax, const TypePattern& 
   Node& body = node.operands.emplace_back();
   TRY(build(body_syntax, body));
   node.constant = Value::integer(static_cast<int64_t>((node_count_ - nodes_before) * sizeof(Value)));
-  const bool fits = types.match(result, body.type);
+  types.match(result, body.type);  // coerce() reports a conflict
   node.type = types.substitute(result, body.type);
 
   // The result can widen a parameter: the state in REDUCE(doubles, 0, (sum, x) => sum + x).
   bool widened = false;
-  for (size_t i = 0; i < syntax.names.size(); ++i) {
-    const SqlType type = types.substitute(pattern.parts[i]);
-    widened |= std::exchange(variables_[node.index + i].type, type) != type;
-  }
+  for (size_t i = 0; i < syntax.names.size(); ++i)
+    widened |= variables_[node.index + i].type != types.substitute(pattern.parts[i]);
   if (widened) {
+    types.match(result, with_more_digits(node.type, kStateExtraDigits));
+    node.type = types.substitute(result);
+    for (size_t i = 0; i < syntax.names.size(); ++i)
+      variables_[node.index + i].type = types.substitute(pattern.parts[i]);
     body = Node();
     TRY(build(body_syntax, body));
+    // A DECIMAL would grow with every further round. Digits after the point are not dropped without a CAST.
+    const SqlType widest = with_more_digits(node.type, serde::kDecimalDigitsMax);
+    if (common_type(widest, body.type) == widest) convert(body, node.type);
   }
   variables_.resize(node.index);
-  // A DECIMAL would grow with every further round.
-  if (fits && node.type.id() == TypeId::decimal && body.type.is_numeric()) convert(body, node.type);
   return coerce(body, node.type, body_syntax.position);
 }
 
