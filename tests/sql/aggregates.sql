@@ -181,3 +181,11 @@ INSERT INTO sales (n) VALUES (1);
 SELECT n + 1 AS n, COUNT(*) FROM sales GROUP BY sales.n HAVING n = 1 EMIT CHANGES;
 INSERT INTO sales (n) VALUES (1);
 --@rows: [2,1]
+
+--@test: a NULL in a key of several columns belongs to no group, also if the stream has that key already
+CREATE STREAM keyed WITH (KEY_FORMAT='JSON') AS SELECT * FROM sales PARTITION BY shop, item;
+SELECT shop, item, COUNT(*) FROM keyed GROUP BY shop, item EMIT CHANGES;
+INSERT INTO sales VALUES ('a', NULL, 1);
+INSERT INTO sales VALUES (NULL, NULL, 1);
+INSERT INTO sales VALUES ('a', 'nut', 1);
+--@rows: ["a","nut",1]

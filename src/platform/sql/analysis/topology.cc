@@ -105,6 +105,17 @@ class PlanTranslator {
                            }));
   }
 
+  streams::Stream with_whole_keys(streams::Stream input) {
+    return builder_.filter(input, [key = plan_->key] {
+      return [codec = std::shared_ptr(make_codec(key, nullptr))](const streams::Record& in,
+                                                                 streams::Context& task) {
+        if (in.key.is_null()) return false;
+        const Result<Value> columns = codec->decode(in.key.as_bytes(), task.arena());
+        return columns && !columns->is_null() && std::ranges::none_of(columns->items(), &Value::is_null);
+      };
+    });
+  }
+
   void filter(Flow& flow, const Formula& condition) {
     const streams::PerTask<streams::Predicate> predicate = [condition] { return make_filter(condition); };
     if (flow.table) {
@@ -191,7 +202,8 @@ class PlanTranslator {
     if (flow.table) {
       flow.table = builder_.aggregate(*flow.table, group, aggregation);
     } else {
-      // A record without a value belongs to no group; `group` gives it no key.
+      // A record without a value, or with a NULL in its key, belongs to no group; `group` gives it no key.
+      if (grouping.keys.empty() && plan_->key.columns.size() > 1) flow.stream = with_whole_keys(flow.stream);
       flow.table = builder_.aggregate(
           grouping.keys.empty() ? with_values(flow.stream) : builder_.rekey(flow.stream, group), aggregation);
     }
