@@ -112,3 +112,12 @@ SELECT LEN(tag) FROM t WHERE k = 'b';
 --@rows: [36]
 CREATE OR REPLACE TABLE t AS SELECT k, SUM(n) AS n, '' AS tag FROM s WINDOW SESSION (1 SECOND) GROUP BY k;
 --@refused: whose results vary
+
+--@test: nor is a condition that reads the clock
+CREATE TABLE plain (k STRING PRIMARY KEY, n BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='DELIMITED');
+CREATE TABLE t AS SELECT * FROM plain WHERE n > 2 AND ROWTIME < UNIX_TIMESTAMP();
+--@produce: s | c | 1
+EXPLAIN SELECT * FROM t;
+--@answer: store Rows
+SELECT * FROM t;
+--@rows: ["a",16]

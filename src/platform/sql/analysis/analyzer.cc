@@ -58,6 +58,9 @@ class QueryAnalyzer {
       TRY(check_where(*query_.where));
       TRY_ASSIGN(const ast::Expression where, from_.qualify(*query_.where));
       TRY_ASSIGN(plan_.where, compile_formula(where, input_scope_, TypeId::boolean));
+      // A pull query applies WHERE again, unless the store holds groups.
+      plan_.keeps_rows =
+          target_.persistent && plan_.table && query_.group_by.empty() && has_varying_call(where);
     }
     if (!query_.partition_by.empty()) TRY(partition());
     if (!query_.group_by.empty()) TRY(group());
@@ -121,6 +124,13 @@ class QueryAnalyzer {
                                  return overload.implementation.varies &&
                                         overload.signature.patterns_for(expression.operands.size());
                                });
+  }
+
+  bool has_varying_call(const ast::Expression& expression) const {
+    for (const ast::Expression& operand : expression.operands) {
+      if (has_varying_call(operand)) return true;
+    }
+    return is_varying_call(expression);
   }
 
   /// The selected expression that has this name as its alias, or nullptr.
