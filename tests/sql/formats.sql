@@ -208,3 +208,11 @@ CREATE STREAM s (x DOUBLE, y DOUBLE) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='DELIMI
 --@produce: s | null | +53.8, -1.5
 SELECT * FROM s;
 --@rows: [53.8,-1.5]
+
+--@test: bytes that are not UTF-8 become U+FFFD in the strings of Avro and Protobuf
+CREATE STREAM s (t STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='DELIMITED');
+CREATE STREAM p WITH (VALUE_FORMAT='PROTOBUF_NOSR') AS SELECT * FROM s;
+CREATE STREAM a WITH (VALUE_FORMAT='AVRO') AS SELECT * FROM s;
+--@produce: s | null | caf\xe9
+--@consume: P | null | \x0a\x06caf\xef\xbf\xbd
+--@consume: A | null | \x00\x00\x00\x00\x01\x02\x0ccaf\xef\xbf\xbd

@@ -12,6 +12,7 @@
 #include "platform/serde/json_codec.h"
 #include "platform/serde/protobuf/protobuf.h"
 #include "platform/serde/scalar_text.h"
+#include "platform/sql/expression/unicode.h"
 
 namespace millrace::sql {
 namespace {
@@ -352,6 +353,8 @@ Result<Value> SchemaMapping::struct_from_sql(Value value, Arena& arena) const {
 
 // The encoder checks the result against the schema.
 Result<Value> SchemaMapping::scalar_from_sql(Value value, Arena& arena) const {
+  // KAFKA and DELIMITED read any bytes as a STRING, but these formats need UTF-8.
+  if (value.kind() == serde::Kind::string) value = Value::string(valid_utf8(value.as_string(), arena));
   if (schema_->type == serde::Type::variant) {
     const std::optional<size_t> branch = serde::branch_of(*schema_, value);
     if (!branch) return mismatch();
