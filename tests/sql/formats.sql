@@ -216,3 +216,8 @@ CREATE STREAM a WITH (VALUE_FORMAT='AVRO') AS SELECT * FROM s;
 --@produce: s | null | caf\xe9
 --@consume: P | null | \x0a\x06caf\xef\xbf\xbd
 --@consume: A | null | \x00\x00\x00\x00\x01\x02\x0ccaf\xef\xbf\xbd
+
+--@test: Protobuf holds the first and the last day that databases use for "always"
+CREATE STREAM p (since TIMESTAMP, until TIMESTAMP) WITH (KAFKA_TOPIC='p', VALUE_FORMAT='PROTOBUF');
+INSERT INTO p VALUES ('0001-01-01T00:00:00.001', '9999-12-31T23:59:59.999');
+ASSERT VALUES p VALUES ('0001-01-01T00:00:00.001', '9999-12-31T23:59:59.999');

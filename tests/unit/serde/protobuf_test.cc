@@ -205,7 +205,7 @@ TEST_CASE("protobuf: the data model") {
   CHECK(model.fields[7].schema->non_null().scale == int16_t{2});
   CHECK(model.fields[0].default_value == Value::integer(0));
   const Bytes data = datum(*schema, R"({"u":"18446744073709551615","e":["Z",7],"m":{"k":{"f":1.5,"next":{}}},
-      "at":"1969-12-31T23:59:59.999999999Z","day":{"year":1970,"month":2,"day":1},"time":{"minutes":1},"w":0,
+      "at":"1969-12-31T23:59:59.999999Z","day":{"year":1970,"month":2,"day":1},"time":{"minutes":1},"w":0,
       "price":{"value":"BNI=","precision":6,"scale":2},"x":""})");
   Arena arena;
   const Value value = *(*schema->decoder())->decode(data, arena);

@@ -149,7 +149,7 @@ const Schema* Model::message_of(const pb::FieldDescriptor& field) {
   if (!file_.is_built_in(type)) return declare(type);
   const std::string& name = type.full_name();
   if (type.file()->name() == "google/protobuf/wrappers.proto") return item_of(*type.field(0));
-  if (name == "google.protobuf.Timestamp") return pool_.primitive(Type::int64, Logical::timestamp_nanos);
+  if (name == "google.protobuf.Timestamp") return pool_.primitive(Type::int64, Logical::timestamp_micros);
   if (name == "google.type.Date") return pool_.primitive(Type::int32, Logical::date);
   if (name == "google.type.TimeOfDay") return pool_.primitive(Type::int64, Logical::time_micros);
   if (name != "confluent.type.Decimal") return declare(type);

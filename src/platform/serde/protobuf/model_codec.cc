@@ -32,11 +32,11 @@ Result<Value> read_built_in(const Schema& schema, const pb::Message& message, Ar
   };
   const auto n = [&](int i) { return part(i).as_integer(); };
   switch (schema.logical) {
-    case Logical::timestamp_nanos: {
-      constexpr int64_t kSecondsMax = INT64_MAX / kNanosPerSecond - 1;
+    case Logical::timestamp_micros: {
+      constexpr int64_t kSecondsMax = INT64_MAX / kMicrosPerSecond - 1;
       if (!between(n(0), -kSecondsMax, kSecondsMax) || !between(n(1), 0, kNanosPerSecond - 1))
         return unrepresentable("the timestamp");
-      return Value::integer(n(0) * kNanosPerSecond + n(1));
+      return Value::integer(n(0) * kMicrosPerSecond + n(1) / 1000);
     }
     case Logical::date: {
       if (!between(n(0), 1, 9999) || !between(n(1), 1, 12) || !between(n(2), 1, 31))
@@ -68,11 +68,11 @@ Result<Value> read_built_in(const Schema& schema, const pb::Message& message, Ar
 Result<Value> built_in_parts(const Schema& schema, Value value, Arena& arena) {
   const auto n = Value::integer;
   switch (schema.logical) {
-    case Logical::timestamp_nanos: {
-      const int64_t rest = value.as_integer() % kNanosPerSecond;
+    case Logical::timestamp_micros: {
+      const int64_t rest = value.as_integer() % kMicrosPerSecond;
       const int64_t borrow = rest < 0 ? 1 : 0;
       return arena.record(
-          {n(value.as_integer() / kNanosPerSecond - borrow), n(rest + borrow * kNanosPerSecond)});
+          {n(value.as_integer() / kMicrosPerSecond - borrow), n((rest + borrow * kMicrosPerSecond) * 1000)});
     }
     case Logical::date: {
       if (!between(value.as_integer(), kFirstDay, kLastDay)) return unrepresentable("the date");
