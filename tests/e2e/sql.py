@@ -260,6 +260,15 @@ def dry_run(node):
         checks.equal("and on a topic that ASSERT waits for", code.result(), 0)
 
 
+def replaced_topic(node):
+    for count in (1, 4):
+        node.sql.run(f"CREATE STREAM p (k STRING KEY, n INT) WITH (KAFKA_TOPIC='p', FORMAT='JSON', PARTITIONS={count});")
+        insert(node.sql, "p", [{"k": f"k{n}", "n": n} for n in range(40)])
+        used = {partition for partition, in node.sql.rows("SELECT ROWPARTITION AS part FROM p;")}
+        checks.equal("inserts use the partitions that the topic has now", len(used), count)
+        node.sql.run("DROP STREAM p DELETE TOPIC;")
+
+
 def reused_id(node):
     node.sql.run(CREATE.format("again", "again") + CREATE.format("once", "once"))
     script = "INSERT INTO again WITH (QUERY_ID='mine') SELECT * FROM once; EXPLAIN mine; TERMINATE mine;"
@@ -311,7 +320,7 @@ def main():
     settings = ["sql.ksql.max.push.queries=2", f"sql.ksql.connect.url=http://127.0.0.1:{connect.server_port}"]
     with tempfile.TemporaryDirectory() as folder, start_sql_platform(folder, settings) as node:
         for part in (statements, layouts, push_queries, connectors, dropping, two_servers, late_start, reused_id, foreign_topic,
-                     no_threads, dry_run, repartitioned_table, headless):
+                     no_threads, dry_run, replaced_topic, repartitioned_table, headless):
             with checks.group(part.__name__):
                 part(node)
         with checks.group("stop"), node.sql.query("SELECT * FROM input EMIT CHANGES;"):

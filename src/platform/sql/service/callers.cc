@@ -22,9 +22,10 @@ Caller::Caller(const ServiceConfig& config, std::unique_ptr<blocking::Session> c
   schemas_ = registry_schemas(registry_);
 }
 
-blocking::Deliveries Caller::send(const std::vector<client::ProducerRecord>& records) {
+blocking::Deliveries Caller::send(const std::vector<client::ProducerRecord>& records, int64_t sequence) {
   std::unique_lock lock(mutex_);
-  if (!producer_) {
+  if (!producer_ || sequence > producer_sequence_) {
+    producer_sequence_ = std::max(producer_sequence_, sequence);
     producer_ = std::make_shared<blocking::Producer>(
         *session_, client::ProducerOptions{.idempotent = true,
                                            .delivery_timeout_ms = 30'000,

@@ -20,7 +20,9 @@ class Caller {
   /// Both are null if no registry is configured.
   registry::Client* registry_client() { return registry_.get(); }
   const SchemasPtr& schemas() const { return schemas_; }
-  blocking::Deliveries send(const std::vector<client::ProducerRecord>& records);
+  /// `sequence` is that of the ServiceState with the target. A command may have replaced its topic, so a later
+  /// sequence discards what is known about partitions.
+  blocking::Deliveries send(const std::vector<client::ProducerRecord>& records, int64_t sequence);
 
   /// Asks a broker for the caller's operations on a topic (KIP-430). A granted right is remembered for
   /// 10 seconds. Errors: topic_authorization_failed, and those of the request.
@@ -35,6 +37,7 @@ class Caller {
   SchemasPtr schemas_;
   std::mutex mutex_;  // guards the members below
   std::shared_ptr<blocking::Producer> producer_;
+  int64_t producer_sequence_ = 0;
   std::map<std::string, int32_t> granted_;  // a bit for each operation, by topic
   int64_t granted_until_ms_ = 0;
 };

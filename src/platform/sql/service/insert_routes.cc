@@ -88,6 +88,7 @@ class InsertStream {
     TRY_ASSIGN(target_,
                insert_target({quoted ? name.substr(1, name.size() - 2) : upper_case(name)}, state->catalog));
     TRY(call_.check_write(target_->topic));
+    state_sequence_ = state->sequence;
     inserter_.emplace(target_, call_.caller->schemas());
     call_.job.exchange().begin({200, in_array() ? "[" : "", type_});
     return {};
@@ -98,7 +99,7 @@ class InsertStream {
     if (pending_.empty()) return;
     pending_bytes_ = 0;
     std::string text;
-    for (const auto& sent : call_.caller->send(std::exchange(pending_, {})))
+    for (const auto& sent : call_.caller->send(std::exchange(pending_, {}), state_sequence_))
       text += acknowledgement(sent.ok() ? Status() : insert_failure(sent.error()));
     // Many clients read nothing until they have sent everything, so waiting for them would never end.
     call_.job.exchange().write(std::move(text));
@@ -116,6 +117,7 @@ class InsertStream {
   ClientCall& call_;
   const std::string type_;
   SourcePtr target_;
+  int64_t state_sequence_ = 0;
   std::optional<Inserter> inserter_;
   std::vector<client::ProducerRecord> pending_;
   size_t pending_bytes_ = 0;
@@ -132,7 +134,8 @@ Status insert_values(ClientCall& call, const ast::Statement& statement) {
   TRY_ASSIGN(
       InsertedRecord row,
       Inserter(target, call.caller->schemas()).from_values(statement, call.environment(state->catalog)));
-  const blocking::Deliveries sent = call.caller->send({record_to_insert(*target, std::move(row))});
+  const blocking::Deliveries sent =
+      call.caller->send({record_to_insert(*target, std::move(row))}, state->sequence);
   return sent[0].ok() ? Status() : insert_failure(sent[0].error());
 }
 
