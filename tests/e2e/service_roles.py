@@ -137,6 +137,9 @@ def sql_rights(admin, ann, grant):
     checks.equal("it shows her no table", ann.run("SHOW TABLES;")[0]["tables"], [])
     for text in ("SELECT * FROM totals;", "SELECT * FROM paid;", "PRINT paid FROM BEGINNING LIMIT 1;"):
         checks.equal(f"she cannot {text}", ann.error_code(text, "/query"), 40301)
+    guesses = [("SELECT amont FROM paid;", "/query"), ("CREATE STREAM x AS SELECT amont FROM paid;", "/ksql"),
+               ("CREATE TYPE x AS INT; ALTER STREAM paid ADD COLUMN amount INT;", "/ksql")]
+    checks.equal("no error tells her the columns", [ann.error_code(*guess) for guess in guesses], [40301] * 3)
     grant("--topic mine --operation all")
     grant("--topic TOTALS --operation read")
     checks.becomes("Read allows pull queries", lambda: ann.error_code("SELECT * FROM totals;", "/query"), 0, 60)

@@ -64,6 +64,19 @@ Result<Catalog> ClientCall::visible_catalog() const {
   return caller->visible(state->catalog);
 }
 
+Status ClientCall::check_describe(const ast::Statement& statement, const Catalog& catalog) const {
+  using Kind = ast::StatementKind;
+  const auto check = [&](const ast::Name& name) {
+    const auto found = catalog.sources.find(name.text);
+    if (found == catalog.sources.end()) return Status();
+    return caller->check(security::Operation::describe, found->second->topic);
+  };
+  if (statement.kind == Kind::insert_select || statement.kind == Kind::alter_source || statement.or_replace)
+    TRY(check(statement.name));
+  for (const ast::Join& join : statement.query.joins) TRY(check(join.right.name));
+  return check(statement.query.from.name);
+}
+
 Status ClientCall::check_read(const std::vector<SourcePtr>& sources) const {
   for (const SourcePtr& source : sources) TRY(caller->check(security::Operation::read, source->topic));
   return {};

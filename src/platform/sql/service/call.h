@@ -26,6 +26,8 @@ struct ClientCall {
   Status read_properties(const Json& body, std::string_view key);
   /// The current catalog, as far as the caller may see it.
   Result<Catalog> visible_catalog() const;
+  /// Before a statement is analyzed, because its errors can name the columns of its streams and tables.
+  Status check_describe(const ast::Statement& statement, const Catalog& catalog) const;
   Status check_read(const std::vector<SourcePtr>& sources) const;
   /// Also refuses reserved topics.
   Status check_write(const std::string& topic) const;

@@ -121,6 +121,7 @@ Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {
     return Json{{"@type", "terminate_query"}, {"queryId", statement.name.text}, {"wasTerminated", true}};
   for (int attempt = 0; attempt < kCommandAttemptsMax && !call.job.stopped(); ++attempt) {
     TRY_ASSIGN(const StatePtr base, call.engine.current_state());
+    TRY(call.check_describe(statement, base->catalog));
     TRY_ASSIGN(const Prepared prepared, prepare(statement, call.environment(base->catalog)));
     if (prepared.change.skipped) {
       const bool drops = statement.kind == ast::StatementKind::drop_source ||

@@ -82,6 +82,7 @@ Environment DryRun::environment(const Catalog& catalog) {
 }
 
 Status DryRun::apply_command(const ast::Statement& statement) {
+  TRY(call_.check_describe(statement, state_.catalog));
   TRY_ASSIGN(Prepared prepared, prepare(statement, environment(state_.catalog)));
   if (prepared.change.skipped) return {};
   TRY(check_command(call_, state_, prepared));

@@ -47,6 +47,7 @@ Status run_select(ClientCall& call, const Json& body, const ast::Statement& stat
       serde::integer_member(body, "commandSequenceNumber") >= state->sequence) {
     TRY_ASSIGN(state, call.engine.current_state());
   }
+  TRY(call.check_describe(statement, state->catalog));
   TRY_ASSIGN(const Selection selection, plan_select(statement.query, call.environment(state->catalog)));
   TRY(call.check_read(selection.sources));
   const std::string id = new_query_id(selection.kind == Selection::Kind::push ? "transient" : "pull");
