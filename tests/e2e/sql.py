@@ -84,6 +84,8 @@ def statements(node):
         checks.equal(verb, sql.run(f"{verb} {query}; SHOW QUERIES;")[1]["queries"][0]["statusCount"], {state: 1})
     for text, code in (("SHOW NOTHING;", 40001), ("SELECT * FROM s;", 40002), ("DROP STREAM s;", 40001), ("SET 'state.dir'='/';", 40001),
                        ("SET 'num.stream.threads'='17';", 40001), ("ASSERT NOT EXISTS TOPIC s TIMEOUT 1 MILLISECOND;", 41700),
+                       ("SET 'processing.guarantee'='exactly_once_v2'; SET 'commit.interval.ms'='60000';"
+                        "CREATE STREAM never AS SELECT * FROM s;", 40001),
                        ("CREATE STREAM x WITH (KAFKA_TOPIC='_confluent-ksql-default__command_topic') AS SELECT * FROM s;", 40001)):
         checks.equal(text, sql.error_code(text), code)
     declared, _ = sql.run("CREATE STREAM x (total STRING) WITH (KAFKA_TOPIC='SUMS', VALUE_FORMAT='AVRO'); DROP STREAM x;")

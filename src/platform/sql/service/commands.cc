@@ -109,6 +109,8 @@ Status check_command(const ClientCall& call, const ServiceState& base, const Pre
   for (const auto& [name, owner] : base.type_owners) {
     if (!after.types.contains(name) && owner != call.user()) TRY(call.check_administrator());
   }
+  // Each property was checked alone.
+  if (prepared.change.query) TRY(runtime_options(call.engine.config.with(call.overrides), {}));
   if (after.queries.size() > before.queries.size() &&
       std::ssize(after.queries) > call.engine.config.persistent_queries_max)
     return bad_statement(
