@@ -287,6 +287,15 @@ def foreign_topic(node):
         checks.that("with the way out", "ksql.service.id" in old.sql.post("/ksql", {"ksql": "SHOW STREAMS;"})[1]["message"])
 
 
+def emptied_topic(node):
+    with server(node, "emptied", "emptied").start() as one:
+        one.sql.run("CREATE TYPE t AS INT;")
+        one.kill()
+        _, said = millrace(node, "topic", "delete-records", "_confluent-ksql-emptied_command_topic", "--before", "end")
+        answer = one.start().sql.post("/ksql", {"ksql": "CREATE TYPE t AS INT;"})[1]
+        checks.that("a service whose commands were deleted does not begin again", "ksql.service.id" in str(answer), (said, answer))
+
+
 def repartitioned_table(node):
     """Avro keys send the table through a repartition topic, which the stream must not overtake."""
     sql = node.sql
@@ -322,7 +331,7 @@ def main():
     settings = ["sql.ksql.max.push.queries=2", f"sql.ksql.connect.url=http://127.0.0.1:{connect.server_port}"]
     with tempfile.TemporaryDirectory() as folder, start_sql_platform(folder, settings) as node:
         for part in (statements, layouts, push_queries, connectors, dropping, two_servers, late_start, reused_id, foreign_topic,
-                     no_threads, dry_run, replaced_topic, repartitioned_table, headless):
+                     emptied_topic, no_threads, dry_run, replaced_topic, repartitioned_table, headless):
             with checks.group(part.__name__):
                 part(node)
         with checks.group("stop"), node.sql.query("SELECT * FROM input EMIT CHANGES;"):

@@ -1,6 +1,7 @@
 #include "platform/sql/service/command_topic.h"
 
 #include "client/admin/configs.h"
+#include "client/admin/group_description.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/service/topics.h"
 
@@ -35,8 +36,8 @@ blocking::TopicFollower::Events CommandTopic::events() {
     if (loaded_) publish();
   };
   out.on_caught_up = [this] {
-    loaded_ = true;
     publish();
+    loaded_ = true;
   };
   out.on_reset = [this] {
     trace_.warn("topic {} was created again or truncated; reading it from the start", name_);
@@ -56,7 +57,11 @@ void CommandTopic::publish() {
 }
 
 Status CommandTopic::sync() {
-  const Status synced = follower_.sync(session_.timeout_ms());
+  const int64_t deadline_ms = session_.mono_ms() + session_.timeout_ms();
+  Status synced = follower_.sync(session_.timeout_ms());
+  // The follower reports the offsets before on_caught_up has replaced the state of a missing topic.
+  while (synced.ok() && !loaded_)
+    synced = session_.mono_ms() < deadline_ms ? session_.pause(5) : Error(ErrorCode::timed_out, "timed out");
   if (synced.ok() || (synced.code() == ErrorCode::unknown_topic_or_partition && !has_records_)) return {};
   return refusal(Refusal::not_ready,
                  fmt::format("Cannot read the command topic {}: {}", name_, synced.error().message));
@@ -68,6 +73,14 @@ Status CommandTopic::create() {
   const std::map<std::string, std::string> keeps_all{
       {"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
   if (existing != nullptr) {
+    const client::TopicPartition only{name_, 0};
+    TRY_ASSIGN(auto starts, client::offsets_of_existing(session_, {{only, client::kEarliest}}));
+    // New queries would get the ids of the lost ones, and with them their offsets and state.
+    if (starts[only].offset > 0)
+      return refusal(Refusal::degraded,
+                     fmt::format("All commands were deleted from topic {}. Set another ksql.service.id and "
+                                 "run the statements again.",
+                                 name_));
     TRY_ASSIGN(const auto described, client::describe_configs(session_, {.topic = name_}));
     const auto fits = [&](const auto& c) {
       return !keeps_all.contains(c.name) || c.value == keeps_all.at(c.name);

@@ -34,9 +34,9 @@ class CommandTopic {
   const std::function<void(StatePtr)> on_state_;
   blocking::Producer producer_;
   std::atomic<bool> has_records_{false};
+  std::atomic<bool> loaded_{false};
   // Of the follower's thread.
   ServiceState state_;
-  bool loaded_ = false;
   TraceLimit skipped_{10, 60'000};
   blocking::TopicFollower follower_;
 };
