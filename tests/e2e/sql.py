@@ -177,6 +177,7 @@ def dropping(node):
     node.sql.post("/ksql/terminate", {"deleteTopicList": [r"S|(SU|X)\w{2}", "s"]})
     checks.becomes("/ksql/terminate deletes only results", lambda: names(node.sql, "SHOW TOPICS;", "topics"),
                    ["SUMS2", "default_ksql_processing_log", "live", "s"])
+    checks.equal("and leaves a service like a new one", names(node.sql, "SHOW STREAMS;", "streams"), ["KSQL_PROCESSING_LOG"])
 
 
 def server(node, name, service, *settings):

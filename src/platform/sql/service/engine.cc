@@ -67,18 +67,17 @@ Result<StatePtr> Engine::current_state() {
     std::unique_lock lock(mutex_);
     published_.wait_for(lock, std::chrono::seconds(1), [this] { return state_ != nullptr; });
   }
-  if (!has_log_) {
-    TRY_ASSIGN(const StatePtr base, state());
-    TRY(create_processing_log(*base));
-    has_log_ = true;
-  }
+  TRY_ASSIGN(const StatePtr base, state());
+  TRY(create_processing_log(*base));
   return state();
 }
 
 // The first request does this, so that a server that nobody uses creates no topic.
 Status Engine::create_processing_log(const ServiceState& base) {
-  TRY(log.create_topic(callers.server().session()));
-  if (base.sequence > 0 || config.log.stream.empty()) return {};
+  const bool needs_stream = base.unused && !config.log.stream.empty();
+  if (needs_stream || !has_log_) TRY(log.create_topic(callers.server().session()));
+  has_log_ = true;
+  if (!needs_stream) return {};
   TRY_ASSIGN(const ast::Statement statement, parse_statement(log.create_stream_statement()));
   TRY_ASSIGN(const Prepared prepared, prepare(statement, environment(base.catalog, callers.server(), {})));
   TRY(submit(base,

@@ -70,6 +70,7 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
   const CommandOutcome outcome{stored.sequence, stored.nonce, stored.id, change.message,
                                change.query ? change.query->id : ""};
   append_bounded(state.outcomes, std::make_shared<const CommandOutcome>(outcome), ServiceState::kOutcomesMax);
+  state.unused = stored.clears;
   if (state.sequence++ == 0) state.secret = stored.nonce;
   return {};
 }

@@ -38,6 +38,7 @@ struct ServiceState {
 
   Catalog catalog{};
   int64_t sequence = 0;  ///< of the next command
+  bool unused = true;    ///< there is no command, or none since the catalog was emptied
   /// Signs requests between servers. It is the nonce of the first command.
   std::string secret{};
   std::map<std::string, std::shared_ptr<const TopicOffsets>> starts{};  ///< by query
