@@ -317,6 +317,10 @@ def headless(node):
         code, said = alone.run_to_end(60)
         checks.that("a file with other statements is refused", code == 2 and "line 2:1" in said, said)
         node.sql.run(CREATE.format("input", "input") + CREATE.format("output", "COPIED"))
+        script.write_text(CREATE.format("i", "input") + "CREATE STREAM `a-b` AS SELECT * FROM i; CREATE STREAM a_b AS SELECT * FROM i;")
+        alone.spawn()
+        checks.becomes("no query replaces another with the same id", lambda: "both have the id CSAS_A_B_0" in alone.log(), True)
+        alone.kill()
         for n, more in enumerate(("", "CREATE STREAM added AS SELECT * FROM i;")):
             script.write_text(f"SET 'auto.offset.reset'='earliest'; {CREATE.format('i', 'input')} {more} CREATE STREAM copied AS SELECT * FROM i;")
             alone.start()

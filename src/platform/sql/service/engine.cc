@@ -140,6 +140,13 @@ Status Engine::load_queries_file() {
     TRY_ASSIGN(Prepared prepared,
                prepare(statement, environment(loaded.catalog, callers.server(), overrides)));
     if (prepared.change.skipped) continue;
+    if (const PersistentQueryPtr& query = prepared.change.query; query) {
+      const auto same = loaded.catalog.queries.find(query->id);
+      if (same != loaded.catalog.queries.end() && same->second->sink != query->sink)
+        return error_at(statement.position,
+                        fmt::format("The queries of {} and {} would both have the id {}. Rename one of them.",
+                                    same->second->sink, query->sink, query->id));
+    }
     TRY(create_resources(prepared, callers.server()));
     prepared.command.overrides = overrides;
     TRY_ASSIGN(Change change, sql::apply(prepared.command, loaded.catalog, functions));
