@@ -7,9 +7,11 @@ import base64
 import concurrent.futures
 import http.server
 import json
+import os
 import pathlib
 import re
 import resource
+import signal
 import socket
 import subprocess
 import tempfile
@@ -199,6 +201,10 @@ def two_servers(node):
         for one in (a, b):
             checks.becomes("a scan is forwarded", lambda: one.sql.table("SELECT * FROM shared;"), SUMS)
             checks.equal("lookups are forwarded", [one.sql.rows(f"SELECT * FROM shared WHERE k = '{k}';")[0] for k, _ in SUMS], SUMS)
+        b.process.send_signal(signal.SIGSTOP)
+        os.waitpid(b.process.pid, os.WUNTRACED)
+        checks.equal("a scan does not wait for a server that hangs", a.sql.table("SELECT * FROM shared;"), None)
+        b.process.send_signal(signal.SIGCONT)
         checks.equal("SIGTERM", b.stop(), 0)
         checks.equal("without an owner there is no partial result", a.sql.table("SELECT * FROM shared;", {"ksql.query.pull.wait.ms": 0}), None)
         checks.becomes("standby reads", lambda: a.sql.table("SELECT * FROM shared;", {"ksql.query.pull.enable.standby.reads": True}), SUMS)

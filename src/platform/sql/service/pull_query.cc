@@ -171,14 +171,21 @@ class TablePull {
       received.erase(0, received.size() - rest.size());
       return !call_.job.stopped() && received.size() <= kEncodedBytesMax;
     };
-    const Result<http::Response> response =
-        (selection_.lookup.reads[0].key ? call_.engine.peers : call_.engine.scanning_peers).send(request);
+    const Result<http::Response> response = forward(url, request);
     if (complete || call_.job.stopped()) return {};
     std::string why = response.ok() ? "the answer is incomplete" : response.error().message;
     if (const auto body = serde::parse_json(response.ok() ? response->body : ""); body.ok())
       why = serde::string_member(*body, "message").value_or(why);
     return Error(ErrorCode::replica_not_available,
                  fmt::format("partition {} on {}: {}", partition, url, why));
+  }
+
+  /// A scan may be silent for long, so a short request first finds out whether the server hangs.
+  Result<http::Response> forward(const std::string& url, const http::ClientRequest& request) const {
+    const Engine& engine = call_.engine;
+    if (selection_.lookup.reads[0].key) return engine.peers.send(request);
+    TRY(engine.peers.send({.url = url + "/chc/live", .cancelled = request.cancelled}));
+    return engine.scanning_peers.send(request);
   }
 
   ClientCall& call_;
