@@ -43,6 +43,7 @@ def scripts(node):
     run("SET CLI COLUMN-WIDTH 6; SET CLI WRAP OFF\nSELECT price FROM orders", r"\| 123\.\.\. \|\n\| 1\.00   \|")
     run("PRINT shop FROM BEGINNING LIMIT 1", "tea.*Topic printing ceased")
     run("PRINT shop", "^Topic printing ceased", more=["--query-timeout", 1500])
+    run("DEFINE v='w'; SET 'ksql.variable.substitution.enable'='false'; SELECT '${v}' FROM orders LIMIT 1", r"\| \$\{v\} ")
     run("DESCRIBE FUNCTION concat", r"TEXT\.\.\.\)")
     run("SHOW TOPICS; SHOW STREAMS; SHOW TABLES; SHOW QUERIES; SHOW TYPES; DEFINE v='w'; SHOW VARIABLES; ASSERT TOPIC shop",
         r"shop +\| 1 +\| 1 .*ORDERS +\| shop +\| JSON.*TOTALS.*PERSISTENT.*POINT +\| STRUCT<.*v +\| w .*Topic shop exists")

@@ -56,7 +56,8 @@ Result<std::vector<ast::Statement>> ClientCall::read_statements(const Json& body
   TRY(read_properties(body, "properties"));
   TRY_ASSIGN(const http::Fields defined, text_members(body, "sessionVariables"));
   variables.insert(defined.begin(), defined.end());
-  return parse_script(*text, engine.config.substitute_variables ? &variables : nullptr);
+  const bool substitute = engine.config.with(overrides).at(kSubstitutionKey) == "true";
+  return parse_script(*text, substitute ? &variables : nullptr);
 }
 
 Result<Catalog> ClientCall::visible_catalog() const {

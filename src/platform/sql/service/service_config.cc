@@ -33,6 +33,7 @@ SqlSettings default_properties() {
               {kStandbyLagKey, std::to_string(INT64_MAX)},
               {kPullWaitKey, "5000"},
               {kFailOnBadInputKey, "false"},
+              {kSubstitutionKey, "true"},
               {"ksql.streams.auto.offset.reset", "latest"}});
   return all;
 }
@@ -180,7 +181,6 @@ Status read_service_config(const service::Settings& settings, ServiceConfig& out
              settings.number("ksql.max.concurrent.requests", out.push_queries_max + 400, 1, 10'000));
   TRY_ASSIGN(out.persistent_queries_max,
              settings.number("ksql.query.persistent.active.limit", 200, 0, INT32_MAX));
-  TRY_ASSIGN(out.substitute_variables, settings.flag("ksql.variable.substitution.enable", true));
   TRY(read_processing_log(settings, out));
   return read_properties(settings, out.properties);
 }

@@ -12,6 +12,7 @@ inline constexpr char kStandbyReadsKey[] = "ksql.query.pull.enable.standby.reads
 inline constexpr char kStandbyLagKey[] = "ksql.query.pull.max.allowed.offset.lag";
 inline constexpr char kPullWaitKey[] = "ksql.query.pull.wait.ms";
 inline constexpr char kFailOnBadInputKey[] = "ksql.fail.on.deserialization.error";
+inline constexpr char kSubstitutionKey[] = "ksql.variable.substitution.enable";
 
 struct ProcessingLogConfig {
   std::string topic{};   ///< empty: problems are only counted and logged
@@ -41,7 +42,6 @@ struct ServiceConfig {
   int64_t requests_max = 0;
   int64_t push_queries_max = 0;
   int64_t persistent_queries_max = 0;
-  bool substitute_variables = true;
   /// The defaults of all sessions. Those of the runtime begin with "ksql.streams.". None is secret.
   SqlSettings properties{};
 
