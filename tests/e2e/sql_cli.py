@@ -7,8 +7,9 @@ import pathlib
 import re
 import subprocess
 import tempfile
+import time
 
-from harness import ROOT, Checks, eventually, free_ports
+from harness import BINARY, OWN_ENVIRONMENT, ROOT, Checks, eventually, free_ports
 from services import millrace
 from sql_client import start_sql_platform
 from sql_terminal import Terminal
@@ -113,6 +114,23 @@ def user_functions(node):
                   "--set", "ksql.streams.state.dir=state"], 2, "user functions in ext/empty.so")
 
 
+def cut_results(node):
+    node.sql.run("CREATE STREAM many AS SELECT item, EXPLODE(GENERATE_SERIES(1, 100)) n FROM orders;")
+    eventually(lambda: node.sql.rows("SELECT n FROM many LIMIT 1;"), 60)
+
+    def shell(*words):
+        return subprocess.Popen([BINARY, "sql", node.sql.url, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=OWN_ENVIRONMENT)
+
+    with shell("--query-timeout", "500", "-e", "SELECT RPAD('', 100000, RPAD('', 1000, 'x')) FROM many") as pull:
+        pull.stdout.readline()
+        time.sleep(0.6)  # the full pipe holds the query up
+        checks.that("the timeout of a pull query is an error", b"--query-timeout" in pull.communicate(timeout=60)[1] and pull.returncode)
+    with shell("-e", "PRINT shop FROM BEGINNING") as printing:
+        printing.stdout.readline()
+        node.stop()
+        checks.that("so is the end of the server during PRINT", b"Error: " in printing.communicate(timeout=60)[1] and printing.returncode)
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         os.chdir(folder)
@@ -120,7 +138,7 @@ def main():
         subprocess.run(["cc", *"-std=c11 -pedantic -Wall -Wextra -Werror -shared -fPIC -o ext/example.so".split(),
                         f"-I{ROOT}/include", EXAMPLES / "sql_functions.c"], check=True)
         with start_sql_platform(folder, [f"sql.ksql.extension.dir={folder}/ext"]) as node:
-            for part in (scripts, terminal, user_functions):
+            for part in (scripts, terminal, user_functions, cut_results):
                 with checks.group(part.__name__):
                     part(node)
     checks.finish()

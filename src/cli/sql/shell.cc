@@ -227,8 +227,7 @@ class Shell {
         substitution == session_.properties.end() || lower_case(substitution->second) != "false";
     const auto statement = sql::parse_statement(text, substitute ? &session_.variables : nullptr);
     if (!statement.ok()) return Error(ErrorCode::invalid_request, statement.error().message);
-    if (statement->kind == Kind::query || statement->kind == Kind::print)
-      return run_query(text, statement->kind == Kind::print);
+    if (statement->kind == Kind::query || statement->kind == Kind::print) return run_query(text, *statement);
 
     TRY_ASSIGN(const Json entities, connection_.execute(text, session_));
     for (const Json& entity : entities)
@@ -252,10 +251,15 @@ class Shell {
     }
   }
 
-  /// Ctrl-C and --query-timeout are normal ends.
-  Status run_query(const std::string& text, bool prints_topic) {
+  /// Ctrl-C is a normal end. So is --query-timeout, unless it cuts the result of a pull query.
+  Status run_query(const std::string& text, const sql::ast::Statement& statement) {
+    const bool prints_topic = statement.kind == sql::ast::StatementKind::print;
     RowPrinter printer(output(), style());
     const auto show_line = [&](std::string_view line) -> Status {
+      if (prints_topic && line.starts_with('{')) {  // no line about a record does
+        TRY_ASSIGN(const Json failure, serde::parse_json(line));
+        return Error(ErrorCode::invalid_request, text_at(failure, "message"));
+      }
       if (prints_topic)
         return show(
             fmt::format("{}\n", output() == Output::json ? serde::dump_json(line) : std::string(line)));
@@ -274,8 +278,8 @@ class Shell {
     offer_interrupt(false);
     TRY(show(printer.finish()));
     TRY(shown);
-    const bool time_is_over =
-        received.code() == ErrorCode::timed_out && (prints_topic || printer.has_header());
+    const bool pushes = statement.query.emit != sql::ast::Emit::none && printer.has_header();
+    const bool time_is_over = received.code() == ErrorCode::timed_out && (prints_topic || pushes);
     if (!ctrl_c_pressed && !time_is_over) TRY(received);
     return prints_topic ? note("Topic printing ceased\n") : Status();
   }

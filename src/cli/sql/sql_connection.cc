@@ -74,7 +74,7 @@ Status SqlConnection::stream(std::string_view query, const SqlSession& session,
   Result<http::Response> response = queries_->send(request);
   if (!wanted) return {};
   if (response.code() == ErrorCode::timed_out)
-    return Error(ErrorCode::timed_out, "no answer within --query-timeout");
+    return Error(ErrorCode::timed_out, "no complete answer within --query-timeout");
   if (line.size() > kRowBytesMax) return Error(ErrorCode::limit_exceeded, "a row is too large");
   TRY(body_of(std::move(response)));
   if (!trim(line).empty()) on_line(line);
