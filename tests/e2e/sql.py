@@ -234,7 +234,9 @@ def no_threads(node):
     prefix = ["prlimit", f"--stack={stack}"]
     with server(node, "tight", "tight").start(prefix=prefix) as tight:
         def refused():
-            return "refuses more threads" in str(tight.sql.run("SHOW QUERIES EXTENDED;"))
+            # The request itself gets no thread while the query tries how many are left.
+            status, answer = tight.sql.post("/ksql", {"ksql": "SHOW QUERIES EXTENDED;"})
+            return status == 200 and "refuses more threads" in str(answer)
 
         tight.sql.run(CREATE.format("i", "s"))
         limit = (int(tight.memory_mb("VmSize")) << 20) + 6 * stack
