@@ -45,6 +45,7 @@ def scripts(node):
     run("PRINT shop FROM BEGINNING LIMIT 1", "tea.*Topic printing ceased")
     run("PRINT shop", "^Topic printing ceased", more=["--query-timeout", 1500])
     run("DEFINE v='w'; SET 'ksql.variable.substitution.enable'='false'; SELECT '${v}' FROM orders LIMIT 1", r"\| \$\{v\} ")
+    run("SET 'ksql.streams.auto.offset.reset'='latest'; SET 'auto.offset.reset'='earliest'; SHOW PROPERTIES", r"reset +\| KSQL +\| earliest")
     run("DESCRIBE FUNCTION concat", r"TEXT\.\.\.\)")
     run("SHOW TOPICS; SHOW STREAMS; SHOW TABLES; SHOW QUERIES; SHOW TYPES; DEFINE v='w'; SHOW VARIABLES; ASSERT TOPIC shop",
         r"shop +\| 1 +\| 1 .*ORDERS +\| shop +\| JSON.*TOTALS.*PERSISTENT.*POINT +\| STRUCT<.*v +\| w .*Topic shop exists")

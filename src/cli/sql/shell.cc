@@ -96,6 +96,13 @@ std::string take_argument(std::string_view& rest) {
   return token.is_quoted() ? token.value() : std::string(argument);
 }
 
+/// The server takes these spellings for one property.
+std::string_view property_stem(std::string_view name) {
+  take_prefix(name, "ksql.streams.");
+  if (!take_prefix(name, "consumer.")) take_prefix(name, "producer.");
+  return name;
+}
+
 Error file_error(const std::string& path) {
   return {errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
           fmt::format("{}: {}", path, std::strerror(errno))};
@@ -233,6 +240,9 @@ class Shell {
     for (const Json& entity : entities)
       TRY(show(output() == Output::json ? serde::dump_json(entity) + '\n' : entity_text(entity, style())));
     const std::string& name = statement->name.text;
+    if (statement->kind == Kind::set || statement->kind == Kind::unset)
+      std::erase_if(session_.properties,
+                    [&](const auto& p) { return property_stem(p.first) == property_stem(name); });
     switch (statement->kind) {
       case Kind::define:
         session_.variables[name] = statement->value;
@@ -244,7 +254,6 @@ class Shell {
         session_.properties[name] = statement->value;
         return note(fmt::format("Changed the property '{}' for this session. UNSET reverts it.\n", name));
       case Kind::unset:
-        session_.properties.erase(name);
         return note(fmt::format("The property '{}' has the server's value again.\n", name));
       default:
         return {};
