@@ -41,53 +41,43 @@ class RemoteSchemas final : public Schemas {
   const std::shared_ptr<registry::Client> client_;
 };
 
-class MemorySchemas final : public Schemas {
- public:
-  Result<KnownSchema> find(const serde::SchemaTag& tag) override {
-    for (const Version& version : versions_) {
-      if (tag == serde::SchemaTag(version.known.id)) return version.known;
-    }
-    return Error(ErrorCode::not_found, fmt::format("Schema {} not found", serde::tag_text(tag)));
-  }
-
-  Result<KnownSchema> latest(const std::string& subject) override {
-    for (auto version = versions_.rbegin(); version != versions_.rend(); ++version) {
-      if (version->schema.subject == subject) return version->known;
-    }
-    return Error(ErrorCode::not_found, fmt::format("Subject '{}' not found", subject));
-  }
-
-  Result<KnownSchema> add(const NewSchema& schema) override {
-    for (const Version& version : versions_) {
-      if (version.schema.subject == schema.subject && version.schema.text == schema.text)
-        return version.known;
-    }
-    TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, serde::parse_schema(schema.format, schema.text));
-    if (const Result<KnownSchema> before = latest(schema.subject)) {
-      if (const auto reasons = parsed->incompatibilities(*before->parsed); !reasons.empty())
-        return Error(ErrorCode::policy_violation, "The schema is incompatible: " + reasons[0].message);
-    }
-    versions_.push_back({schema, {static_cast<int32_t>(versions_.size() + 1), parsed}});
-    return versions_.back().known;
-  }
-
- private:
-  struct Version {
-    NewSchema schema;
-    KnownSchema known;
-  };
-
-  std::vector<Version> versions_;
-};
-
 }  // namespace
 
 SchemasPtr registry_schemas(std::shared_ptr<registry::Client> client) {
   return std::make_shared<RemoteSchemas>(std::move(client));
 }
 
-SchemasPtr memory_schemas() {
-  return std::make_shared<MemorySchemas>();
+Result<KnownSchema> MemorySchemas::find(const serde::SchemaTag& tag) {
+  for (const Version& version : versions_) {
+    if (tag == serde::SchemaTag(version.known.id)) return version.known;
+  }
+  return Error(ErrorCode::not_found, fmt::format("Schema {} not found", serde::tag_text(tag)));
+}
+
+Result<KnownSchema> MemorySchemas::latest(const std::string& subject) {
+  for (auto version = versions_.rbegin(); version != versions_.rend(); ++version) {
+    if (version->schema.subject == subject) return version->known;
+  }
+  return Error(ErrorCode::not_found, fmt::format("Subject '{}' not found", subject));
+}
+
+Result<KnownSchema> MemorySchemas::add(const NewSchema& schema) {
+  for (const Version& version : versions_) {
+    if (version.schema.subject == schema.subject && version.schema.text == schema.text) return version.known;
+  }
+  TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, serde::parse_schema(schema.format, schema.text));
+  if (const Result<KnownSchema> before = latest(schema.subject)) {
+    if (const auto reasons = parsed->incompatibilities(*before->parsed); !reasons.empty())
+      return Error(ErrorCode::policy_violation, "The schema is incompatible: " + reasons[0].message);
+  }
+  versions_.push_back({schema, {static_cast<int32_t>(versions_.size() + 1), parsed}});
+  return versions_.back().known;
+}
+
+void MemorySchemas::remove(const std::string& subject) {
+  for (Version& version : versions_) {
+    if (version.schema.subject == subject) version.schema = {};
+  }
 }
 
 Error no_registry() {

@@ -36,8 +36,24 @@ using SchemasPtr = std::shared_ptr<Schemas>;
 
 /// Thread-safe.
 SchemasPtr registry_schemas(std::shared_ptr<registry::Client> client);
+
 /// For tests, on one thread. It enforces BACKWARD compatibility.
-SchemasPtr memory_schemas();
+class MemorySchemas final : public Schemas {
+ public:
+  Result<KnownSchema> find(const serde::SchemaTag& tag) override;
+  Result<KnownSchema> latest(const std::string& subject) override;
+  Result<KnownSchema> add(const NewSchema& schema) override;
+  /// As in a registry, the subject's schemas can still be found by their ids.
+  void remove(const std::string& subject);
+
+ private:
+  struct Version {
+    NewSchema schema;
+    KnownSchema known;
+  };
+
+  std::vector<Version> versions_;
+};
 
 /// The error for a format that needs a registry when there is none. Its code is INVALID_CONFIG.
 Error no_registry();

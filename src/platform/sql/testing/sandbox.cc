@@ -24,7 +24,7 @@ std::string value_as_json(const SqlType& type, Value value) {
 }
 
 Sandbox::Sandbox(const FunctionRegistry& functions)
-    : environment_{.catalog = catalog_, .functions = functions, .schemas = memory_schemas()} {
+    : environment_{.catalog = catalog_, .functions = functions, .schemas = schemas_} {
   environment_.describe_topic = [this](const std::string& name) {
     const auto found = topics_.find(name);
     return found == topics_.end() ? std::nullopt : std::optional(found->second);
@@ -67,6 +67,7 @@ Status Sandbox::run_command(const ast::Statement& statement) {
       if (deleted.topic == *prepared.delete_topic) deleted = {};
     }
   }
+  for (const std::string& subject : prepared.delete_subjects) schemas_->remove(subject);
   // As on a server, only the stored command counts.
   TRY_ASSIGN(Change change, sql::apply(prepared.command, catalog_, environment_.functions));
   catalog_ = std::move(change.catalog);

@@ -53,6 +53,7 @@ class Sandbox {
   Status settle();
 
   Catalog catalog_;
+  const std::shared_ptr<MemorySchemas> schemas_ = std::make_shared<MemorySchemas>();
   Environment environment_;
   streams::TestDriverOptions options_;
   std::map<std::string, TopicShape> topics_;
