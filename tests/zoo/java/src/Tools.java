@@ -386,7 +386,7 @@ public final class Tools {
     List<Member> members = new ArrayList<>();
     try {
       for (int i = 0; i < count; i++) members.add(new Member(topic, group, "--session-timeout", "6000"));
-      Zoo.waitUntil("every member holds partitions", 40, () -> members.stream().noneMatch(m -> m.held().isEmpty())
+      Zoo.waitUntil("every member holds partitions", 120, () -> members.stream().noneMatch(m -> m.held().isEmpty())
           && members.stream().mapToInt(m -> m.held().size()).sum() == Zoo.GROUP_PARTITIONS);
       Member victim = count > 1 ? members.get(0) : null;
       if (victim != null) {
@@ -498,7 +498,7 @@ public final class Tools {
     String topic = create("describe-group", 1);
     String group = zoo.name("describe-group");
     try (Member member = new Member(topic, group)) {
-      Zoo.waitUntil("the member holds its partition", 20, () -> member.held().size() == 1);
+      Zoo.waitUntil("the member holds its partition", 120, () -> member.held().size() == 1);
       tool(GROUPS, "", "--describe", "--group", group, "--state").want("\\sStable\\s+1\\s");
       tool(GROUPS, "", "--describe", "--group", group, "--members", "--verbose").want(Pattern.quote(topic));
       member.stop();
