@@ -131,7 +131,8 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
       return;
     }
     if (code == ErrorCode::out_of_order_sequence_number || code == ErrorCode::invalid_producer_epoch ||
-        code == ErrorCode::duplicate_sequence_number) {
+        code == ErrorCode::duplicate_sequence_number ||
+        (code == ErrorCode::invalid_txn_state && slot.model.damaged)) {
       if ((expected == Expect::append || expected == Expect::duplicate) && !slot.model.damaged) {
         report_.fail("{}: sequence {} of producer {} refused with {}", slot.name(), m.sequence, m.producer,
                      static_cast<int>(code));
