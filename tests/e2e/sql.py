@@ -230,6 +230,8 @@ def late_start(node):
 
 def no_threads(node):
     """Large stacks in a limited address space, because the limit of processes does not apply to root."""
+    if "TSAN_OPTIONS" in os.environ:
+        return  # the thread sanitizer does not start in a limited address space
     stack = 512 << 20
     prefix = ["prlimit", f"--stack={stack}"]
     with server(node, "tight", "tight").start(prefix=prefix) as tight:
