@@ -22,6 +22,7 @@
 #include "platform/http/syntax.h"
 #include "platform/sql/syntax/lexer.h"
 #include "platform/sql/syntax/printer.h"
+#include "platform/sql/syntax/property_name.h"
 #include "platform/sql/syntax/spellings.h"
 
 namespace millrace::cli {
@@ -94,13 +95,6 @@ std::string take_argument(std::string_view& rest) {
       token.is_quoted() ? token.text : rest.substr(0, rest.find_first_of(" \t\r"));
   rest.remove_prefix(argument.size());
   return token.is_quoted() ? token.value() : std::string(argument);
-}
-
-/// The server takes these spellings for one property.
-std::string_view property_stem(std::string_view name) {
-  take_prefix(name, "ksql.streams.");
-  if (!take_prefix(name, "consumer.")) take_prefix(name, "producer.");
-  return name;
 }
 
 Error file_error(const std::string& path) {
@@ -242,7 +236,7 @@ class Shell {
     const std::string& name = statement->name.text;
     if (statement->kind == Kind::set || statement->kind == Kind::unset)
       std::erase_if(session_.properties,
-                    [&](const auto& p) { return property_stem(p.first) == property_stem(name); });
+                    [&](const auto& p) { return sql::property_stem(p.first) == sql::property_stem(name); });
     switch (statement->kind) {
       case Kind::define:
         session_.variables[name] = statement->value;

@@ -9,11 +9,10 @@
 #include "platform/sql/analysis/command.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/syntax/parser.h"
+#include "platform/sql/syntax/property_name.h"
 
 namespace millrace::sql {
 namespace {
-
-constexpr std::string_view kRuntimePrefix = "ksql.streams.";
 
 /// The runtime's keys that a session may set, with the greatest value if that must be limited.
 constexpr std::pair<std::string_view, uint64_t> kSessionRuntimeKeys[] = {
@@ -61,8 +60,7 @@ Status read_properties(const service::Settings& settings, SqlSettings& out) {
     std::string_view name = key;
     take_prefix(name, kRuntimePrefix);
     if (!streams::ApplicationOptions::knows(name)) continue;
-    if (!take_prefix(name, "consumer.")) take_prefix(name, "producer.");
-    out[std::string(kRuntimePrefix).append(name)] = settings.text(key);
+    out[std::string(kRuntimePrefix).append(property_stem(key))] = settings.text(key);
   }
   TRY(runtime_options(out, {}));
   return {};
@@ -201,9 +199,7 @@ Result<ServiceConfig> service_config_of(const service::Settings& settings) {
 
 Result<std::string> session_property(std::string_view name) {
   if (default_properties().contains(std::string(name))) return std::string(name);
-  std::string_view stem = name;
-  take_prefix(stem, kRuntimePrefix);
-  if (!take_prefix(stem, "consumer.")) take_prefix(stem, "producer.");
+  const std::string_view stem = property_stem(name);
   for (const auto& [key, most] : kSessionRuntimeKeys) {
     if (key == stem) return std::string(kRuntimePrefix).append(stem);
   }
