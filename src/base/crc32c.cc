@@ -4,7 +4,7 @@
 #include <cstring>
 
 #if defined(__x86_64__)
-#include <nmmintrin.h>
+#include <immintrin.h>
 #endif
 
 namespace millrace {
@@ -59,6 +59,7 @@ constexpr ShiftTable make_shift(size_t bytes) {
 // Bytes per stripe, with three stripes per round: long stripes first, then short ones for small batches.
 constexpr size_t kLongStripe = 1024;
 constexpr size_t kShortStripe = 128;
+constexpr size_t kCacheLine = 64;
 const ShiftTable kShiftLong = make_shift(kLongStripe);
 const ShiftTable kShiftShort = make_shift(kShortStripe);
 
@@ -73,17 +74,22 @@ uint64_t load_word(const uint8_t* p) {
 }
 
 // Three independent streams hide the instruction's latency of three cycles. Processes whole rounds only, and
-// advances `p` and `n`.
-template <size_t stripe>
+// advances `p` and `n`. With `prefetch`, as many bytes from `target` on are loaded into the cache meanwhile.
+template <size_t stripe, bool prefetch = false>
 __attribute__((target("sse4.2"))) uint64_t three_stripes(const ShiftTable& by_stripe, uint64_t a,
-                                                         const uint8_t*& p, size_t& n) {
+                                                         const uint8_t*& p, size_t& n,
+                                                         const uint8_t* target = nullptr) {
   while (n >= 3 * stripe) {
     uint64_t b = 0;
     uint64_t c = 0;
-    for (size_t i = 0; i < stripe; i += 8) {
-      a = _mm_crc32_u64(a, load_word(p + i));
-      b = _mm_crc32_u64(b, load_word(p + stripe + i));
-      c = _mm_crc32_u64(c, load_word(p + 2 * stripe + i));
+    for (size_t line = 0; line < stripe; line += kCacheLine) {
+      for (size_t i = 0; prefetch && i < 3; ++i, target += kCacheLine) __builtin_prefetch(target, 0, 2);
+#pragma GCC unroll 8
+      for (size_t i = line; i < line + kCacheLine; i += 8) {
+        a = _mm_crc32_u64(a, load_word(p + i));
+        b = _mm_crc32_u64(b, load_word(p + stripe + i));
+        c = _mm_crc32_u64(c, load_word(p + 2 * stripe + i));
+      }
     }
     a = shift(by_stripe, shift(by_stripe, static_cast<uint32_t>(a)) ^ static_cast<uint32_t>(b)) ^
         static_cast<uint32_t>(c);
@@ -102,6 +108,73 @@ __attribute__((target("sse4.2"))) uint32_t crc32c_sse42(ByteView data, uint32_t 
   auto tail = static_cast<uint32_t>(a);
   for (; n > 0; ++p, --n) tail = _mm_crc32_u8(tail, *p);
   return ~tail;
+}
+
+// x^n modulo the polynomial, reflected.
+constexpr int64_t power_of_x(int n) {
+  uint32_t power = 0x80000000;
+  for (; n > 0; --n) power = (power >> 1) ^ ((power & 1) != 0 ? kPolynomial : 0);
+  return power;
+}
+
+// Returns 16 bytes that have the same effect on the CRC as `x`, if they stand `bytes` further on. See Gopal and
+// others, "Fast CRC Computation for Generic Polynomials Using PCLMULQDQ Instruction" (Intel, 2009).
+template <int bytes>
+__attribute__((target("avx,pclmul"))) __m128i fold(__m128i x) {
+  constexpr int64_t kLow = power_of_x(8 * bytes + 31);
+  constexpr int64_t kHigh = power_of_x(8 * bytes - 33);
+  const __m128i factors = _mm_set_epi64x(kHigh, kLow);
+  return _mm_xor_si128(_mm_clmulepi64_si128(x, factors, 0x00), _mm_clmulepi64_si128(x, factors, 0x11));
+}
+
+__m128i load_vector(const uint8_t* p) {
+  return _mm_loadu_si128(reinterpret_cast<const __m128i*>(p));
+}
+
+// The CRC instruction and carry-less multiplication use different units of the processor, so they can work at
+// the same time. Of each block, two long stripes are folded, and the other three go to the CRC instruction.
+constexpr size_t kFoldedBytes = 2 * kLongStripe;
+constexpr size_t kMixedBlock = kFoldedBytes + 3 * kLongStripe;
+
+__attribute__((target("avx,pclmul"))) uint32_t crc32c_mixed(ByteView data, uint32_t crc) {
+  constexpr size_t kLanes = 4;
+  constexpr size_t kStep = kLanes * sizeof(__m128i);
+  crc = ~crc;
+  for (; data.size() >= kMixedBlock; data = data.subspan(kMixedBlock)) {
+    const uint8_t* const p = data.data();
+    const uint8_t* const stripes = p + kFoldedBytes;
+    __m128i lanes[kLanes] = {};
+    uint64_t a = 0;
+    uint64_t b = 0;
+    uint64_t c = 0;
+    for (size_t at = 0; at < kFoldedBytes; at += kStep) {
+#pragma GCC unroll 4
+      for (size_t i = 0; i < kLanes; ++i) {
+        lanes[i] = _mm_xor_si128(fold<kStep>(lanes[i]), load_vector(p + at + i * sizeof(__m128i)));
+        const uint8_t* const word = stripes + at / 2 + i * 8;
+        a = _mm_crc32_u64(a, load_word(word));
+        b = _mm_crc32_u64(b, load_word(word + kLongStripe));
+        c = _mm_crc32_u64(c, load_word(word + 2 * kLongStripe));
+      }
+    }
+    __m128i all = lanes[0];
+#pragma GCC unroll 4
+    for (size_t i = 1; i < kLanes; ++i) all = _mm_xor_si128(fold<sizeof(__m128i)>(all), lanes[i]);
+    const uint64_t folded = _mm_crc32_u64(_mm_crc32_u64(0, static_cast<uint64_t>(_mm_cvtsi128_si64(all))),
+                                          static_cast<uint64_t>(_mm_extract_epi64(all, 1)));
+    for (const uint64_t next : {uint64_t{0}, folded, a, b, c})
+      crc = shift(kShiftLong, crc) ^ static_cast<uint32_t>(next);
+  }
+  return crc32c_sse42(data, ~crc);
+}
+
+__attribute__((target("sse4.2"))) uint32_t crc32c_prefetching(ByteView data, uint32_t crc,
+                                                              const uint8_t* target) {
+  const uint8_t* p = data.data();
+  size_t n = data.size();
+  uint64_t a = three_stripes<kLongStripe, true>(kShiftLong, static_cast<uint32_t>(~crc), p, n, target);
+  a = three_stripes<kShortStripe, true>(kShiftShort, a, p, n, target + (data.size() - n));
+  return crc32c_sse42({p, n}, ~static_cast<uint32_t>(a));
 }
 
 #endif
@@ -124,9 +197,22 @@ uint32_t crc32c_table(ByteView data, uint32_t crc) {
 
 uint32_t crc32c(ByteView data, uint32_t crc) {
 #if defined(__x86_64__)
+  if (data.size() >= kMixedBlock && __builtin_cpu_supports("avx") && __builtin_cpu_supports("pclmul"))
+    return crc32c_mixed(data, crc);
   if (__builtin_cpu_supports("sse4.2")) return crc32c_sse42(data, crc);
 #endif
   return crc32c_table(data, crc);
+}
+
+uint32_t copy_with_crc32c(ByteView from, uint8_t* to, uint32_t crc) {
+  if (from.empty()) return crc;
+#if defined(__x86_64__)
+  crc = __builtin_cpu_supports("sse4.2") ? crc32c_prefetching(from, crc, to) : crc32c_table(from, crc);
+#else
+  crc = crc32c(from, crc);
+#endif
+  std::memcpy(to, from.data(), from.size());
+  return crc;
 }
 
 }  // namespace millrace

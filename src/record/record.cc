@@ -106,7 +106,7 @@ void HeaderRange::Iterator::decode() {
   bytes_ = in.rest();
 }
 
-std::optional<size_t> read_record(ByteView bytes, Record& out) {
+[[gnu::flatten]] std::optional<size_t> read_record(ByteView bytes, Record& out) {
   RecordCursor in(bytes);
   int32_t length = 0;
   if (!in.varint(length)) {

@@ -31,12 +31,15 @@ TEST_CASE("crc32c matches the vectors of RFC 3720 B.4") {
 
 TEST_CASE("the hardware crc equals the table at every length and split") {
   std::mt19937 random(7);
-  Bytes data(10'000);
+  Bytes data(20'000);
   for (uint8_t& b : data) b = static_cast<uint8_t>(random());
   for (size_t n = 0; n < data.size(); n += 1 + n / 7) {
     const ByteView v = ByteView(data).first(n);
     REQUIRE(crc32c(v) == crc32c_table(v));
     REQUIRE(crc32c(v.subspan(n / 3), crc32c(v.first(n / 3))) == crc32c_table(v));
+    Bytes copy(n);
+    REQUIRE(copy_with_crc32c(v, copy.data(), 99) == crc32c_table(v, 99));
+    REQUIRE(copy == to_bytes(v));
   }
 }
 
