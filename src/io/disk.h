@@ -24,6 +24,47 @@
 
 namespace millrace::io {
 
+class File;
+
+/// A file in memory that is shared with the page cache (mmap). Stored bytes are like written ones: they
+/// survive the end of the process, and are durable after File::sync. Thread-safe for ranges that do not
+/// overlap. Errors of all calls: io_error, if a page could not be read or made writable.
+class Mapping {
+ public:
+  virtual ~Mapping() = default;
+  /// Copies `bytes` to `position`, and returns `crc` continued over them (CRC-32C, which costs nothing here).
+  virtual Result<uint32_t> store(uint64_t position, ByteView bytes, uint32_t crc = 0) = 0;
+  /// Stores a big-endian number at a multiple of 8, after all earlier stores. Even if the process is killed,
+  /// the file has either the old or the new number.
+  virtual Status store_atomically(uint64_t position, uint64_t number) = 0;
+  virtual Status load(uint64_t position, MutableByteView out) const = 0;
+  /// The memory itself, only as the source of a system call: a program that reads it can get SIGBUS.
+  virtual ByteView view(uint64_t position, size_t length) const = 0;
+  /// Fails if the kernel could not write a changed page back. The page may have its old content since.
+  virtual Status check_write_back() const = 0;
+};
+
+/// A second handle of a file, whose writes bypass the page cache (O_DIRECT). Positions, lengths and memory
+/// addresses of its writes must be multiples of `block_bytes`. No other write to the file may run meanwhile.
+struct DirectFile {
+  static constexpr size_t kBlockBytesMax = 4096;
+  std::shared_ptr<File> file;
+  size_t block_bytes = kBlockBytesMax;
+};
+
+enum class DirectWrites : uint8_t {
+  unsynced,  // durable after File::sync of either handle
+  durable,   // durable when the write returns (O_DSYNC)
+};
+
+/// Where the first `length` bytes of a range are at this moment: in `file`, at the same position, or, if that
+/// is null, in `memory`. Use `memory` like Mapping::view(), and release it at once.
+struct ByteSource {
+  const File* file = nullptr;
+  size_t length = 0;
+  Slice memory{};
+};
+
 /// An open file. Positional reads and writes only; safe from several threads at once, except that the caller
 /// must serialise writes and truncation. The descriptor behind it may be closed and reopened.
 class File {
@@ -47,10 +88,25 @@ class File {
     (void)position;
     (void)length;
   }
-  /// Reserves blocks up to `size` without changing the file's size; best effort.
-  virtual void reserve(uint64_t size) = 0;
+  /// Reserves blocks up to `size` without changing the file's size, so that writes below `size` cannot fail for
+  /// lack of space. False if there is no space, or if the file system cannot do it.
+  virtual bool reserve(uint64_t size) = 0;
   virtual Result<uint64_t> size() const = 0;
   virtual const std::string& path() const = 0;
+
+  /// For sending a range without copying it. The result covers at least one byte. Never blocks.
+  virtual ByteSource source_of(uint64_t position, size_t length) const {
+    (void)position;
+    return {this, length};
+  }
+  /// Errors: invalid_argument (the file system has no direct writes), those of Disk::open.
+  virtual Result<DirectFile> open_direct(DirectWrites writes) {
+    (void)writes;
+    return ErrorCode::invalid_argument;
+  }
+  /// Maps the whole file, whose size must not change afterwards. Errors: invalid_argument (on this file system a
+  /// store could fail although its blocks are reserved), io_error.
+  virtual Result<std::unique_ptr<Mapping>> map() { return ErrorCode::invalid_argument; }
 };
 
 /// A byte range of a file as part of a Payload: `net` sends it from the page cache.
@@ -82,6 +138,7 @@ enum class Lane : uint8_t {
   background,  // recovery, retention, compaction, checkpoints: may take long
   sync,        // fdatasync that a reply waits for, and recording how far logs are synced
   read,        // reads that a client waits for
+  write,       // direct writes of buffered records
 };
 
 class DirectoryLock {
@@ -122,9 +179,10 @@ class Disk {
 
   /// Runs `work` on a thread that may block, then posts `done` to `home`. Uses the background lane.
   virtual void run(Loop& home, std::function<void()> work, std::function<void()> done) = 0;
-  /// As run(), in the given lane. A disk without lanes has one queue for all work.
+  /// As run(), in the given lane. `done` may be empty. A disk without lanes has one queue for all work.
   virtual void run_in(Lane lane, Loop& home, std::function<void()> work, std::function<void()> done) {
     (void)lane;
+    if (!done) done = [] {};
     run(home, std::move(work), std::move(done));
   }
 

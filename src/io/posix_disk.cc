@@ -71,7 +71,8 @@ PosixDisk::PosixDisk(PosixDiskOptions options)
     : descriptors_(std::make_shared<DescriptorCache>(options.descriptors_max)),
       workers_(options.threads, "disk"),
       syncers_(options.sync_threads, "sync"),
-      readers_(options.read_threads, "read") {}
+      readers_(options.read_threads, "read"),
+      writers_(options.write_threads, "write") {}
 
 Error PosixDisk::failure(int number, std::string_view what, const std::string& path) const {
   Error error = posix_error(number, what, path);
@@ -87,6 +88,7 @@ void PosixDisk::stop() {
   workers_.stop();
   readers_.stop();
   syncers_.stop();
+  writers_.stop();
   descriptors_->stop_closing();
 }
 
@@ -243,9 +245,23 @@ void PosixDisk::run(Loop& home, std::function<void()> work, std::function<void()
   run_in(Lane::background, home, std::move(work), std::move(done));
 }
 
+WorkerPool& PosixDisk::pool_of(Lane lane) {
+  switch (lane) {
+    case Lane::background:
+      return workers_;
+    case Lane::sync:
+      return syncers_;
+    case Lane::read:
+      return readers_;
+    case Lane::write:
+      return writers_;
+  }
+  ASSERT(false);
+}
+
 void PosixDisk::run_in(Lane lane, Loop& home, std::function<void()> work, std::function<void()> done) {
-  WorkerPool& pool = lane == Lane::sync ? syncers_ : lane == Lane::read ? readers_ : workers_;
-  pool.run([&home, work = std::move(work), done = std::move(done)]() mutable {
+  if (!done) return pool_of(lane).run(std::move(work));
+  pool_of(lane).run([&home, work = std::move(work), done = std::move(done)]() mutable {
     work();
     work = nullptr;  // frees what the work captured before `done` is posted
     home.post(std::move(done));

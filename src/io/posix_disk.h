@@ -18,6 +18,7 @@ struct PosixDiskOptions {
   // 16: 81, 32: 95 (on a loaded machine; the file system's journal commits them together).
   size_t sync_threads = 16;
   size_t read_threads = 4;
+  size_t write_threads = 16;
 };
 
 class PosixDisk final : public Disk {
@@ -51,12 +52,15 @@ class PosixDisk final : public Disk {
   /// disk before the loops, otherwise completions are lost.
   void stop();
   /// Number of work items given to run() that wait for a thread.
-  size_t queued() const { return workers_.queued() + syncers_.queued() + readers_.queued(); }
+  size_t queued() const {
+    return workers_.queued() + syncers_.queued() + readers_.queued() + writers_.queued();
+  }
   size_t open_descriptors() const { return descriptors_->open_count(); }
 
  private:
   /// Returns a descriptor, or -1 with errno set.
   int open_directory(const std::string& path) const;
+  WorkerPool& pool_of(Lane lane);
   void orphan(const std::string& name, bool below);
   /// As posix_error(), and reports failures of the medium to the callback set by watch_failures().
   Error failure(int number, std::string_view what, const std::string& path) const;
@@ -65,6 +69,7 @@ class PosixDisk final : public Disk {
   WorkerPool workers_;
   WorkerPool syncers_;
   WorkerPool readers_;
+  WorkerPool writers_;
 };
 
 /// "a//b/./c/" -> "a/b/c".

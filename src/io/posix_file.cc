@@ -14,6 +14,7 @@
 
 #include "io/posix_disk.h"
 #include "io/posix_error.h"
+#include "io/posix_mapping.h"
 
 namespace millrace::io {
 namespace {
@@ -42,6 +43,20 @@ Error removed_error(const std::string& path) {
   return Error(ErrorCode::not_found, path + ": was removed");
 }
 
+Error no_direct_writes(const std::string& path) {
+  return Error(ErrorCode::invalid_argument, path + ": the file system has no direct writes");
+}
+
+// Kernels before 6.1 do not report the alignment. Their file systems have no blocks larger than a page.
+bool allows_direct_blocks(int descriptor) {
+  struct statx status{};
+  if (::statx(descriptor, "", AT_EMPTY_PATH, STATX_DIOALIGN, &status) != 0 ||
+      (status.stx_mask & STATX_DIOALIGN) == 0)
+    return true;
+  return status.stx_dio_offset_align > 0 &&
+         std::max(status.stx_dio_offset_align, status.stx_dio_mem_align) <= DirectFile::kBlockBytesMax;
+}
+
 }  // namespace
 
 PinnedDescriptor::~PinnedDescriptor() {
@@ -52,7 +67,7 @@ PosixFile::PosixFile(std::shared_ptr<DescriptorCache> cache, std::string path, s
                      int flags)
     : cache_(std::move(cache)),
       path_(std::move(path)),
-      reopen_flags_((flags & O_ACCMODE) | O_CLOEXEC),
+      reopen_flags_((flags & (O_ACCMODE | O_DIRECT | O_DSYNC)) | O_CLOEXEC),
       location_(std::move(location)) {}
 
 Result<std::shared_ptr<PosixFile>> PosixFile::open(std::shared_ptr<DescriptorCache> cache,
@@ -121,6 +136,7 @@ Result<PinnedDescriptor> PosixFile::pin_named(int flags) const {
     const int number = errno;
     const bool out_of_descriptors = number == EMFILE || number == ENFILE;
     if (number == EINTR || (out_of_descriptors && cache_->close_one())) continue;
+    if (number == EINVAL && (flags & O_DIRECT) != 0) return no_direct_writes(path_);
     return error_of(number, "open");
   }
   struct stat status{};
@@ -296,12 +312,35 @@ Status PosixFile::sync() {
   return {};
 }
 
-void PosixFile::reserve(uint64_t size) {
-  if (!cache_->unsevered(path_).ok()) return;
+bool PosixFile::reserve(uint64_t size) {
+  if (!cache_->unsevered(path_).ok()) return false;
   const Result<PinnedDescriptor> descriptor = pin();
-  if (!descriptor.ok()) return;
-  // Best effort: if the file system cannot do it or has no space, the write will fail instead.
-  (void)::fallocate(descriptor.value().get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size));
+  return descriptor.ok() &&
+         ::fallocate(descriptor.value().get(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(size)) == 0;
+}
+
+Result<DirectFile> PosixFile::open_direct(DirectWrites writes) {
+  const int flags = O_WRONLY | O_DIRECT | (writes == DirectWrites::durable ? O_DSYNC : 0);
+  std::shared_ptr<PosixFile> direct;
+  {
+    // Registered under this file's current name, so that both handles follow the same renames.
+    const std::unique_lock names(cache_->names_mutex());
+    if (removed_) return removed_error(path_);
+    direct.reset(new PosixFile(cache_, path_, location_, flags));
+    cache_->add_name(*direct);
+    const std::lock_guard opening(open_mutex_);
+    direct->device_ = device_;
+    direct->inode_ = inode_;
+  }
+  TRY_ASSIGN(const PinnedDescriptor descriptor, direct->pin());
+  if (!allows_direct_blocks(descriptor.get())) return no_direct_writes(path_);
+  return DirectFile{direct};
+}
+
+Result<std::unique_ptr<Mapping>> PosixFile::map() {
+  TRY_ASSIGN(const uint64_t bytes, size());
+  TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
+  return PosixMapping::map(descriptor.get(), static_cast<size_t>(bytes), path_, cache_);
 }
 
 Result<uint64_t> PosixFile::size() const {

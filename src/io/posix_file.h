@@ -63,8 +63,10 @@ class PosixFile final : public File {
   /// After one failure every later call fails too: the kernel discards what it could not write.
   Status sync() override;
   void forget_cached(uint64_t position, size_t length) const override;
-  void reserve(uint64_t size) override;
+  bool reserve(uint64_t size) override;
   Result<uint64_t> size() const override;
+  Result<DirectFile> open_direct(DirectWrites writes) override;
+  Result<std::unique_ptr<Mapping>> map() override;
   /// The path given to open(), also after a rename.
   const std::string& path() const override { return path_; }
 

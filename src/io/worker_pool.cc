@@ -2,7 +2,7 @@
 
 #include <pthread.h>
 
-#include <algorithm>
+#include <system_error>
 #include <utility>
 
 #include "base/assert.h"
@@ -14,30 +14,46 @@ constexpr size_t kThreadNameMax = 15;  // the kernel's limit
 
 }  // namespace
 
-WorkerPool::WorkerPool(size_t threads, const std::string& name) {
-  for (size_t i = 0; i < std::max<size_t>(threads, 1); ++i) {
-    threads_.emplace_back([this] { work(); });
-    const std::string own = (name + "-" + std::to_string(i)).substr(0, kThreadNameMax);
-    (void)::pthread_setname_np(threads_.back().native_handle(), own.c_str());
+WorkerPool::WorkerPool(size_t threads_max, std::string name)
+    : threads_max_(threads_max), name_(std::move(name)) {
+  const std::lock_guard lock(mutex_);
+  add_thread_locked();
+}
+
+void WorkerPool::add_thread_locked() {
+  const std::string own = (name_ + "-" + std::to_string(threads_.size())).substr(0, kThreadNameMax);
+  if (sleepers_.size() == threads_.size()) sleepers_.emplace_back();
+  threads_.emplace_back([this, &sleeper = sleepers_.back()] { work(sleeper); });
+  (void)::pthread_setname_np(threads_.back().native_handle(), own.c_str());
+}
+
+void WorkerPool::queue(std::function<void()> work, std::unique_lock<std::mutex>& lock) {
+  queue_.push_back(std::move(work));
+  if (!idle_.empty()) {
+    Sleeper& sleeper = *idle_.back();
+    idle_.pop_back();
+    sleeper.idle = false;
+    lock.unlock();
+    return sleeper.wake.notify_one();
   }
+  try {
+    if (!stopping_ && threads_.size() < threads_max_) add_thread_locked();
+  } catch (const std::system_error&) {
+    // The process may have no more threads: the work waits for one of the others.
+  }
+  lock.unlock();
 }
 
 void WorkerPool::run(std::function<void()> work) {
-  {
-    const std::lock_guard lock(mutex_);
-    ASSERT(!threads_.empty());
-    queue_.push_back(std::move(work));
-  }
-  wake_.notify_one();
+  std::unique_lock lock(mutex_);
+  ASSERT(!threads_.empty());
+  queue(std::move(work), lock);
 }
 
 bool WorkerPool::offer(std::function<void()>& work) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (stopping_) return false;
-    queue_.push_back(std::move(work));
-  }
-  wake_.notify_one();
+  std::unique_lock lock(mutex_);
+  if (stopping_) return false;
+  queue(std::move(work), lock);
   return true;
 }
 
@@ -45,8 +61,11 @@ void WorkerPool::stop() {
   {
     const std::lock_guard lock(mutex_);
     stopping_ = true;
+    for (Sleeper* sleeper : std::exchange(idle_, {})) {
+      sleeper->idle = false;
+      sleeper->wake.notify_one();
+    }
   }
-  wake_.notify_all();
   for (std::thread& t : threads_) {
     if (t.joinable()) t.join();
   }
@@ -60,11 +79,15 @@ size_t WorkerPool::queued() const {
   return queue_.size();
 }
 
-void WorkerPool::work() {
+void WorkerPool::work(Sleeper& own) {
   std::unique_lock lock(mutex_);
   for (;;) {
-    wake_.wait(lock, [this] { return stopping_ || !queue_.empty(); });
-    if (queue_.empty()) return;
+    while (queue_.empty()) {
+      if (stopping_) return;
+      own.idle = true;
+      idle_.push_back(&own);
+      own.wake.wait(lock, [&] { return !own.idle; });
+    }
     std::function<void()> next = std::move(queue_.front());
     queue_.pop_front();
     lock.unlock();

@@ -1,4 +1,6 @@
-// A small pool of threads that starts work in the order in which it was given.
+// A small pool of threads that starts work in the order in which it was given. It begins with one thread, and
+// adds another when work finds none idle. The thread that became idle last is woken first, so light work stays
+// on one thread, whose memory is in the processor's cache.
 #pragma once
 
 #include <condition_variable>
@@ -14,7 +16,7 @@ namespace millrace::io {
 
 class WorkerPool {
  public:
-  WorkerPool(size_t threads, const std::string& name);
+  WorkerPool(size_t threads_max, std::string name);
   ~WorkerPool() { stop(); }
 
   /// Queues `work`. Thread-safe. Must not be called after stop().
@@ -28,10 +30,21 @@ class WorkerPool {
   size_t queued() const;
 
  private:
-  void work();
+  struct Sleeper {
+    std::condition_variable wake;
+    bool idle = false;
+  };
 
+  void add_thread_locked();
+  /// Releases `lock`.
+  void queue(std::function<void()> work, std::unique_lock<std::mutex>& lock);
+  void work(Sleeper& own);
+
+  const size_t threads_max_;
+  const std::string name_;
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
+  std::deque<Sleeper> sleepers_;  // one for each thread
+  std::vector<Sleeper*> idle_;
   std::deque<std::function<void()>> queue_;
   bool stopping_ = false;
   std::vector<std::thread> threads_;

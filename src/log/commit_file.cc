@@ -178,7 +178,7 @@ Status CommitFile::append(ByteView frame, bool sync) {
   if (size_ >= rewrite_at()) return rewrite();
   if (size_ + frame.size() + kCommitReserveBytes / 2 > reserved_until_) {
     reserved_until_ = size_ + frame.size() + kCommitReserveBytes;
-    file_->reserve(reserved_until_);
+    (void)file_->reserve(reserved_until_);  // without space, a later write fails instead
   }
   Status written = file_->write_at(size_, frame);
   if (!written) {

@@ -34,7 +34,7 @@ class PassingFile final : public io::File {
   Status write_at(uint64_t, std::span<const ByteView>) override { return ErrorCode::invalid_argument; }
   Status truncate(uint64_t) override { return ErrorCode::invalid_argument; }
   Status sync() override { return ErrorCode::invalid_argument; }
-  void reserve(uint64_t) override {}
+  bool reserve(uint64_t) override { return false; }
   Result<uint64_t> size() const override { return file_.size(); }
   const std::string& path() const override { return file_.path(); }
 

@@ -17,7 +17,7 @@ constexpr uint64_t kNewcomerBytes = uint64_t{1} << 20;
 void ReceiveBuffer::make_room(size_t wanted) {
   if (kept() == 0) {
     begin_ = end_ = 0;
-    if (buffer_.empty()) buffer_ = pool_.acquire(std::max(read_hint_, std::min(wanted, kTrustedFrame)));
+    if (buffer_.empty()) buffer_ = pool_.acquire(std::max(kReadMax, std::min(wanted, kTrustedFrame)));
     return;
   }
   const size_t trusted = std::max(kTrustedFrame, 4 * kept());
@@ -27,7 +27,7 @@ void ReceiveBuffer::make_room(size_t wanted) {
   if (needed <= buffer_.capacity()) {
     std::memmove(buffer_.data(), buffer_.data() + begin_, kept());
   } else {
-    Buffer larger = pool_.acquire(std::max(needed, read_hint_));
+    Buffer larger = pool_.acquire(std::max(needed, kReadMax));
     std::memcpy(larger.data(), buffer_.data() + begin_, kept());
     pool_.release(std::exchange(buffer_, std::move(larger)));
   }

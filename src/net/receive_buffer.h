@@ -14,6 +14,8 @@ namespace millrace::net {
 class ReceiveBuffer {
  public:
   static constexpr size_t kReadMin = size_t{64} << 10;
+  /// The size of a new buffer: one receive takes all that a client has in flight. Only the bytes that arrive
+  /// are touched, and shrink() gives a large buffer back.
   static constexpr size_t kReadMax = size_t{256} << 10;
 
   explicit ReceiveBuffer(BufferPool& pool) : pool_(pool) {}
@@ -29,11 +31,6 @@ class ReceiveBuffer {
   void add(size_t count) {
     end_ += count;
     received_ += count;
-    if (end_ == buffer_.capacity()) {
-      read_hint_ = std::min(read_hint_ * 2, kReadMax);
-    } else if (count < read_hint_ / 4) {
-      read_hint_ = std::max(read_hint_ / 2, kReadMin);
-    }
   }
 
   /// Passes the kept bytes to `reader`, which returns how many it has consumed. During the call this buffer
@@ -60,8 +57,7 @@ class ReceiveBuffer {
   Buffer buffer_;  // bytes [begin_, end_) are kept for the handler
   size_t begin_ = 0;
   size_t end_ = 0;
-  uint64_t received_ = 0;        // since the connection began
-  size_t read_hint_ = kReadMin;  // size of a new read buffer, adapted to the size of recent reads
+  uint64_t received_ = 0;  // since the connection began
 };
 
 }  // namespace millrace::net

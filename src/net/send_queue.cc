@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <vector>
 
 #include "io/posix_file.h"
 #include "net/socket.h"
@@ -29,6 +30,11 @@ const io::FileRegion& as_region(const Payload::Piece& piece) {
   return *region;
 }
 
+/// The file from which these bytes can go by sendfile; null if there is none, or if a copy is faster.
+const io::PosixFile* sendfile_from(const io::ByteSource& source) {
+  return source.length >= SendQueue::kSendfileMin ? dynamic_cast<const io::PosixFile*>(source.file) : nullptr;
+}
+
 Error short_file(const io::FileRegion& region) {
   return Error(ErrorCode::io_error, region.file->path() + ": shorter than what was promised to a reader");
 }
@@ -41,8 +47,11 @@ struct SendQueue::Gathered {
   size_t count = 0;
   size_t bytes = 0;
   size_t bytes_max = kBytesPerSend;  // the last slice may exceed it
+  bool sendfile = false;             // stop before a region that can go by sendfile
+  bool for_kernel = true;            // only the kernel reads the pieces, so they may be mapped memory
   Buffer scratch;                    // content of small file regions
   size_t scratch_used = 0;
+  std::vector<Slice> mapped;  // keeps mapped memory from being reused
   bool cold = false;
 
   bool full() const { return count == pieces.size() || bytes >= bytes_max; }
@@ -51,7 +60,34 @@ struct SendQueue::Gathered {
     pieces[count++] = iovec{const_cast<uint8_t*>(data), size};
     bytes += size;
   }
+  /// Adds as much of a region as it can, from `offset` on. Returns whether that was all.
+  Result<bool> add(const io::FileRegion& region, size_t offset, BufferPool& buffers);
 };
+
+Result<bool> SendQueue::Gathered::add(const io::FileRegion& region, size_t offset, BufferPool& buffers) {
+  while (offset < region.length && !full()) {
+    io::ByteSource source = region.file->source_of(region.position + offset, region.length - offset);
+    if (sendfile && sendfile_from(source) != nullptr) break;
+    if (source.file == nullptr && for_kernel) {
+      add(source.memory.data(), source.length);
+      mapped.push_back(std::move(source.memory));
+      offset += source.length;
+      continue;
+    }
+    if (scratch.empty()) scratch = buffers.acquire(kScratchBytes);
+    const size_t take = std::min({source.length, scratch.capacity() - scratch_used, bytes_max - bytes});
+    if (take == 0) break;
+    const MutableByteView out(scratch.data() + scratch_used, take);
+    TRY_ASSIGN(const std::optional<size_t> got, region.file->read_at_cached(region.position + offset, out));
+    cold = !got;
+    if (cold) break;
+    if (*got < take) return short_file(region);
+    add(out.data(), take);
+    scratch_used += take;
+    offset += take;
+  }
+  return offset == region.length;
+}
 
 void SendQueue::push(Payload payload) {
   if (payload.empty()) return;
@@ -64,7 +100,7 @@ void SendQueue::clear() {
   piece_ = 0;
   offset_ = 0;
   supplied_ = Slice();
-  known_cached_ = false;
+  known_cached_ = 0;
   bytes_ = 0;
 }
 
@@ -86,6 +122,7 @@ size_t SendQueue::front_left() const {
 void SendQueue::consume(size_t n) {
   ASSERT(n <= bytes_);
   bytes_ -= n;
+  known_cached_ -= std::min(known_cached_, n);
   while (n > 0) {
     const size_t left = front_left();
     const size_t now = std::min(n, left);
@@ -98,7 +135,6 @@ void SendQueue::consume(size_t n) {
     if (now < left) return;
     offset_ = 0;
     supplied_ = Slice();
-    known_cached_ = false;
     if (++piece_ == payloads_.front().pieces().size()) {
       payloads_.pop_front();
       piece_ = 0;
@@ -107,7 +143,7 @@ void SendQueue::consume(size_t n) {
 }
 
 // Gathers from the front: the supplied bytes, slices, and regions by way of the scratch buffer.
-inline bool SendQueue::gather(Gathered& g, BufferPool& buffers, bool sendfile, Status& why) const {
+inline bool SendQueue::gather(Gathered& g, BufferPool& buffers, Status& why) const {
   size_t at_piece = piece_;
   size_t at_offset = offset_;
   if (!supplied_.empty()) {
@@ -121,29 +157,13 @@ inline bool SendQueue::gather(Gathered& g, BufferPool& buffers, bool sendfile, S
         if (slice->size() > at_offset) g.add(slice->data() + at_offset, slice->size() - at_offset);
         continue;
       }
-      const io::FileRegion& r = as_region(pieces[at_piece]);
-      const size_t left = r.length - at_offset;
-      if (left == 0) continue;
-      const bool by_sendfile =
-          sendfile && left >= kSendfileMin && dynamic_cast<const io::PosixFile*>(r.file.get()) != nullptr;
-      if (by_sendfile) break;
-      if (g.scratch.empty()) g.scratch = buffers.acquire(kScratchBytes);
-      const size_t take = std::min({left, g.scratch.capacity() - g.scratch_used, g.bytes_max - g.bytes});
-      if (take == 0) break;
-      const MutableByteView out(g.scratch.data() + g.scratch_used, take);
-      const Result<std::optional<size_t>> got = r.file->read_at_cached(r.position + at_offset, out);
-      if (!got.ok() || (got.value().has_value() && *got.value() < take)) {
-        why = got.ok() ? short_file(r) : got.error();
+      Result<bool> whole = g.add(as_region(pieces[at_piece]), at_offset, buffers);
+      if (!whole.ok()) {
+        why = std::move(whole).error();
         buffers.release(std::move(g.scratch));
         return false;
       }
-      if (!got.value().has_value()) {
-        g.cold = true;
-        break;
-      }
-      g.add(out.data(), take);
-      g.scratch_used += take;
-      if (take < left) break;
+      if (!*whole) break;
     }
     if (at_piece < pieces.size()) break;
     at_piece = 0;
@@ -158,14 +178,16 @@ SendQueue::Progress SendQueue::write_to(int socket, BufferPool& buffers, bool se
 
     if (sendfile && at_region() && front_left() >= kSendfileMin) {
       const io::FileRegion& r = region();
-      const auto* file = dynamic_cast<const io::PosixFile*>(r.file.get());
-      if (file != nullptr) {
-        if (!known_cached_ && !file->is_cached(r.position + offset_, front_left())) return Progress::cold;
-        known_cached_ = true;
+      const io::ByteSource source = r.file->source_of(r.position + offset_, front_left());
+      if (const io::PosixFile* file = sendfile_from(source)) {
+        if (known_cached_ == 0) {
+          if (!file->is_cached(r.position + offset_, source.length)) return Progress::cold;
+          known_cached_ = source.length;
+        }
         const io::PinnedDescriptor descriptor = file->pin_if_open();
         if (!descriptor) return Progress::cold;
         auto position = static_cast<off_t>(r.position + offset_);
-        const size_t wanted = std::min(front_left(), kBytesPerSend);
+        const size_t wanted = std::min(known_cached_, kBytesPerSend);
         const ssize_t got = ::sendfile(socket, descriptor.get(), &position, wanted);
         if (got < 0) {
           if (errno == EINTR) continue;
@@ -184,11 +206,12 @@ SendQueue::Progress SendQueue::write_to(int socket, BufferPool& buffers, bool se
     }
 
     Gathered g;
-    if (!gather(g, buffers, sendfile, why)) return Progress::broken;
+    g.sendfile = sendfile;
+    if (!gather(g, buffers, why)) return Progress::broken;
     if (g.count == 0) {
-      ASSERT(g.cold);
       buffers.release(std::move(g.scratch));
-      return Progress::cold;
+      if (g.cold) return Progress::cold;
+      continue;  // the region has just left the tail buffer, and goes by sendfile
     }
     msghdr message{};
     message.msg_iov = g.pieces.data();
@@ -223,7 +246,8 @@ SendQueue::Progress SendQueue::write_to(TlsSession& tls, BufferPool& buffers, St
     if (sent_this_turn >= kBytesPerTurn) return Progress::yielded;
     Gathered g;
     g.bytes_max = TlsSession::kEncryptMax;
-    if (!gather(g, buffers, false, why)) return Progress::broken;
+    g.for_kernel = false;
+    if (!gather(g, buffers, why)) return Progress::broken;
     const Result<size_t> taken = g.count == 0 ? size_t{0} : tls.encrypt({g.pieces.data(), g.count});
     buffers.release(std::move(g.scratch));
     if (!taken.ok()) {

@@ -1,7 +1,8 @@
 // The unsent data of a stream: payloads in order, written with as few system calls as possible.
 //
 // Slices and small file regions are gathered into one sendmsg; a region of at least kSendfileMin that is in
-// the page cache is sent by sendfile. If a region would have to be read from the disk, write_to() returns
+// the page cache is sent by sendfile. Parts of a region that are still in the tail buffer
+// (io::File::source_of) are sent from there. If a region would have to be read from the disk, write_to() returns
 // `cold`: the stream then reads the bytes on another thread and supplies them. With TLS all regions are
 // gathered, because they must be encrypted.
 #pragma once
@@ -55,17 +56,17 @@ class SendQueue {
   struct Gathered;
 
   /// False, with `why` set, if a file failed.
-  bool gather(Gathered& g, BufferPool& buffers, bool sendfile, Status& why) const;
+  bool gather(Gathered& g, BufferPool& buffers, Status& why) const;
   bool at_region() const;
   const io::FileRegion& region() const;
   size_t front_left() const;
   void consume(size_t n);
 
   std::deque<Payload> payloads_;
-  size_t piece_ = 0;           // index in the first payload
-  size_t offset_ = 0;          // bytes of that piece that were sent
-  Slice supplied_;             // data read for the region at the front
-  bool known_cached_ = false;  // the region at the front is in the page cache
+  size_t piece_ = 0;         // index in the first payload
+  size_t offset_ = 0;        // bytes of that piece that were sent
+  Slice supplied_;           // data read for the region at the front
+  size_t known_cached_ = 0;  // so many bytes at the front are in the page cache
   size_t bytes_ = 0;
 };
 

@@ -300,7 +300,7 @@ class MemoryDisk final : public io::Disk {
       inode_->unsynced.clear();
       return {};
     }
-    void reserve(uint64_t) override {}
+    bool reserve(uint64_t) override { return false; }
     Result<uint64_t> size() const override { return uint64_t{inode_->data.size()}; }
     const std::string& path() const override { return path_; }
 

@@ -14,6 +14,7 @@
 #include <numeric>
 #include <thread>
 
+#include "io/aligned_bytes.h"
 #include "io/posix_file.h"
 #include "support/catch.h"
 #include "temp_directory.h"
@@ -78,6 +79,44 @@ class HandLoop final : public Loop {
   std::vector<std::function<void()>> posted_;
 };
 
+TEST_CASE("a direct handle follows its file through renames and closed descriptors") {
+  const TempDirectory root;
+  PosixDisk disk(small(1));
+  const std::shared_ptr<File> file = must_open(disk, root.at("a"));
+  REQUIRE(disk.rename(root.at("a"), root.at("b")).ok());
+  const Result<DirectFile> direct = file->open_direct(DirectWrites::durable);
+  REQUIRE(direct.ok());
+  REQUIRE(disk.rename(root.at("b"), root.at("c")).ok());
+  const std::shared_ptr<File> other = must_open(disk, root.at("b"));
+  AlignedBytes block;
+  block.resize(direct->block_bytes);
+  std::ranges::fill(block.view(), uint8_t{'x'});
+  REQUIRE(direct->file->write_at(0, block.view()).ok());
+  const int flags = ::fcntl(static_cast<PosixFile&>(*direct->file).pin()->get(), F_GETFL);
+  CHECK((flags & (O_DIRECT | O_DSYNC)) == (O_DIRECT | O_DSYNC));
+  CHECK(text_of(*file, 0, 3) == "xxx");
+  CHECK(text_of(*other).empty());
+}
+
+TEST_CASE("a page that the file system cannot supply is an error of the mapping, not a signal") {
+  const TempDirectory root;
+  PosixDisk disk(small(10));
+  int reported = 0;
+  disk.watch_failures([&](const std::string&, const Error&) { ++reported; });
+  const std::shared_ptr<File> file = must_open(disk, root.at("a"));
+  REQUIRE(file->truncate(1 << 20).ok());
+  const std::unique_ptr<Mapping> mapping = *file->map();
+  REQUIRE(mapping->store(8, as_bytes("text")).ok());
+  REQUIRE(mapping->store_atomically(0, 0x6e756d6265722020).ok());
+  CHECK(text_of(*file, 0, 12) == "number  text");
+  REQUIRE(file->truncate(0).ok());
+  Bytes out(4);
+  CHECK(mapping->store(8, as_bytes("text")).code() == ErrorCode::io_error);
+  CHECK(mapping->store_atomically(0, 1).code() == ErrorCode::io_error);
+  CHECK(mapping->load(8, out).code() == ErrorCode::io_error);
+  CHECK(reported == 3);
+}
+
 TEST_CASE("failures of the medium are told with their path, and what passes is not", "[io]") {
   TempDirectory d;
   PosixDisk disk(small(4));
@@ -119,7 +158,7 @@ TEST_CASE("a severed disk changes nothing more, and says so", "[posix_disk]") {
   CHECK(file->write_at(6, as_bytes("after")).code() == ErrorCode::io_error);
   CHECK(file->truncate(0).code() == ErrorCode::io_error);
   CHECK(file->sync().code() == ErrorCode::io_error);
-  file->reserve(1 << 20);
+  (void)file->reserve(1 << 20);
   CHECK(disk.open(directory.at("new"), OpenMode::create).code() == ErrorCode::io_error);
   CHECK(disk.open(directory.at("new"), OpenMode::create_new).code() == ErrorCode::io_error);
   CHECK(disk.rename(path, directory.at("other")).code() == ErrorCode::io_error);
@@ -196,7 +235,7 @@ TEST_CASE("truncate, reserve, sync", "[posix_disk]") {
   const TempDirectory dir;
   PosixDisk disk(small(10));
   const auto file = must_open(disk, dir.at("a"));
-  file->reserve(1 << 20);
+  (void)file->reserve(1 << 20);
   CHECK(file->size().value() == 0);
   REQUIRE(file->write_at(0, as_bytes("0123456789")).ok());
   REQUIRE(file->truncate(4).ok());

@@ -47,10 +47,18 @@ class MemoryFile final : public io::File {
   Status write_at(uint64_t, std::span<const ByteView>) override { return ErrorCode::io_error; }
   Status truncate(uint64_t) override { return ErrorCode::io_error; }
   Status sync() override { return {}; }
-  void reserve(uint64_t) override {}
+  bool reserve(uint64_t) override { return false; }
   Result<uint64_t> size() const override { return content_.size(); }
   const std::string& path() const override { return path_; }
+  io::ByteSource source_of(uint64_t position, size_t length) const override {
+    constexpr uint64_t kStripe = 100'000;
+    if (plain == nullptr) return {this, length};
+    length = std::min<size_t>(length, kStripe - position % kStripe);
+    if (position / kStripe % 2 == 0) return {plain.get(), length};
+    return {nullptr, length, Slice(nullptr, ByteView(content_).subspan(position, length))};
+  }
   bool failing = false;
+  std::shared_ptr<io::File> plain;  // if set: has the same content, and is the source of every other stripe
 
  private:
   Bytes content_;
@@ -117,7 +125,9 @@ TEST_CASE("fifty megabytes of slices and regions arrive as they were", "[files]"
   std::vector<std::shared_ptr<io::File>> files;
   for (int i = 0; i < 6; ++i) files.push_back(written(disk, folder.at(std::to_string(i)), content));
   for (const size_t i : {0U, 2U, 4U}) forget_cache(files[i]);
-  files.push_back(std::make_shared<MemoryFile>(memory));
+  const auto in_memory = std::make_shared<MemoryFile>(memory);
+  if (congested) in_memory->plain = written(disk, folder.at("plain"), memory);
+  files.push_back(in_memory);
 
   Payload payload;
   Bytes expected;
