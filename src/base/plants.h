@@ -43,6 +43,7 @@ enum class Plant : uint8_t {
   keep_deleted_durable_end,      // the durable end offset of a deleted replica stays recorded
   serve_damaged,                 // batches with a wrong checksum are served
   follower_serves_end,           // a follower serves uncommitted records to consumers (KIP-392)
+  sync_without_tail,             // a sync leaves the newest records in the tail buffer
   // log
   ignore_producer_epoch,        // the producer epoch is not checked
   ignore_sequence,              // the producer's sequence numbers are not checked

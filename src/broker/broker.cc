@@ -192,7 +192,7 @@ void Broker::start(std::function<void(Status)> ready) {
         [this, found] {
           found->status = [&]() -> Status {
             const Status opened = host_->open_directories(
-                {config_.log_dirs, config_.cluster_id, config_.node_id, config_.shared_sync});
+                {config_.log_dirs, config_.cluster_id, config_.node_id, config_.write_path});
             env_.disk->watch_failures(
                 [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
             TRY(opened);

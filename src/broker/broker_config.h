@@ -12,6 +12,7 @@
 #include "base/metrics.h"
 #include "base/trace.h"
 #include "base/trace_levels.h"
+#include "broker/write_path_options.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/host.h"
@@ -20,7 +21,6 @@
 #include "io/random.h"
 #include "ledger/quorum_messages.h"
 #include "meta/image.h"
-#include "partition/shared_sync.h"
 #include "security/authorizer.h"
 
 namespace millrace::security {
@@ -81,7 +81,7 @@ struct BrokerConfig {
   MetadataLogSizes metadata_log;
   /// Segment size of every partition. May be below the configurable minimum: simulations use small segments.
   std::optional<int32_t> segment_bytes;
-  partition::SharedSync::Options shared_sync;
+  WritePathOptions write_path;
 
   /// Whether there may be other nodes. If so, requests for the controller are forwarded.
   bool has_peers() const { return internal.has_value(); }

@@ -65,7 +65,7 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
     partition::SyncMetrics sync;
     sync.seconds =
         &m.histogram("millrace_sync_seconds",
-                     "Time of one group commit: fdatasync of what one partition had dirty.", labels);
+                     "Time of one partition's group commit, through the journal or by fdatasync.", labels);
     sync.records =
         &m.counter("millrace_synced_records_total",
                    "Records made durable by group commit; by the count of syncs: records per sync.", labels);
@@ -73,7 +73,13 @@ void register_storage_metrics(MetricsRegistry& m, const BrokerConfig& config, Pa
         &m.counter("millrace_synced_batches_total", "Batches made durable by group commit.", labels);
     sync.damages = &m.counter("millrace_damaged_batches_total",
                               "Places in log files that reading found damaged; the log names them.", labels);
-    host.data_directories().set_sync_metrics(directory, sync);
+    Counter& direct_bytes =
+        m.counter("millrace_direct_written_bytes_total",
+                  "Bytes that went from the tail buffer to their segments without the page cache.", labels);
+    Counter& buffer_waits = m.counter(
+        "millrace_tail_buffer_waits_total",
+        "Appends that had to wait for a write from the tail buffer, because the disk was too slow.", labels);
+    host.data_directories().set_metrics(directory, {sync, &direct_bytes, &buffer_waits});
   }
 }
 

@@ -34,6 +34,8 @@ Status DataDirectories::open(const Params& params, const std::function<Status(si
   directories_.resize(count);
   recorders_.resize(count);
   shared_syncs_.resize(count);
+  tail_buffers_.resize(count);
+  writing_.resize(count);
   probed_us_.resize(count, -1);
   for (const std::string& path : params.log_dirs)
     states_.push_back(std::make_shared<partition::DirectoryState>(path));
@@ -52,6 +54,7 @@ Status DataDirectories::open(const Params& params, const std::function<Status(si
     directories_[i] = nullptr;
     recorders_[i] = nullptr;
     shared_syncs_[i] = nullptr;
+    tail_buffers_[i] = nullptr;
     trace_.error("{} is offline: {}; the partitions in it are, too", path, opened.error().message);
   }
   return {};
@@ -90,16 +93,8 @@ Status DataDirectories::open_directory(const Params& params, size_t index) {
   p.new_directory_id = random_.uuid();
   TRY_ASSIGN(directories_[index], log::DataDirectory::open(disk_, p, trace_));
   // First, because it writes records back into the logs that are read later.
-  TRY_ASSIGN(const log::Redone redone, log::redo_journal(disk_, p.path));
-  if (redone.partitions > 0)
-    trace_.info("{}: {} bytes of {} partitions put back from the journal", p.path, redone.bytes,
-                redone.partitions);
-  for (const std::string& partition : redone.missing)
-    trace_.error("{}: the journal has records of {}, which is gone: they are lost with it", p.path,
-                 partition);
-  if (params.shared_sync.file_bytes > 0)
-    shared_syncs_[index] = std::make_shared<partition::SharedSync>(
-        partition::SharedSync::Environment{&disk_, trace_, on_storage_failure_}, params.shared_sync, p.path);
+  TRY(complete_segments(p.path));
+  set_up_writes(params.write_path, p.path, index);
   partition::CommitRecorder::Environment environment;
   environment.disk = &disk_;
   environment.loop = loop_;
@@ -108,9 +103,43 @@ Status DataDirectories::open_directory(const Params& params, size_t index) {
   TRY_ASSIGN(recorders_[index], partition::CommitRecorder::open(std::move(environment), p.path));
   probed_us_[index] = probe_sync_us(p.path);
   if (probed_us_[index] >= 0) {
-    trace_.info("data directory {}: fdatasync of 4 KiB takes {} us", p.path, probed_us_[index]);
+    trace_.info("data directory {}: fdatasync of 4 KiB takes {} us; {}", p.path, probed_us_[index],
+                writing_[index].zeros_bytes > 0 ? "the page cache has large pages" : "no large pages");
   }
   return {};
+}
+
+Status DataDirectories::complete_segments(const std::string& path) {
+  TRY_ASSIGN(const log::Redone redone, log::redo_journal(disk_, path));
+  if (redone.partitions > 0)
+    trace_.info("{}: {} bytes of {} partitions put back from the journal", path, redone.bytes,
+                redone.partitions);
+  for (const std::string& partition : redone.missing)
+    trace_.error("{}: the journal has records of {}, which is gone: they are lost with it", path, partition);
+  if (redone.tail_bytes > 0)
+    trace_.info("{}: {} bytes put back from the tail buffer", path, redone.tail_bytes);
+  return {};
+}
+
+void DataDirectories::set_up_writes(const WritePathOptions& options, const std::string& path, size_t index) {
+  if (options.journal.file_bytes > 0) {
+    shared_syncs_[index] = std::make_shared<partition::SharedSync>(
+        partition::SharedSync::Environment{&disk_, trace_, on_storage_failure_}, options.journal, path);
+  }
+  if (options.tail_buffer.bytes > 0 && loop_ != nullptr) {
+    const Metrics metrics = metrics_of(path);
+    tail_buffers_[index] = std::make_shared<partition::TailBuffer>(
+        partition::TailBuffer::Environment{&disk_, loop_, trace_, on_storage_failure_, metrics.direct_bytes,
+                                           metrics.buffer_waits},
+        options.tail_buffer, path);
+  }
+  writing_[index] = options.appends;
+  if (!log::has_large_pages(disk_, path)) writing_[index].zeros_bytes = 0;
+}
+
+DataDirectories::Metrics DataDirectories::metrics_of(const std::string& path) const {
+  const auto found = metrics_.find(path);
+  return found == metrics_.end() ? Metrics() : found->second;
 }
 
 int64_t DataDirectories::probe_sync_us(const std::string& directory) const {
@@ -188,22 +217,23 @@ size_t DataDirectories::index_of(const std::string& path) const {
 }
 
 partition::LogHome DataDirectories::home_at(size_t directory) const {
-  partition::LogHome home{directories_[directory]->path(),
-                          states_[directory],
-                          recorders_[directory],
-                          shared_syncs_[directory],
-                          {}};
-  if (const auto m = sync_metrics_.find(home.path); m != sync_metrics_.end()) home.sync = m->second;
-  return home;
+  const std::string& path = directories_[directory]->path();
+  return {path,
+          states_[directory],
+          recorders_[directory],
+          shared_syncs_[directory],
+          metrics_of(path).sync,
+          tail_buffers_[directory],
+          writing_[directory]};
 }
 
 std::vector<DirectoryInfo> DataDirectories::describe() const {
   std::vector<DirectoryInfo> out;
   for (size_t i = 0; i < directories_.size(); ++i) {
     int64_t sync_us = probed_us_[i];
-    const auto m = sync_metrics_.find(states_[i]->path());
-    if (m != sync_metrics_.end() && m->second.seconds != nullptr && m->second.seconds->count() > 0)
-      sync_us = static_cast<int64_t>(m->second.seconds->quantile(0.5) * 1e6);
+    const Histogram* const seconds = metrics_of(states_[i]->path()).sync.seconds;
+    if (seconds != nullptr && seconds->count() > 0)
+      sync_us = static_cast<int64_t>(seconds->quantile(0.5) * 1e6);
     out.push_back({states_[i]->path(), directories_[i] == nullptr ? Uuid() : directories_[i]->id(),
                    states_[i], sync_us});
   }

@@ -1,5 +1,5 @@
 // The data directories of this broker (log.dirs): their locks, ids and states, and each directory's commit
-// file (how far each log is synced) and journal (a write-ahead file shared by its logs). A directory is named
+// file (how far each log is synced), journal (a write-ahead file shared by its logs) and tail buffer. A directory is named
 // by its position in log.dirs. Used on the control loop; the functions marked "blocking" run on the disk's
 // thread pool. The list does not change after open().
 #pragma once
@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/trace.h"
+#include "broker/write_path_options.h"
 #include "io/clock.h"
 #include "io/disk.h"
 #include "io/random.h"
@@ -38,18 +39,22 @@ class DataDirectories {
     std::vector<std::string> log_dirs;
     std::string cluster_id;  // empty: taken from the directories
     BrokerId node_id;
-    partition::SharedSync::Options shared_sync;
+    WritePathOptions write_path;
+  };
+  /// The metrics of one data directory; null pointers: nothing is counted.
+  struct Metrics {
+    partition::SyncMetrics sync;
+    Counter* direct_bytes = nullptr;
+    Counter* buffer_waits = nullptr;
   };
 
   DataDirectories(io::Disk& disk, const io::Clock& clock, io::Random& random, Trace trace,
                   std::function<void(const std::string& path, const Error&)> on_storage_failure);
 
-  /// The loop whose timers the commit files use. Set it before open().
+  /// The loop whose timers the commit files and tail buffers use. Set it before open().
   void set_loop(io::Loop& loop) { loop_ = &loop; }
-  /// The metrics of group commit in one data directory. Set them before open().
-  void set_sync_metrics(const std::string& directory, partition::SyncMetrics metrics) {
-    sync_metrics_[directory] = metrics;
-  }
+  /// Set them before open().
+  void set_metrics(const std::string& directory, Metrics metrics) { metrics_[directory] = metrics; }
   /// Locks each directory, checks that it belongs to this node and cluster, and calls `read_contents` for it.
   /// Blocking; call once. A directory that cannot be read is offline, unless it holds the metadata log: then
   /// the call fails. Errors: those of log::DataDirectory::open and of `read_contents`;
@@ -105,6 +110,9 @@ class DataDirectories {
  private:
   Status agree_on_cluster(const Params& params);
   Status open_directory(const Params& params, size_t index);
+  Status complete_segments(const std::string& path);
+  void set_up_writes(const WritePathOptions& options, const std::string& path, size_t index);
+  Metrics metrics_of(const std::string& path) const;
   int64_t probe_sync_us(const std::string& directory) const;
 
   io::Disk& disk_;
@@ -115,12 +123,14 @@ class DataDirectories {
   std::function<void(const std::string&, const Error&)> on_storage_failure_;
   std::string cluster_id_;
   BrokerId node_id_;
-  std::map<std::string, partition::SyncMetrics> sync_metrics_;
+  std::map<std::string, Metrics> metrics_;
   // By position in log.dirs. Null where the directory could not be opened; its state is failed.
   std::vector<std::unique_ptr<log::DataDirectory>> directories_;
   std::vector<std::shared_ptr<partition::DirectoryState>> states_;
   std::vector<std::shared_ptr<partition::CommitRecorder>> recorders_;
   std::vector<std::shared_ptr<partition::SharedSync>> shared_syncs_;
+  std::vector<std::shared_ptr<partition::TailBuffer>> tail_buffers_;
+  std::vector<log::WriteOptions> writing_;
   std::vector<int64_t> probed_us_;
 };
 

@@ -58,7 +58,9 @@ Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& parti
     if (directories_.state(i).failed()) continue;
     const partition::LogHome home = directories_.home_at(i);
     TRY(home.recorder->close());
-    if (const Status closed = home.shared_sync ? home.shared_sync->close() : Status(); !closed.ok()) {
+    Status closed = home.tail_buffer ? home.tail_buffer->close() : Status();
+    if (closed.ok() && home.shared_sync) closed = home.shared_sync->close();
+    if (!closed.ok()) {
       trace_.error("{}; no clean-shutdown marker", closed.error().message);
       continue;
     }
@@ -180,6 +182,8 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   environment.recorder = home.recorder;
   environment.shared_sync = home.shared_sync;
   environment.sync = home.sync;
+  environment.tail_buffer = home.tail_buffer;
+  environment.writing = home.writing;
   environment.on_storage_failure = on_storage_failure_;
   environment.lease = lease_;
   environment.closed_compacted = closed_compacted_;

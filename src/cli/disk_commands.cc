@@ -347,8 +347,8 @@ struct PartitionPlace {
   std::unique_ptr<io::DirectoryLock> lock;
 };
 
-/// `changes`: the command will change files, so the records in the directory's journal are first written to
-/// their place, as the next start would do.
+/// `changes`: the command will change files, so the records in the directory's journal and tail buffer are first
+/// written to their place, as the next start would do.
 Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, bool changes) {
   PartitionPlace place;
   place.path = without_slash(path_given);

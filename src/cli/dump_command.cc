@@ -183,11 +183,13 @@ Status dump_log(const DumpJob& job) {
   content["batch_count"] = dumped->batches;
   content["record_count"] = dumped->records;
   content["valid_bytes"] = dumped->valid_bytes;
+  content["zero_bytes"] = dumped->zero_bytes;
   content["file_bytes"] = dumped->file_bytes;
   content["next_offset"] = dumped->next_offset.v;
   std::string text =
       fmt::format("{} batches, {} records, {} of {} bytes are valid, next offset {}\n", dumped->batches,
                   dumped->records, dumped->valid_bytes, dumped->file_bytes, dumped->next_offset.v) +
+      (dumped->zero_bytes > 0 ? fmt::format("the last {} bytes are zeros\n", dumped->zero_bytes) : "") +
       table.text();
   content["batches"] = json_of(table);
   if (job.records) {

@@ -53,6 +53,17 @@ Result<BatchHeader> BatchHeader::decode(ByteView header) {
   return h;
 }
 
+Result<bool> has_only_zeros(const io::File& file, uint64_t position, uint64_t end) {
+  constexpr uint64_t kWindow = 64 * 1024;
+  Bytes window;
+  for (; position < end; position += window.size()) {
+    window.resize(static_cast<size_t>(std::min(kWindow, end - position)));
+    TRY_ASSIGN(const size_t got, file.read_at(position, window));
+    if (got < window.size() || std::ranges::any_of(window, [](uint8_t b) { return b != 0; })) return false;
+  }
+  return true;
+}
+
 Result<ByteView> BatchScanner::fill(uint64_t position, size_t count) {
   if (position >= buffered_from_ && position + count <= buffered_from_ + buffered_) {
     return ByteView(scratch_).subspan(static_cast<size_t>(position - buffered_from_), count);

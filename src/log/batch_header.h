@@ -57,6 +57,10 @@ enum class ReadMode : uint8_t {
 /// have any value.
 inline constexpr size_t kBatchBytesMax = 256u << 20;
 
+/// Whether [position, end) of `file` has only zeros, as a writer leaves them ahead of its records
+/// (segment_writer.h). Errors: io_error.
+Result<bool> has_only_zeros(const io::File& file, uint64_t position, uint64_t end);
+
 /// Walks the batches of `file` in [position, end). The caller's scratch buffer is reused from walk to walk.
 class BatchScanner {
  public:

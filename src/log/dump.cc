@@ -65,7 +65,12 @@ Result<SegmentDump> dump_segment(io::Disk& disk, const std::string& path,
     const Result<bool> more = scanner.next();
     if (!more) {
       if (more.code() == ErrorCode::io_error) return more.error();
-      add_problem(dump.problems, more.error().message);
+      TRY_ASSIGN(const bool zeros, has_only_zeros(*file, scanner.next_position(), dump.file_bytes));
+      if (zeros) {
+        dump.zero_bytes = dump.file_bytes - scanner.next_position();
+      } else {
+        add_problem(dump.problems, more.error().message);
+      }
       break;
     }
     if (!*more) break;

@@ -29,6 +29,7 @@ struct SegmentDump {
   uint64_t batches = 0;
   uint64_t records = 0;
   uint64_t valid_bytes = 0;  // up to the first damage
+  uint64_t zero_bytes = 0;   // after the last batch, up to the end of the file; a broker writes them ahead
   uint64_t file_bytes = 0;
   Offset first_offset = kNoOffset;
   Offset next_offset = kNoOffset;

@@ -13,6 +13,7 @@
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/partition_metadata.h"
+#include "log/tail_index.h"
 #include "record/batch.h"
 
 namespace millrace::log {
@@ -163,7 +164,10 @@ Result<std::unique_ptr<JournalFile>> JournalFile::create(io::Disk& disk, const s
   TRY_ASSIGN(std::shared_ptr<io::File> file,
              disk.open(io::join_path(data_directory, journal_file_name(number)), io::OpenMode::create));
   TRY(file->truncate(0));
-  std::unique_ptr<JournalFile> journal(new JournalFile(std::move(file)));
+  Result<io::DirectFile> direct = file->open_direct(io::DirectWrites::durable);
+  if (!direct.ok() && direct.code() != ErrorCode::invalid_argument) return std::move(direct).error();
+  std::unique_ptr<JournalFile> journal(
+      new JournalFile(std::move(file), direct.ok() ? std::move(*direct) : io::DirectFile()));
   TRY(journal->begin(life));
   TRY(journal->make_room(journal->size_));
   TRY(disk.sync_directory(data_directory));
@@ -173,17 +177,19 @@ Result<std::unique_ptr<JournalFile>> JournalFile::create(io::Disk& disk, const s
 size_t JournalFile::begin_frame(uint8_t kind, std::string_view partition) {
   const size_t at = next_.size();
   next_.resize(at + kHead + 2 + partition.size());
-  next_[at + 16] = kind;
-  store_be(&next_[at + kHead], static_cast<uint16_t>(partition.size()));
-  std::copy(partition.begin(), partition.end(), next_.begin() + static_cast<std::ptrdiff_t>(at + kHead + 2));
+  uint8_t* const frame = next_.data() + at;
+  frame[16] = kind;
+  store_be(frame + kHead, static_cast<uint16_t>(partition.size()));
+  std::ranges::copy(as_bytes(partition), frame + kHead + 2);
   return at;
 }
 
 void JournalFile::end_frame(size_t at) {
-  store_be(&next_[at + 4], static_cast<uint32_t>(next_.size() - at - kHead));
-  store_be(&next_[at + 8], life_);
-  last_crc_ = crc32c(ByteView(next_).subspan(at + 4), last_crc_);
-  store_be(&next_[at], last_crc_);
+  uint8_t* const frame = next_.data() + at;
+  store_be(frame + 4, static_cast<uint32_t>(next_.size() - at - kHead));
+  store_be(frame + 8, life_);
+  last_crc_ = crc32c(next_.view().subspan(at + 4), last_crc_);
+  store_be(frame, last_crc_);
 }
 
 Status JournalFile::add(std::string_view partition, const Uuid& topic_id, const Stretch& records) {
@@ -191,11 +197,10 @@ Status JournalFile::add(std::string_view partition, const Uuid& topic_id, const 
   const size_t place = next_.size();
   const auto length = static_cast<size_t>(records.to - records.from);
   next_.resize(place + kPlace + length);
-  std::copy(topic_id.bytes.begin(), topic_id.bytes.end(), next_.begin() + static_cast<std::ptrdiff_t>(place));
-  store_be(&next_[place + 16], static_cast<uint64_t>(records.segment.v));
-  store_be(&next_[place + 24], records.from);
-  const Result<size_t> got =
-      records.file->read_at(records.from, MutableByteView(next_).subspan(place + kPlace));
+  std::ranges::copy(topic_id.bytes, next_.data() + place);
+  store_be(next_.data() + place + 16, static_cast<uint64_t>(records.segment.v));
+  store_be(next_.data() + place + 24, records.from);
+  const Result<size_t> got = records.file->read_at(records.from, next_.view().subspan(place + kPlace));
   if (!got.ok() || *got != length) {
     next_.resize(at);
     return got.ok() ? Error(ErrorCode::io_error, records.file->path() + ": shorter than what was written")
@@ -211,26 +216,48 @@ void JournalFile::add_left(std::string_view partition) {
 }
 
 Status JournalFile::commit() {
-  const uint64_t end = size_ + next_.size();
+  const uint64_t end = size_ + next_.size() - partial_block(size_);
   Status written = make_room(end);
   if (written.code() == ErrorCode::no_space && !has_records_) written = {};  // the reserved space is enough
-  if (written.ok()) written = file_->write_at(size_, next_);
-  if (written.ok()) written = sync();
+  if (written.ok()) written = write_frames();
   if (written.ok()) {
     size_ = end;
     written_crc_ = last_crc_;
+    next_.keep_last(partial_block(size_));
+  } else {
+    next_.resize(partial_block(size_));
   }
   last_crc_ = written_crc_;
   has_records_ = false;
-  next_.clear();
   return written;
 }
 
+Status JournalFile::write_frames() {
+  if (!direct_.file) {
+    TRY(file_->write_at(size_, next_.view()));
+    return sync();
+  }
+  const size_t used = next_.size();
+  next_.resize(static_cast<size_t>(whole_blocks(used)));
+  std::ranges::fill(next_.view().subspan(used), uint8_t{0});
+  Status written = direct_.file->write_at(size_ - partial_block(size_), next_.view());
+  next_.resize(used);
+  return written;
+}
+
+uint64_t JournalFile::whole_blocks(uint64_t size) const {
+  return partial_block(size) == 0 ? size : size - partial_block(size) + direct_.block_bytes;
+}
+
 // Reserves space ahead of the end, so that many partitions can still leave the journal when the disk is full.
+// A write into such blocks also changes nothing else in the file system, which makes its sync faster.
 Status JournalFile::make_room(uint64_t end) {
   if (written_ >= end + kRoomAhead) return {};
-  const uint64_t from = std::max(written_, end);
-  TRY(file_->write_at(from, Bytes(kRoomStep)));
+  const uint64_t from = std::max(written_, whole_blocks(end));
+  io::AlignedBytes zeros;
+  zeros.resize(kRoomStep);
+  std::ranges::fill(zeros.view(), uint8_t{0});
+  TRY((direct_.file ? direct_.file : file_)->write_at(from, zeros.view()));
   written_ = from + kRoomStep;
   return {};
 }
@@ -242,7 +269,8 @@ Status JournalFile::sync() {
   return synced;
 }
 
-// The frame lies in one sector, so the disk has either the old life or the new one.
+// The frame lies in one sector, so the disk has either the old life or the new one. It is not written directly:
+// the zeros that fill its block could reach the disk without it, and cut the old life short.
 Status JournalFile::begin(uint64_t life) {
   Bytes head(kHead);
   store_be(&head[8], life);
@@ -252,6 +280,8 @@ Status JournalFile::begin(uint64_t life) {
   TRY(sync());
   life_ = life;
   size_ = kHead;
+  next_.resize(partial_block(size_));
+  std::copy_n(head.begin(), next_.size(), next_.data());
   last_crc_ = written_crc_ = crc;
   return {};
 }
@@ -272,6 +302,7 @@ Result<Redone> redo_journal(io::Disk& disk, const std::string& data_directory, s
     if (done.bytes > before) ++done.partitions;
   }
   if (journal.exists) TRY(remove_journal(disk, data_directory, journal.oldest));
+  TRY_ASSIGN(done.tail_bytes, restore_tails(disk, data_directory));
   return done;
 }
 

@@ -1,5 +1,5 @@
 // One file of a data directory's journal. It holds records of many logs, so that one sync makes all of them
-// durable. The records are also written to their segments as usual, and synced there later. If the machine
+// durable. The records are also written to their segments, and synced there later. If the machine
 // goes down before that, the segments may have lost the records, and the next start copies them back from the
 // journal.
 //
@@ -17,6 +17,10 @@
 //   kind 2, a partition left the journal: partition directory u16 + bytes. Its earlier frames are ignored:
 //           its segments have the records, and are about to be truncated, replaced or removed
 //
+// Where the file system allows it, frames are written past the page cache, and are durable when the write
+// returns (O_DIRECT and O_DSYNC). Such a write has whole blocks: the last one is filled with zeros, and is written
+// again with the next frames. Its earlier bytes do not change, so a torn sector has them either way.
+//
 // The file ends at the first frame that does not verify or has another life number. Frames left by a failed
 // write do not verify, because their CRCs do not continue the CRC of the last valid frame. A journal beside a
 // clean-shutdown marker is ignored: after a clean stop the segments have all records.
@@ -33,6 +37,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/uuid.h"
+#include "io/aligned_bytes.h"
 #include "io/disk.h"
 
 namespace millrace::log {
@@ -54,8 +59,8 @@ class JournalFile {
   static Result<std::unique_ptr<JournalFile>> create(io::Disk& disk, const std::string& data_directory,
                                                      size_t number, uint64_t life);
 
-  /// Reads records from their segment and adds them as a frame for the next commit(). Errors: those of
-  /// reading.
+  /// Copies records from their segment (for a busy log, from the tail buffer) and adds them as a frame for the
+  /// next commit(). Errors: those of reading.
   Status add(std::string_view partition, const Uuid& topic_id, const Stretch& records);
   void add_left(std::string_view partition);
   /// Writes and syncs the added frames. After no_space these frames are discarded, and new ones may be added.
@@ -70,14 +75,20 @@ class JournalFile {
   uint64_t size_bytes() const { return size_; }
 
  private:
-  explicit JournalFile(std::shared_ptr<io::File> file) : file_(std::move(file)) {}
+  JournalFile(std::shared_ptr<io::File> file, io::DirectFile direct)
+      : file_(std::move(file)), direct_(std::move(direct)) {}
+  /// The bytes in the last block of a file with `size` bytes; 0 without direct writes.
+  size_t partial_block(uint64_t size) const { return direct_.file ? size % direct_.block_bytes : 0; }
+  uint64_t whole_blocks(uint64_t size) const;
   Status make_room(uint64_t end);
+  Status write_frames();
   Status sync();
   size_t begin_frame(uint8_t kind, std::string_view partition);
   void end_frame(size_t at);
 
   std::shared_ptr<io::File> file_;
-  Bytes next_;
+  io::DirectFile direct_;  // its file is null if the file system has no direct writes
+  io::AlignedBytes next_;  // partial_block(size_) bytes that are in the file, then the added frames
   uint64_t size_ = 0;
   uint64_t written_ = 0;  // blocks are allocated up to here
   uint64_t life_ = 0;
@@ -89,10 +100,12 @@ class JournalFile {
 struct Redone {
   uint32_t partitions = 0;
   uint64_t bytes = 0;
+  uint64_t tail_bytes = 0;           // from the tail buffer
   std::vector<std::string> missing;  // partition directories that are gone; their records are lost
 };
 /// Copies the records in the journal of a data directory back to their segments, syncs the segments and
-/// removes the journal. Blocks. Called before anything in the directory is opened; after a crash in the
+/// removes the journal; then calls restore_tails(). Blocks.
+/// Called before anything in the directory is opened; after a crash in the
 /// middle it is called again. The partition directory `foreign` is skipped, because it was replaced after the
 /// journal was written. Errors: io_error, no_space, limit_exceeded.
 Result<Redone> redo_journal(io::Disk& disk, const std::string& data_directory, std::string_view foreign = {});

@@ -40,7 +40,8 @@ std::vector<SegmentInfo> Log::segments() const {
   std::vector<SegmentInfo> out;
   out.reserve(segments_.size());
   for (const auto& s : segments_) {
-    out.push_back({s->base_offset(), s->next_offset(), s->size_bytes(), s.get() == &segments_.active()});
+    out.push_back({s->base_offset(), s->next_offset(), s->size_bytes(), s.get() == &segments_.active(),
+                   s->tail() != nullptr});
   }
   return out;
 }
@@ -122,7 +123,7 @@ void Log::truncated(Offset log_start, Offset log_end) {
   segments_.set_range(log_start, log_end);
   segments_.next_generation();
   sync_.truncated(log_end);
-  appender_.truncated();
+  appender_.writer().reset();
   compactor_.truncated();
 }
 
@@ -133,9 +134,9 @@ Status Log::close(bool clean) {
   if (clean) {
     TRY(files_.usable());
     (void)files_.remove_pending({}, true);
+    TRY(appender_.trim());
     TRY(prepare_close());
     if (!sync_.settled()) TRY(sync_.flush());
-    TRY(appender_.trim_reserved());
   }
   files_.set_closed();
   return {};

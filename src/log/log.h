@@ -12,7 +12,8 @@
 //
 // Only some calls are allowed under a lock that an event loop may wait for. These are append, plan_sync, roll
 // and retire (renaming files for later deletion), which only write to the page cache and change file names,
-// and read_records() with cached_only. Every other call that touches files may wait for the disk. The owner
+// and read_records() with cached_only. (If the disk is far behind, an append waits for it: in the
+// page cache, or in the tail buffer.) Every other call that touches files may wait for the disk. The owner
 // makes such a call on a copy() without the lock, or keeps other callers away from the log meanwhile.
 #pragma once
 
@@ -44,6 +45,7 @@ struct SegmentInfo {
   Offset next_offset;
   uint64_t bytes = 0;
   bool active = false;
+  bool buffered = false;  // has used the tail buffer, so written bytes may never have been in the page cache
 };
 
 class Log {
@@ -68,6 +70,7 @@ class Log {
   LogSync& sync() { return sync_; }
   const LogSync& sync() const { return sync_; }
   const LogAppender& appender() const { return appender_; }
+  SegmentWriter& writer() { return appender_.writer(); }
   LogCompactor& compactor() { return compactor_; }
   LogRetention& retention() { return retention_; }
   LogDamage& damage() { return damage_; }
@@ -120,7 +123,7 @@ class Log {
   std::vector<SegmentInfo> segments() const;
   SegmentInfo active_segment() const {
     const Segment& s = segments_.active();
-    return {s.base_offset(), s.next_offset(), s.size_bytes(), true};
+    return {s.base_offset(), s.next_offset(), s.size_bytes(), true, s.tail() != nullptr};
   }
   size_t segment_count() const { return segments_.size(); }
 

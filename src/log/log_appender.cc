@@ -15,20 +15,20 @@ namespace millrace::log {
 
 namespace {
 
-// Blocks are reserved ahead of the end. This makes appends a tenth cheaper, and more than that for large
-// batches. With preallocate=true it begins with the first append; otherwise when the segment is large, an
-// eighth of its size at a time.
-constexpr uint64_t kReserveStepMin = 64 * 1024;
-constexpr uint64_t kReserveStepMax = 16u << 20;
-constexpr uint64_t kReserveFrom = 1u << 20;
-constexpr uint64_t kReserveShare = 8;
-
 /// Differs between segments and partitions, but is the same on every run: this folder uses no random numbers.
 int64_t jitter_of(const std::string& directory, Offset base_offset, int64_t jitter_max) {
   if (jitter_max <= 0) return 0;
   uint64_t hash = 0xcbf29ce484222325ull ^ static_cast<uint64_t>(base_offset.v);
   for (const char c : directory) hash = (hash ^ static_cast<uint8_t>(c)) * 0x100000001b3ull;
   return static_cast<int64_t>(hash % static_cast<uint64_t>(jitter_max));
+}
+
+/// After a failed write: whether the file certainly has no part of it. `padded`: zeros were written ahead.
+bool wrote_nothing(const Segment& segment, bool padded) {
+  const Result<uint64_t> size = segment.file()->size();
+  if (!size.ok() || !padded) return size.ok() && *size == segment.size_bytes();
+  const Result<bool> zeros = has_only_zeros(*segment.file(), segment.size_bytes(), *size);
+  return zeros.ok() && *zeros;
 }
 
 }  // namespace
@@ -175,19 +175,6 @@ Status LogAppender::make_room(uint64_t bytes, Offset first_offset, Offset last_o
     TRY(roll_at(joins ? segments_.log_end_offset() : first_offset, now));
     rolled = true;
   }
-  const uint64_t size = segments_.active().size_bytes();
-  if (config_.preallocate || size >= kReserveFrom) {
-    const uint64_t end = size + bytes;
-    const auto segment_bytes = static_cast<uint64_t>(config_.segment_bytes);
-    if (end + kReserveStepMin / 2 > reserved_until_ && reserved_until_ < segment_bytes) {
-      // Reserve before the last reserved block is used: on a full disk there are always some left. The step
-      // grows with the segment, so that a thousand small partitions do not have a thousand large gaps.
-      const uint64_t step =
-          std::clamp(config_.preallocate ? size : size / kReserveShare, kReserveStepMin, kReserveStepMax);
-      reserved_until_ = std::max(end, std::min(end + step, segment_bytes));
-      segments_.active().file()->reserve(reserved_until_);
-    }
-  }
   return {};
 }
 
@@ -206,31 +193,41 @@ Status LogAppender::roll_at(Offset base_offset, Now now) {
     old.finish_time_index();
     TRY(old.write_indexes(files_.unsynced()));
     TRY(producers_.write_snapshot());
-    TRY(trim_reserved());
+    note_trim();
+    TRY(writer_.seal(old));
   }
   TRY(segments_.begin_segment(base_offset, now));
-  reserved_until_ = 0;
+  writer_.reset();  // also if an empty segment was replaced
   sync_.rolled();
   files_.trace().debug("{}: new segment at offset {}", files_.path(), base_offset.v);
   return {};
 }
 
-Status LogAppender::trim_reserved() {
-  return reserved_until_ > 0 ? segments_.active().trim_reserved() : Status();
+Status LogAppender::trim() {
+  note_trim();
+  return writer_.trim(segments_.active());
 }
 
-Status LogAppender::write_out(std::span<const ByteView> pieces) {
+// In a closed segment, or after a clean stop, zeros at the end count as damage. So their removal is synced
+// before the recovery point passes them.
+void LogAppender::note_trim() {
+  if (!writer_.padded()) return;
+  segments_.active().dirty = true;
+  sync_.trimmed();
+}
+
+Status LogAppender::write_out(std::span<const ByteView> pieces, size_t bytes, Now now) {
   Segment& segment = segments_.active();
-  Status written = segment.file()->write_at(segment.size_bytes(), pieces);
+  Status written = writer_.write(segment, pieces, bytes, now);
   if (written) return written;
   const Error error(written.code(), fmt::format("{}: {}", segment.file()->path(), written.error().message));
-  const Result<uint64_t> size = segment.file()->size();
-  if (size.ok() && *size == segment.size_bytes()) return error;  // nothing was written
+  if (wrote_nothing(segment, writer_.padded())) return error;
   // A part may have been written (a full disk takes what fits). Cut it off before anything else is appended.
   append_in_doubt_ = true;
   segment.dirty = true;
   sync_.write_torn();
   const Status cut = segment.file()->truncate(segment.size_bytes());
+  writer_.reset();
   if (!cut) {
     files_.set_failed();
     files_.trace().error("{}: could not cut a failed write at position {}: {}", segment.file()->path(),
@@ -240,16 +237,16 @@ Status LogAppender::write_out(std::span<const ByteView> pieces) {
 }
 
 Result<AppendResult> LogAppender::commit_append(std::span<const ByteView> pieces, Now now, bool rolled) {
-  TRY(write_out(pieces));
+  size_t bytes = 0;
+  for (const ByteView piece : pieces) bytes += piece.size();
+  TRY(write_out(pieces, bytes, now));
   Segment& segment = segments_.active();
   if (!segment.first_append_wall_ms) segment.first_append_wall_ms = now.wall_ms;
   segment.last_append_wall_ms = now.wall_ms;
-  size_t bytes = 0;
   for (const ParsedBatch& p : parsed_) {
     epochs_.note_appended(p.header.leader_epoch, p.header.base_offset);
     segments_.note_appended(p.header);
     if (planted(Plant::trust_index_after_crash)) (void)segment.write_indexes(files_.unsynced());
-    bytes += p.bytes.size();
     const std::optional<AbortedTxn> aborted = apply_batch(producers_.state(), p.header, p.bytes, now.mono_ms);
     const Status noted = aborted ? segment.note_aborted(*aborted) : Status();
     if (!noted) {

@@ -12,6 +12,7 @@
 #include "log/batch_header.h"
 #include "log/log_config.h"
 #include "log/producer_state.h"
+#include "log/segment_writer.h"
 #include "log/txn_guard.h"
 
 namespace millrace::log {
@@ -54,10 +55,9 @@ class LogAppender {
 
   TxnGuard& txn_guard() { return txn_guard_; }
 
-  /// Frees the blocks that were reserved beyond the end of the active segment.
-  Status trim_reserved();
-  /// Call it after a truncation, which frees the reserved blocks.
-  void truncated() { reserved_until_ = 0; }
+  SegmentWriter& writer() { return writer_; }
+  /// Removes the zeros and reserved blocks beyond the end of the active segment. May block.
+  Status trim();
 
  private:
   struct ParsedBatch {
@@ -71,7 +71,8 @@ class LogAppender {
   bool must_roll(uint64_t bytes, Offset last_offset, Now now) const;
   Status make_room(uint64_t bytes, Offset first_offset, Offset last_offset, Now now, bool& rolled);
   Status roll_at(Offset base_offset, Now now);
-  Status write_out(std::span<const ByteView> pieces);
+  void note_trim();
+  Status write_out(std::span<const ByteView> pieces, size_t bytes, Now now);
   /// Writes `pieces`, which hold the batches of parsed_.
   Result<AppendResult> commit_append(std::span<const ByteView> pieces, Now now, bool rolled);
 
@@ -81,7 +82,7 @@ class LogAppender {
   LogEpochs& epochs_;
   ProducerHistory& producers_;
   LogSync& sync_;
-  uint64_t reserved_until_ = 0;      // blocks of the active segment are reserved up to here
+  SegmentWriter writer_{config_};
   std::vector<ParsedBatch> parsed_;  // scratch of one append
   std::vector<ByteView> pieces_;     // scratch of one append
   TxnGuard txn_guard_;

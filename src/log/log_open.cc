@@ -31,6 +31,7 @@ class LogOpener {
   Status check_may_be_empty() const;
   Status scan_segments();
   Status cut(size_t segment, const Segment::ScanResult& scan);
+  Status count_cut(const Segment& segment);
   Status check_ends();
   Status rewrite_unsynced();
   Status note_first_append();
@@ -288,8 +289,7 @@ Status LogOpener::scan_segments() {
       // Bytes that were cut off without a sync before the next segment was begun are back. If the next
       // segment continues here, they contain nothing that is missing. If it does not, the check below reports
       // that.
-      TRY_ASSIGN(const uint64_t file_bytes, segment.file()->size());
-      stats_.bytes_cut += file_bytes - segment.size_bytes();
+      TRY(count_cut(segment));
       TRY(segment.cut_at_end());
       scan.damaged = false;
     }
@@ -329,9 +329,7 @@ Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
                  fmt::format("{}; readable up to offset {}, but everything below offset {} was synced",
                              scan.damage, segment.next_offset().v, known_durable().v));
   }
-  TRY_ASSIGN(const uint64_t file_bytes, segment.file()->size());
-  stats_.bytes_cut += file_bytes - segment.size_bytes();
-  stats_.cut_reason = scan.damage;
+  TRY(count_cut(segment));
   while (segments_.size() > at + 1) {
     Segment& last = segments_.active();
     stats_.bytes_cut += last.size_bytes();
@@ -345,8 +343,18 @@ Status LogOpener::cut(size_t at, const Segment::ScanResult& scan) {
   }
   TRY(segment.cut_at_end());
   TRY(segments_.sync_cut());
+  if (stats_.bytes_cut == 0 && stats_.segments_removed == 0) return {};
+  stats_.cut_reason = scan.damage;
   files_.trace().warn("{}: {} bytes cut at offset {}: {}", files_.path(), stats_.bytes_cut,
                       segment.next_offset().v, scan.damage);
+  return {};
+}
+
+// Zeros after the last batch were written ahead, and are no loss.
+Status LogOpener::count_cut(const Segment& segment) {
+  TRY_ASSIGN(const uint64_t file_bytes, segment.file()->size());
+  TRY_ASSIGN(const bool zeros, has_only_zeros(*segment.file(), segment.size_bytes(), file_bytes));
+  if (!zeros) stats_.bytes_cut += file_bytes - segment.size_bytes();
   return {};
 }
 

@@ -61,6 +61,8 @@ class LogSync {
   void rolled() { durable_bytes_ = 0; }
   /// A write has failed half-way and is being cut off.
   void write_torn() { torn_cut_ = ++cuts_; }
+  /// Zeros were cut off the active segment. A sync that was planned before does not cover that.
+  void trimmed() { ++cuts_; }
   /// The log was truncated and ends at `end`.
   void truncated(Offset end);
   /// The log was emptied and begins at `offset`.
@@ -76,7 +78,7 @@ class LogSync {
   Offset durable_end_{0};
   Offset recovery_point_{0};
   uint64_t durable_bytes_ = 0;  // bytes of the active segment below this are durable
-  uint64_t cuts_ = 0;           // number of failed writes that were cut off
+  uint64_t cuts_ = 0;           // how often a failed write or zeros were cut off
   uint64_t cuts_synced_ = 0;
   uint64_t torn_cut_ = 0;  // value of cuts_ at the last write that failed half-way
 };

@@ -89,6 +89,12 @@ Status rewrite_without(io::Disk& disk, const std::string& path, const std::vecto
   return disk.rename(fresh, path);
 }
 
+Status cut_file(io::Disk& disk, const std::string& path, uint64_t size) {
+  TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
+  TRY(file->truncate(size));
+  return file->sync();
+}
+
 Status cut_epochs(io::Disk& disk, const std::string& directory, Offset end) {
   const std::string path = io::join_path(directory, kEpochCheckpointName);
   const Result<Bytes> content = disk.read_file(path, kRepairFileBytesMax);
@@ -123,7 +129,10 @@ Result<RepairPlan> plan_repair(io::Disk& disk, const std::string& directory, Rep
       continue;
     }
     TRY_ASSIGN(const SegmentWalk walk, walk_segment(disk, path, names.segments[i], limit, nullptr));
-    if (walk.damaged.empty()) {
+    const bool zeros = !walk.damaged.empty() && is_written_ahead(walk.damaged.front(), check,
+                                                                 last ? std::nullopt : std::optional(limit));
+    if (zeros) plan.zeros.emplace_back(path, walk.damaged.front().position);
+    if (walk.damaged.empty() || zeros) {
       end = walk.end;
       continue;
     }
@@ -163,6 +172,8 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     if (!loss.path.empty() && loss.bytes > 0) TRY(keep_aside(disk, plan.directory, loss));
   }
   TRY(disk.sync_directory(plan.directory));
+  // The next start would not cut them, because the recovery point will be above them.
+  for (const auto& [path, position] : plan.zeros) TRY(cut_file(disk, path, position));
   // Last segments first: after an interrupted drop the log ends at a segment boundary.
   for (auto base = plan.segments.rbegin(); base != plan.segments.rend(); ++base) {
     const std::string path = io::join_path(plan.directory, file_name(*base, FileKind::log));
@@ -176,9 +187,7 @@ Status carry_out(io::Disk& disk, const RepairPlan& plan) {
     if (drop && here.front().position == 0 && *base != plan.segments.front()) {
       TRY(disk.remove(path));
     } else if (drop) {
-      TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
-      TRY(file->truncate(here.front().position));
-      TRY(file->sync());
+      TRY(cut_file(disk, path, here.front().position));
     } else {
       TRY(rewrite_without(disk, path, here));
     }
@@ -297,7 +306,8 @@ Result<Adopted> adopt(io::Disk& disk, const std::string& directory, const Adopti
                             }));
     out.end = walk.end;
     for (const DamagedSpan& span : walk.damaged) {
-      if (last && span.next == kNoOffset) continue;  // a torn tail: cut at the next start
+      // A torn tail, or zeros that were written ahead: the next start cuts them.
+      if (last ? span.next == kNoOffset : is_written_ahead(span, {}, names.segments[i + 1])) continue;
       return Error(ErrorCode::corrupt,
                    fmt::format("{}: {} at position {}, offset {}: repair it first (`millrace disk repair`)",
                                path, span.what, span.position, span.expected.v));

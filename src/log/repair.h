@@ -36,8 +36,9 @@ struct RepairPlan {
   RepairMode mode = RepairMode::drop_from_damage;
   std::vector<Loss> losses;  // ascending; empty: nothing is damaged
   Offset start;
-  Offset end;                    // of the log after the repair
-  std::vector<Offset> segments;  // base offsets before the repair
+  Offset end;                                           // of the log after the repair
+  std::vector<Offset> segments;                         // base offsets before the repair
+  std::vector<std::pair<std::string, uint64_t>> zeros;  // written ahead: path of the segment, and position
 };
 
 /// Reads the whole partition and lists the ranges that a repair would remove. `check` has the log start,

@@ -119,10 +119,6 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
   return {};
 }
 
-Status Segment::trim_reserved() {
-  return file_->truncate(size_bytes_);
-}
-
 // --- indexes ---
 
 void Segment::clear_indexes() {

@@ -19,6 +19,7 @@
 #include "log/file_names.h"
 #include "log/log_config.h"
 #include "log/offset_index.h"
+#include "log/tail_file.h"
 #include "log/time_index.h"
 #include "log/txn_index.h"
 
@@ -66,8 +67,13 @@ class Segment {
   /// Cuts off the batch that holds `offset` and everything after it (file, indexes). The new end is
   /// next_offset(). The indexes must be loaded. Errors: io_error, corrupt.
   Status truncate_to(Offset offset, Bytes& scratch);
-  /// Frees blocks that were reserved beyond the end.
-  Status trim_reserved();
+  /// file(), if the segment has used the tail buffer; otherwise null.
+  TailFile* tail() const { return tail_; }
+  /// Replaces file(). Ranges of the plain file that readers hold stay valid.
+  void set_tail(std::shared_ptr<TailFile> file) {
+    tail_ = file.get();
+    file_ = std::move(file);
+  }
 
   // --- indexes ---
   bool indexes_loaded() const { return indexes_loaded_; }
@@ -188,6 +194,7 @@ class Segment {
   Offset base_offset_;
   Offset next_offset_;
   std::shared_ptr<io::File> file_;
+  TailFile* tail_ = nullptr;
   uint64_t size_bytes_;
   OffsetIndex offset_index_;
   TimeIndex time_index_;

@@ -132,6 +132,8 @@ Result<SegmentWalk> walk_segment(io::Disk& disk, const std::string& path, Offset
       BatchScanner found(*file, resume, walk.file_bytes, scratch, record::kBatchHeaderSize);
       TRY_ASSIGN(const bool more, found.next());
       if (more) span.next = found.header().base_offset;
+    } else {
+      TRY_ASSIGN(span.zeros_to_end, has_only_zeros(*file, wrong_at, walk.file_bytes));
     }
     if (walk.damaged.size() < kFindingsMax) walk.damaged.push_back(std::move(span));
     from = resume;

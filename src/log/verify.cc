@@ -40,6 +40,13 @@ void Findings::append(const Findings& other) {
   list.insert(list.end(), other.list.begin(), other.list.end());
 }
 
+bool is_written_ahead(const DamagedSpan& span, const PartitionCheck& check,
+                      std::optional<Offset> next_segment) {
+  if (!span.zeros_to_end || check.clean) return false;
+  if (next_segment) return span.expected == *next_segment && span.expected >= check.recovery_point;
+  return span.expected >= std::max(check.recovery_point, check.durable_end);
+}
+
 // Reads the batches of a partition once and compares everything else in the directory with them.
 class PartitionVerifier {
  public:
@@ -94,7 +101,7 @@ class PartitionVerifier {
   void see_indexes(const WalkedBatch& batch, Indexes& indexes);
   void see_records(const WalkedBatch& batch);
   void finish_indexes(const SegmentWalk& walk, bool closed, Indexes& indexes, size_t findings_before);
-  void report_damage(const std::string& path, const SegmentWalk& walk, bool last);
+  void report_damage(size_t at, const SegmentWalk& walk);
   void note_hole(const std::string& path, Offset from, Offset to);
   void compare_snapshots(Offset up_to);
   void compare_snapshot(Offset at);
@@ -203,7 +210,7 @@ Status PartitionVerifier::walk_one(size_t at) {
   walking_ = path;
   if (end_ && base < *end_) {
     damage(path, fmt::format("the segment before it reaches offset {}", end_->v), {}, base);
-  } else if (end_ && base > *end_) {
+  } else if (end_ && base > *end_ && !check_.buffered.contains(bases_[at - 1])) {
     note_hole(path, *end_, base);
   }
   TRY_ASSIGN(const std::shared_ptr<io::File> file, disk_.open(path, io::OpenMode::read));
@@ -222,7 +229,7 @@ Status PartitionVerifier::walk_one(size_t at) {
   verdict_.records += walk.records;
   verdict_.bytes += walk.file_bytes;
   verdict_.end = walk.end;
-  report_damage(path, walk, !closed);
+  report_damage(at, walk);
   finish_indexes(walk, closed, indexes, damages_before);
   if (check_.on_bytes) check_.on_bytes(walk.file_bytes);
   return {};
@@ -307,9 +314,18 @@ void PartitionVerifier::note_hole(const std::string& path, Offset from, Offset t
       {}, from);
 }
 
-void PartitionVerifier::report_damage(const std::string& path, const SegmentWalk& walk, bool last) {
+void PartitionVerifier::report_damage(size_t at, const SegmentWalk& walk) {
+  const std::string path = path_of(bases_[at], FileKind::log);
+  const std::optional<Offset> next_segment =
+      at + 1 < bases_.size() ? std::optional(bases_[at + 1]) : std::nullopt;
   for (const DamagedSpan& span : walk.damaged) {
-    const bool tail = last && span.next == kNoOffset;
+    if (is_written_ahead(span, check_, next_segment)) continue;
+    if (span.next == kNoOffset && check_.buffered.contains(bases_[at])) {
+      add(Severity::note, path, "is incomplete; the next start takes the rest from the tail buffer",
+          span.position, span.expected);
+      continue;
+    }
+    const bool tail = !next_segment && span.next == kNoOffset;
     if (tail && !check_.clean && span.expected >= known_durable()) {
       add(Severity::note, path,
           fmt::format("{}: a torn tail of {} bytes above the durable end, cut at the next start", span.what,
@@ -514,7 +530,7 @@ void PartitionVerifier::check_ends() {
     }
     return;
   }
-  if (*end_ < known_durable()) {
+  if (*end_ < known_durable() && !check_.buffered.contains(bases_.back())) {
     damage(directory_, fmt::format("ends at offset {}, but {} was durable", end_->v, known_durable().v), {},
            *end_);
   }

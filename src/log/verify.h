@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -60,6 +61,7 @@ struct DamagedSpan {
   Offset expected = kNoOffset;
   Offset next = kNoOffset;
   std::string what;
+  bool zeros_to_end = false;  // the rest of the file is zeros
 };
 
 struct WalkedBatch {
@@ -97,9 +99,15 @@ struct PartitionCheck {
   std::optional<Offset> log_start;  // from the checkpoint
   std::optional<Uuid> topic_id;     // from the cluster metadata
   bool holes_are_damage = false;    // the cluster metadata say that the topic is not compacted
+  std::set<Offset> buffered;        // segments whose last bytes may be only in the tail buffer
   /// Called after each segment with its size in bytes (progress).
   std::function<void(uint64_t)> on_bytes;
 };
+
+/// Whether `span` is only zeros that a broker wrote ahead and that its next start removes. `next_segment`: the
+/// base offset of the segment after this one; nullopt if there is none.
+bool is_written_ahead(const DamagedSpan& span, const PartitionCheck& check,
+                      std::optional<Offset> next_segment);
 
 struct PartitionVerdict {
   uint64_t segments = 0;
@@ -131,6 +139,8 @@ struct DirectoryVerdict {
   DurableEnds recorded_starts;
   /// By partition directory: the offset from which the next start restores records from the journal.
   std::map<std::string, Offset> journaled;
+  /// By partition directory: the segments that the next start completes from the tail buffer.
+  std::map<std::string, std::set<Offset>> buffered;
   std::vector<PartitionDirectory> partitions;
   Findings findings;
 };

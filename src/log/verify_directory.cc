@@ -9,6 +9,7 @@
 #include "log/journal_file.h"
 #include "log/manifest.h"
 #include "log/partition_metadata.h"
+#include "log/tail_index.h"
 #include "log/verify.h"
 
 namespace millrace::log {
@@ -148,6 +149,13 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
         fmt::format("the next start puts records of {} partitions back from the journal",
                     out.journaled.size()));
   }
+  if (const Result<std::vector<TailEntry>> tails = read_tail_index(disk, path); !tails.ok()) {
+    add(Severity::damage, path, tails.error().message);
+  } else if (!tails->empty()) {
+    for (const TailEntry& e : *tails) out.buffered[e.segment.partition].insert(e.segment.base_offset);
+    add(Severity::note, path,
+        fmt::format("the next start completes {} partitions from the tail buffer", out.buffered.size()));
+  }
   for (const io::DirectoryEntry& entry : entries) {
     const std::string where = io::join_path(path, entry.name);
     if (!entry.is_directory) {
@@ -200,7 +208,10 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
     const auto start = directory.recorded_starts.find({*partition.topic_id, partition.partition});
     if (start != directory.recorded_starts.end()) check.log_start = start->second;
   }
-  const auto journaled = directory.journaled.find(partition_directory_name(key.topic, key.partition));
+  const std::string name = partition_directory_name(key.topic, key.partition);
+  if (const auto it = directory.buffered.find(name); it != directory.buffered.end())
+    check.buffered = it->second;
+  const auto journaled = directory.journaled.find(name);
   if (journaled != directory.journaled.end())
     check.durable_end = std::min(check.durable_end, journaled->second);
   return check;

@@ -654,9 +654,9 @@ const OptionDef kBrokerOptions[] = {
     {.name = "log.journal.bytes",
      .type = ConfigType::int64,
      .default_value = "67108864",
-     .doc = "Size of each of the two journal files of a data directory; 0 for no journal. When many "
-            "partitions need a sync at the same time, their records are also written to the journal, and "
-            "only the journal is synced.",
+     .doc = "Size of each of the two journal files of a data directory; 0 for no journal. Records "
+            "that need a sync are also written to the journal, and one write to it makes the records of "
+            "all partitions durable.",
      .min = 0,
      .max = 536870912},
     {.name = "log.level",
@@ -783,6 +783,14 @@ const OptionDef kBrokerOptions[] = {
      .doc = "Default of the topic key file.delete.delay.ms.",
      .min = 0,
      .mode = OptionMode::cluster_wide},
+    {.name = "log.tail.buffer.bytes",
+     .type = ConfigType::int64,
+     .default_value = "134217728",
+     .doc = "Size of the tail buffer of a data directory; 0 for none. It holds the newest records of busy "
+            "partitions, which are then written to their segments without the page cache. It exists, as a "
+            "file and in memory, only while partitions are busy.",
+     .min = 0,
+     .max = 2147483648},
     {.name = "log.validation",
      .type = ConfigType::string,
      .default_value = "standard",

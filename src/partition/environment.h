@@ -20,7 +20,7 @@ struct PartitionEnvironment {
   const io::Clock* clock = nullptr;
   BrokerId self;
   Trace trace;
-  /// The state of the data directory that holds the log. `recorder`, `shared_sync` and `sync` also belong to
+  /// The state of the data directory that holds the log. The members from `recorder` to `writing` also belong to
   /// that directory; see LogHome.
   std::shared_ptr<DirectoryState> directory_state;
   /// Called when a file operation has failed permanently and the directory must be taken offline. Runs
@@ -29,6 +29,8 @@ struct PartitionEnvironment {
   std::shared_ptr<CommitRecorder> recorder;
   std::shared_ptr<SharedSync> shared_sync;
   SyncMetrics sync;
+  std::shared_ptr<TailBuffer> tail_buffer;
+  log::WriteOptions writing;
   std::shared_ptr<const Lease> lease;  // null: no other broker could lead
   /// Set to true when a compacted log closes a segment. May be null.
   std::shared_ptr<std::atomic<bool>> closed_compacted;

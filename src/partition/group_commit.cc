@@ -24,7 +24,6 @@ void GroupCommit::request_sync_locked(io::Loop& loop, bool somebody_waits) {
     sync_wanted_ = true;
   } else if (!sync_scheduled_) {
     sync_scheduled_ = true;
-    count_sync_locked();
     loop.at_end_of_tick(
         [self = local_.share(this), &loop] { self->begin_sync(loop, log::SyncScope::records); });
   }
@@ -99,24 +98,17 @@ void GroupCommit::begin_sync(io::Loop& loop, log::SyncScope scope) {
   {
     const std::lock_guard lock(local_.mutex());
     const bool begun = plan();
-    count_sync_locked();
     alone = begun && !sync_together_locked(loop, sync);
   }
   local_.notify(std::move(notices));
   if (alone) sync_alone(loop, sync);
 }
 
-void GroupCommit::count_sync_locked() {
-  const bool busy = sync_scheduled_ || sync_running_;
-  if (!log_.home().shared_sync || std::exchange(sync_counted_, busy) == busy) return;
-  busy ? log_.home().shared_sync->enter() : log_.home().shared_sync->exit();
-}
-
 // Called under the same lock as the planning, so that a later truncation finds the request in the journal.
 bool GroupCommit::sync_together_locked(io::Loop& loop, const std::shared_ptr<Sync>& sync) {
   const log::Stretch& records = sync->plan.records;
   if (sync->checkpoint || out_of_journal_ || !log_.home().shared_sync ||
-      !log_.home().shared_sync->crowded() || records.file == nullptr ||
+      !log_.home().shared_sync->available() || records.file == nullptr ||
       records.to - records.from > kJournaledBytesMax)
     return false;
   SharedSync::Request request;
@@ -126,11 +118,12 @@ bool GroupCommit::sync_together_locked(io::Loop& loop, const std::shared_ptr<Syn
   request.records = records;
   // Weak: the partition owns the SharedSync, which owns the request.
   const std::weak_ptr<GroupCommit> weak = local_.share(this);
-  request.done = [weak, sync, &loop](const Status& outcome) {
+  request.done = [weak, sync, &loop, begun_ns = local_.env().clock->mono_ns()](const Status& outcome) {
     const std::shared_ptr<GroupCommit> self = weak.lock();
     if (!self) return;
     sync->outcome = outcome;
     sync->journaled = true;
+    sync->took_ns = self->local_.env().clock->mono_ns() - begun_ns;
     self->end_sync(loop, *sync);
   };
   request.alone = [weak, sync, &loop] {
@@ -168,11 +161,8 @@ void GroupCommit::end_sync(io::Loop& loop, const Sync& sync) {
   {
     const std::lock_guard lock(local_.mutex());
     (sync.checkpoint ? checkpoint_running_ : sync_running_) = false;
-    if (sync.outcome.code() == ErrorCode::closed) {
-      // Cancelled because the log is being closed or removed: the disk is healthy.
-      count_sync_locked();
-      return;
-    }
+    // Cancelled because the log is being closed or removed: the disk is healthy.
+    if (sync.outcome.code() == ErrorCode::closed) return;
     // If the directory has failed meanwhile, nothing more is acknowledged.
     Status outcome = sync.outcome.ok() ? log_.usable() : sync.outcome;
     if (planted(Plant::ignore_failed_sync)) outcome = Status();
@@ -185,7 +175,7 @@ void GroupCommit::end_sync(io::Loop& loop, const Sync& sync) {
       log_->sync().synced(sync.plan, outcome);
     }
     if (log_ && outcome.ok()) {
-      if (log_.home().sync.seconds != nullptr && !sync.checkpoint && !sync.journaled)
+      if (log_.home().sync.seconds != nullptr && !sync.checkpoint)
         log_.home().sync.seconds->observe_ns(sync.took_ns);
       if (log_.home().sync.records != nullptr && log_->durable_end() > before)
         log_.home().sync.records->add(static_cast<uint64_t>(log_->durable_end() - before));
@@ -210,7 +200,6 @@ void GroupCommit::end_sync(io::Loop& loop, const Sync& sync) {
       // Never retried: the kernel may have dropped the pages and would report success.
       local_.fail_locked(outcome.error(), notices);
     }
-    if (!again) count_sync_locked();
   }
   local_.notify(std::move(notices));
   if (again) begin_sync(loop, log::SyncScope::records);
@@ -251,12 +240,10 @@ void GroupCommit::bypass_journal(bool bypass) {
 
 void GroupCommit::begin_external_sync_locked() {
   sync_running_ = true;
-  count_sync_locked();
 }
 
 bool GroupCommit::end_external_sync_locked() {
   sync_running_ = false;
-  count_sync_locked();
   return std::exchange(sync_wanted_, false);
 }
 

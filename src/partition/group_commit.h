@@ -1,7 +1,7 @@
 // Syncs the log of one partition. fdatasync runs on the disk's thread pool, outside the partition's lock: one
-// call covers everything appended before it began, and later appends wait for the next one. If many
-// partitions wait, one sync of the data directory's journal (a shared write-ahead file) serves them all
-// (shared_sync.h).
+// call covers everything appended before it began, and later appends wait for the next one. If there
+// are only new records, and not too many, one write to the data directory's journal (a shared write-ahead file)
+// serves all partitions instead (shared_sync.h).
 //
 // Invariant: while records wait to be synced, a sync is scheduled, or one is running (followed by another, if
 // requested), or a timer is set. A checkpoint may run at the same time and advance the durable end (the end
@@ -64,13 +64,11 @@ class GroupCommit {
   void sync_alone(io::Loop& loop, const std::shared_ptr<Sync>& sync);
   bool sync_together_locked(io::Loop& loop, const std::shared_ptr<Sync>& sync);
   void end_sync(io::Loop& loop, const Sync& sync);
-  void count_sync_locked();
 
   LocalReplica& local_;
   PartitionLog& log_;
   bool sync_scheduled_ = false;  // at the end of this tick
   bool sync_running_ = false;
-  bool sync_counted_ = false;          // counted in LogHome::shared_sync
   bool sync_wanted_ = false;           // a sync was requested after the running sync was planned
   int64_t sync_timer_ms_ = INT64_MAX;  // delay of the shortest timer that is set; INT64_MAX: none
   bool checkpoint_running_ = false;

@@ -47,6 +47,7 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
   }
   std::unique_ptr<log::Log> other;
   Status done = [&]() -> Status {
+    TRY(log_.leave_tail_buffer());
     TRY(copy.close(true));
     // The next start reads the log's start and end from the files of the data directory that holds the log.
     if (to.recorder && params.log_start_offset > Offset(0))

@@ -5,9 +5,11 @@
 #include <string>
 
 #include "base/metrics.h"
+#include "log/segment_writer.h"
 #include "partition/commit_recorder.h"
 #include "partition/directory_state.h"
 #include "partition/shared_sync.h"
+#include "partition/tail_buffer.h"
 
 namespace millrace::partition {
 
@@ -25,6 +27,8 @@ struct LogHome {
   std::shared_ptr<CommitRecorder> recorder;  // records how far each log is synced; may be null
   std::shared_ptr<SharedSync> shared_sync;   // null: each partition syncs its own files
   SyncMetrics sync;
+  std::shared_ptr<TailBuffer> tail_buffer{};  // null: all appends go through the page cache
+  log::WriteOptions writing{};
 };
 
 }  // namespace millrace::partition

@@ -93,6 +93,7 @@ Status LogTruncation::give_up_from(log::Log& log, Offset end, std::optional<Offs
     TRY(sync_records(log));
     TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));
   }
+  TRY(log_.leave_tail_buffer());
   const Offset promised = std::max({log.durable_end(), log.recovery_point(), log.log_start_offset()});
   if (!log_.home().recorder || (end >= promised && !new_start)) return {};
   return log_.home().recorder->lower(log_.commit_key(), end, new_start);

@@ -30,8 +30,13 @@ std::optional<Appended> appended_before(const log::Log& log, ByteView batch) {
 
 /// Moves the members that belong to the data directory out of the environment.
 LogHome take_home(PartitionEnvironment& e, std::string directory) {
-  return {std::move(directory), std::move(e.directory_state), std::move(e.recorder), std::move(e.shared_sync),
-          e.sync};
+  return {std::move(directory),
+          std::move(e.directory_state),
+          std::move(e.recorder),
+          std::move(e.shared_sync),
+          e.sync,
+          std::move(e.tail_buffer),
+          e.writing};
 }
 
 }  // namespace
@@ -256,6 +261,7 @@ Status Partition::close() {
     log_.home().shared_sync->cancel(log_.directory_name(), Error(ErrorCode::closed, log_.name().text()));
   if (!log) return {};
   if (!log->failed() && !log_.offline()) return rest_.put_to_rest(std::move(log));
+  (void)log_.leave_tail_buffer();  // after an error the next start completes the segments
   Status closed = log->close(false);
   const std::lock_guard lock(local_.mutex());
   log_.put_back(std::move(log));
@@ -283,6 +289,7 @@ Status Partition::remove(const std::string& tombstone_directory) {
   if (log_.home().recorder) log_.home().recorder->forget(log_.commit_key());
   if (log_.is_journaled())
     TRY(log_.home().shared_sync->leave(log_.directory_name(), Error(ErrorCode::closed, log_.name().text())));
+  TRY(log_.leave_tail_buffer());
   if (log) return log->rename_for_removal(tombstone_directory);
   // A failed first append may have left a directory.
   if (!on_disk && !local_.env().disk->exists(log_.path())) return {};

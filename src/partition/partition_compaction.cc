@@ -115,6 +115,7 @@ Status PartitionCompaction::exchange_files(const log::Compaction& run, Now now, 
       TRY(commit_.sync_held(log::SyncScope::records, notices));
       TRY(log_.home().shared_sync->leave(log_.directory_name(), {}));
     }
+    TRY(log_.leave_tail_buffer());
     const std::lock_guard lock(local_.mutex());
     if (!log_) return closed;
     TRY(log_->compactor().begin_swap(run.ready()));

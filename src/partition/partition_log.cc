@@ -20,6 +20,7 @@ PartitionLog::PartitionLog(PartitionName name, Uuid topic_id, LogHome home,
       changed_(log_ != nullptr) {
   ASSERT(config_ != nullptr);
   move_home(std::move(home));
+  if (log_) set_write_options();
 }
 
 std::string PartitionLog::directory_name() const {
@@ -32,6 +33,16 @@ std::string PartitionLog::path() const {
 
 bool PartitionLog::is_journaled() const {
   return home().shared_sync && home().shared_sync->holds(directory_name());
+}
+
+Status PartitionLog::leave_tail_buffer() const {
+  return home().tail_buffer ? home().tail_buffer->leave(directory_name()) : Status();
+}
+
+void PartitionLog::set_write_options() {
+  const std::shared_ptr<TailBuffer>& buffer = home().tail_buffer;
+  log_->writer().set_options(home().writing,
+                             buffer ? buffer->files_of(directory_name(), topic_id_) : log::TailFileFactory());
 }
 
 void PartitionLog::mark_damaged() {
@@ -51,6 +62,7 @@ void PartitionLog::configure(std::shared_ptr<const PartitionConfig> config) {
 
 void PartitionLog::set_opened(std::unique_ptr<log::Log> log) {
   install(std::move(log));
+  set_write_options();
   forget_verified();
   used_ = true;
 }
@@ -86,6 +98,7 @@ void PartitionLog::note_cut(Offset end) {
 void PartitionLog::exchange(std::unique_ptr<log::Log>& other, const LogHome& to) {
   std::swap(log_, other);
   move_home(to);
+  set_write_options();
 }
 
 void PartitionLog::move_home(LogHome to) {

@@ -59,6 +59,8 @@ class PartitionLog {
   Status usable() const { return home().state ? home().state->usable() : Status(); }
   /// Whether records of this partition may be durable only in the data directory's journal (SharedSync).
   bool is_journaled() const;
+  /// See TailBuffer::leave(). Blocks.
+  Status leave_tail_buffer() const;
   bool at_rest() const { return resting_.load(std::memory_order_acquire); }
   /// Whether any read has found damage in the log.
   bool damaged() const { return damaged_.load(std::memory_order_relaxed); }
@@ -123,6 +125,7 @@ class PartitionLog {
  private:
   void install(std::unique_ptr<log::Log> log);
   void move_home(LogHome to);
+  void set_write_options();
 
   const PartitionName name_;
   const Uuid topic_id_;

@@ -40,6 +40,8 @@ void SharedSync::begin_round(io::Loop& loop) {
   env_.disk->run_in(
       io::Lane::sync, loop, [self = shared_from_this(), round] { self->run_round(*round); },
       [self = shared_from_this(), round, &loop] {
+        // First, so that the disk works while the requests of this round are answered.
+        self->continue_rounds(loop);
         for (Request& r : round->requests) {
           auto tell = [refused = round->refused, outcome = round->outcome, done = std::move(r.done),
                        alone = std::move(r.alone)] { refused ? alone() : done(outcome); };
@@ -51,13 +53,16 @@ void SharedSync::begin_round(io::Loop& loop) {
         }
         if (round->without_room)
           loop.call_after(kRetryMs, [self] { self->available_.store(true, std::memory_order_relaxed); });
-        {
-          const std::lock_guard lock(self->mutex_);
-          self->round_runs_ = !self->waiting_.empty();
-          if (!self->round_runs_) return;
-        }
-        self->begin_round(loop);
       });
+}
+
+void SharedSync::continue_rounds(io::Loop& loop) {
+  {
+    const std::lock_guard lock(mutex_);
+    round_runs_ = !waiting_.empty();
+    if (!round_runs_) return;
+  }
+  begin_round(loop);
 }
 
 void SharedSync::run_round(Round& round) {

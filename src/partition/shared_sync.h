@@ -1,8 +1,9 @@
-// Group commit across partitions. When many partitions of a data directory have to be synced at once, their
-// new records are copied to the directory's journal (log/journal_file.h), and one sync makes all of them
-// durable. If only a few partitions wait, each syncs its own files, which is faster.
+// Group commit across partitions. The new records of all partitions of a data directory that wait for a sync
+// are copied to the directory's journal (log/journal_file.h), and one write makes all of them durable. That is
+// faster even for one partition: the journal's blocks exist already, so the file system has nothing else to
+// write.
 //
-// Records in the journal are also in their segments. When a journal file is full, those segments are synced
+// Records in the journal are also in their segments, or on their way there (tail_buffer.h). When a journal file is full, those segments are synced
 // before the file is used again. Before files of a log are truncated, replaced or removed, the partition must
 // leave the journal (leave()).
 //
@@ -32,8 +33,6 @@ namespace millrace::partition {
 class SharedSync final : public std::enable_shared_from_this<SharedSync> {
  public:
   struct Options {
-    /// The journal is used only if more than this number of partitions need a sync at the same time.
-    size_t few = 4;
     /// Size at which a journal file is full; 0: no journal is used.
     uint64_t file_bytes = 64u << 20;
   };
@@ -59,13 +58,8 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   SharedSync(Environment environment, Options options, std::string data_directory)
       : env_(std::move(environment)), options_(options), directory_(std::move(data_directory)) {}
 
-  /// Count the partitions that wait for a sync or are being synced.
-  void enter() { busy_.fetch_add(1, std::memory_order_relaxed); }
-  void exit() { busy_.fetch_sub(1, std::memory_order_relaxed); }
-  /// Whether add() is faster than syncing the partition's own files, because many partitions are busy.
-  bool crowded() const {
-    return busy_.load(std::memory_order_relaxed) > options_.few && available_.load(std::memory_order_relaxed);
-  }
+  /// False while add() would only call Request::alone.
+  bool available() const { return available_.load(std::memory_order_relaxed); }
   /// Queues the request for the next sync of the journal. Call it on the request's loop.
   void add(Request request);
 
@@ -92,6 +86,7 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
 
   struct Round;
   void begin_round(io::Loop& loop);
+  void continue_rounds(io::Loop& loop);
   void run_round(Round& round);
   bool settle(size_t file);
   // With file_mutex_ held:
@@ -104,7 +99,6 @@ class SharedSync final : public std::enable_shared_from_this<SharedSync> {
   const Environment env_;
   const Options options_;
   const std::string directory_;
-  std::atomic<size_t> busy_{0};
   std::atomic<bool> available_{true};
 
   // Held during writes, so taken only where blocking is allowed. Taken before mutex_.

@@ -266,7 +266,8 @@ Result<broker::BrokerConfig> Node::broker_config() {
   c.token_secret = config_.value("delegation.token.secret.key").text.value_or("");
   c.authorizer = config_.authorizer;
   c.fetch_bytes_max = static_cast<size_t>(config_.number("fetch.max.bytes"));
-  c.shared_sync.file_bytes = static_cast<uint64_t>(config_.number("log.journal.bytes"));
+  c.write_path.journal.file_bytes = static_cast<uint64_t>(config_.number("log.journal.bytes"));
+  c.write_path.tail_buffer.bytes = static_cast<uint64_t>(config_.number("log.tail.buffer.bytes"));
   c.settings = std::make_shared<const meta::ConfigValues>(settings_in_force(c));
   return c;
 }

@@ -96,7 +96,7 @@ class ClusterRun {
       world_.bootstrap.push_back({SimNode::host_name(id), SimNode::kClientPort});
     }
     plan.segment_bytes = k.log.segment_bytes;
-    plan.shared_sync = {k.log.journal_few, k.log.journal_bytes};
+    plan.write_path = k.log.write_path;
     plan.metadata_log.snapshot_every_bytes = static_cast<size_t>(k.metadata.snapshot_every_bytes);
     plan.metadata_log.trailing_entries = k.metadata.trailing_entries;
     plan.metadata_log.snapshot_chunk_bytes = static_cast<size_t>(k.metadata.snapshot_chunk_bytes);

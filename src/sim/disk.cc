@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/crc32c.h"
+#include "base/endian.h"
 #include "base/plants.h"
+#include "log/tail_index.h"
 
 namespace millrace::sim {
 
@@ -26,10 +29,48 @@ bool is_under(const std::string& path, const std::string& directory) {
 
 }  // namespace
 
+class SimDisk::SimMapping final : public io::Mapping {
+ public:
+  SimMapping(SimDisk& disk, std::string path, std::shared_ptr<Inode> inode)
+      : disk_(disk), path_(std::move(path)), inode_(std::move(inode)), generation_(disk.generation_) {}
+
+  Result<uint32_t> store(uint64_t position, ByteView bytes, uint32_t crc) override {
+    if (generation_ != disk_.generation_) return Error(ErrorCode::io_error, path_ + ": of an earlier life");
+    TRY(disk_.store_mapped(*inode_, path_, position, bytes));
+    return crc32c(bytes, crc);
+  }
+  Status store_atomically(uint64_t position, uint64_t number) override {
+    std::array<uint8_t, sizeof(number)> bytes{};
+    store_be(bytes.data(), number);
+    TRY(store(position, bytes, 0));
+    return {};
+  }
+  Status load(uint64_t position, MutableByteView out) const override {
+    std::ranges::copy(view(position, out.size()), out.begin());
+    return {};
+  }
+  ByteView view(uint64_t position, size_t length) const override {
+    ASSERT(position + length <= inode_->content().data().size());
+    return ByteView(inode_->content().data()).subspan(static_cast<size_t>(position), length);
+  }
+  Status check_write_back() const override { return {}; }
+
+ private:
+  SimDisk& disk_;
+  const std::string path_;
+  const std::shared_ptr<Inode> inode_;
+  const uint64_t generation_;
+};
+
 class SimDisk::SimFile final : public io::File {
  public:
-  SimFile(SimDisk& disk, std::string path, std::shared_ptr<Inode> inode)
-      : disk_(disk), path_(std::move(path)), inode_(std::move(inode)), generation_(disk.generation_) {}
+  SimFile(SimDisk& disk, std::string path, std::shared_ptr<Inode> inode,
+          std::optional<io::DirectWrites> direct = std::nullopt)
+      : disk_(disk),
+        path_(std::move(path)),
+        inode_(std::move(inode)),
+        generation_(disk.generation_),
+        direct_(direct) {}
 
   Result<size_t> read_at(uint64_t position, MutableByteView out) const override {
     if (is_dead()) return dead();
@@ -45,7 +86,11 @@ class SimDisk::SimFile final : public io::File {
   }
   Status write_at(uint64_t position, std::span<const ByteView> pieces) override {
     if (is_dead()) return dead();
-    return disk_.write(*inode_, path_, position, pieces);
+    if (!direct_) return disk_.write(*inode_, path_, position, pieces);
+    TRY(disk_.write_direct(*inode_, path_, position, pieces));
+    if (direct_ == io::DirectWrites::unsynced || disk_.bugs.skip_durable_write) return {};
+    ++disk_.counters.durable_writes;
+    return sync();
   }
   using File::write_at;
   Status truncate(uint64_t size) override {
@@ -62,7 +107,17 @@ class SimDisk::SimFile final : public io::File {
     sync_failed_ = !synced.ok();
     return synced;
   }
-  void reserve(uint64_t) override {}
+  bool reserve(uint64_t size) override { return !is_dead() && disk_.reserve(*inode_, path_, size); }
+  Result<io::DirectFile> open_direct(io::DirectWrites writes) override {
+    if (is_dead()) return dead();
+    if (!disk_.direct_writes) return Error(ErrorCode::invalid_argument, path_ + ": no direct writes");
+    if (std::optional<Error> error = disk_.refuses(Call::open, inode_->device(), path_)) return *error;
+    return io::DirectFile{std::make_shared<SimFile>(disk_, path_, inode_, writes), FileContent::kSector};
+  }
+  Result<std::unique_ptr<io::Mapping>> map() override {
+    if (is_dead()) return dead();
+    return std::unique_ptr<io::Mapping>(std::make_unique<SimMapping>(disk_, path_, inode_));
+  }
   Result<uint64_t> size() const override {
     if (is_dead()) return dead();
     return uint64_t{inode_->content().data().size()};
@@ -78,6 +133,7 @@ class SimDisk::SimFile final : public io::File {
   const std::string path_;
   const std::shared_ptr<Inode> inode_;
   const uint64_t generation_;
+  const std::optional<io::DirectWrites> direct_;
   bool sync_failed_ = false;
 };
 
@@ -147,7 +203,7 @@ Error SimDisk::refused(const std::string& path, std::string_view what) const {
   return error;
 }
 
-std::optional<Error> SimDisk::refuses(Call call, size_t device, const std::string& path) {
+std::optional<Error> SimDisk::refuses(Call call, size_t device, const std::string& path, bool needs_space) {
   if (devices_.empty()) return std::nullopt;
   const Device& d = devices_[device];
   const auto i = static_cast<size_t>(call);
@@ -155,7 +211,7 @@ std::optional<Error> SimDisk::refuses(Call call, size_t device, const std::strin
     ++counters.refused[i];
     return refused(path, "input/output error");
   }
-  if (dice_.per_million(d.no_space[i])) {
+  if (needs_space && dice_.per_million(d.no_space[i])) {
     ++counters.without_room[i];
     return Error(ErrorCode::no_space, path + ": no space left");
   }
@@ -174,6 +230,8 @@ void SimDisk::kill_process() {
   changes_until_cut_ = 0;
   jobs_.cancel_all();
   locks_.clear();
+  for (size_t i = 0; bugs.private_mapping && i < devices_.size(); ++i)
+    fill_with(io::join_path(devices_[i].root, log::kTailBufferName), 0);
 }
 
 void SimDisk::power_cycle() {
@@ -220,7 +278,8 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t position,
   }
   if (bytes.empty()) return {};
   Device& device = devices_[inode.device()];
-  if (std::optional<Error> error = refuses(Call::write, inode.device(), path)) {
+  const bool reserved = position + bytes.size() <= inode.content().reserved();
+  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, !reserved)) {
     ++(error->code == ErrorCode::no_space ? counters.short_writes : counters.write_errors);
     errors_met_ = true;
     bytes.resize(inode.content().whole_sectors(position, dice_.index(bytes.size())));
@@ -235,7 +294,7 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t position,
   const uint64_t end = std::max<uint64_t>(inode.content().data().size(), position + bytes.size());
   const uint64_t growth = end - inode.content().data().size();
   const uint64_t room = device.capacity - std::min(device.capacity, device.used);
-  if (growth > room) {
+  if (growth > room && !reserved) {
     // A full disk stores what fits, then refuses.
     ++counters.short_writes;
     bytes.resize(static_cast<size_t>(bytes.size() - std::min<uint64_t>(bytes.size(), growth - room)));
@@ -251,10 +310,51 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t position,
   return {};
 }
 
+Status SimDisk::write_direct(Inode& inode, const std::string& path, uint64_t position,
+                             std::span<const ByteView> pieces) {
+  ASSERT(position % FileContent::kSector == 0);
+  uint64_t end = position;
+  for (const ByteView piece : pieces) {
+    ASSERT(piece.size() % FileContent::kSector == 0);
+    end += piece.size();
+  }
+  TRY(write(inode, path, position, pieces));
+  ++counters.direct_writes;
+  inode.content().evict(position, end);
+  return {};
+}
+
+Status SimDisk::store_mapped(Inode& inode, const std::string& path, uint64_t position, ByteView bytes) {
+  ASSERT(position + bytes.size() <= inode.content().data().size());
+  if (!powered()) return no_power(path);
+  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, false)) return *error;
+  ++counters.mapped_stores;
+  store(inode, {position, to_bytes(bytes), false});
+  return {};
+}
+
+// Reserved blocks do not count as used. The commit file gets none, so that its writes meet a full disk.
+bool SimDisk::reserve(Inode& inode, const std::string& path, uint64_t size) {
+  if (power_out_ || path.ends_with("commit-file")) return false;
+  if (bugs.false_reservation) return true;
+  const Device& device = devices_[inode.device()];
+  const uint64_t growth = size - std::min<uint64_t>(size, inode.content().data().size());
+  if (device.dead || growth > device.capacity - std::min(device.capacity, device.used) ||
+      dice_.per_million(device.no_space[static_cast<size_t>(Call::write)]))
+    return false;
+  inode.content().reserve(size);
+  return true;
+}
+
 Status SimDisk::truncate(Inode& inode, const std::string& path, uint64_t size) {
   if (!powered()) return no_power(path);
   if (std::optional<Error> error = refuses(Call::truncate, inode.device(), path)) return *error;
   if (bugs.skip_truncate && path.ends_with(".log")) return {};
+  if (const Bytes& data = inode.content().data();
+      bugs.keep_zeros && path.ends_with(".log") && size < data.size() &&
+      std::ranges::all_of(
+          ByteView(data).subspan(static_cast<size_t>(size)), [](uint8_t b) { return b == 0; }))
+    return {};
   store(inode, {size, {}, true});
   return {};
 }
@@ -263,6 +363,7 @@ Status SimDisk::sync(Inode& inode, const std::string& path) {
   if (!powered()) return no_power(path);
   if (bugs.skip_file_sync) return {};
   if (bugs.skip_small_file_sync && path.ends_with(".tmp")) return {};
+  if (bugs.skip_tail_index_sync && path.ends_with(log::kTailIndexName)) return {};
   Device& device = devices_[inode.device()];
   const bool chosen = device.syncs_until_error > 0 && --device.syncs_until_error == 0;
   std::optional<Error> error = refuses(Call::sync, inode.device(), path);
@@ -312,10 +413,18 @@ Result<size_t> SimDisk::read(Inode& inode, const std::string& path, uint64_t pos
 }
 
 std::optional<Bytes> SimDisk::cached_content(const io::File& file, uint64_t position, size_t length) const {
-  const auto& inode = static_cast<const SimFile&>(file).inode();
-  if (position + length > inode.content().data().size()) return std::nullopt;
-  const auto first = inode.content().data().begin() + static_cast<std::ptrdiff_t>(position);
-  return Bytes(first, first + static_cast<std::ptrdiff_t>(length));
+  Bytes out;
+  while (out.size() < length) {
+    const io::ByteSource source = file.source_of(position + out.size(), length - out.size());
+    ByteView bytes = source.memory.view();
+    if (source.file != nullptr) {
+      const ByteView all = static_cast<const SimFile&>(*source.file).inode().content().data();
+      if (position + out.size() + source.length > all.size()) return std::nullopt;
+      bytes = all.subspan(static_cast<size_t>(position) + out.size(), source.length);
+    }
+    out.insert(out.end(), bytes.begin(), bytes.end());
+  }
+  return out;
 }
 
 // --- damage ---

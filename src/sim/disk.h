@@ -10,6 +10,9 @@
 // One power cut in ten loses nothing.
 // When a process is killed, all files stay as they were, synced or not: the page cache survives.
 //
+// Stores into a mapping and direct writes are unsynced changes like any other. A direct write must have whole
+// sectors, and drops its pages from the page cache. A durable direct write is followed by a sync.
+//
 // Bytes that were written or read are in the page cache until a power cut or evict(). Only reads from the
 // medium can go wrong (bit flips, unreadable sectors).
 //
@@ -57,6 +60,11 @@ struct DiskBugs {
   bool forget_starts = false;         // the commit file does not record log starts (frames of kind 3)
   bool keep_old_epochs = false;       // leader-epoch-checkpoint is never replaced
   bool keep_old_checkpoints = false;  // the checkpoints of log starts and ends are never replaced
+  bool private_mapping = false;       // the tail buffer is lost with the process
+  bool skip_tail_index_sync = false;  // fdatasync does nothing for the tail buffer's index
+  bool skip_durable_write = false;    // a durable direct write is not synced
+  bool false_reservation = false;     // reserving blocks reports success and does nothing
+  bool keep_zeros = false;            // truncating a .log file does nothing if it would cut only zeros
 };
 
 class SimDisk final : public io::Disk {
@@ -82,6 +90,7 @@ class SimDisk final : public io::Disk {
   SimDisk(Scheduler& scheduler, Dice dice) : scheduler_(scheduler), dice_(dice) {}
 
   Timing timing;
+  bool direct_writes = true;  // false: the file system has none
   DiskBugs bugs;
   DiskCounters counters;
 
@@ -127,7 +136,7 @@ class SimDisk final : public io::Disk {
   std::vector<std::string> files_under(const std::string& directory) const;
   const Bytes* content(const std::string& path) const;
   const Bytes* durable_content(const std::string& path) const;
-  /// A range of the file as sendfile would send it from the page cache; nullopt if the file is too short.
+  /// A range of the file as the network would send it, from the page cache or the tail buffer; nullopt if the file is too short.
   std::optional<Bytes> cached_content(const io::File& file, uint64_t position, size_t length) const;
 
   // --- io::Disk ---
@@ -149,14 +158,19 @@ class SimDisk final : public io::Disk {
   /// Makes an I/O error and reports it to the watch_failures() callback.
   Error refused(const std::string& path, std::string_view what) const;
   class SimFile;
+  class SimMapping;
   class Lock;
 
   Status write(Inode& inode, const std::string& path, uint64_t position, std::span<const ByteView> pieces);
+  Status write_direct(Inode& inode, const std::string& path, uint64_t position,
+                      std::span<const ByteView> pieces);
+  Status store_mapped(Inode& inode, const std::string& path, uint64_t position, ByteView bytes);
+  bool reserve(Inode& inode, const std::string& path, uint64_t size);
   Status truncate(Inode& inode, const std::string& path, uint64_t size);
   Status sync(Inode& inode, const std::string& path);
   Result<size_t> read(Inode& inode, const std::string& path, uint64_t position, MutableByteView out);
   /// The error with which the device refuses the call; nullopt if the call may proceed.
-  std::optional<Error> refuses(Call call, size_t device, const std::string& path);
+  std::optional<Error> refuses(Call call, size_t device, const std::string& path, bool needs_space = true);
   /// Counts a change to the medium. False: power is out, and the change must not happen.
   bool powered();
   size_t device_of(const std::string& path) const;

@@ -30,6 +30,7 @@ struct DiskCounters {
   uint64_t short_writes = 0, write_errors = 0, sync_errors = 0, read_errors = 0, read_flips = 0,
            slow_syncs = 0, bits_flipped = 0, files_lost = 0, sectors_lost = 0, files_cut = 0, evictions = 0,
            dead_devices = 0;
+  uint64_t direct_writes = 0, durable_writes = 0, mapped_stores = 0;  // not faults, but their preconditions
   std::array<uint64_t, kCalls> refused{};       // calls that failed with an I/O error, by Call
   std::array<uint64_t, kCalls> without_room{};  // calls that failed for lack of space, by Call
 };

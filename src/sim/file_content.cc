@@ -18,6 +18,8 @@ void FileContent::store(ByteChange change) {
                       cold_pages_.lower_bound((end + kPage - 1) / kPage));
   } else if (change.is_truncate) {
     flips_.erase(flips_.lower_bound(change.position), flips_.end());
+    // A truncation that makes the file longer keeps the blocks below the new end.
+    reserved_ = std::min(reserved_, change.position);
   }
   pending_.push_back(std::move(change));
 }
@@ -50,6 +52,7 @@ void FileContent::cut_power(bool lossless, Dice& dice, DiskCounters& counters) {
   pending_.clear();
   // Where `data` differs from `durable` without a pending change, a failed sync has dropped the change.
   data_ = durable_;
+  reserved_ = 0;
   flips_.clear();
   evict();
 }
@@ -150,12 +153,19 @@ void FileContent::cache(uint64_t position, uint64_t end) {
                     cold_pages_.lower_bound((end + kPage - 1) / kPage));
 }
 
-void FileContent::evict() {
-  for (const auto& [position, mask] : flips_) {
-    if (position < data_.size()) data_[static_cast<size_t>(position)] ^= mask;
+void FileContent::evict(uint64_t position, uint64_t end) {
+  const auto first = flips_.lower_bound(position / kPage * kPage);
+  const auto last = flips_.lower_bound((end + kPage - 1) / kPage * kPage);
+  for (auto flip = first; flip != last; ++flip) {
+    if (flip->first < data_.size()) data_[static_cast<size_t>(flip->first)] ^= flip->second;
   }
+  flips_.erase(first, last);
+  for (uint64_t page = position / kPage; page * kPage < end; ++page) cold_pages_.insert(page);
+}
+
+void FileContent::evict() {
+  evict(0, data_.size());
   flips_.clear();
-  for (uint64_t page = 0; page * kPage < data_.size(); ++page) cold_pages_.insert(page);
 }
 
 // --- damage ---

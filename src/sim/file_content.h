@@ -2,6 +2,7 @@
 // synced yet. disk.h describes which unsynced changes survive a power cut. Positions and sizes are in bytes.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -24,6 +25,10 @@ class FileContent {
   const Bytes& durable() const { return durable_; }
   bool is_dirty() const { return !pending_.empty(); }
 
+  /// Writes below this position find space. A truncation ends the reservation.
+  uint64_t reserved() const { return reserved_; }
+  void reserve(uint64_t size) { reserved_ = std::max(reserved_, size); }
+
   void store(ByteChange change);
   /// How many bytes a write stores if it is interrupted after `count` bytes. This may differ from `count`,
   /// because a sector that holds durable bytes is never written in part.
@@ -39,6 +44,8 @@ class FileContent {
   bool is_cached(uint64_t position, size_t length) const;
   /// Puts the pages of this range into the page cache.
   void cache(uint64_t position, uint64_t end);
+  /// Drops the pages of this range from the page cache, as a direct write does.
+  void evict(uint64_t position, uint64_t end);
   /// Drops the file from the page cache: reads now return what is on the medium, wrong bytes included.
   void evict();
 
@@ -65,6 +72,7 @@ class FileContent {
 
   Bytes data_;
   Bytes durable_;
+  uint64_t reserved_ = 0;
   std::vector<ByteChange> pending_;
   std::set<uint64_t> lost_sectors_;
   std::map<uint64_t, uint8_t> flips_;  // where the page cache differs from the medium: position to XOR mask

@@ -9,6 +9,7 @@
 #include "broker/metadata_ledger.h"
 #include "broker/partition_host.h"
 #include "record/batch_iterator.h"
+#include "sim/log_files.h"
 
 namespace millrace::sim {
 
@@ -27,8 +28,10 @@ std::string damage_in(ByteView segment) {
   while (true) {
     const size_t at = batches.position();
     const Result<std::optional<record::BatchView>> batch = batches.next();
-    if (!batch.ok() || (!*batch && at < segment.size())) return fmt::format("no batch at {}", at);
-    if (!*batch) return {};
+    if (!batch.ok() || !*batch) {
+      const bool written_ahead = std::ranges::all_of(segment.subspan(at), [](uint8_t b) { return b == 0; });
+      return written_ahead ? "" : fmt::format("no batch at {}", at);
+    }
     if (!(*batch)->crc_matches()) return fmt::format("a damaged batch at {}", at);
     if ((*batch)->base_offset() < next)
       return fmt::format("offset {} again at {}", (*batch)->base_offset().v, at);
@@ -294,8 +297,7 @@ void Invariants::look_at_bytes(SimNode& node) {
       for (const std::string& path :
            node.disk().files_under(io::join_path(partition->directory(), partition->name().text()))) {
         if (!path.ends_with(".log") || node.disk().is_rotten(path)) continue;
-        const Bytes* content = node.disk().content(path);
-        const std::string wrong = content == nullptr ? std::string() : damage_in(*content);
+        const std::string wrong = damage_in(segment_content(node.disk(), path));
         if (!wrong.empty())
           return world_.fail(fmt::format("storage: node {} started with {}: {}", node.id().v, path, wrong));
       }

@@ -73,12 +73,6 @@ void draw_rot(uint64_t seed, Knobs& k) {
   }
 }
 
-void draw_journal(uint64_t seed, Knobs& k) {
-  Dice dice(seed, "journal knobs");
-  k.log.journal_few = dice.index(4);
-  k.log.journal_bytes = dice.percent(10) ? 0 : static_cast<uint64_t>(dice.skewed(2'048, 65'536));
-}
-
 void draw_upkeep(uint64_t seed, Knobs& k) {
   Dice dice(seed, "upkeep knobs");
   k.faults.client_pause = dice.percent(40);
@@ -185,7 +179,7 @@ Knobs draw_knobs(uint64_t full_seed) {
   if (k.faults.kill && dice.percent(50)) k.pace.second_blow_percent = 50;
   draw_more(seed, k);
   draw_rot(seed, k);
-  draw_journal(seed, k);
+  k.log.write_path = draw_write_path(seed, 2'048, 65'536);
   draw_upkeep(seed, k);
   draw_guests(seed, k);
   draw_coordinated(seed, full_seed / kRandomSeeds, k);

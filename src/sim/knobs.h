@@ -8,6 +8,8 @@
 
 #include "meta/config_view.h"
 
+#include "sim/write_path_knobs.h"
+
 namespace millrace::sim {
 
 /// Kinds of faults; a run has some of them.
@@ -21,8 +23,7 @@ struct FaultKinds {
 /// How brokers store and maintain the logs of partitions.
 struct LogKnobs {
   int32_t segment_bytes = 65'536;
-  size_t journal_few = 4;  // up to so many partitions are synced directly, without the journal
-  uint64_t journal_bytes = 16'384;
+  WritePathKnobs write_path{};
   int32_t index_interval = 4'096;
   int64_t checkpoint_ms = 60'000;
   int64_t scrub_interval_ms = 0;  // interval of the background check of segments; 0: off

@@ -30,6 +30,29 @@ std::vector<SegmentFile> segment_files(const SimDisk& disk, const std::string& d
 
 }  // namespace
 
+std::vector<log::TailEntry> buffered_pieces(const SimDisk& disk, const std::string& directory) {
+  const std::string root = io::parent_path(directory);
+  const Bytes* const index = disk.content(io::join_path(root, log::kTailIndexName));
+  if (index == nullptr) return {};
+  std::vector<log::TailEntry> entries = log::parse_tail_index(*index);
+  std::erase_if(entries,
+                [&](const auto& e) { return io::join_path(root, e.segment.partition) != directory; });
+  return entries;
+}
+
+Bytes segment_content(const SimDisk& disk, const std::string& path) {
+  Bytes content = *disk.content(path);
+  const std::string directory = io::parent_path(path);
+  const std::string root = io::parent_path(directory);
+  for (const log::TailEntry& e : buffered_pieces(disk, directory)) {
+    if (!path.ends_with(log::file_name(e.segment.base_offset, log::FileKind::log))) continue;
+    const ByteView buffer = *disk.content(io::join_path(root, log::kTailBufferName));
+    sim::apply(content,
+               {e.position, to_bytes(buffer.subspan(static_cast<size_t>(e.buffer_position), e.bytes))});
+  }
+  return content;
+}
+
 std::optional<FoundLog> find_log(const SimDisk& disk, const std::string& directory, bool holes,
                                  int64_t log_start) {
   for (const std::string& path : disk.files_under(directory)) {
@@ -87,7 +110,8 @@ std::vector<std::string> rotten_segments(const SimDisk& disk) {
 Bytes replica_bytes(const SimDisk& disk, const std::string& directory, int64_t begin, int64_t end) {
   Bytes all;
   for (const SegmentFile& file : segment_files(disk, directory)) {
-    const ByteView bytes = *disk.content(file.path);
+    const Bytes content = segment_content(disk, file.path);
+    const ByteView bytes = content;
     size_t at = 0;
     while (at < bytes.size()) {
       const Result<record::BatchView> batch = record::BatchView::parse(bytes.subspan(at));

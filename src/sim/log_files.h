@@ -7,9 +7,15 @@
 #include <string>
 #include <vector>
 
+#include "log/tail_index.h"
 #include "sim/disk.h"
 
 namespace millrace::sim {
+
+/// The pieces in the tail buffer that belong to the partition in `directory`.
+std::vector<log::TailEntry> buffered_pieces(const SimDisk& disk, const std::string& directory);
+/// The bytes of a segment of a running broker, with those that only the tail buffer has.
+Bytes segment_content(const SimDisk& disk, const std::string& path);
 
 struct FoundLog {
   int64_t end = 0;             // end offset of the longest valid prefix

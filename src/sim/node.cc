@@ -68,13 +68,14 @@ broker::BrokerConfig SimNode::config() const {
   c.rack = plan_.rack;
   c.metadata_log = plan_.metadata_log;
   c.segment_bytes = plan_.segment_bytes;
-  c.shared_sync = plan_.shared_sync;
+  c.write_path = plan_.write_path.options;
   return c;
 }
 
 void SimNode::start() {
   ASSERT(state_ == State::dead && process_ == nullptr);
   ++life_;
+  disk().direct_writes = plan_.write_path.direct_writes;
   started_us_ = scheduler_.now_us();
   state_ = State::starting;
   over_ = false;

@@ -18,6 +18,7 @@
 #include "sim/disk.h"
 #include "sim/network.h"
 #include "sim/scheduler.h"
+#include "sim/write_path_knobs.h"
 
 namespace millrace::sim {
 
@@ -34,7 +35,7 @@ struct NodePlan {
   size_t metadata_append_bytes = 1 << 20;
   broker::MetadataLogSizes metadata_log;
   int32_t segment_bytes = 1 << 20;
-  partition::SharedSync::Options shared_sync{};
+  WritePathKnobs write_path{};
 };
 
 class SimNode final : private io::Host {

@@ -39,6 +39,7 @@ constexpr std::array kPlants{
     PlantName{Plant::keep_deleted_durable_end, "keep-deleted-durable-end", "partition"},
     PlantName{Plant::serve_damaged, "serve-damaged", "partition"},
     PlantName{Plant::follower_serves_end, "follower-serves-end", "partition"},
+    PlantName{Plant::sync_without_tail, "sync-without-tail", "partition"},
     PlantName{Plant::ignore_producer_epoch, "ignore-producer-epoch", "log"},
     PlantName{Plant::ignore_sequence, "ignore-sequence", "log"},
     PlantName{Plant::drop_directory_sync, "drop-directory-sync", "log"},

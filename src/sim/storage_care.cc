@@ -3,6 +3,7 @@
 #include "log/file_names.h"
 #include "log/scrub.h"
 #include "log/verify.h"
+#include "sim/replica_files.h"
 #include "sim/storage_run.h"
 
 namespace millrace::sim {
@@ -299,6 +300,8 @@ void StorageSim::verify_live(Slot& slot) {
   check.log_start = usage.offsets.log_start;
   check.topic_id = slot.id;
   check.holes_are_damage = !slot.model.compacted;
+  for (const log::TailEntry& e : buffered_pieces(disk_, slot.path))
+    check.buffered.insert(e.segment.base_offset);
   const Result<log::PartitionVerdict> verdict = log::verify_partition(disk_, slot.path, check);
   if (!verdict.ok()) {
     (void)faults_.judge_error(slot, verdict.error(), "verifying while it serves");
@@ -317,7 +320,9 @@ void StorageSim::verify_live(Slot& slot) {
     if (f.severity == log::Severity::damage)
       report_.fail("{}: while it serves: {}", slot.name(), log::text_of(f));
   }
-  if (usage.segments > 0 && verdict->end.v != usage.offsets.log_end.v) {
+  const int64_t end = usage.offsets.log_end.v;
+  const bool ends_in_buffer = verdict->end.v < end && !replica_bytes(disk_, slot.path, end - 1, end).empty();
+  if (usage.segments > 0 && verdict->end.v != end && !ends_in_buffer) {
     report_.fail("{}: ends at {} by its files, at {} by itself", slot.name(), verdict->end.v,
                  usage.offsets.log_end.v);
   }

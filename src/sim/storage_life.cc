@@ -1,5 +1,6 @@
 // Starts, stops and crashes.
 #include "log/file_names.h"
+#include "log/tail_index.h"
 #include "log/verify.h"
 #include "sim/storage_run.h"
 
@@ -19,6 +20,8 @@ void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
   const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
   if (!state || !state->fail(why)) return;
   report_.saw("directory fenced");
+  if (why.message.starts_with("the tail buffer") && why.message.ends_with("no space left"))
+    report_.fail("a full disk has taken {} offline: {}", path, why.message);
   const std::string directory = state->path();
   report_.say("  storage failure in {}: {}", directory, why.message);
   for (const auto& slot : slots_) {
@@ -289,10 +292,14 @@ bool StorageSim::start_once(Stop after) {
   params.log_dirs = roots_;
   params.cluster_id = kClusterId;
   params.node_id = BrokerId(1);
-  params.shared_sync = shared_sync_;
+  params.write_path = write_path_;
   for (const std::string& root : roots_) {
     const auto journal = log::read_journal(disk_, root);
     if (journal.ok() && !journal->empty()) report_.saw("records put back from the journal");
+    const Bytes* const tails = disk_.content(io::join_path(root, log::kTailIndexName));
+    if (tails != nullptr && !log::parse_tail_index(*tails).empty())
+      report_.saw(after == Stop::power_cut ? "tail buffer found after a power cut"
+                                           : "tail buffer found after a kill");
   }
   Status status = host_->open_directories(params);
   if (status.ok()) {

@@ -84,6 +84,7 @@ class StorageSim {
   void clean_stop();
   void probe();
   void step();
+  void damage(Slot& slot);
   void let_pass(int64_t us);
   void check_power();
 
@@ -146,7 +147,7 @@ class StorageSim {
   int64_t last_producer_ = 0;
   uint64_t last_incarnation_ = 0;
   bool may_damage_ = false;
-  partition::SharedSync::Options shared_sync_;
+  broker::WritePathOptions write_path_;
   bool may_fault_ = false;
   bool checkpointing_ = false;
   std::vector<Uuid> registered_;  // ids of the data directories registered in the cluster

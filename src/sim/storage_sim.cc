@@ -3,6 +3,7 @@
 #include <array>
 
 #include "sim/storage_run.h"
+#include "sim/write_path_knobs.h"
 
 namespace millrace::sim {
 
@@ -54,6 +55,10 @@ constexpr std::array kDiskBugs{
     DiskBugName{"keep-old-epochs", &DiskBugs::keep_old_epochs},
     DiskBugName{"cold-unverified", &DiskBugs::cold_unverified},
     DiskBugName{"keep-old-checkpoints", &DiskBugs::keep_old_checkpoints},
+    DiskBugName{"private-mapping", &DiskBugs::private_mapping},
+    DiskBugName{"skip-durable-write", &DiskBugs::skip_durable_write},
+    DiskBugName{"false-reservation", &DiskBugs::false_reservation},
+    DiskBugName{"keep-zeros", &DiskBugs::keep_zeros},
 };
 
 }  // namespace
@@ -98,9 +103,9 @@ void StorageSim::choose_knobs() {
   disk_.timing.slow_per_million = dice_.percent(20) ? 50'000 : 0;
   may_fault_ = dice_.percent(40);
   may_damage_ = dice_.percent(15);
-  Dice journal(options_.seed, "journal");
-  shared_sync_ = {journal.index(3),
-                  journal.percent(20) ? 0 : static_cast<uint64_t>(journal.skewed(512, 32'768))};
+  const WritePathKnobs write_path = draw_write_path(options_.seed, 512, 32'768);
+  write_path_ = write_path.options;
+  disk_.direct_writes = write_path.direct_writes;
   const size_t topics = 1 + dice_.index(3);
   for (size_t t = 0; t < topics; ++t) {
     add_topic(fmt::format("t{}", t), static_cast<int32_t>(1 + dice_.index(2)));
@@ -214,6 +219,12 @@ void StorageSim::check_power() {
   start(Stop::power_cut);
 }
 
+// A random fetch would seldom meet the damage before retention or a restart does.
+void StorageSim::damage(Slot& slot) {
+  faults_.damage(slot);
+  for (int i = 0; i < 5 && report_.ok() && slot.model.damaged; ++i) fetch(slot);
+}
+
 void StorageSim::step() {
   report_.count_operation();
   const uint64_t roll = dice_.below(1000);
@@ -274,7 +285,7 @@ void StorageSim::step() {
   } else if (roll < 968) {
     if (may_fault_) faults_.break_disk();
   } else if (roll < 976) {
-    if (may_damage_) faults_.damage(any_slot());
+    if (may_damage_) damage(any_slot());
   } else if (roll < 986) {
     faults_.evict(any_slot());
   } else {
@@ -334,6 +345,9 @@ StorageSimOutcome StorageSim::run() {
       {"disk: file let go of by the page cache", c.evictions},
       {"disk: file cut short", c.files_cut},
       {"disk: device gone at the start", c.dead_devices},
+      {"disk: direct write", c.direct_writes},
+      {"disk: durable write", c.durable_writes},
+      {"disk: store into a mapping", c.mapped_stores},
   };
   constexpr std::array<std::string_view, kCalls> kCallNames{
       "open",           "create", "rename",   "remove", "list", "make",
@@ -384,6 +398,8 @@ std::vector<std::string_view> expected_sightings() {
           "directory fenced",
           "disk: create without room",
           "disk: device gone at the start",
+          "disk: direct write",
+          "disk: durable write",
           "disk: file cut short",
           "disk: list refused",
           "disk: lossless power cut",
@@ -399,6 +415,7 @@ std::vector<std::string_view> expected_sightings() {
           "disk: short write",
           "disk: size without data",
           "disk: slow sync",
+          "disk: store into a mapping",
           "disk: sync error",
           "disk: sync_directory refused",
           "disk: truncate refused",
@@ -437,6 +454,8 @@ std::vector<std::string_view> expected_sightings() {
           "transaction committed",
           "unsynced records lost",
           "records put back from the journal",
+          "tail buffer found after a kill",
+          "tail buffer found after a power cut",
           "verified offline",
           "verified while serving"};
 }

@@ -89,7 +89,7 @@ struct Rig {
     environment.on_storage_failure = [this](const std::string& directory, const Error& error) {
       failures.emplace_back(directory, error.code);
     };
-    shared_sync = std::make_shared<SharedSync>(environment, SharedSync::Options{0, 1 << 20}, kHome);
+    shared_sync = std::make_shared<SharedSync>(environment, SharedSync::Options{1 << 20}, kHome);
   }
   void open() {
     log::OpenParams params;

@@ -32,7 +32,7 @@ struct SharedRig {
     environment.on_storage_failure = [this](const std::string& directory, const Error&) {
       failures.push_back(directory);
     };
-    shared = std::make_shared<SharedSync>(environment, SharedSync::Options{2, file_bytes}, kRoot);
+    shared = std::make_shared<SharedSync>(environment, SharedSync::Options{file_bytes}, kRoot);
   }
   static std::string segment(const std::string& partition) {
     return io::join_path(io::join_path(kRoot, partition), log::file_name(Offset(0), log::FileKind::log));
@@ -86,16 +86,6 @@ TEST_CASE("shared sync: many partitions share one", "[shared]") {
   CHECK(r.content("a-2") == "one ");
 }
 
-TEST_CASE("shared sync: it is for a crowd", "[shared]") {
-  SharedRig r;
-  for (int i = 0; i < 2; ++i) r.shared->enter();
-  CHECK_FALSE(r.shared->crowded());
-  r.shared->enter();
-  CHECK(r.shared->crowded());
-  r.shared->exit();
-  CHECK_FALSE(r.shared->crowded());
-}
-
 TEST_CASE("shared sync: who leaves is done, and the journal forgets him", "[shared]") {
   SharedRig r;
   r.write("a-0", "one ");
@@ -144,8 +134,7 @@ TEST_CASE("shared sync: a full file is emptied when its partitions are on disk",
   r.write("a-0", text);
   r.run_all();
   CHECK(r.take() == Words{"a-0 alone"});
-  for (int i = 0; i < 9; ++i) r.shared->enter();
-  CHECK_FALSE(r.shared->crowded());
+  CHECK_FALSE(r.shared->available());
   r.files.crash();
   REQUIRE(log::redo_journal(r.files, kRoot).ok());
   CHECK(r.content("a-0") == text);
@@ -179,10 +168,9 @@ TEST_CASE("shared sync: without room everybody goes his own way, for a while", "
   r.write("a-0", "one ");
   r.run_all();
   CHECK(r.take() == Words{"a-0 alone"});
-  for (int i = 0; i < 9; ++i) r.shared->enter();
-  CHECK_FALSE(r.shared->crowded());
+  CHECK_FALSE(r.shared->available());
   r.loop.advance(10'000);
-  CHECK(r.shared->crowded());
+  CHECK(r.shared->available());
 }
 
 TEST_CASE("shared sync: a file that finds no room for its new life tries again", "[shared]") {
