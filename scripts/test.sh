@@ -236,6 +236,7 @@ if [ -n "$release" ]; then
     run disk-fail tests/e2e/disk_fail.py
     run log-dirs tests/e2e/log_dirs.py
     run disk-full tests/e2e/disk_full.py
+    run busy-logs tests/e2e/busy_logs.py
     if [ -x build/zoo/venv/bin/python ] && compgen -G 'build/zoo/java/tools/kafka_2.13-*.jar' > /dev/null; then
       suite kafka-exchange build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
       suite client-metrics build/zoo/venv/bin/python tests/e2e/client_metrics.py

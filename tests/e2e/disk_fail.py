@@ -150,7 +150,10 @@ def passing(checks, folder, library):
     """What is no failure of the medium fences nothing."""
     home = folder / "passing"
     home.mkdir()
-    broker = Shimmed(home, "broker", library, [home / "a"]).start()
+    # The shim refuses writes into reserved blocks, too, on which the tail buffer relies. busy_logs.py fills a real disk.
+    broker = Shimmed(home, "broker", library, [home / "a"])
+    broker.settings.append("log.tail.buffer.bytes=0")
+    broker.start()
     acked = Acked(broker.port)
     with Connection(broker.port) as c:
         create_topic(c, "t", 2)
@@ -190,7 +193,7 @@ def passing(checks, folder, library):
                      r.array(lambda: (r.text(), r.i16(), r.text()))[0][1], 0)
         checks.equal("and more", eventually(lambda: create_topic(c, "more")[0] in (0, 36), 5), True)
         # Slow: what does not wait for the disk does not wait.
-        broker.rule(f"sync {home}/a/t-0 1 1000000 slow 1500")
+        broker.rule(f"sync {home}/a/ 1 1000000 slow 1500")
         began = time.monotonic()
         slow = Connection(broker.port)
         slow.send_produce("t", batch([b"slow"]), 0)

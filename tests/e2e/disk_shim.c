@@ -4,7 +4,8 @@
  *
  *   OPERATION SUBSTRING FIRST COUNT ACTION [VALUE]
  *
- * OPERATION: sync (fsync, fdatasync), write (pwrite, pwritev), read (pread), open, rename. The rule speaks of operations on
+ * OPERATION: sync (fsync, fdatasync, a write with O_DSYNC), write (pwrite, pwritev), direct (a write with O_DIRECT), read (pread),
+ * open, rename. The rule speaks of operations on
  * paths that contain SUBSTRING; of those, counted since the rule was first seen, it hits COUNT from number FIRST (1: the
  * next). ACTION: error VALUE (an errno), short VALUE (a write takes that many bytes at most, the next fails with ENOSPC),
  * slow VALUE (waits so many milliseconds first). The first hit of each rule is noted in DISK_SHIM.log: the monotonic clock in
@@ -176,6 +177,10 @@ ssize_t __pread64_chk(int fd, void *out, size_t size, off64_t at, size_t room) {
     NEXT(name); \
     long verdict = judge_fd("write", fd); \
     FAIL_IF(verdict); \
+    const int flags = fcntl(fd, F_GETFL); \
+    if (flags & O_DIRECT) FAIL_IF(judge_fd("direct", fd)); \
+    if (flags & O_DSYNC) FAIL_IF(judge_fd("sync", fd)); \
+    if (verdict < 0 && (flags & O_DIRECT)) FAIL_IF(judge_fd("write", fd)); /* a direct write has whole blocks or nothing */ \
     if (verdict < 0 && count > 0) { \
       struct iovec one = pieces[0]; \
       if (one.iov_len > (size_t)-verdict) one.iov_len = (size_t)-verdict; \

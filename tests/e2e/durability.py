@@ -132,6 +132,16 @@ def damage_above(broker):
     checks.equal("... and appends go on", [e for e, _ in produce(broker, "above", 1)], [0])
 
 
+def damage_in_journal(broker):
+    create(broker, "journaled")
+    produce(broker, "journaled", 10)
+    broker.kill()
+    path = log_of(broker, "journaled")
+    os.truncate(path, path.stat().st_size // 2)
+    broker.start()
+    checks.equal("records that the journal has are put back, also for one partition", values(broker, "journaled"), 10)
+
+
 def missing_after_clean_stop(broker):
     create(broker, "gone")
     produce(broker, "gone", 3)
@@ -218,7 +228,7 @@ def cold_damage(broker):
 
 def main():
     with tempfile.TemporaryDirectory(prefix="millrace-durability-") as folder:
-        with Broker(folder, settings=[NEVER]) as broker:
+        with Broker(folder, settings=[NEVER, "log.journal.bytes=0"]) as broker:  # it would mend the damage
             broker.start()
             for what, run in (("shown", shown), ("fsync", lambda b: damage_below(b, "fsync")),
                               ("replicated", lambda b: damage_below(b, "replicated")), ("above", damage_above),
@@ -227,6 +237,8 @@ def main():
                     if broker.process.poll() is not None:
                         broker.start()
                     run(broker)
+        with checks.group("journal"), Broker(folder, "journal").start() as broker:
+            damage_in_journal(broker)
         with checks.group("background"):
             background_sync(folder)
     checks.finish()

@@ -48,20 +48,27 @@ def run(*command):
         raise RuntimeError(f"{' '.join(map(str, command))}: {done.stderr.strip()}")
 
 
+def is_stopped(pid):
+    """After SIGSTOP: whether no thread of the process runs outside the kernel any more."""
+    return all(t.read_text().rpartition(") ")[2][0] in "TDtZX" for t in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+
+
 class Image:
     """One file system. `path` is where it is mounted."""
 
-    def __init__(self, folder, name, megabytes):
+    def __init__(self, folder, name, megabytes, file_system="ext4", mount_options=""):
+        self.mount_options = ",".join(filter(None, ("loop", mount_options)))
         self.file, self.path = pathlib.Path(folder) / f"{name}.img", pathlib.Path(folder) / name
         with self.file.open("wb") as f:
             f.truncate(megabytes << 20)
         # No root reserve: what a test means by full is then the same for root as for everybody.
-        run("mkfs.ext4", "-q", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0", str(self.file))
+        options = ["-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0"] if file_system == "ext4" else []
+        run(f"mkfs.{file_system}", "-q", *options, str(self.file))
         self.path.mkdir()
         self.mount()
 
     def mount(self):
-        run("mount", "-o", "loop", str(self.file), str(self.path))
+        run("mount", "-o", self.mount_options, str(self.file), str(self.path))
 
     def unmount(self):
         for attempt in range(100):

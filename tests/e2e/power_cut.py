@@ -26,7 +26,7 @@ import loop_image
 
 COMMAND = (f"{os.environ.get('MILLRACE_BIN') or kill9.ROOT / 'build/release/millrace'} server "
            "--set listeners=PLAINTEXT://127.0.0.1:{port} --set log.dirs={dirs} --set admin.listener=127.0.0.1:{admin} "
-           "--set log.segment.bytes={segment} --set log.dirs.free.bytes.min=0")
+           "--set log.segment.bytes={segment} --set log.dirs.free.bytes.min=0 --set log.journal.bytes=262144")
 
 
 class CutBroker(kill9.Broker):
@@ -45,7 +45,8 @@ class CutBroker(kill9.Broker):
         # looks for the shutdown only when the call begins), and nobody may hear it.
         if self.process.poll() is None:
             self.process.send_signal(signal.SIGSTOP)
-            self.wait_until_stopped()
+            while not loop_image.is_stopped(self.process.pid):
+                time.sleep(0.0005)
         for image in random.sample(self.images, len(self.images)):
             image.cut()
         super().kill()
@@ -53,12 +54,6 @@ class CutBroker(kill9.Broker):
         for image in self.images:
             image.unmount()
             image.mount()
-
-    def wait_until_stopped(self):
-        """No thread runs outside the kernel any more."""
-        tasks = pathlib.Path(f"/proc/{self.process.pid}/task")
-        while any(t.read_text().rpartition(") ")[2][0] not in "TDtZX" for t in tasks.glob("*/stat")):
-            time.sleep(0.0005)
 
 
 def main():
