@@ -3,6 +3,7 @@
 A system has one or three nodes on ports of their own. Settings that concern what is measured are the same for both;
 what only has to do with a broker that stands alone (replication factors of internal topics, no rebalance delay) too.
 """
+import contextlib
 import os
 import pathlib
 import shutil
@@ -20,6 +21,7 @@ MILLRACE = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace"
 KAFKA_LIBS = ROOT / "build/zoo/java/tools"
 START_SECONDS_MAX = 300
 STOP_SECONDS_MAX = 30
+PF_KTHREAD = 0x200000  # in the flags of /proc/PID/stat
 TLS_SUITE = "TLS_AES_128_GCM_SHA256"
 TLS_PORT_OFFSET = 10
 CLEAN_ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_")) and k != "CLUSTER_ID"}
@@ -56,6 +58,16 @@ def cpu_seconds(pid):
     except OSError:
         fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def kernel_threads():
+    """Process ids; none in a container that hides them."""
+    found = []
+    for path in pathlib.Path("/proc").glob("[0-9]*/stat"):
+        with contextlib.suppress(OSError):  # it has just ended
+            if int(path.read_text().rpartition(")")[2].split()[6]) & PF_KTHREAD:
+                found.append(int(path.parent.name))
+    return found
 
 
 class Node:
@@ -177,6 +189,7 @@ class System:
 class Millrace(System):
     name = "millrace"
     binary = MILLRACE
+    overrides = {}
 
     def spawn(self, node):
         settings = {"node.id": node.number, "listeners": self.client_listeners(node),
@@ -187,7 +200,7 @@ class Millrace(System):
             settings |= {"listeners": f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}",
                          "controller.listener.names": "CONTROLLER", "controller.quorum.voters": voters}
         command = [self.binary, "server"]
-        for key, value in settings.items():
+        for key, value in (settings | self.overrides).items():
             command += ["--set", f"{key}={value}"]
         node.run(command, cpus=self.cpus)
 
@@ -216,6 +229,7 @@ def millrace_at(revision):
     class Earlier(Millrace):
         name = f"{Millrace.name}@{commit[:8]}"
         binary = str(built)
+        overrides = {}
 
     return Earlier
 

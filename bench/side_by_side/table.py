@@ -6,7 +6,7 @@ import statistics
 
 # What the ratio (RATIOS) or Millrace's own figure (FIGURES) is to be, by workload or row and key of the sample.
 SMALL = {"requests_per_s": 3, "cpu_us_per_request": 1 / 5}
-LARGE = {"mb_per_s": 3.5, "cpu_s_per_gb": 1 / 5}
+LARGE = {"mb_per_s": 3.5, "cpu_s_per_gb": 1 / 5, "machine_s_per_gb": 1 / 5}
 CALM = {"p50_us": 1, "p99_9_us": 1 / 5}
 RATIOS = {"P1": SMALL, "P2": SMALL, "P3": LARGE | {"mb_per_s": 4}, "P4": LARGE, "P5": LARGE, "P6": {"cpu_us_per_batch": 1 / 5},
           "P8/zstd": {"cpu_s_per_raw_gb": 2 / 3}, "P8/lz4": {"cpu_s_per_raw_gb": 1 / 2},

@@ -25,6 +25,7 @@ RATE = ("requests_per_s", "requests/s", True)
 MB = ("mb_per_s", "MB/s", True)
 CPU_REQUEST = ("cpu_us_per_request", "broker us/request", False)
 CPU_GB = ("cpu_s_per_gb", "broker s/GB", False)
+MACHINE_GB = ("machine_s_per_gb", "s/GB until on disk", False)
 P50 = ("p50_us", "p50 us", False)
 P999 = ("p99_9_us", "p99.9 us", False)
 
@@ -107,10 +108,25 @@ def load(bench, system, row):
         arguments = [*row.arguments, *topic_arguments(bench, system, row, partitions, copies, topic), *window,
                      *bench.congestion_arguments(), "--broker-pid", ",".join(map(str, system.pids))]
         try:
+            before = machine_cpu_seconds(system)
             sample = flat(perf(bench, system, *arguments, tls=row.tls))
+            if MACHINE_GB in row.metrics:
+                os.sync()
+                used = machine_cpu_seconds(system)
+                stored = sum(f.stat().st_size for f in system.data_files() if f.parent.name.startswith(f"{topic}-"))
+                sample["machine_s_per_gb"] = sum(s - before.get(who, 0) for who, s in used.items()) * 1e9 / stored
         finally:
             bench.delete_topic(system, topic)
     return sample
+
+
+def machine_cpu_seconds(system):
+    """CPU time by task: the brokers, the kernel's threads, which write the page cache back, and this thread, which calls sync()."""
+    seconds = {"bench": time.thread_time(), **{pid: systems.cpu_seconds(pid) for pid in system.pids}}
+    for pid in systems.kernel_threads():
+        with contextlib.suppress(OSError):  # it has just ended
+            seconds[pid] = systems.cpu_seconds(pid)
+    return seconds
 
 
 # --- reads ---
@@ -417,6 +433,7 @@ def rows():
     p = ["produce"]
     small = ["--value-size", 100, "-k", 8, "-d", 5, "--acks", 1]
     kib = ["--value-size", 1024, "-k", 4, "-d", 5]
+    stored = [MB, CPU_GB, MACHINE_GB, P999]
     out = []
 
     def add(id, title, metrics, run, arguments=(), target="", group="one", **options):
@@ -427,10 +444,10 @@ def rows():
     add("P1/16", "the same, 16 partitions", [RATE, CPU_REQUEST], load, p + small + ["--records", 1], target, partitions=16)
     add("P2", "100 B, ten records a request, 16 partitions, 8x5, acks=1", [RATE, CPU_REQUEST], load, p + small + ["--records", 10], target,
         partitions=16)
-    add("P3", "1 KiB, 16 KiB batches, 16 partitions, 4x5, acks=all", [MB, CPU_GB], load, p + kib + ["--batch-bytes", 16384],
+    add("P3", "1 KiB, 16 KiB batches, 16 partitions, 4x5, acks=all", stored, load, p + kib + ["--batch-bytes", 16384],
         "CPU <= 1/5, rate >= 4x", partitions=16, writes_gb=8)
     target = "CPU <= 1/5, rate >= 3.5x"
-    add("P4", "1 KiB, 64 KiB batches, 16 partitions, 4x5, acks=all", [MB, CPU_GB], load, p + kib + ["--batch-bytes", 65536], target,
+    add("P4", "1 KiB, 64 KiB batches, 16 partitions, 4x5, acks=all", stored, load, p + kib + ["--batch-bytes", 65536], target,
         partitions=16, seconds=5, writes_gb=10)
     add("P5", "1 KiB, 1 MB batches, 100 partitions, 2x5, acks=all", [MB, CPU_GB], load,
         p + ["--value-size", 1024, "-k", 2, "-d", 5, "--batch-bytes", 1_000_000], target, partitions=100, seconds=3, writes_gb=12)
@@ -448,13 +465,15 @@ def rows():
             p + kib + ["--batch-bytes", 65536, "--compression", codec, "--random-percent", 20], f"CPU <= {share}", partitions=16, writes_gb=8)
     add("P9", "as P3, idempotent", [MB, CPU_GB], load, p + kib + ["--batch-bytes", 16384, "--idempotent"], partitions=16, writes_gb=8)
     for k, d, wanted in ((1, 1, 1.4), (1, 5, 4), (16, 5, 10)):
-        add(f"D1/{k}x{d}", f"durable: 1 KiB, one record, 1 partition, {k}x{d}, acks=all, every record on the disk", [RATE, P50, CPU_REQUEST],
+        add(f"D1/{k}x{d}", f"durable: 1 KiB, one record, 1 partition, {k}x{d}, acks=all, every record on the disk", [RATE, P50, P999, CPU_REQUEST],
             load, p + ["--value-size", 1024, "--records", 1, "-k", k, "-d", d], f"rate >= {wanted}x", partitions=1, durable=True)
-    add("D2", "durable: 4 KiB batches, 100 partitions, 16x5, acks=all", [RATE, P50, CPU_REQUEST], load,
+    add("D2", "durable: 4 KiB batches, 100 partitions, 16x5, acks=all", [RATE, P50, P999, CPU_REQUEST], load,
         p + ["--value-size", 1024, "--batch-bytes", 4300, "-k", 16, "-d", 5], "rate >= 10x", partitions=100, durable=True)
+    add("D3", "durable: 1 KiB, 16 KiB batches, 16 partitions, 4x5, acks=all", stored, load, p + kib + ["--batch-bytes", 16384],
+        partitions=16, durable=True, writes_gb=3)
     for n in (1, 4, 16):
         add(f"T1/{n}", f"1 KiB, 16 KiB batches, 16 partitions, 4x5 and {n} consumers at the end",
-            [("fetch_mb_per_s", "MB/s out", True), CPU_GB, ("e2e_p99_us", "end to end p99 us", False)], load,
+            [("fetch_mb_per_s", "MB/s out", True), CPU_GB, MACHINE_GB, ("e2e_p99_us", "end to end p99 us", False)], load,
             ["both", "--value-size", 1024, "--batch-bytes", 16384, "-k", 4, "-d", 5, "--consumers", n], "CPU <= 1/2, rate >= 1.3x",
             partitions=16, writes_gb=8)
     omb = ["both", "--value-size", 1024, "--batch-bytes", 65536, "-k", 6, "-d", 5, "--consumers", 1, "--fetchers", 2]
