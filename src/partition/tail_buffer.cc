@@ -17,7 +17,7 @@ constexpr size_t kWritePiecesMax = 16;
 // Bytes that wait until they fill a write may take this share of the buffer. This also limits the files.
 constexpr uint64_t kWaitingShare = 4;
 // Written pieces that are kept for readers may take this share.
-constexpr uint64_t kKeptShare = 2;
+constexpr uint64_t kKeptShare = 4;
 // The files are removed after this many checks without a busy log.
 constexpr size_t kIdleChecksMax = 30;
 // If the files could not be created, this many checks pass before the next attempt.

@@ -122,7 +122,7 @@ TEST_CASE("tail buffer: whole blocks are written directly, the rest by a sync", 
   r.work();
   CHECK(r.on_disk() == bytes_at(0, 20 * kPiece));
   CHECK(r.direct_bytes.value() == 19 * kPiece);
-  CHECK(tail.file->source_of(kPiece, 1).file == nullptr);  // kept for readers
+  CHECK(tail.file->source_of(10 * kPiece, 1).file == nullptr);  // kept for readers
   REQUIRE(tail.file->sync().ok());
   CHECK(r.on_disk() == bytes_at(0, tail.size));
   REQUIRE(*tail.append(5));
