@@ -5,6 +5,7 @@ Each partition has one writer, which sends batches from a fixed list in a fixed 
 byte for byte, and at least as long as what was acknowledged. Needs root for its loop devices.
 
 usage: tests/e2e/busy_logs.py [--rounds 4] [--seed N] [--file-system ext4|xfs|btrfs] [--mount-options data=journal]
+                              [--no-buffer]
 """
 
 import argparse
@@ -32,6 +33,7 @@ SMALL_BUFFER = "log.tail.buffer.bytes=8388608"
 DIRECT_BYTES = "millrace_direct_written_bytes_total"
 checks = Checks()
 BATCHES = []
+options = argparse.Namespace()
 
 
 def batch_at(partition, offset):
@@ -111,10 +113,12 @@ class Topic:
 
 @contextlib.contextmanager
 def busy(topic):
-    """Inside the block direct writes have begun."""
-    before = metric(topic.broker, DIRECT_BYTES)
+    """Inside the block direct writes have begun or, without a buffer, as much is written as they would need."""
+    def progress():
+        return sum(topic.acked) // 300 if options.no_buffer else metric(topic.broker, DIRECT_BYTES)
+    before = progress()
     with topic.written():
-        if not eventually(lambda: metric(topic.broker, DIRECT_BYTES) > before, 20):
+        if not eventually(lambda: progress() > before, 20):
             raise RuntimeError(f"nothing is written directly; errors of the writers: {topic.errors}\n{topic.broker.log()[-1500:]}")
         yield
 
@@ -144,7 +148,8 @@ def kills(folder, image, rounds):
             topic.check(f"kill {n + 1}")
             broker.kill()
             broker.start()
-        checks.that("some of them were only in the tail buffer", "put back from the tail buffer" in broker.log())
+        said = "no tail buffer" if options.no_buffer else "put back from the tail buffer"
+        checks.that(f"the log says '{said}'", said in broker.log())
         with busy(topic):
             pass
         stop_cleanly("kills", broker)
@@ -256,7 +261,7 @@ def failing_disk(folder, image):
     with Broker(folder, "failing", directories, [SMALL_BUFFER]).start() as broker:
         topic = Topic(broker, "failing", 1, durability="replicated")
         with busy(topic):
-            eventually(lambda: (image.path / "failing/tail-buffer").exists())
+            eventually(lambda: options.no_buffer or (image.path / "failing/tail-buffer").exists())
             broker.process.send_signal(signal.SIGSTOP)
             eventually(lambda: loop_image.is_stopped(broker.process.pid), 10, 0.001)
             synced = list(topic.acked)
@@ -280,7 +285,8 @@ def main():
     parser.add_argument("--seed", type=int, default=random.randrange(2**32))
     parser.add_argument("--file-system", default="ext4", help="needs its mkfs")
     parser.add_argument("--mount-options", default="")
-    o = parser.parse_args()
+    parser.add_argument("--no-buffer", action="store_true", help="the broker must do without a tail buffer on this file system")
+    o = parser.parse_args(namespace=options)
     loop_image.private_or_skip("busy logs")
     random.seed(o.seed)
     print(f"seed {o.seed}", flush=True)
@@ -288,7 +294,8 @@ def main():
     BATCHES.extend(batch([random.randbytes(size)]) for size in sizes)
     with tempfile.TemporaryDirectory(prefix="millrace-busy-logs-") as name:
         folder = pathlib.Path(name)
-        for run, *more in ((kills, o.rounds), (readers,), (zeros,), (power_cuts, o.rounds), (full_disk,), (failing_disk,)):
+        runs = [(kills, o.rounds), (zeros,), (power_cuts, o.rounds), (full_disk,), (failing_disk,)]
+        for run, *more in runs if o.no_buffer else [*runs, (readers,)]:
             image = loop_image.Image(folder, f"{run.__name__}-disk", 400 if run is full_disk else 1024 + 100 * o.rounds, o.file_system,
                                      o.mount_options)
             with checks.group(run.__name__):

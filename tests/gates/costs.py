@@ -47,6 +47,9 @@ REQUESTS = {
     "offset-commit": (["commits", "--topic", "one"], 200, 1200),
 }
 CALLGRIND_REQUESTS = ("produce-1KiB", "produce-16KiB", "produce-100-partitions", "fetch-1-partition", "offset-commit")
+# Whether a log is in the tail buffer, and what a fetch finds there, depends on the clock. So only one row uses it.
+NO_BUFFER = "log.tail.buffer.bytes=0"
+BUFFERED = "produce-16KiB-buffered"
 IDLE_PARTITIONS = 10_000
 IDLE_CONNECTIONS = 500
 
@@ -98,23 +101,30 @@ def counted(folder, wanted, figures):
     shim, file = folder / "shim.so", folder / "counters"
     subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-fno-builtin", "-o", shim, HERE / "counting_shim.c", "-ldl"], check=True)
     counts = Counts(file)
-    with Broker(folder, "counted") as broker:
-        broker.start(environment={"LD_PRELOAD": str(shim), "COUNTING_SHIM": str(file)})
+    preload = {"LD_PRELOAD": str(shim), "COUNTING_SHIM": str(file)}
+
+    def count(broker, name, arguments, short, long):
+        perf(broker, arguments, short)  # the first time differs from the others
+        runs = []
+        for n in (short, long):
+            before = settled(counts)
+            perf(broker, arguments, n)
+            after = settled(counts)
+            runs.append({k: after[k] - before[k] for k in COUNTERS})
+        each = {k: (runs[1][k] - runs[0][k]) / (long - short) for k in COUNTERS}
+        figures[f"{name}: allocations"] = each["allocations"]
+        figures[f"{name}: copied bytes"] = each["moved"]
+        figures[f"{name}: system calls"] = each["calls"]
+    if not wanted or BUFFERED in wanted:
+        with Broker(folder, "buffered").start(environment=preload) as broker:
+            prepare(broker)
+            count(broker, BUFFERED, REQUESTS["produce-16KiB"][0], 500, 5500)
+    with Broker(folder, "counted", settings=[NO_BUFFER]) as broker:
+        broker.start(environment=preload)
         prepare(broker)
-        for name, (arguments, short, long) in REQUESTS.items():
-            if wanted and name not in wanted:
-                continue
-            perf(broker, arguments, short)  # the first time differs from the others
-            runs = []
-            for n in (short, long):
-                before = settled(counts)
-                perf(broker, arguments, n)
-                after = settled(counts)
-                runs.append({k: after[k] - before[k] for k in COUNTERS})
-            each = {k: (runs[1][k] - runs[0][k]) / (long - short) for k in COUNTERS}
-            figures[f"{name}: allocations"] = each["allocations"]
-            figures[f"{name}: copied bytes"] = each["moved"]
-            figures[f"{name}: system calls"] = each["calls"]
+        for name, request in REQUESTS.items():
+            if not wanted or name in wanted:
+                count(broker, name, *request)
         if not wanted or "memory" in wanted:
             before = settled(counts)
             with Connection(broker.port, timeout=120) as c:
@@ -138,7 +148,7 @@ def counted(folder, wanted, figures):
 
 def callgrind(folder, wanted, figures, settings=(), set_up=lambda broker: None):
     """One broker under callgrind; a dump after each run has the instructions since the one before."""
-    with Broker(folder, "callgrind", settings=settings) as broker:
+    with Broker(folder, "callgrind", settings=[NO_BUFFER, *settings]) as broker:
         out = folder / "callgrind.out"
         command = ["valgrind", "-q", "--tool=callgrind", f"--callgrind-out-file={out}", "--combine-dumps=no",
                    "--fair-sched=yes", harness.BINARY, "server"]

@@ -88,7 +88,7 @@ TEST_CASE("zeros that a crash left in a closed segment stop neither adopt nor re
   const Bytes with_zeros = f.disk.content(f.first);
   REQUIRE(f.log->roll(at_ms(0)).ok());
   const Bytes records = f.disk.content(f.first);
-  f.append({});
+  f.append(BatchSpec{});
   f.disk.put(f.first, with_zeros);
   CHECK(adopt(f.disk, kDirectory, {Uuid{{1}}, LeaderEpoch(0)}).ok());
   f.disk.flip_bit(f.path(Offset(10), FileKind::log), 70, 1);
