@@ -419,4 +419,14 @@ Result<std::optional<size_t>> BufferedFile::read_at_cached(uint64_t position, Mu
   return read(position, out, true);
 }
 
+void BufferedFile::forget_cached(uint64_t position, size_t length) const {
+  Lock lock(mutex_);
+  for (size_t i = slot_of(std::max(position, slots_from_));
+       i < slots_.size() && slots_from_ + i * options_.piece_bytes < position + length; ++i) {
+    if (slots_[i].held == nullptr) slots_[i].piece.reset();
+  }
+  lock.unlock();
+  plain_->forget_cached(position, length);
+}
+
 }  // namespace millrace::partition

@@ -48,9 +48,8 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   using File::write_at;
   Status truncate(uint64_t size) override;
   Status sync() override;
-  void forget_cached(uint64_t position, size_t length) const override {
-    plain_->forget_cached(position, length);
-  }
+  /// Also forgets the pieces of the range that are kept only for readers.
+  void forget_cached(uint64_t position, size_t length) const override;
   bool reserve(uint64_t size) override { return plain_->reserve(size); }
   Result<uint64_t> size() const override;
   const std::string& path() const override { return plain_->path(); }
@@ -68,8 +67,8 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
 
  private:
   struct Slot {
-    std::weak_ptr<const TailPiece> piece;  // expires when the buffer no longer keeps it for readers
-    std::shared_ptr<TailPiece> held;       // until it is retired
+    mutable std::weak_ptr<const TailPiece> piece;  // expires when it is no longer kept for readers
+    std::shared_ptr<TailPiece> held;               // until it is retired
   };
   /// Bytes from a position on that are in one place.
   struct Run {

@@ -132,6 +132,8 @@ def damaged_replica(checks, cluster):
     leader = cluster.partitions(TOPIC)[0].leader
     node = next(n for number, n in cluster.nodes.items() if number != leader)
     node.kill()
+    for journal in node.directory.glob("record-journal-*"):  # it would mend the damage
+        journal.unlink()
     partition = node.directory / f"{TOPIC}-0"
     segment = max(partition.glob("*.log"))
     size = segment.stat().st_size

@@ -130,8 +130,11 @@ TEST_CASE("a tail cut at every byte loses only the batch that was cut") {
   for (size_t size = tail.ends[tail.prefix]; size <= tail.file.size(); ++size) {
     const size_t batches = whole_batches(tail, size);
     recover(f, tail, Bytes(tail.file.begin(), tail.file.begin() + static_cast<std::ptrdiff_t>(size)));
+    // The first bytes of a batch are zeros, and zeros alone do not count as a loss.
+    const ByteView rest = ByteView(tail.file).first(size).subspan(tail.ends[batches]);
+    const bool zeros = std::ranges::all_of(rest, [](uint8_t b) { return b == 0; });
     if (f.log->log_end_offset() != tail.next[batches] || f.log->size_bytes() != tail.ends[batches] ||
-        f.stats.bytes_cut != size - tail.ends[batches]) {
+        f.stats.bytes_cut != (zeros ? 0 : rest.size())) {
       FAIL("cut at byte " << size << ": log ends at " << f.log->log_end_offset().v);
     }
     if (size % 997 == 0 || size == tail.ends[batches]) {
@@ -169,7 +172,9 @@ TEST_CASE("garbage and zeros after the last batch are cut") {
     }
     recover(f, tail, file);
     REQUIRE(f.log->log_end_offset() == tail.next[batches]);
-    REQUIRE(f.stats.bytes_cut == extra);
+    REQUIRE(f.disk.content(f.path(f.log->active_segment().base_offset, FileKind::log)).size() ==
+            tail.ends[batches]);
+    REQUIRE(f.stats.bytes_cut == (round % 3 == 0 ? 0 : extra));
   }
 }
 

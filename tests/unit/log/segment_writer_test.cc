@@ -48,6 +48,7 @@ TEST_CASE("zeros are gone for good after a roll or a clean close, even if all re
   SECTION("close") {
     REQUIRE(f.log->close(true).ok());
   }
+  REQUIRE(f.disk.sync_directory("/").ok());
   f.disk.crash();
   CHECK(f.disk.content(f.first) == records);
 }

@@ -129,6 +129,18 @@ TEST_CASE("tail buffer: whole blocks are written directly, the rest by a sync", 
   CHECK(r.restart() == 5);
 }
 
+TEST_CASE("tail buffer: forgotten bytes are read from the segment, unless it lacks them", "[tail]") {
+  TailRig r;
+  Tail tail = r.open_ready();
+  REQUIRE(*tail.append(20 * kPiece));
+  r.work();
+  r.overwrite(r.path(), 10 * kPiece, Bytes(1));
+  CHECK(tail.reads(10 * kPiece, 1));
+  tail.file->forget_cached(10 * kPiece, 11 * kPiece);
+  CHECK_FALSE(tail.reads(10 * kPiece, 1));
+  CHECK(tail.reads(11 * kPiece, tail.size - 11 * kPiece));
+}
+
 TEST_CASE("tail buffer: a start only continues a segment", "[tail]") {
   TailRig r;
   Tail tail = r.open_ready();
