@@ -6,6 +6,7 @@
 namespace millrace::sim {
 
 void FileContent::store(ByteChange change) {
+  const size_t size_before = data_.size();
   sim::apply(data_, change);
   if (!lost_sectors_.empty()) {
     for (uint64_t s = change.position / kSector; s * kSector < change.position + change.bytes.size(); ++s)
@@ -20,6 +21,8 @@ void FileContent::store(ByteChange change) {
     flips_.erase(flips_.lower_bound(change.position), flips_.end());
     // A truncation that makes the file longer keeps the blocks below the new end.
     reserved_ = std::min(reserved_, change.position);
+    // Only reserved blocks were released: no page is dirty, and the cache may still be evicted.
+    if (pending_.empty() && change.position == size_before && size_before == durable_.size()) return;
   }
   pending_.push_back(std::move(change));
 }
