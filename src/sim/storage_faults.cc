@@ -6,6 +6,7 @@
 #include "log/checkpoints.h"
 #include "log/commit_file.h"
 #include "log/file_names.h"
+#include "log/tail_index.h"
 #include "sim/log_files.h"
 
 namespace millrace::sim {
@@ -258,6 +259,8 @@ void StorageFaults::damage_small_file() {
   for (const auto& slot : slots_) {
     const bool concerned = inside ? file.starts_with(slot->path + "/") : true;
     slot->model.suspect = slot->model.suspect || concerned;
+    // Records that were only in the tail buffer are lost with its index, as they are in a power cut.
+    slot->cut_unseen = slot->cut_unseen || file.ends_with(log::kTailIndexName);
   }
   small_files_damaged_ = true;
   const uint64_t size = disk_.content(file)->size();
