@@ -285,10 +285,13 @@ Status LogOpener::scan_segments() {
     }
     const bool complete = !is_active && (segment.next_offset() == next_base ||
                                          given_up(log_.damage().lost(), segment.next_offset(), next_base));
-    if (scan.overrun || (scan.damaged && complete)) {
-      // Bytes that were cut off without a sync before the next segment was begun are back. If the next
-      // segment continues here, they contain nothing that is missing. If it does not, the check below reports
-      // that.
+    // Kafka's compaction leaves holes between segments. A gap can only be such a hole if it begins below the
+    // end of what was compacted or synced.
+    const bool may_be_hole = params_.config.compact_policy &&
+                             segment.next_offset() < std::max(params_.cleaned_end, known_durable());
+    if ((scan.overrun && may_be_hole) || ((scan.overrun || scan.damaged) && complete)) {
+      // Bytes that were cut off without a sync before the next segment was begun are back. They contain
+      // nothing that is missing.
       TRY(count_cut(segment));
       TRY(segment.cut_at_end());
       scan.damaged = false;
@@ -302,10 +305,7 @@ Status LogOpener::scan_segments() {
       TRY(segment.replace_index_files());
       TRY(segment.write_indexes(files_.unsynced()));
       segments_.note_index_use(segment);
-      // Kafka's compaction leaves holes between segments. A gap can only be such a hole if it begins below
-      // the end of what was compacted or synced.
-      const bool may_be_hole = segment.next_offset() < std::max(params_.cleaned_end, known_durable());
-      if (complete || (params_.config.compact_policy && may_be_hole)) continue;
+      if (complete || may_be_hole) continue;
       // Every batch is valid, but the next segment does not continue here: unsynced bytes were lost at a
       // batch boundary.
       scan.damage = fmt::format("{}: ends at offset {}, the next segment begins at {}",

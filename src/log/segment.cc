@@ -24,6 +24,13 @@ Result<std::optional<Bytes>> read_index_file(io::Disk& disk, const std::string& 
   return std::move(content).error();
 }
 
+/// Whether the batch at `position` has a correct checksum.
+Result<bool> has_sound_batch(const io::File& file, uint64_t position, uint64_t end, Bytes& scratch) {
+  BatchScanner scanner(file, position, end, scratch);
+  TRY_ASSIGN(const bool found, scanner.next());
+  return found ? scanner.crc_matches() : false;
+}
+
 }  // namespace
 
 Result<std::unique_ptr<Segment>> Segment::create(io::Disk& disk, const std::string& directory,
@@ -614,6 +621,8 @@ Result<Segment::ScanResult> Segment::scan(const ScanParams& params, Bytes& scrat
   return result;
 }
 
+// A batch is accepted only when it is known what follows it. Damage in its length or offsets shows as a fault
+// of the next batch, and would otherwise move the end of the log past synced records, which are then cut off.
 Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t start, Bytes& scratch,
                                           LeaderEpoch epoch_before,
                                           const std::function<void(const BatchHeader&)>& each) {
@@ -624,48 +633,65 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
   next_offset_ = base_offset_;
   ScanResult result;
   result.last_epoch = epoch_before;
-  BatchScanner scanner(*file_, start, file_bytes, scratch, kScanWindow);
-  const auto damaged = [&](std::string what) {
+  std::optional<BatchHeader> last;  // at size_bytes_; not accepted yet
+  const auto accept_last = [&] {
+    if (!last) return;
+    result.last_epoch = std::max(result.last_epoch, last->leader_epoch);
+    result.bytes_scanned += last->size;
+    each(*last);
+    // No entries are added to a taken-over index below the recovery point: a new offset entry could reach the
+    // disk without its time entry, and the next start would trust both files.
+    const bool settled = start > 0 && last->next_offset() <= params.checksums_from;
+    note_appended(*last, settled ? INT32_MAX : params.index_interval_bytes);
+  };
+  const auto damaged_at = [&](uint64_t position, std::string_view what) {
     result.damaged = true;
-    result.damage = std::move(what);
-    return result;
+    result.damage = fmt::format("{}: {} at position {}", file_->path(), what, position);
   };
-  const auto damaged_here = [&](std::string_view what) {
-    return damaged(fmt::format("{}: {} at position {}", file_->path(), what, scanner.position()));
-  };
-  bool first = true;
-  while (true) {
+  BatchScanner scanner(*file_, start, file_bytes, scratch, kScanWindow);
+  while (!result.damaged && !result.overrun) {
     Result<bool> more = scanner.next();
     if (!more) {
       if (more.code() == ErrorCode::io_error) return std::move(more).error();
-      return damaged(more.error().message);
+      result.damaged = true;
+      result.damage = more.error().message;
+      break;
     }
     if (!*more) break;
     const BatchHeader& h = scanner.header();
-    if (h.base_offset < (first ? base_offset_ : next_offset_) || h.last_offset() - base_offset_ > INT32_MAX) {
-      return damaged_here("offset out of order");
+    const bool unsynced = h.next_offset() > params.checksums_from;
+    // The checksum does not cover the base offset. It is wrong if the next batch continues without its gap.
+    if (last && last->base_offset > next_offset_ && (start == 0 || size_bytes_ > start) &&
+        h.base_offset == next_offset_ + (last->next_offset() - last->base_offset)) {
+      last.reset();
+      damaged_at(size_bytes_, "offset out of order");
+    } else if (h.base_offset < (last ? last->next_offset() : base_offset_) ||
+               h.base_offset > params.stop_at || h.last_offset() - base_offset_ > INT32_MAX) {
+      damaged_at(scanner.position(), "offset out of order");
+    } else if (unsynced &&
+               h.leader_epoch < std::max(result.last_epoch, last ? last->leader_epoch : kNoLeaderEpoch)) {
+      damaged_at(scanner.position(), "leader epoch goes backwards");  // remains of older content
+    } else {
+      TRY_ASSIGN(const bool matches, unsynced ? scanner.crc_matches() : true);
+      if (!matches && !planted(Plant::recover_without_checksums)) {
+        damaged_at(scanner.position(), "checksum does not match");
+      } else if (h.next_offset() > params.stop_at) {
+        result.overrun = true;
+      } else {
+        accept_last();
+        last = h;
+      }
     }
-    if (h.leader_epoch < result.last_epoch && h.next_offset() > params.checksums_from) {
-      return damaged_here("leader epoch goes backwards");  // remains of older content
-    }
-    if (h.next_offset() > params.checksums_from) {
-      TRY_ASSIGN(const bool matches, scanner.crc_matches());
-      if (!matches && !planted(Plant::recover_without_checksums))
-        return damaged_here("checksum does not match");
-    }
-    if (h.next_offset() > params.stop_at) {
-      result.overrun = true;
-      return result;
-    }
-    first = false;
-    result.last_epoch = std::max(result.last_epoch, h.leader_epoch);
-    result.bytes_scanned += h.size;
-    each(h);
-    // No entries are added to a taken-over index below the recovery point: a new offset entry could reach the
-    // disk without its time entry, and the next start would trust both files.
-    const bool settled = start > 0 && h.next_offset() <= params.checksums_from;
-    note_appended(h, settled ? INT32_MAX : params.index_interval_bytes);
   }
+  if ((result.damaged || result.overrun) && last && last->next_offset() <= params.checksums_from) {
+    TRY_ASSIGN(const bool sound, has_sound_batch(*file_, size_bytes_, file_bytes, scratch));
+    if (!sound) {
+      last.reset();
+      result.overrun = false;
+      damaged_at(size_bytes_, "checksum does not match");
+    }
+  }
+  accept_last();
   return result;
 }
 

@@ -211,6 +211,34 @@ TEST_CASE("a flipped bit beyond the recovery point cuts there, before it refuses
   }
 }
 
+TEST_CASE("a flipped bit in a header below the recovery point never cuts the records after it") {
+  Fixture f;
+  f.config.index_interval_bytes = 1 << 20;
+  f.open();
+  size_t batch_bytes = 0;
+  for (int i = 0; i < 6; ++i) batch_bytes = f.append(BatchSpec{.count = 2}).bytes;
+  const std::string path = f.path(Offset(0), FileKind::log);
+  const Bytes sound = f.disk.content(path);
+  const size_t batch = GENERATE(2u, 3u);
+  const bool closed = GENERATE(false, true);
+  for (size_t bit = 0; bit < 8 * record::kBatchHeaderSize; ++bit) {
+    if (bit / 8 >= 12 && bit / 8 < 16)
+      continue;  // a raised leader epoch makes later batches look like older content
+    CAPTURE(batch, closed, bit);
+    Bytes file = sound;
+    file[batch * batch_bytes + bit / 8] ^= static_cast<uint8_t>(1u << bit % 8);
+    f.log.reset();
+    f.disk = test::MemoryDisk();
+    f.disk.put(path, file);
+    if (closed) f.disk.put(f.path(Offset(12), FileKind::log), {});
+    OpenParams p = f.params();
+    p.recovery_point = Offset(8);
+    const Status opened = f.try_open(p);
+    REQUIRE((opened.ok() ? f.log->log_end_offset() == Offset(12) : opened.code() == ErrorCode::corrupt));
+    REQUIRE(f.disk.content(path) == file);
+  }
+}
+
 TEST_CASE("a crash at any moment of a recovery leaves a log that recovers the same") {
   Fixture f;
   f.config.segment_bytes = 3000;
