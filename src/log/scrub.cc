@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "log/file_names.h"
+#include "log/tail_file.h"
 #include "log/verify.h"
 
 namespace millrace::log {
@@ -21,10 +22,7 @@ class PassingFile final : public io::File {
   explicit PassingFile(const io::File& file) : file_(file) {}
 
   Result<size_t> read_at(uint64_t position, MutableByteView out) const override {
-    // The tail buffer's copy says nothing about the bytes in the segment.
-    if (const io::ByteSource first = file_.source_of(position, out.size());
-        first.file == nullptr || first.length < out.size())
-      file_.forget_cached(position, out.size());
+    if (is_buffered(file_, position, out.size())) file_.forget_cached(position, out.size());
     const Result<std::optional<size_t>> cached = file_.read_at_cached(position, out);
     if (cached && *cached && **cached == out.size()) return out.size();
     TRY_ASSIGN(const size_t got, file_.read_at(position, out));

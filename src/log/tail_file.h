@@ -25,6 +25,18 @@ class TailFile : public io::File {
   virtual Status seal(uint64_t size) = 0;
 };
 
+/// Whether a read of this range would get some of its bytes from the tail buffer. Such a read says nothing
+/// about the bytes in the segment. Once false, it stays false. Never blocks.
+inline bool is_buffered(const io::File& file, uint64_t position, size_t length) {
+  while (length > 0) {
+    const io::ByteSource source = file.source_of(position, length);
+    if (source.file == nullptr) return true;
+    position += source.length;
+    length -= source.length;
+  }
+  return false;
+}
+
 /// Returns the TailFile for the plain `file` of the segment with this base offset.
 using TailFileFactory = std::function<std::shared_ptr<TailFile>(std::shared_ptr<io::File> file, Offset base)>;
 

@@ -1,6 +1,7 @@
 // Which records of a log may be sent from the page cache without verifying their checksums: those that this
-// process wrote, and those that it has read and verified. A read from the disk may also load the data that
-// follows (read-ahead), which must then be verified again. Guarded by the partition's lock.
+// process wrote, and those that it has read from their segment (not from the tail buffer's copy) and verified.
+// A read from the disk may also load the data that follows (read-ahead), which must then be verified again.
+// Guarded by the partition's lock.
 #pragma once
 
 #include "log/log.h"

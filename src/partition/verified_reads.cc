@@ -160,6 +160,8 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
   Fetched out;
   out.offsets = offsets;
   if (read.empty()) return out;
+  const bool from_copy = std::ranges::any_of(
+      read.regions, [](const io::FileRegion& r) { return log::is_buffered(*r.file, r.position, r.length); });
   Result<Bytes> bytes = log::read_bytes(read);
   const io::FileRegion& region = read.regions.front();
   size_t healthy = 0;
@@ -191,7 +193,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
     // The log was truncated during the read: the data may no longer belong to it, and an error is no sign of
     // damage.
     if (!log_ || log_->version() != version) return ErrorCode::not_leader_or_follower;
-    if (healthy > 0) log_.verified().add(read.base_offset, expected);
+    if (healthy > 0 && !from_copy) log_.verified().add(read.base_offset, expected);
     if (!damage.empty()) {
       const Error error = damaged_locked(region.file->path() + ": " + damage + " at position " +
                                          std::to_string(region.position + healthy));
