@@ -60,9 +60,8 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   void check(TailBuffer& buffer);
   /// Does the next step of what was scheduled. Blocks. True: call it again.
   bool work(TailBuffer& buffer);
-  /// Writes all buffered bytes and retires their pieces. Blocks. Errors: io_error.
-  Status drain();
-  /// drain(), then leaves the buffer, unless more was appended meanwhile.
+  /// Writes all buffered bytes, then leaves the buffer, unless more was appended meanwhile. Blocks. Errors:
+  /// io_error.
   Status withdraw(TailBuffer& buffer);
 
  private:
@@ -81,6 +80,8 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   /// Takes `lock`, which holds mutex_, and may release it.
   Result<bool> place(TailBuffer& buffer, Lock& lock, uint64_t position, std::span<const ByteView> pieces,
                      size_t bytes, bool wanted);
+  /// Writes all buffered bytes and retires their pieces. Blocks.
+  Status drain();
   /// Releases `lock`, and has work() called if there is any.
   void schedule(TailBuffer& buffer, Lock& lock);
 

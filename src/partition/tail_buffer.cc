@@ -197,7 +197,7 @@ Status TailBuffer::leave(const std::string& partition) {
                          [&](const auto& file) { return file->partition() == partition; });
   }
   const Status left = [&]() -> Status {
-    for (const std::shared_ptr<BufferedFile>& file : files) TRY(file->drain());
+    for (const std::shared_ptr<BufferedFile>& file : files) TRY(file->withdraw(*this));
     const std::lock_guard lock(files_mutex_);
     if (store_) TRY(store_->sync_index());
     return {};

@@ -57,8 +57,9 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
 
   /// For the log in this partition directory.
   log::TailFileFactory files_of(std::string partition, const Uuid& topic_id);
-  /// Writes the partition's buffered bytes to their segments. Afterwards no start restores bytes of a
-  /// segment that was not appended to since. Blocks. Errors: io_error.
+  /// Writes the partition's buffered bytes to their segments, and lets go of these files, so that removing them
+  /// frees their space. Afterwards no start restores bytes of a segment that was not appended to since. Blocks.
+  /// Errors: io_error.
   Status leave(const std::string& partition);
   /// Removes the files; call it when all logs are closed. Blocks. After an error they stay, because some
   /// records may be only there.

@@ -10,6 +10,7 @@ The disk is an ext4 file system on a loop device (root). usage: tests/e2e/disk_f
 """
 
 import argparse
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -55,6 +56,16 @@ def fill(path, leave):
         except OSError:
             pass
     return time.monotonic()
+
+
+def holds_deleted_files(broker):
+    """A deleted file takes space until it is closed."""
+    for descriptor in pathlib.Path(f"/proc/{broker.process.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            target = os.readlink(descriptor)
+            if target.startswith(str(broker.directory)) and target.endswith(" (deleted)"):
+                return True
+    return False
 
 
 def share_of_good(count, attempt):
@@ -137,7 +148,7 @@ def run(checks, folder, name, megabytes, floor):
 
         # Filled from outside.
         checks.that(f"{name}: the deleted topic's space is free",
-                    eventually(lambda: not any(broker.directory.glob("bulk-*")), 30, 0.1))
+                    eventually(lambda: not any(broker.directory.glob("bulk-*")) and not holds_deleted_files(broker), 30, 0.1))
         os.sync()  # the file system frees blocks when it commits its journal
         outside = image.path / "outside"
         full_at = fill(outside, 0 if hard else 1 << 20)

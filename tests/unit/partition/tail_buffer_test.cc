@@ -136,7 +136,10 @@ TEST_CASE("tail buffer: forgotten bytes are read from the segment, unless it lac
   r.work();
   r.overwrite(r.path(), 10 * kPiece, Bytes(1));
   CHECK(tail.reads(10 * kPiece, 1));
+  CHECK_FALSE(log::is_buffered(*tail.file, 0, 100));
+  CHECK(log::is_buffered(*tail.file, 0, 10 * kPiece));
   tail.file->forget_cached(10 * kPiece, 11 * kPiece);
+  CHECK_FALSE(log::is_buffered(*tail.file, 10 * kPiece, 10 * kPiece));
   CHECK_FALSE(tail.reads(10 * kPiece, 1));
   CHECK(tail.reads(11 * kPiece, tail.size - 11 * kPiece));
 }
@@ -176,6 +179,16 @@ TEST_CASE("tail buffer: truncated bytes do not come back", "[tail]") {
   Bytes beyond(10);
   CHECK(*tail.file->read_at(500, beyond) == 0);
   CHECK(r.restart() == 0);
+}
+
+TEST_CASE("tail buffer: it does not keep the files of a partition that has left", "[tail]") {
+  TailRig r;
+  Tail tail = r.open_ready();
+  REQUIRE(*tail.append(1000));
+  const std::weak_ptr<io::File> file = std::exchange(tail.file, nullptr);
+  CHECK_FALSE(file.expired());
+  REQUIRE(r.buffer->leave("t-0").ok());
+  CHECK(file.expired());
 }
 
 TEST_CASE("tail buffer: a sealed segment ends with its records", "[tail]") {
