@@ -110,7 +110,7 @@ Status DataDirectories::open_directory(const Params& params, size_t index) {
 }
 
 Status DataDirectories::complete_segments(const std::string& path) {
-  TRY_ASSIGN(const log::Redone redone, log::redo_journal(disk_, path));
+  TRY_ASSIGN(const log::Redone redone, log::complete_segments(disk_, path));
   if (redone.partitions > 0)
     trace_.info("{}: {} bytes of {} partitions put back from the journal", path, redone.bytes,
                 redone.partitions);

@@ -1,7 +1,7 @@
 // The data directories of this broker (log.dirs): their locks, ids and states, and each directory's commit
-// file (how far each log is synced), journal (a write-ahead file shared by its logs) and tail buffer. A directory is named
-// by its position in log.dirs. Used on the control loop; the functions marked "blocking" run on the disk's
-// thread pool. The list does not change after open().
+// file (how far each log is synced), journal (a write-ahead file shared by its logs) and tail buffer. A
+// directory is named by its position in log.dirs. Used on the control loop; the functions marked "blocking"
+// run on the disk's thread pool. The list does not change after open().
 #pragma once
 
 #include <cstdint>

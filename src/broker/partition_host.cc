@@ -177,17 +177,10 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
   environment.clock = &clock_;
   environment.self = directories_.node_id();
   environment.trace = trace_.named("partition");
-  const partition::LogHome home = directories_.home_at(plan.directory);
-  environment.directory_state = home.state;
-  environment.recorder = home.recorder;
-  environment.shared_sync = home.shared_sync;
-  environment.sync = home.sync;
-  environment.tail_buffer = home.tail_buffer;
-  environment.writing = home.writing;
   environment.on_storage_failure = on_storage_failure_;
   environment.lease = lease_;
   environment.closed_compacted = closed_compacted_;
-  const std::string& directory = home.path;
+  const partition::LogHome home = directories_.home_at(plan.directory);
   const auto ahead = [&](LeaderEpoch epoch) {
     // After an append the log would have epochs that go backwards, and a recovery would cut it there. During
     // a start the metadata may be old, for example from a snapshot: then this is no damage.
@@ -208,7 +201,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
       return ahead(plan.rest->last_epoch);
     auto partition =
         std::make_shared<partition::Partition>(std::move(environment), plan.spec.name, plan.spec.topic_id,
-                                               directory, plan.spec.config, *plan.rest, plan.high_watermark);
+                                               home, plan.spec.config, *plan.rest, plan.high_watermark);
     TRY(begin(*partition));
     return partition;
   }
@@ -233,9 +226,9 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     trace_.info("{}: recovered, {} bytes scanned, {} cut{}{}", plan.spec.name.text(), stats.bytes_scanned,
                 stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);
   }
-  auto partition = std::make_shared<partition::Partition>(std::move(environment), plan.spec.name,
-                                                          plan.spec.topic_id, directory, plan.spec.config,
-                                                          std::move(log), plan.high_watermark);
+  auto partition =
+      std::make_shared<partition::Partition>(std::move(environment), plan.spec.name, plan.spec.topic_id, home,
+                                             plan.spec.config, std::move(log), plan.high_watermark);
   TRY(begin(*partition));
   return partition;
 }

@@ -358,7 +358,7 @@ Result<PartitionPlace> place_of(io::Disk& disk, const std::string& path_given, b
   if (!disk.exists(place.path)) return Error(ErrorCode::not_found, "no such directory: " + place.path);
   place.data_directory = io::parent_path(place.path);
   TRY_ASSIGN(place.lock, lock_against_broker(disk, place.data_directory, "stop the broker first"));
-  if (changes) TRY(log::redo_journal(disk, place.data_directory));
+  if (changes) TRY(log::complete_segments(disk, place.data_directory));
   place.key.name = {name->topic, name->partition};
   const Result<std::optional<log::PartitionMetadata>> metadata =
       log::read_partition_metadata(disk, place.path);
@@ -439,7 +439,7 @@ Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Outpu
   TRY_ASSIGN(const PartitionPlace place, place_of(disk, options.path, false));
   TRY(confirm(options.yes, "rewriting the identity of " + place.path));
   // Journal records for a partition of this name belong to the one that was here before: they are left out.
-  TRY(log::redo_journal(disk, place.data_directory, place.path.substr(place.data_directory.size() + 1)));
+  TRY(log::complete_segments(disk, place.data_directory, place.path.substr(place.data_directory.size() + 1)));
   TRY_ASSIGN(const log::Adopted adopted,
              log::adopt(disk, place.path, {*topic_id, LeaderEpoch(options.leader_epoch)}));
   TRY(log::record_end(disk, place.data_directory, place.key, std::nullopt));

@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "base/zeros.h"
 
 namespace millrace::log {
 
@@ -59,7 +60,7 @@ Result<bool> has_only_zeros(const io::File& file, uint64_t position, uint64_t en
   for (; position < end; position += window.size()) {
     window.resize(static_cast<size_t>(std::min(kWindow, end - position)));
     TRY_ASSIGN(const size_t got, file.read_at(position, window));
-    if (got < window.size() || std::ranges::any_of(window, [](uint8_t b) { return b != 0; })) return false;
+    if (got < window.size() || !is_all_zeros(window)) return false;
   }
   return true;
 }

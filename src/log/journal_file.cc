@@ -286,7 +286,8 @@ Status JournalFile::begin(uint64_t life) {
   return {};
 }
 
-Result<Redone> redo_journal(io::Disk& disk, const std::string& data_directory, std::string_view foreign) {
+Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directory,
+                                 std::string_view foreign) {
   TRY_ASSIGN(const Journal journal, load(disk, data_directory));
   Redone done;
   for (const auto& [partition, frames] : journal.partitions) {

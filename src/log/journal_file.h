@@ -18,8 +18,8 @@
 //           its segments have the records, and are about to be truncated, replaced or removed
 //
 // Where the file system allows it, frames are written past the page cache, and are durable when the write
-// returns (O_DIRECT and O_DSYNC). Such a write has whole blocks: the last one is filled with zeros, and is written
-// again with the next frames. Its earlier bytes do not change, so a torn sector has them either way.
+// returns (O_DIRECT and O_DSYNC). Such a write has whole blocks: the last one is filled with zeros, and is
+// written again with the next frames. Its earlier bytes do not change, so a torn sector has them either way.
 //
 // The file ends at the first frame that does not verify or has another life number. Frames left by a failed
 // write do not verify, because their CRCs do not continue the CRC of the last valid frame. A journal beside a
@@ -103,13 +103,13 @@ struct Redone {
   uint64_t tail_bytes = 0;           // from the tail buffer
   std::vector<std::string> missing;  // partition directories that are gone; their records are lost
 };
-/// Copies the records in the journal of a data directory back to their segments, syncs the segments and
-/// removes the journal; then calls restore_tails(). Blocks.
-/// Called before anything in the directory is opened; after a crash in the
-/// middle it is called again. The partition directory `foreign` is skipped, because it was replaced after the
-/// journal was written. Errors: io_error, no_space, limit_exceeded.
-Result<Redone> redo_journal(io::Disk& disk, const std::string& data_directory, std::string_view foreign = {});
-/// The first offset that redo_journal() would write, by partition directory.
+/// Writes the records that only the journal or the tail buffer of a data directory has to their segments, and
+/// removes both. Call it before anything in the directory is opened; after a crash in the middle, call it
+/// again. The journal's records of the partition directory `foreign` are skipped, because it was replaced
+/// since. Blocks. Errors: io_error, no_space, limit_exceeded.
+Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directory,
+                                 std::string_view foreign = {});
+/// The first offset that complete_segments() would write from the journal, by partition directory.
 Result<std::map<std::string, Offset>> read_journal(io::Disk& disk, const std::string& data_directory);
 /// Removes the journal of a directory whose logs are all closed. `oldest` is the number of the file with the
 /// older frames. That file is removed first: if a crash left only that file, outdated records would be

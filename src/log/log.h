@@ -12,9 +12,9 @@
 //
 // Only some calls are allowed under a lock that an event loop may wait for. These are append, plan_sync, roll
 // and retire (renaming files for later deletion), which only write to the page cache and change file names,
-// and read_records() with cached_only. (If the disk is far behind, an append waits for it: in the
-// page cache, or in the tail buffer.) Every other call that touches files may wait for the disk. The owner
-// makes such a call on a copy() without the lock, or keeps other callers away from the log meanwhile.
+// and read_records() with cached_only. (If the disk is far behind, an append waits for it, in the page cache
+// or in the tail buffer.) Every other call that touches files may wait for the disk. The owner makes such a
+// call on a copy() without the lock, or keeps other callers away from the log meanwhile.
 #pragma once
 
 #include <cstdint>

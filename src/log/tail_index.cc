@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
+#include "base/zeros.h"
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/partition_metadata.h"
@@ -68,8 +69,8 @@ Result<uint64_t> continue_segment(const io::File& buffer, std::span<const TailEn
     Bytes present(static_cast<size_t>(std::min<uint64_t>(piece.size(), size - e.position)));
     TRY(segment.read_at(e.position, present));
     const auto differs = std::mismatch(present.begin(), present.end(), piece.begin()).first;
-    if (std::any_of(differs, present.end(), [](uint8_t b) { return b != 0; })) break;
     const auto same = static_cast<size_t>(differs - present.begin());
+    if (!is_all_zeros(ByteView(present).subspan(same))) break;
     TRY(segment.write_at(e.position + same, ByteView(piece).subspan(same)));
     restored += piece.size() - same;
   }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <set>
 
+#include "base/zeros.h"
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/journal_file.h"
@@ -133,9 +134,7 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     out.recorded_starts = std::move(known.starts);
     if (known.damaged) add(Severity::damage, commit_path, "a frame in the middle does not verify");
     // Zeros at the end are space that was reserved for appends.
-    const bool zeros = std::all_of(content->begin() + static_cast<std::ptrdiff_t>(sound), content->end(),
-                                   [](uint8_t b) { return b == 0; });
-    if (sound < content->size() && !zeros) {
+    if (!is_all_zeros(ByteView(*content).subspan(sound))) {
       out.findings.add(
           {Severity::note, commit_path, sound, kNoOffset,
            fmt::format("{} bytes at the end are no frame (a torn tail)", content->size() - sound)});

@@ -208,14 +208,13 @@ int64_t LoopThread::longest_turn_ns() const {
 }
 
 void LoopThread::run_end_of_tick() {
-  std::vector<std::function<void()>> now;
   for (size_t round = 0; round < kEndOfTickRounds && !end_of_tick_.empty(); ++round) {
-    now.swap(end_of_tick_);
-    for (std::function<void()>& f : now) {
+    running_posts_.swap(end_of_tick_);
+    for (std::function<void()>& f : running_posts_) {
       f();
       f = nullptr;
     }
-    now.clear();
+    running_posts_.clear();
   }
 }
 

@@ -97,7 +97,8 @@ class LoopThread final : public io::Loop {
   bool asleep_ = false;  // the next post must wake the loop
   bool closed_ = false;  // posts are dropped
 
-  std::vector<std::function<void()>> running_posts_;
+  std::vector<std::function<void()>>
+      running_posts_;  // of the mailbox or of end_of_tick_; kept for its memory
   std::vector<std::function<void()>> end_of_tick_;
   std::map<Timer, std::function<void()>> timers_;
   std::unordered_map<io::TimerId, int64_t> timer_times_;

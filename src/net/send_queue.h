@@ -2,9 +2,9 @@
 //
 // Slices and small file regions are gathered into one sendmsg; a region of at least kSendfileMin that is in
 // the page cache is sent by sendfile. Parts of a region that are still in the tail buffer
-// (io::File::source_of) are sent from there. If a region would have to be read from the disk, write_to() returns
-// `cold`: the stream then reads the bytes on another thread and supplies them. With TLS all regions are
-// gathered, because they must be encrypted.
+// (io::File::source_of) are sent from there. If a region would have to be read from the disk, write_to()
+// returns `cold`: the stream then reads the bytes on another thread and supplies them. With TLS all regions
+// are gathered, because they must be encrypted.
 #pragma once
 
 #include <deque>

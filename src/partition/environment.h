@@ -1,4 +1,5 @@
-// What a partition gets from its broker. The disk and the clock must outlive the partition.
+// What a partition gets from its broker, apart from its data directory (log_home.h). The disk and the clock
+// must outlive the partition.
 #pragma once
 
 #include <atomic>
@@ -11,7 +12,6 @@
 #include "io/clock.h"
 #include "io/disk.h"
 #include "partition/lease.h"
-#include "partition/log_home.h"
 
 namespace millrace::partition {
 
@@ -20,17 +20,9 @@ struct PartitionEnvironment {
   const io::Clock* clock = nullptr;
   BrokerId self;
   Trace trace;
-  /// The state of the data directory that holds the log. The members from `recorder` to `writing` also belong to
-  /// that directory; see LogHome.
-  std::shared_ptr<DirectoryState> directory_state;
   /// Called when a file operation has failed permanently and the directory must be taken offline. Runs
   /// outside the lock, on any thread.
   std::function<void(const std::string& directory, const Error&)> on_storage_failure;
-  std::shared_ptr<CommitRecorder> recorder;
-  std::shared_ptr<SharedSync> shared_sync;
-  SyncMetrics sync;
-  std::shared_ptr<TailBuffer> tail_buffer;
-  log::WriteOptions writing;
   std::shared_ptr<const Lease> lease;  // null: no other broker could lead
   /// Set to true when a compacted log closes a segment. May be null.
   std::shared_ptr<std::atomic<bool>> closed_compacted;

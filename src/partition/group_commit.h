@@ -1,7 +1,7 @@
 // Syncs the log of one partition. fdatasync runs on the disk's thread pool, outside the partition's lock: one
-// call covers everything appended before it began, and later appends wait for the next one. If there
-// are only new records, and not too many, one write to the data directory's journal (a shared write-ahead file)
-// serves all partitions instead (shared_sync.h).
+// call covers everything appended before it began, and later appends wait for the next one. If there are only
+// new records, and not too many, one write to the data directory's journal (a shared write-ahead file) serves
+// all partitions instead (shared_sync.h).
 //
 // Invariant: while records wait to be synced, a sync is scheduled, or one is running (followed by another, if
 // requested), or a timer is set. A checkpoint may run at the same time and advance the durable end (the end

@@ -23,10 +23,10 @@ struct SyncMetrics {
 
 struct LogHome {
   std::string path;
-  std::shared_ptr<DirectoryState> state;     // null: never full, never failed
-  std::shared_ptr<CommitRecorder> recorder;  // records how far each log is synced; may be null
-  std::shared_ptr<SharedSync> shared_sync;   // null: each partition syncs its own files
-  SyncMetrics sync;
+  std::shared_ptr<DirectoryState> state{};     // null: never full, never failed
+  std::shared_ptr<CommitRecorder> recorder{};  // records how far each log is synced; may be null
+  std::shared_ptr<SharedSync> shared_sync{};   // null: each partition syncs its own files
+  SyncMetrics sync{};
   std::shared_ptr<TailBuffer> tail_buffer{};  // null: all appends go through the page cache
   log::WriteOptions writing{};
 };

@@ -28,38 +28,26 @@ std::optional<Appended> appended_before(const log::Log& log, ByteView batch) {
                   0};
 }
 
-/// Moves the members that belong to the data directory out of the environment.
-LogHome take_home(PartitionEnvironment& e, std::string directory) {
-  return {std::move(directory),
-          std::move(e.directory_state),
-          std::move(e.recorder),
-          std::move(e.shared_sync),
-          e.sync,
-          std::move(e.tail_buffer),
-          e.writing};
-}
-
 }  // namespace
 
-Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, std::string directory,
+Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
                      std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
                      Offset high_watermark)
-    : Partition(std::move(environment), std::move(name), topic_id, std::move(directory), std::move(config),
+    : Partition(std::move(environment), std::move(name), topic_id, std::move(home), std::move(config),
                 std::move(log), {}, high_watermark) {
   ASSERT(!log_.at_rest());
 }
 
-Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, std::string directory,
+Partition::Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
                      std::shared_ptr<const PartitionConfig> config, const log::RestingLog& rest,
                      Offset high_watermark)
-    : Partition(std::move(environment), std::move(name), topic_id, std::move(directory), std::move(config),
+    : Partition(std::move(environment), std::move(name), topic_id, std::move(home), std::move(config),
                 nullptr, rest, high_watermark) {}
 
-Partition::Partition(Environment&& environment, PartitionName name, Uuid topic_id, std::string directory,
+Partition::Partition(Environment&& environment, PartitionName name, Uuid topic_id, LogHome home,
                      std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
                      const log::RestingLog& rest, Offset high_watermark)
-    : log_(std::move(name), topic_id, take_home(environment, std::move(directory)), std::move(config),
-           std::move(log), rest),
+    : log_(std::move(name), topic_id, std::move(home), std::move(config), std::move(log), rest),
       local_(*this, std::move(environment), log_, high_watermark) {}
 
 std::shared_ptr<const PartitionConfig> Partition::config() const {

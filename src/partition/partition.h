@@ -55,11 +55,11 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   using Leadership = partition::Leadership;
   enum class Role : uint8_t { none, leader, follower };
 
-  Partition(Environment environment, PartitionName name, Uuid topic_id, std::string directory,
+  Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
             std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
             Offset high_watermark = Offset(0));
   /// Creates a partition whose log is at rest (not open). Any files of the log must have been closed cleanly.
-  Partition(Environment environment, PartitionName name, Uuid topic_id, std::string directory,
+  Partition(Environment environment, PartitionName name, Uuid topic_id, LogHome home,
             std::shared_ptr<const PartitionConfig> config, const log::RestingLog& rest,
             Offset high_watermark = Offset(0));
 
@@ -208,7 +208,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   Traffic& traffic() { return traffic_; }
 
  private:
-  Partition(Environment&& environment, PartitionName name, Uuid topic_id, std::string directory,
+  Partition(Environment&& environment, PartitionName name, Uuid topic_id, LogHome home,
             std::shared_ptr<const PartitionConfig> config, std::unique_ptr<log::Log> log,
             const log::RestingLog& rest, Offset high_watermark);
   /// `marker`: not null if the only batch is this marker.

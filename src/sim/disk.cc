@@ -6,6 +6,7 @@
 #include "base/crc32c.h"
 #include "base/endian.h"
 #include "base/plants.h"
+#include "base/zeros.h"
 #include "log/tail_index.h"
 
 namespace millrace::sim {
@@ -352,8 +353,7 @@ Status SimDisk::truncate(Inode& inode, const std::string& path, uint64_t size) {
   if (bugs.skip_truncate && path.ends_with(".log")) return {};
   if (const Bytes& data = inode.content().data();
       bugs.keep_zeros && path.ends_with(".log") && size < data.size() &&
-      std::ranges::all_of(
-          ByteView(data).subspan(static_cast<size_t>(size)), [](uint8_t b) { return b == 0; }))
+      is_all_zeros(ByteView(data).subspan(static_cast<size_t>(size))))
     return {};
   store(inode, {size, {}, true});
   return {};

@@ -136,7 +136,8 @@ class SimDisk final : public io::Disk {
   std::vector<std::string> files_under(const std::string& directory) const;
   const Bytes* content(const std::string& path) const;
   const Bytes* durable_content(const std::string& path) const;
-  /// A range of the file as the network would send it, from the page cache or the tail buffer; nullopt if the file is too short.
+  /// A range of the file as the network would send it, from the page cache or the tail buffer; nullopt if the
+  /// file is too short.
   std::optional<Bytes> cached_content(const io::File& file, uint64_t position, size_t length) const;
 
   // --- io::Disk ---

@@ -6,6 +6,7 @@
 
 #include "base/contains.h"
 #include "base/endian.h"
+#include "base/zeros.h"
 #include "broker/metadata_ledger.h"
 #include "broker/partition_host.h"
 #include "record/batch_iterator.h"
@@ -28,10 +29,8 @@ std::string damage_in(ByteView segment) {
   while (true) {
     const size_t at = batches.position();
     const Result<std::optional<record::BatchView>> batch = batches.next();
-    if (!batch.ok() || !*batch) {
-      const bool written_ahead = std::ranges::all_of(segment.subspan(at), [](uint8_t b) { return b == 0; });
-      return written_ahead ? "" : fmt::format("no batch at {}", at);
-    }
+    if (!batch.ok() || !*batch)
+      return is_all_zeros(segment.subspan(at)) ? "" : fmt::format("no batch at {}", at);
     if (!(*batch)->crc_matches()) return fmt::format("a damaged batch at {}", at);
     if ((*batch)->base_offset() < next)
       return fmt::format("offset {} again at {}", (*batch)->base_offset().v, at);

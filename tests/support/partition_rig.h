@@ -103,15 +103,14 @@ struct Rig {
     environment.disk = &disk;
     environment.clock = &clock;
     environment.self = self;
-    environment.directory_state = directory_state;
     environment.lease = lease;
-    environment.shared_sync = shared_sync;
     environment.on_storage_failure = [this](const std::string& directory, const Error& error) {
       failures.emplace_back(directory, error.code);
     };
-    partition =
-        std::make_shared<Partition>(environment, PartitionName{"orders", PartitionId(0)}, Uuid{}, kHome,
-                                    std::make_shared<const PartitionConfig>(config), std::move(*opened));
+    partition = std::make_shared<Partition>(
+        environment, PartitionName{"orders", PartitionId(0)}, Uuid{},
+        LogHome{.path = kHome, .state = directory_state, .shared_sync = shared_sync},
+        std::make_shared<const PartitionConfig>(config), std::move(*opened));
   }
   /// Opens and leads in epoch 5, alone.
   void lead() {

@@ -43,7 +43,7 @@ struct JournalRig {
     return std::string(as_text(disk.content(segment(partition))));
   }
   Redone redo() {
-    const Result<Redone> done = redo_journal(disk, kRoot);
+    const Result<Redone> done = complete_segments(disk, kRoot);
     REQUIRE(done.ok());
     return *done;
   }
@@ -158,7 +158,7 @@ TEST_CASE("journal: a removal that is interrupted leaves the younger file") {
   r.disk.fault = [&](test::DiskOp op, const std::string&) {
     return op == test::DiskOp::remove && ++removed == 2 ? ErrorCode::io_error : ErrorCode::none;
   };
-  CHECK_FALSE(redo_journal(r.disk, kRoot).ok());
+  CHECK_FALSE(complete_segments(r.disk, kRoot).ok());
   r.disk.fault = nullptr;
   r.disk.settle();
   (void)r.redo();
@@ -172,7 +172,7 @@ TEST_CASE("journal: a directory that was moved in is not the one it speaks of") 
   r.add("a-1", "old ");
   REQUIRE(r.journal->commit().ok());
   r.disk.put(JournalRig::segment("a-0"), to_bytes("foreign"));
-  REQUIRE(redo_journal(r.disk, kRoot, "a-0").ok());
+  REQUIRE(complete_segments(r.disk, kRoot, "a-0").ok());
   CHECK(r.content("a-0") == "foreign");
   CHECK(r.content("a-1") == "old ");
 }

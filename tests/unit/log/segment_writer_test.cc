@@ -18,7 +18,7 @@ struct Padded : Fixture {
     log->writer().set_options({.busy_bytes = 1000, .zeros_bytes = kZeros}, {});
   }
   void fill(int64_t ms = 0) {
-    for (int i = 0; i < 10; ++i) append({.value_bytes = 400}, ms);
+    for (int i = 0; i < 10; ++i) append(BatchSpec{.value_bytes = 400}, ms);
   }
   uint64_t zeros() const { return disk.content(first).size() - log->segments().front().bytes; }
 };
@@ -27,7 +27,7 @@ struct Padded : Fixture {
 
 TEST_CASE("zeros are written ahead of a busy log only") {
   Padded f;
-  for (int second = 0; second < 5; ++second) f.append({.value_bytes = 2000}, second * 2000);
+  for (int second = 0; second < 5; ++second) f.append(BatchSpec{.value_bytes = 2000}, second * 2000);
   CHECK(f.zeros() == 0);
   f.fill(20'000);
   CHECK(f.zeros() > 0);

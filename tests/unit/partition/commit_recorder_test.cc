@@ -291,9 +291,9 @@ struct DurableRig : Rig {
     environment.disk = &disk;
     environment.clock = &clock;
     environment.self = BrokerId(1);
-    environment.recorder = recorder;
     partition =
-        std::make_shared<Partition>(environment, PartitionName{"orders", PartitionId(0)}, Uuid{}, kHome,
+        std::make_shared<Partition>(environment, PartitionName{"orders", PartitionId(0)}, Uuid{},
+                                    LogHome{.path = kHome, .recorder = recorder},
                                     std::make_shared<const PartitionConfig>(config), std::move(*opened));
   }
   /// What opening would say now.

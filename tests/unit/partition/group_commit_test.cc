@@ -53,7 +53,7 @@ TEST_CASE("what the directory's journal made durable survives a power cut", "[pa
   CHECK(r.shared_sync->holds("orders-0"));
   r.files.crash();
   r.partition.reset();
-  REQUIRE(log::redo_journal(r.files, kHome).ok());
+  REQUIRE(log::complete_segments(r.files, kHome).ok());
   r.lead();
   CHECK(r.offsets().log_end.v == 5);
 }

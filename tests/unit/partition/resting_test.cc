@@ -24,7 +24,7 @@ struct RestingRig : Rig {
     };
     partition =
         std::make_shared<Partition>(environment, PartitionName{"orders", PartitionId(0)}, topic_of_rig(),
-                                    kHome, std::make_shared<const PartitionConfig>(config), rest);
+                                    LogHome{kHome}, std::make_shared<const PartitionConfig>(config), rest);
     lead();
   }
   /// What a clean stop leaves of it.

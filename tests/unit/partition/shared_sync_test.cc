@@ -81,7 +81,7 @@ TEST_CASE("shared sync: many partitions share one", "[shared]") {
   CHECK(r.files.syncs == before + 1);
   CHECK(r.take() == Words{"a-0 ok", "a-1 ok", "a-2 ok"});
   r.files.crash();
-  REQUIRE(log::redo_journal(r.files, kRoot).ok());
+  REQUIRE(log::complete_segments(r.files, kRoot).ok());
   CHECK(r.content("a-0") == "xone ");
   CHECK(r.content("a-2") == "one ");
 }
@@ -101,7 +101,7 @@ TEST_CASE("shared sync: who leaves is done, and the journal forgets him", "[shar
   r.run_all();
   CHECK(r.take() == Words{"a-0 ok", "a-1 ok"});
   r.files.crash();
-  REQUIRE(log::redo_journal(r.files, kRoot).ok());
+  REQUIRE(log::complete_segments(r.files, kRoot).ok());
   CHECK(r.content("a-0").empty());
   CHECK(r.content("a-1") == "uno ");
 }
@@ -136,7 +136,7 @@ TEST_CASE("shared sync: a full file is emptied when its partitions are on disk",
   CHECK(r.take() == Words{"a-0 alone"});
   CHECK_FALSE(r.shared->available());
   r.files.crash();
-  REQUIRE(log::redo_journal(r.files, kRoot).ok());
+  REQUIRE(log::complete_segments(r.files, kRoot).ok());
   CHECK(r.content("a-0") == text);
   CHECK(r.content("a-1") == text);
   CHECK(r.content("a-2") == text);

@@ -86,7 +86,7 @@ class FourThreads {
     environment.clock = &clock_;
     environment.self = BrokerId(1);
     partition_ = std::make_shared<Partition>(environment, PartitionName{"orders", PartitionId(0)}, Uuid{},
-                                             directory_.path(), config_of(0), log::RestingLog{});
+                                             LogHome{directory_.path()}, config_of(0), log::RestingLog{});
   }
 
   /// Returns when all records were appended, answered, read and deleted, or after the first problem.
