@@ -27,6 +27,7 @@ CPU_REQUEST = ("cpu_us_per_request", "broker us/request", False)
 CPU_GB = ("cpu_s_per_gb", "broker s/GB", False)
 MACHINE_GB = ("machine_s_per_gb", "s/GB until on disk", False)
 P50 = ("p50_us", "p50 us", False)
+P99 = ("p99_us", "p99 us", False)
 P999 = ("p99_9_us", "p99.9 us", False)
 
 
@@ -492,6 +493,9 @@ def rows():
     add("L1/10k", "latency at 10,000 requests/s, 1 KiB, 16 partitions, 8 connections", [P50, P999, ("e2e_p50_us", "end to end p50 us", False)],
         load, ["both", "--value-size", 1024, "--records", 1, "-k", 8, "-d", 5, "--rate", 10000, "--spin"], "p50 <= 1x, p99.9 <= 1/5",
         partitions=16)
+    for id, rate, durable in (("L2", 2000, False), ("L2/durable", 1000, True)):
+        add(id, f"latency at {rate:,} requests/s, 16 KiB batches, 16 partitions, 4x5{', durable' if durable else ''}", [P50, P99, P999, CPU_GB],
+            load, p + kib + ["--batch-bytes", 16384, "--rate", rate], partitions=16, durable=durable, seconds=10)
     add("L1/depth1", "one connection, one request under way, 1 KiB", [RATE, P50, P999, CPU_REQUEST], load,
         p + ["--value-size", 1024, "--records", 1, "-k", 1, "-d", 1], "", partitions=1)
     for fetchers in (1, 4):

@@ -11,6 +11,11 @@ namespace {
 
 // A file with much to write makes room for the others after this many times TailBuffer::write_bytes().
 constexpr uint64_t kWritesPerTurn = 4;
+// A file collects only so much that it is written this often between two checks. Producers fill their
+// partitions evenly, so all files come due together, and a journal write would wait behind a large burst.
+constexpr uint64_t kWritesPerCheck = 16;
+// With this many writes waiting in one file, one more writer is started.
+constexpr uint64_t kOverdueWrites = 2;
 // An append writes at most this share of the buffer to the page cache itself, unless it has no other way.
 constexpr uint64_t kOwnWriteShare = 16;
 // Blocks are reserved for so many writes, or for the traffic of so many checks if that is more.
@@ -137,7 +142,13 @@ Status BufferedFile::seal(uint64_t size) {
 // --- the disk's threads ---
 
 bool BufferedFile::has_work_locked() const {
-  return enrolled_ && failure_.ok() && (leaving_ || must_prepare_locked() || must_write_locked());
+  return enrolled_ && failure_.ok() && (leaving_ || must_prepare_locked() || waiting_writes_locked() > 0);
+}
+
+uint64_t BufferedFile::waiting_writes_locked() const {
+  if (store_ == nullptr) return 0;
+  const uint64_t least = TailBuffer::kWritePiecesMin * options_.piece_bytes;
+  return (end_ - written_) / std::clamp<uint64_t>(traffic_locked() / kWritesPerCheck, least, write_bytes_);
 }
 
 bool BufferedFile::must_prepare_locked() const {
@@ -147,8 +158,10 @@ bool BufferedFile::must_prepare_locked() const {
 
 void BufferedFile::schedule(TailBuffer& buffer, Lock& lock) {
   const bool starts = has_work_locked() && !std::exchange(scheduled_, true);
+  const bool overdue = waiting_writes_locked() >= kOverdueWrites && !std::exchange(overdue_, true);
   lock.unlock();
   if (starts) buffer.schedule(shared_from_this());
+  if (overdue) buffer.add_writer(TailBuffer::kWritersMax);
 }
 
 void BufferedFile::check(TailBuffer& buffer) {
@@ -170,18 +183,20 @@ bool BufferedFile::work(TailBuffer& buffer) {
     const std::lock_guard writing(write_mutex_);
     prepare(buffer);
     lock.lock();
-    const uint64_t end = must_write_locked() ? std::min(end_, written_ + kWritesPerTurn * write_bytes_) : 0;
+    const uint64_t end =
+        waiting_writes_locked() > 0 ? std::min(end_, written_ + kWritesPerTurn * write_bytes_) : 0;
     lock.unlock();
     (void)write_up_to(end - end % direct_.block_bytes, true);
   }
   lock.lock();
+  overdue_ = false;
   return scheduled_ = has_work_locked();
 }
 
 // No more can be reserved while a write runs, so this is how long a write may take before appends wait.
 uint64_t BufferedFile::reserve_ahead_locked() const {
-  const uint64_t traffic = kReservedChecks * std::max(offered_bytes_, offered_before_);
-  return std::min(std::max(traffic, kReservedWrites * write_bytes_), options_.bytes);
+  return std::min(std::max(kReservedChecks * traffic_locked(), kReservedWrites * write_bytes_),
+                  options_.bytes);
 }
 
 // Gets all that buffering needs. Without it, appends go through the page cache, and meet any error there.

@@ -17,6 +17,7 @@
 // Thread-safe; the calls of append(), seal(), write_at() and truncate() are serialised by the log's owner.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -91,7 +92,9 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   Status copy_locked(std::span<const ByteView> pieces);
   bool has_work_locked() const;
   bool must_prepare_locked() const;
-  bool must_write_locked() const { return store_ != nullptr && end_ - written_ >= write_bytes_; }
+  /// How many writes of the size that suits the file's traffic are waiting.
+  uint64_t waiting_writes_locked() const;
+  uint64_t traffic_locked() const { return std::max(offered_bytes_, offered_before_); }  // bytes per check
   uint64_t reserve_ahead_locked() const;
   Status retire_locked(bool also_last);
   size_t slot_of(uint64_t position) const { return (position - slots_from_) / options_.piece_bytes; }
@@ -130,11 +133,12 @@ class BufferedFile final : public log::TailFile, public std::enable_shared_from_
   uint64_t offered_end_ = 0;     // of the last append that wanted the buffer
   uint64_t offered_bytes_ = 0;   // by such appends, since the last check
   uint64_t offered_before_ = 0;  // between the two last checks
-  size_t write_bytes_ = 0;       // so many bytes are collected for one write
+  size_t write_bytes_ = 0;       // at most so many bytes are collected for one write
   std::optional<uint64_t> sealed_at_;
   Status failure_;
   bool enrolled_ = false;
   bool scheduled_ = false;
+  bool overdue_ = false;  // has asked for another writer since it was scheduled
   bool leaving_ = false;  // the next work() withdraws
   bool stalled_ = false;  // prepare() has failed; it is tried again after the next check
 };

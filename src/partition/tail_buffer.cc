@@ -9,11 +9,6 @@
 namespace millrace::partition {
 namespace {
 
-// Direct writes that run at the same time, each to another file.
-constexpr size_t kTailWritersMax = 4;
-// The size of a direct write, in pieces.
-constexpr size_t kWritePiecesMin = 2;
-constexpr size_t kWritePiecesMax = 16;
 // Bytes that wait until they fill a write may take this share of the buffer. This also limits the files.
 constexpr uint64_t kWaitingShare = 4;
 // Written pieces that are kept for readers may take this share.
@@ -72,7 +67,14 @@ void TailBuffer::schedule(std::shared_ptr<BufferedFile> file) {
   {
     const std::lock_guard lock(mutex_);
     scheduled_.push_back(std::move(file));
-    if (writers_ == kTailWritersMax) return;
+  }
+  add_writer(1);
+}
+
+void TailBuffer::add_writer(size_t writers_max) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (scheduled_.empty() || writers_ >= writers_max) return;
     ++writers_;
   }
   env_.disk->run_in(

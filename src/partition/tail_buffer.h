@@ -70,14 +70,23 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   using Pieces = std::vector<std::shared_ptr<TailPiece>>;
 
   // --- for BufferedFile ---
+  /// Direct writes that run at the same time, each to another file. While the disk keeps up there is only one,
+  /// so that other users of the disk wait for no more than that.
+  static constexpr size_t kWritersMax = 4;
+  /// The size of a direct write, in pieces.
+  static constexpr size_t kWritePiecesMin = 2;
+  static constexpr size_t kWritePiecesMax = 16;
+
   /// False if too many files use the buffer.
   bool enroll(std::shared_ptr<BufferedFile> file);
   void withdraw(const BufferedFile& file);
   /// Has BufferedFile::work() called once, on a thread of the disk.
   void schedule(std::shared_ptr<BufferedFile> file);
+  /// Starts a writer for the scheduled files, unless so many are running.
+  void add_writer(size_t writers_max);
   /// Creates the files if necessary; blocks. Null if that is not possible now.
   std::shared_ptr<TailStore> open_store();
-  /// The size of one direct write: smaller if many files share the buffer.
+  /// The most bytes that a file collects for one write: fewer if many files share the buffer.
   size_t write_bytes() const;
   /// Takes `count` pieces or none, if necessary from those that were kept for readers.
   bool take(TailStore& store, size_t count, Pieces& out);

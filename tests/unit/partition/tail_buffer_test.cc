@@ -129,6 +129,19 @@ TEST_CASE("tail buffer: whole blocks are written directly, the rest by a sync", 
   CHECK(r.restart() == 5);
 }
 
+TEST_CASE("tail buffer: one writer serves all files, until one of them is overdue", "[tail]") {
+  TailRig r;
+  std::array tails{r.open_ready("t-0"), r.open_ready("t-1"), r.open_ready("t-2")};
+  for (Tail& tail : tails)
+    REQUIRE(*tail.append(3 * kPiece));  // a small write is due, as the traffic is light
+  CHECK(r.disk.waiting() == 1);
+  for (int i = 0; i < 2; ++i) REQUIRE(*tails[2].append(2 * kPiece));
+  CHECK(r.disk.waiting() == 2);
+  r.work();
+  CHECK(r.on_disk("t-0") == bytes_at(0, 3 * kPiece));
+  CHECK(r.on_disk("t-2") == bytes_at(0, 7 * kPiece));
+}
+
 TEST_CASE("tail buffer: forgotten bytes are read from the segment, unless it lacks them", "[tail]") {
   TailRig r;
   Tail tail = r.open_ready();

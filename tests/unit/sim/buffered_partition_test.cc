@@ -40,7 +40,7 @@ struct BufferedPartition {
                                                Uuid{}, home, config, *log::Log::open(disk, params, {}));
     REQUIRE(partition->lead({LeaderEpoch(1), {BrokerId(1)}, 1}).ok());
     for (int i = 0; i < 2; ++i) {
-      record::BatchBuilder builder({});
+      record::BatchBuilder builder(record::BatchOptions{});
       builder.append(0, std::nullopt, as_bytes("value"));
       Bytes batch = builder.build();
       loop.in_tick([&] { REQUIRE(partition->append(batch, false, loop, clock.now()).ok()); });
