@@ -309,7 +309,12 @@ bool StorageSim::start_once(Stop after) {
   if (disk_.power_is_out()) return false;
   if (!status.ok()) {
     report_.say("the directories do not open: {}", status.error().message);
-    if (!faults_.start_trouble()) report_.fail("the directories do not open: {}", status.error().message);
+    // An input/output error takes its whole directory offline, also while the tail buffer is restored.
+    if (status.error().message.find(".log: unreadable sector") != std::string::npos) {
+      report_.end_early();  // only an operator can mend this
+    } else if (!faults_.start_trouble()) {
+      report_.fail("the directories do not open: {}", status.error().message);
+    }
     return false;
   }
   for (const auto& slot : slots_) {
