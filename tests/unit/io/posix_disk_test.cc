@@ -98,6 +98,13 @@ TEST_CASE("a direct handle follows its file through renames and closed descripto
   CHECK(text_of(*other).empty());
 }
 
+// The signal can arrive inside the thread sanitizer, which does not survive the jump out of it.
+#if defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#define MILLRACE_THREAD_SANITIZER
+#endif
+#endif
+#ifndef MILLRACE_THREAD_SANITIZER
 TEST_CASE("a page that the file system cannot supply is an error of the mapping, not a signal") {
   const TempDirectory root;
   PosixDisk disk(small(10));
@@ -116,6 +123,7 @@ TEST_CASE("a page that the file system cannot supply is an error of the mapping,
   CHECK(mapping->load(8, out).code() == ErrorCode::io_error);
   CHECK(reported == 3);
 }
+#endif
 
 TEST_CASE("failures of the medium are told with their path, and what passes is not", "[io]") {
   TempDirectory d;
