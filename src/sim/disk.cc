@@ -328,7 +328,11 @@ Status SimDisk::write_direct(Inode& inode, const std::string& path, uint64_t pos
 Status SimDisk::store_mapped(Inode& inode, const std::string& path, uint64_t position, ByteView bytes) {
   ASSERT(position + bytes.size() <= inode.content().data().size());
   if (!powered()) return no_power(path);
-  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, false)) return *error;
+  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, false)) {
+    ++counters.write_errors;
+    errors_met_ = true;
+    return *error;
+  }
   ++counters.mapped_stores;
   store(inode, {position, to_bytes(bytes), false});
   return {};

@@ -144,7 +144,8 @@ bool StorageSim::read_all(Slot& slot, bool adopt) {
       (void)faults_.judge_error(slot, fetched.error(), "reading everything");
       break;
     }
-    if (fetched->verified.empty() && slot.model.damaged && compacted) break;  // a segment is missing
+    // A segment is missing, or a wrong cleaner checkpoint has made lost unsynced records look compacted.
+    if (fetched->verified.empty() && (slot.model.damaged || slot.model.suspect) && compacted) break;
     if (fetched->verified.empty()) {
       report_.fail("{}: nothing at {}, the log ends at {}", slot.name(), at, end);
       break;
