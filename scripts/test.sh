@@ -235,6 +235,7 @@ if [ -n "$release" ]; then
     run packages tests/packaging/release.py
     run disk-fail tests/e2e/disk_fail.py
     run log-dirs tests/e2e/log_dirs.py
+    run moved-partitions tests/e2e/moved_partitions.py
     run disk-full tests/e2e/disk_full.py
     run busy-logs tests/e2e/busy_logs.py
     if [ -x build/zoo/venv/bin/python ] && compgen -G 'build/zoo/java/tools/kafka_2.13-*.jar' > /dev/null; then

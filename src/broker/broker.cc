@@ -191,14 +191,11 @@ void Broker::start(std::function<void(Status)> ready) {
     run_at_start(
         [this, found] {
           found->status = [&]() -> Status {
-            const Status opened = host_->open_directories(
+            const Status opened = host_->data_directories().open(
                 {config_.log_dirs, config_.cluster_id, config_.node_id, config_.write_path});
             env_.disk->watch_failures(
                 [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
             TRY(opened);
-            // From here on files are written: after a crash the next start must not take them for cleanly
-            // closed.
-            TRY(host_->data_directories().begin_serving());
             return seat_->load(found->stored);
           }();
         },
@@ -222,19 +219,25 @@ void Broker::run_at_start(std::function<void()> job, std::function<void()> then)
 void Broker::on_directories_open(const Status& status) {
   if (!status.ok()) return started(status);
   if (const Status prepared = seat_->prepare(); !prepared.ok()) return started(prepared);
-  housekeeping_->watch_disks();
   seat_->find([this](const Status& found) { on_seat_found(found); });
 }
 
 void Broker::on_seat_found(const Status& status) {
   if (!status.ok()) return started(status);
-  if (seat_->recorded()) return start_quorum();
+  // Every reason to refuse the start is known by now, so files may change.
   auto written = std::make_shared<Status>();
-  run_at_start([this, written] { *written = seat_->record(); },
-               [this, written] {
-                 if (!written->ok()) return started(*written);
-                 start_quorum();
-               });
+  run_at_start(
+      [this, written, recorded = seat_->recorded()] {
+        *written = host_->recover_directories();
+        // After a crash the next start must not take the logs for cleanly closed.
+        if (written->ok()) *written = host_->data_directories().begin_serving();
+        if (written->ok() && !recorded) *written = seat_->record();
+      },
+      [this, written] {
+        if (!written->ok()) return started(*written);
+        housekeeping_->watch_disks();
+        start_quorum();
+      });
 }
 
 void Broker::start_quorum() {
@@ -403,7 +406,7 @@ void Broker::finish_stop(const std::shared_ptr<Closing>& closing) {
   }
   env_.disk->run(
       *env_.control_loop,
-      [this, closing, status, begun = seat_->known(), known = host_->recorded().checkpoints()] {
+      [this, closing, status, begun = host_->recovered(), known = host_->recorded().checkpoints()] {
         // Without a quorum nothing was opened, and the next start must still count as the first.
         if (const Status s =
                 begun ? host_->recorded().write_checkpoints(closing->partitions, known) : Status();
@@ -415,7 +418,7 @@ void Broker::finish_stop(const std::shared_ptr<Closing>& closing) {
         const std::optional<BrokerEpoch> epoch = membership_->epoch().v >= 0
                                                      ? std::optional(membership_->epoch())
                                                      : host_->data_directories().clean_epoch();
-        if (status->ok() && epoch) *status = host_->write_clean_markers(closing->partitions, *epoch);
+        if (begun && status->ok() && epoch) *status = host_->write_clean_markers(closing->partitions, *epoch);
       },
       [closing, status] { closing->done(*status); });
 }

@@ -25,9 +25,10 @@ DataDirectories::DataDirectories(io::Disk& disk, const io::Clock& clock, io::Ran
       trace_(std::move(trace)),
       on_storage_failure_(std::move(on_storage_failure)) {}
 
-Status DataDirectories::open(const Params& params, const std::function<Status(size_t)>& read_contents) {
+Status DataDirectories::open(const Params& params) {
   ASSERT(directories_.empty());
   node_id_ = params.node_id;
+  write_path_ = params.write_path;
   if (params.log_dirs.empty()) return Error(ErrorCode::invalid_config, "log.dirs is empty");
   TRY(agree_on_cluster(params));
   const size_t count = params.log_dirs.size();
@@ -40,23 +41,41 @@ Status DataDirectories::open(const Params& params, const std::function<Status(si
   for (const std::string& path : params.log_dirs)
     states_.push_back(std::make_shared<partition::DirectoryState>(path));
   for (size_t i = 0; i < count; ++i) {
-    Status opened = open_directory(params, i);
-    if (opened.ok()) opened = read_contents(i);
-    if (opened.ok()) continue;
-    if (opened.code() != ErrorCode::io_error && opened.code() != ErrorCode::no_space) return opened;
-    const std::string& path = states_[i]->path();
-    if (i == 0) {
-      return Error(opened.code(), path + " holds the metadata log and cannot be used (" +
-                                      opened.error().message +
-                                      "): nothing can be served without it; mend or restore the directory");
+    auto inspected = log::DataDirectory::inspect(
+        disk_, {params.log_dirs[i], cluster_id_, node_id_, random_.uuid()}, trace_);
+    if (inspected.ok()) {
+      directories_[i] = std::move(*inspected);
+    } else {
+      TRY(give_up(i, inspected.error()));
     }
-    (void)states_[i]->fail(opened.error());
-    directories_[i] = nullptr;
-    recorders_[i] = nullptr;
-    shared_syncs_[i] = nullptr;
-    tail_buffers_[i] = nullptr;
-    trace_.error("{} is offline: {}; the partitions in it are, too", path, opened.error().message);
   }
+  const Status created = directories_.front()->is_new() ? directories_.front()->initialize() : Status();
+  return created.ok() ? created : give_up(0, created.error());
+}
+
+Status DataDirectories::recover(const std::function<Status(size_t)>& read_contents) {
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (directories_[i] == nullptr) continue;
+    Status recovered = recover_directory(i);
+    if (recovered.ok()) recovered = read_contents(i);
+    if (!recovered.ok()) TRY(give_up(i, recovered.error()));
+  }
+  return {};
+}
+
+Status DataDirectories::give_up(size_t directory, const Error& why) {
+  if (why.code != ErrorCode::io_error && why.code != ErrorCode::no_space) return why;
+  const std::string& path = states_[directory]->path();
+  if (directory == 0) {
+    return Error(why.code, path + " holds the metadata log and cannot be used (" + why.message +
+                               "): nothing can be served without it; mend or restore the directory");
+  }
+  (void)states_[directory]->fail(why);
+  directories_[directory] = nullptr;
+  recorders_[directory] = nullptr;
+  shared_syncs_[directory] = nullptr;
+  tail_buffers_[directory] = nullptr;
+  trace_.error("{} is offline: {}; the partitions in it are, too", path, why.message);
   return {};
 }
 
@@ -71,7 +90,7 @@ Status DataDirectories::agree_on_cluster(const Params& params) {
     const std::string file = io::join_path(path, kMetaPropertiesName);
     if (!disk_.exists(file)) continue;
     const Result<Bytes> text = disk_.read_file(file, kMetaPropertiesMax);
-    if (!text.ok() && text.code() == ErrorCode::io_error) continue;  // open_directory() reports it
+    if (!text.ok() && text.code() == ErrorCode::io_error) continue;  // open() reports it
     if (!text.ok()) return text.error();
     TRY_ASSIGN(const log::MetaProperties meta, log::parse_meta_properties(as_text(*text)));
     if (meta.cluster_id.empty()) continue;
@@ -85,25 +104,21 @@ Status DataDirectories::agree_on_cluster(const Params& params) {
   return {};
 }
 
-Status DataDirectories::open_directory(const Params& params, size_t index) {
-  log::DataDirectory::Params p;
-  p.path = params.log_dirs[index];
-  p.cluster_id = cluster_id_;
-  p.node_id = node_id_;
-  p.new_directory_id = random_.uuid();
-  TRY_ASSIGN(directories_[index], log::DataDirectory::open(disk_, p, trace_));
+Status DataDirectories::recover_directory(size_t index) {
+  const std::string& path = states_[index]->path();
+  TRY(directories_[index]->initialize());
   // First, because it writes records back into the logs that are read later.
-  TRY(complete_segments(p.path));
-  set_up_writes(params.write_path, p.path, index);
+  TRY(complete_segments(path));
+  set_up_writes(write_path_, path, index);
   partition::CommitRecorder::Environment environment;
   environment.disk = &disk_;
   environment.loop = loop_;
   environment.trace = trace_;
   environment.on_storage_failure = on_storage_failure_;
-  TRY_ASSIGN(recorders_[index], partition::CommitRecorder::open(std::move(environment), p.path));
-  probed_us_[index] = probe_sync_us(p.path);
+  TRY_ASSIGN(recorders_[index], partition::CommitRecorder::open(std::move(environment), path));
+  probed_us_[index] = probe_sync_us(path);
   if (probed_us_[index] >= 0) {
-    trace_.info("data directory {}: fdatasync of 4 KiB takes {} us; {}", p.path, probed_us_[index],
+    trace_.info("data directory {}: fdatasync of 4 KiB takes {} us; {}", path, probed_us_[index],
                 writing_[index].zeros_bytes > 0 ? "the page cache has large pages" : "no large pages");
   }
   return {};
@@ -114,8 +129,6 @@ Status DataDirectories::complete_segments(const std::string& path) {
   if (redone.partitions > 0)
     trace_.info("{}: {} bytes of {} partitions put back from the journal", path, redone.bytes,
                 redone.partitions);
-  for (const std::string& partition : redone.missing)
-    trace_.error("{}: the journal has records of {}, which is gone: they are lost with it", path, partition);
   if (redone.tail_bytes > 0)
     trace_.info("{}: {} bytes put back from the tail buffer", path, redone.tail_bytes);
   return {};

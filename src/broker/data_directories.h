@@ -1,7 +1,7 @@
 // The data directories of this broker (log.dirs): their locks, ids and states, and each directory's commit
 // file (how far each log is synced), journal (a write-ahead file shared by its logs) and tail buffer. A
 // directory is named by its position in log.dirs. Used on the control loop; the functions marked "blocking"
-// run on the disk's thread pool. The list does not change after open().
+// run on the disk's thread pool. The list does not change after the start.
 #pragma once
 
 #include <cstdint>
@@ -55,11 +55,19 @@ class DataDirectories {
   void set_loop(io::Loop& loop) { loop_ = &loop; }
   /// Set them before open().
   void set_metrics(const std::string& directory, Metrics metrics) { metrics_[directory] = metrics; }
-  /// Locks each directory, checks that it belongs to this node and cluster, and calls `read_contents` for it.
-  /// Blocking; call once. A directory that cannot be read is offline, unless it holds the metadata log: then
-  /// the call fails. Errors: those of log::DataDirectory::open and of `read_contents`;
-  /// inconsistent_cluster_id if a directory belongs to another cluster.
-  Status open(const Params& params, const std::function<Status(size_t directory)>& read_contents);
+  /// Locks each directory and checks that it belongs to this node and cluster. Changes nothing on disk, so
+  /// that a start can still be refused; only if all checks pass and the directory of the metadata log is new,
+  /// it is created. Blocking; call once. A directory that cannot be read is offline, unless it holds the
+  /// metadata log: then the call fails. Errors: those of log::DataDirectory::open; inconsistent_cluster_id if a
+  /// directory belongs to another cluster.
+  Status open(const Params& params);
+  /// The first step that changes existing files: creates new directories, completes the segments from journal
+  /// and tail buffer, opens the commit files, and calls `read_contents` for each directory. Blocking; call
+  /// once, after open(). Errors: those of give_up().
+  Status recover(const std::function<Status(size_t directory)>& read_contents);
+  /// Takes a directory offline that failed with `why` during the start. Returns an error if the start cannot go
+  /// on: the directory holds the metadata log, or `why` is neither io_error nor no_space.
+  Status give_up(size_t directory, const Error& why);
   /// Records the cluster id in directories that are new. Blocking. Errors: inconsistent_cluster_id, those of
   /// writing.
   Status claim(const std::string& cluster_id);
@@ -109,7 +117,7 @@ class DataDirectories {
 
  private:
   Status agree_on_cluster(const Params& params);
-  Status open_directory(const Params& params, size_t index);
+  Status recover_directory(size_t index);
   Status complete_segments(const std::string& path);
   void set_up_writes(const WritePathOptions& options, const std::string& path, size_t index);
   Metrics metrics_of(const std::string& path) const;
@@ -123,6 +131,7 @@ class DataDirectories {
   std::function<void(const std::string&, const Error&)> on_storage_failure_;
   std::string cluster_id_;
   BrokerId node_id_;
+  WritePathOptions write_path_;
   std::map<std::string, Metrics> metrics_;
   // By position in log.dirs. Null where the directory could not be opened; its state is failed.
   std::vector<std::unique_ptr<log::DataDirectory>> directories_;

@@ -29,7 +29,7 @@ void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
     const auto metadata = log::read_partition_metadata(disk_, path);
     if (name && metadata.ok() && *metadata) being_deleted_.insert({(*metadata)->topic_id, name->partition});
   }
-  leftovers_.insert(leftovers_.end(), listing.being_deleted.begin(), listing.being_deleted.end());
+  add_leftovers(listing.being_deleted);
   for (const log::PartitionDirectory& d : listing.future)
     future_copies_.push_back({{d.topic, d.partition}, index, d.path});
   placement_.set_count(index, listing.partitions.size());

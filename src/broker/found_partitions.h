@@ -74,7 +74,10 @@ class FoundPartitions {
   const std::string* other_than(const std::set<log::TopicPartition>& open, size_t directory) const;
 
   std::vector<FutureCopy> take_future_copies() { return std::exchange(future_copies_, {}); }
-  /// Directories of deleted topics that were found at start, to be removed.
+  void add_leftovers(const std::vector<std::string>& paths) {
+    leftovers_.insert(leftovers_.end(), paths.begin(), paths.end());
+  }
+  /// What was found of deleted topics at start, to be removed.
   std::vector<std::string> take_leftovers() { return std::exchange(leftovers_, {}); }
   /// Directories of partitions that are not open and do not belong here any more: their topic was deleted, or
   /// their replica was moved to other brokers, while this broker was down or could not open them. A directory

@@ -126,7 +126,10 @@ void ImageApplier::next_change() {
     for (const Uuid& id : change->delta.topics) plan_topic(*change, id);
     if (membership_.is_registered(*change->image)) {
       change->strays = host_.found().take_strays(*change->image);
-      if (!std::exchange(strays_reported_, true)) host_.found().report_strays(*change->image);
+      if (!std::exchange(strays_reported_, true)) {
+        host_.found().report_strays(*change->image);
+        host_.found().add_leftovers(host_.moved().unwanted(*change->image));
+      }
     }
     if (!change->delta.brokers.empty()) tell_leaders_of_brokers(*change->image);
   } else {

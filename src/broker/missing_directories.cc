@@ -44,6 +44,16 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
                "the partition lies in no directory that can be read; it should be in " + where);
 }
 
+Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
+  const PartitionSpec& spec = plan.spec;
+  if (spec.expendable || spec.directory.is_zero() || directories_.has(spec.directory)) return {};
+  const std::string unreadable = unreadable_paths();
+  if (unreadable.empty()) return {};
+  return Error(ErrorCode::kafka_storage_error,
+               plan.path + " was moved here, and its newest records may still be in " + unreadable +
+                   ": mend that directory, or remove it from log.dirs to go on without them");
+}
+
 void MissingDirectories::note_not_found(const log::TopicPartition& key, const Uuid& topic_id) {
   if (!missing_ids_.empty()) missed_.insert({key, topic_id});
 }

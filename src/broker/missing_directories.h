@@ -31,6 +31,10 @@ class MissingDirectories {
   /// `in_offline_directory`: an offline directory is known to have records of it. Error: kafka_storage_error;
   /// the partition is then missed.
   Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
+  /// Checks a partition that was found in a directory which has recorded nothing of it. If the metadata name a
+  /// directory that cannot be read, it was moved from there, and its newest records may have stayed behind.
+  /// Error: kafka_storage_error.
+  Status check_may_adopt(const OpenPlan& plan) const;
   /// Reports that the partition was not found on disk. It then counts as missed if any directory is missing.
   void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);
   /// The partition is not missed any more: it was found or removed.

@@ -30,13 +30,22 @@ PartitionHost::PartitionHost(io::Disk& disk, const io::Clock& clock, io::Random&
       on_storage_failure_(std::move(on_storage_failure)) {}
 
 Status PartitionHost::open_directories(const DataDirectories::Params& params) {
-  const auto read_contents = [this](size_t directory) -> Status {
-    TRY_ASSIGN(const log::DirectoryListing listing, recorded_.read(directory));
-    found_.add(directory, listing);
+  TRY(directories_.open(params));
+  return recover_directories();
+}
+
+Status PartitionHost::recover_directories() {
+  std::vector<log::DirectoryListing> listings(directories_.size());
+  TRY(directories_.recover([&](size_t directory) -> Status {
+    TRY_ASSIGN(listings[directory], recorded_.read(directory));
     return {};
-  };
-  TRY(directories_.open(params, read_contents));
+  }));
+  TRY(moved_.follow(listings));
+  for (size_t i = 0; i < listings.size(); ++i) {
+    if (directories_.files(i) != nullptr) found_.add(i, listings[i]);
+  }
   found_.drop_unconfirmed_copies();
+  recovered_ = true;
   return {};
 }
 
@@ -115,6 +124,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
   if (found_.claim(key, spec.topic_id, plan)) {
     missing_.forget(key, spec.topic_id);
     recorded_.fill_in_found(plan);
+    if (plan.durable_end == Offset(0)) TRY(missing_.check_may_adopt(plan));
   } else if (const auto lost = plan.anew ? std::nullopt : recorded_.lost(commit_key)) {
     if (spec.existing && found_.was_being_deleted(commit_key))
       return Error(ErrorCode::unknown_topic_id, "it was being deleted when the broker died");
@@ -126,9 +136,12 @@ Status PartitionHost::complete(OpenPlan& plan) {
     plan.create = true;
     plan.clean = directories_.files(plan.directory)->was_clean();
     recorded_.fill_in_lost(plan);
+    // All its records were deleted, so it would open. But it may have been moved to a missing directory.
+    if (plan.durable_end <= plan.log_start) TRY(missing_.check_may_create(plan, false));
   } else {
     TRY(missing_.check_may_create(plan, recorded_.in_offline_directory(spec)));
     TRY(recorded_.check_never_written(spec));
+    if (!plan.anew) TRY(moved_.check_none_pending(commit_key));
     TRY_ASSIGN(plan.directory, placement_.place(key));
     plan.path = directories_.files(plan.directory)->partition_path(spec.name.topic, spec.name.partition);
     plan.create = true;
@@ -158,6 +171,7 @@ Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
     trace_.warn("{}: what is here is damaged and others have it: it is copied anew", plan.spec.name.text());
     for (const auto& recorder : directories_.recorders())
       if (recorder) TRY(recorder->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
+    TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));
   }
   for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
   if (plan.create && left_behind_.load(std::memory_order_relaxed)) {

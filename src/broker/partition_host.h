@@ -15,6 +15,7 @@
 #include "broker/data_directories.h"
 #include "broker/found_partitions.h"
 #include "broker/missing_directories.h"
+#include "broker/moved_partitions.h"
 #include "broker/open_plan.h"
 #include "broker/partition_placement.h"
 #include "broker/recorded_offsets.h"
@@ -34,14 +35,20 @@ class PartitionHost {
   const MissingDirectories& missing() const { return missing_; }
   PartitionPlacement& placement() { return placement_; }
   FoundPartitions& found() { return found_; }
+  const MovedPartitions& moved() const { return moved_; }
 
   /// The broker's session, which replicated partitions check before an append. Set it before the first
   /// open().
   void set_lease(std::shared_ptr<const partition::Lease> lease) { lease_ = std::move(lease); }
   /// Whether a compacted log has closed a segment since the last call. Any thread.
   bool take_closed_compacted() { return closed_compacted_->exchange(false, std::memory_order_relaxed); }
-  /// Opens the data directories, reads their checkpoints and lists the partitions. Blocking; call once.
-  /// Errors: those of DataDirectories::open.
+  /// Recovers the data directories, reads their checkpoints and lists the partitions. Call it once, after
+  /// DataDirectories::open, when nothing else can refuse the start. Blocking. Errors: those of
+  /// DataDirectories::recover.
+  Status recover_directories();
+  /// Whether recover_directories() has succeeded. Until then a stop must write nothing.
+  bool recovered() const { return recovered_; }
+  /// DataDirectories::open and recover_directories().
   Status open_directories(const DataDirectories::Params& params);
   /// Call it after every partition was closed. Writes the last durable ends (how far each log is synced), the
   /// manifests (the offsets of the closed logs), and then the clean-shutdown markers. A directory that holds
@@ -101,6 +108,8 @@ class PartitionHost {
   MissingDirectories missing_{directories_};
   PartitionPlacement placement_{directories_};
   FoundPartitions found_{disk_, directories_, recorded_, placement_, trace_};
+  MovedPartitions moved_{disk_, directories_, recorded_, trace_};
+  bool recovered_ = false;
   std::set<log::CommitKey> damaged_;
   std::set<log::CommitKey> unsynced_;
   /// OpenPlan::stale of plans that failed.

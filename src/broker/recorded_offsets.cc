@@ -139,6 +139,49 @@ const log::RestingLog* RecordedOffsets::at_rest(size_t directory, const Partitio
   return rest != nullptr && known && end->second == rest->log_end ? rest : nullptr;
 }
 
+std::optional<size_t> RecordedOffsets::recorded_elsewhere(size_t directory, const log::TopicPartition& key,
+                                                          const Uuid& topic_id) const {
+  const log::CommitKey commit_key{topic_id, key.partition};
+  const auto here = directories_.recorder(directory)->known(commit_key);
+  if (here && here->durable_end > Offset(0)) return std::nullopt;
+  if (const auto ended = lost(commit_key)) return ended->first;
+  const Offset start = here ? here->log_start.value_or(Offset(0)) : Offset(0);
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (i == directory || directories_.recorder(i) == nullptr) continue;
+    // With a durable end of 0 the log was never synced there, or has left: only its log start counts.
+    const auto there = directories_.recorder(i)->known(commit_key);
+    if (there ? there->log_start > start : !here && checkpoints_[i].reached_disk(key, topic_id)) return i;
+  }
+  return std::nullopt;
+}
+
+// The recovery point becomes a part of the durable end: the log is scanned as a whole, and the clean-shutdown
+// marker of `to` does not count for it.
+Status RecordedOffsets::copy_offsets(size_t from, size_t to, const log::TopicPartition& key,
+                                     const Uuid& topic_id) {
+  const log::CommitKey commit_key{topic_id, key.partition};
+  const auto recorded = directories_.recorder(from)->known(commit_key);
+  const bool left = recorded && recorded->durable_end == Offset(0);
+  auto known = recorded.value_or(partition::CommitRecorder::Known());
+  const Checkpoints& source = checkpoints_[from];
+  Checkpoints& target = checkpoints_[to];
+  const bool listed = source.is_of(key, topic_id);
+  if (const auto point = source.recovery_points.find(key);
+      listed && point != source.recovery_points.end() && !left) {
+    known.durable_end =
+        std::max(known.durable_end, std::min(point->second, known.recovery_cap.value_or(point->second)));
+  }
+  target.recovery_points.erase(key);
+  if (target.topic_ids) (*target.topic_ids)[key] = topic_id;
+  for (const auto sheet :
+       {&Checkpoints::log_starts, &Checkpoints::cleaned_ends, &Checkpoints::high_watermarks}) {
+    (target.*sheet).erase(key);
+    if (const auto it = (source.*sheet).find(key); listed && it != (source.*sheet).end())
+      (target.*sheet).insert(*it);
+  }
+  return directories_.recorder(to)->adopt(commit_key, known.durable_end, known.log_start);
+}
+
 void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
   const PartitionSpec& spec = plan.spec;
   const log::TopicPartition key{spec.name.topic, spec.name.partition};

@@ -55,6 +55,13 @@ class RecordedOffsets {
   Status write_checkpoints(const std::vector<PartitionRef>& partitions,
                            const std::vector<Checkpoints>& known) const;
 
+  /// Another data directory that has recorded offsets of the partition, if `directory` has recorded none.
+  std::optional<size_t> recorded_elsewhere(size_t directory, const log::TopicPartition& key,
+                                           const Uuid& topic_id) const;
+  /// Records the partition's offsets from directory `from` in directory `to`. Blocking. Errors: io_error,
+  /// no_space.
+  Status copy_offsets(size_t from, size_t to, const log::TopicPartition& key, const Uuid& topic_id);
+
   /// Sets the offsets in the plan of a partition that was found in plan.directory.
   void fill_in_found(OpenPlan& plan) const;
   /// Looks up a partition whose files were not found. Returns the data directory that recorded the highest

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "log/partition_metadata.h"
+#include "log/pending_records.h"
 #include "log/text_lines.h"
 
 namespace millrace::log {
@@ -71,43 +72,64 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
 }
 
 DataDirectory::DataDirectory(io::Disk& disk, Params params, Trace trace)
-    : disk_(disk), trace_(std::move(trace)), path_(std::move(params.path)) {}
+    : disk_(disk), trace_(std::move(trace)), params_(std::move(params)), path_(params_.path) {}
 
-Result<std::unique_ptr<DataDirectory>> DataDirectory::open(io::Disk& disk, Params params, Trace trace) {
+Result<std::unique_ptr<DataDirectory>> DataDirectory::inspect(io::Disk& disk, const Params& params,
+                                                              Trace trace) {
   std::unique_ptr<DataDirectory> out(new DataDirectory(disk, params, std::move(trace)));
-  TRY(out->load(params));
+  // Locking creates a file, so a directory that is not a data directory yet is locked later.
+  if (disk.exists(io::join_path(params.path, kMetaPropertiesName))) TRY(out->lock());
+  TRY(out->load());
   return out;
 }
 
-Status DataDirectory::load(const Params& params) {
-  if (!disk_.exists(path_)) {
-    if (!params.create)
-      return Error(ErrorCode::not_found, fmt::format("data directory {} does not exist", path_));
-    TRY(disk_.make_directories(path_));
-    TRY(disk_.sync_directory(io::parent_path(path_)));
+Status DataDirectory::initialize() {
+  if (!lock_) {
+    if (!disk_.exists(path_)) {
+      TRY(disk_.make_directories(path_));
+      TRY(disk_.sync_directory(io::parent_path(path_)));
+    }
+    TRY(lock());
+    TRY(load());  // another process may have used the directory meanwhile
+    if (is_new_)
+      TRY(disk_.replace_file(io::join_path(path_, kMetaPropertiesName),
+                             as_bytes(encode_meta_properties(meta_))));
   }
-  Result<std::unique_ptr<io::DirectoryLock>> lock = disk_.lock_directory(path_);
-  if (!lock) {
-    if (lock.code() != ErrorCode::already_exists) return std::move(lock).error();
-    return Error(ErrorCode::already_exists,
-                 fmt::format("data directory {} is in use by another process", path_));
-  }
-  lock_ = std::move(*lock);
+  // Without an id the caller takes it from meta(), or sets it with claim().
+  return params_.cluster_id.empty() ? Status() : claim(params_.cluster_id);
+}
 
+Result<std::unique_ptr<DataDirectory>> DataDirectory::open(io::Disk& disk, const Params& params,
+                                                           Trace trace) {
+  TRY_ASSIGN(std::unique_ptr<DataDirectory> out, inspect(disk, params, std::move(trace)));
+  TRY(out->initialize());
+  return out;
+}
+
+Status DataDirectory::lock() {
+  Result<std::unique_ptr<io::DirectoryLock>> held = disk_.lock_directory(path_);
+  if (held.code() == ErrorCode::already_exists)
+    return Error(held.code(), fmt::format("data directory {} is in use by another process", path_));
+  TRY_ASSIGN(lock_, std::move(held));
+  return {};
+}
+
+Status DataDirectory::load() {
   const std::string meta_path = io::join_path(path_, kMetaPropertiesName);
   Result<Bytes> content = disk_.read_file(meta_path, kSmallFileBytesMax);
-  if (!content && content.code() == ErrorCode::not_found) {
-    if (!params.create) return Error(ErrorCode::not_found, fmt::format("{} does not exist", meta_path));
+  is_new_ = content.code() == ErrorCode::not_found;
+  if (is_new_) {
+    if (!params_.create) return Error(ErrorCode::not_found, fmt::format("{} does not exist", meta_path));
+    meta_ = {params_.cluster_id, params_.node_id, params_.new_directory_id};
+    if (!disk_.exists(path_)) return {};
     // The partitions belong to an unknown cluster: do not adopt them silently.
     TRY_ASSIGN(const DirectoryListing listing, list());
-    if (!listing.partitions.empty()) {
-      return Error(ErrorCode::corrupt,
-                   fmt::format("{} holds partitions but no {}", path_, kMetaPropertiesName));
-    }
-    meta_ = {params.cluster_id, params.node_id, params.new_directory_id};
-    TRY(disk_.replace_file(meta_path, as_bytes(encode_meta_properties(meta_))));
-    is_new_ = true;
-    return {};
+    if (listing.partitions.empty()) return {};
+    return Error(
+        ErrorCode::corrupt,
+        fmt::format("{} holds partitions but no {}: restore that file; or, for a new data directory, "
+                    "start once while it is empty and move the partitions there afterwards",
+                    path_, kMetaPropertiesName));
   }
   if (!content) return std::move(content).error();
   Result<MetaProperties> meta = parse_meta_properties(as_text(*content));
@@ -122,19 +144,15 @@ Status DataDirectory::load(const Params& params) {
       return Error(ErrorCode::corrupt, fmt::format("{}: cluster.id is missing", meta_path));
     }
   }
-  if (params.cluster_id.empty()) {
-    // The caller takes the cluster id from meta(), or sets it with claim().
-  } else if (meta_.cluster_id.empty()) {
-    TRY(claim(params.cluster_id));
-  } else if (meta_.cluster_id != params.cluster_id) {
+  if (!params_.cluster_id.empty() && !meta_.cluster_id.empty() && meta_.cluster_id != params_.cluster_id) {
     return Error(ErrorCode::inconsistent_cluster_id,
                  fmt::format("data directory {} belongs to cluster {}, this node to cluster {}", path_,
-                             meta_.cluster_id, params.cluster_id));
+                             meta_.cluster_id, params_.cluster_id));
   }
-  if (meta_.node_id != params.node_id) {
+  if (meta_.node_id != params_.node_id) {
     return Error(ErrorCode::invalid_config,
                  fmt::format("data directory {} belongs to node {}, this is node {}", path_, meta_.node_id.v,
-                             params.node_id.v));
+                             params_.node_id.v));
   }
   Result<Bytes> marker = disk_.read_file(io::join_path(path_, kCleanMarkerName), kSmallFileBytesMax);
   if (marker) {
@@ -198,8 +216,11 @@ Result<DirectoryListing> DataDirectory::list(const Manifest* known) {
   TRY_ASSIGN(const std::vector<io::DirectoryEntry> entries, disk_.list(path_));
   DirectoryListing out;
   for (const io::DirectoryEntry& entry : entries) {
-    if (!entry.is_directory) continue;
     const std::string path = io::join_path(path_, entry.name);
+    if (!entry.is_directory) {
+      if (is_pending_name(entry.name)) out.pending.push_back(path);
+      continue;
+    }
     const std::optional<PartitionName> name = parse_partition_directory(entry.name);
     if (!name) {
       out.unknown.push_back(path);

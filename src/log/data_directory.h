@@ -50,6 +50,7 @@ struct DirectoryListing {
   std::vector<PartitionDirectory> partitions;  // sorted by topic, partition
   std::vector<std::string> being_deleted;      // paths, for remove_tree
   std::vector<PartitionDirectory> future;      // unfinished copies of moving replicas; no topic_id
+  std::vector<std::string> pending;            // paths of files with pending records (log/pending_records.h)
   std::vector<std::string> unknown;            // paths that are not partitions
 };
 
@@ -63,15 +64,20 @@ class DataDirectory {
     bool create = true;     // create the directory and its meta.properties if absent
   };
 
-  /// Creates the directory if needed, locks and checks it. Errors: already_exists (another process holds the
-  /// lock), not_found, inconsistent_cluster_id, invalid_config (another node's directory), corrupt
-  /// (meta.properties), io_error.
-  static Result<std::unique_ptr<DataDirectory>> open(io::Disk& disk, Params params, Trace trace);
+  /// Checks the directory and, unless it is new, locks it. Writes nothing. Errors: already_exists (another
+  /// process holds the lock), not_found, inconsistent_cluster_id, invalid_config (another node's directory),
+  /// corrupt (meta.properties), io_error.
+  static Result<std::unique_ptr<DataDirectory>> inspect(io::Disk& disk, const Params& params, Trace trace);
+  /// Creates and locks a new directory, and records the cluster id if it is known. Call it before anything else
+  /// is written. Errors: those of inspect(), no_space.
+  Status initialize();
+  /// inspect() and initialize().
+  static Result<std::unique_ptr<DataDirectory>> open(io::Disk& disk, const Params& params, Trace trace);
 
   const std::string& path() const { return path_; }
   const Uuid& id() const { return meta_.directory_id; }
   const MetaProperties& meta() const { return meta_; }
-  /// True if this open created meta.properties.
+  /// True if the directory had no meta.properties.
   bool is_new() const { return is_new_; }
 
   /// Assigns the directory to this cluster. Errors: inconsistent_cluster_id, no_space, io_error.
@@ -110,10 +116,12 @@ class DataDirectory {
 
  private:
   DataDirectory(io::Disk& disk, Params params, Trace trace);
-  Status load(const Params& params);
+  Status load();
+  Status lock();
 
   io::Disk& disk_;
   Trace trace_;
+  const Params params_;
   std::string path_;
   MetaProperties meta_;
   bool is_new_ = false;

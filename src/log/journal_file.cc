@@ -13,6 +13,7 @@
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/partition_metadata.h"
+#include "log/pending_records.h"
 #include "log/tail_index.h"
 #include "record/batch.h"
 
@@ -294,7 +295,9 @@ Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directo
     if (partition == foreign) continue;
     const std::string directory = io::join_path(data_directory, partition);
     if (!disk.exists(directory)) {
-      done.missing.push_back(partition);
+      PendingRecords pending{partition, frames.back().topic_id, {}};
+      for (const Frame& f : frames) pending.pieces.push_back({f.segment, f.position, to_bytes(f.records)});
+      TRY(keep_pending(disk, data_directory, pending));
       continue;
     }
     TRY(name_topic(disk, directory, frames.back().topic_id));

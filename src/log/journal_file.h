@@ -100,12 +100,11 @@ class JournalFile {
 struct Redone {
   uint32_t partitions = 0;
   uint64_t bytes = 0;
-  uint64_t tail_bytes = 0;           // from the tail buffer
-  std::vector<std::string> missing;  // partition directories that are gone; their records are lost
+  uint64_t tail_bytes = 0;  // from the tail buffer
 };
 /// Writes the records that only the journal or the tail buffer of a data directory has to their segments, and
-/// removes both. Call it before anything in the directory is opened; after a crash in the middle, call it
-/// again. The journal's records of the partition directory `foreign` are skipped, because it was replaced
+/// removes both. The records of a partition directory that is not there are kept (log/pending_records.h).
+/// Call it before anything in the directory is opened; after a crash in the middle, call it again. The journal's records of the partition directory `foreign` are skipped, because it was replaced
 /// since. Blocks. Errors: io_error, no_space, limit_exceeded.
 Result<Redone> complete_segments(io::Disk& disk, const std::string& data_directory,
                                  std::string_view foreign = {});

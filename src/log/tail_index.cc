@@ -10,6 +10,7 @@
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/partition_metadata.h"
+#include "log/pending_records.h"
 
 namespace millrace::log {
 
@@ -55,15 +56,21 @@ Result<std::shared_ptr<io::File>> open_named(io::Disk& disk, const std::string& 
   return file;
 }
 
+/// The bytes of an entry; empty if they do not verify.
+Result<Bytes> read_piece(const io::File& buffer, const TailEntry& e) {
+  Bytes piece(e.bytes);
+  TRY_ASSIGN(const size_t got, buffer.read_at(e.buffer_position, piece));
+  return got == piece.size() && e.verifies(piece) ? std::move(piece) : Bytes();
+}
+
 /// Returns the number of bytes written. Stops at the first piece that does not continue the segment: the
 /// machine lost power, or another program has written to the segment since.
 Result<uint64_t> continue_segment(const io::File& buffer, std::span<const TailEntry> entries,
                                   io::File& segment) {
   uint64_t restored = 0;
   for (const TailEntry& e : entries) {
-    Bytes piece(e.bytes);
-    TRY_ASSIGN(const size_t got, buffer.read_at(e.buffer_position, piece));
-    if (got < piece.size() || !e.verifies(piece)) continue;
+    TRY_ASSIGN(const Bytes piece, read_piece(buffer, e));
+    if (piece.empty()) continue;
     TRY_ASSIGN(const uint64_t size, segment.size());
     if (e.position > size) break;
     Bytes present(static_cast<size_t>(std::min<uint64_t>(piece.size(), size - e.position)));
@@ -75,6 +82,18 @@ Result<uint64_t> continue_segment(const io::File& buffer, std::span<const TailEn
     restored += piece.size() - same;
   }
   return restored;
+}
+
+/// `entries` are of one segment, whose partition directory is not there.
+Status keep_tail(io::Disk& disk, const std::string& data_directory, const io::File& buffer,
+                 std::span<const TailEntry> entries) {
+  const SegmentName& segment = entries.front().segment;
+  PendingRecords pending{segment.partition, segment.topic_id, {}};
+  for (const TailEntry& e : entries) {
+    TRY_ASSIGN(Bytes piece, read_piece(buffer, e));
+    if (!piece.empty()) pending.pieces.push_back({segment.base_offset, e.position, std::move(piece)});
+  }
+  return pending.pieces.empty() ? Status() : keep_pending(disk, data_directory, pending);
 }
 
 }  // namespace
@@ -126,6 +145,10 @@ Result<uint64_t> restore_tails(io::Disk& disk, const std::string& data_directory
     for (auto first = entries.begin(), end = first; first != entries.end(); first = end) {
       end = std::find_if(first, entries.end(),
                          [&](const TailEntry& e) { return segment_key(e) != segment_key(*first); });
+      if (!disk.exists(io::join_path(data_directory, first->segment.partition))) {
+        TRY(keep_tail(disk, data_directory, *buffer, {first, end}));
+        continue;
+      }
       TRY_ASSIGN(const std::shared_ptr<io::File> segment, open_named(disk, data_directory, first->segment));
       if (segment == nullptr) continue;
       TRY_ASSIGN(const uint64_t bytes, continue_segment(*buffer, {first, end}, *segment));

@@ -62,8 +62,8 @@ std::vector<TailEntry> parse_tail_index(ByteView index);
 /// The entries that the next start will use. Errors: io_error, limit_exceeded.
 Result<std::vector<TailEntry>> read_tail_index(io::Disk& disk, const std::string& data_directory);
 /// Writes the bytes that only the tail buffer has to their segments, and removes the buffer. Returns their
-/// number. It only continues segments: it leaves no gap and overwrites nothing but zeros. Blocks. Errors:
-/// io_error, no_space, limit_exceeded.
+/// number. It only continues segments: it leaves no gap and overwrites nothing but zeros. The bytes of a
+/// partition directory that is not there are kept (log/pending_records.h). Blocks. Errors: io_error, no_space, limit_exceeded.
 Result<uint64_t> restore_tails(io::Disk& disk, const std::string& data_directory);
 /// Durable on return.
 Status remove_tail_buffer(io::Disk& disk, const std::string& data_directory);

@@ -10,6 +10,7 @@
 #include "log/journal_file.h"
 #include "log/manifest.h"
 #include "log/partition_metadata.h"
+#include "log/pending_records.h"
 #include "log/tail_index.h"
 #include "log/verify.h"
 
@@ -159,6 +160,8 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
     const std::string where = io::join_path(path, entry.name);
     if (!entry.is_directory) {
       if (entry.name.ends_with(".tmp")) add(Severity::note, where, "left by an interrupted replacement");
+      if (is_pending_name(entry.name))
+        add(Severity::note, where, "the newest records of a partition whose directory was moved away");
       continue;
     }
     const std::optional<PartitionName> name = parse_partition_directory(entry.name);

@@ -53,6 +53,16 @@ std::optional<CommitRecorder::Known> CommitRecorder::known(const log::CommitKey&
   return out;
 }
 
+Status CommitRecorder::adopt(const log::CommitKey& key, Offset end, std::optional<Offset> log_start) {
+  const std::lock_guard file_lock(file_mutex_);
+  if (log_start) TRY(replace_start(key, *log_start));
+  TRY(write({{key, end}}));
+  const std::lock_guard lock(mutex_);
+  known_ends_[key] = end;
+  if (log_start) known_starts_[key] = *log_start;
+  return {};
+}
+
 void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_start) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;

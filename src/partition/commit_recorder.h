@@ -54,6 +54,10 @@ class CommitRecorder final : public std::enable_shared_from_this<CommitRecorder>
   };
   std::optional<Known> known(const log::CommitKey& key) const;
 
+  /// Records the offsets of a partition that was moved here while the broker was down; known() then returns
+  /// them. Blocks. Errors: no_space, io_error.
+  Status adopt(const log::CommitKey& key, Offset end, std::optional<Offset> log_start);
+
   /// Reports that everything below `end` is synced and that the log begins at `log_start`. Returns at once.
   void note(const log::CommitKey& key, Offset end, Offset log_start = Offset(0));
   /// Records a new log start offset. Records below it may be removed after this returns ok. A lower offset

@@ -82,7 +82,10 @@ Result<bool> LogExchange::replace_log(log::Log& copy, const LogHome& to, uint64_
     return std::move(done).error();
   }
   if (from.shared_sync) (void)from.shared_sync->leave(name, {});  // its records belong to removed files
-  if (from.recorder) from.recorder->forget(log_.commit_key());
+  if (from.recorder) {
+    from.recorder->forget(log_.commit_key());
+    (void)from.recorder->flush();  // or a start could take its durable end for that of a log moved by hand
+  }
   return true;
 }
 

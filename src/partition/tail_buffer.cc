@@ -28,6 +28,7 @@ TailBuffer::TailBuffer(Environment environment, Options options, std::string dat
 TailBuffer::~TailBuffer() = default;
 
 log::TailFileFactory TailBuffer::files_of(std::string partition, const Uuid& topic_id) {
+  names_unsynced_.store(true, std::memory_order_release);
   return [self = shared_from_this(), partition = std::move(partition), topic_id](
              std::shared_ptr<io::File> file, Offset base) {
     return std::make_shared<BufferedFile>(self, std::move(file), log::SegmentName{partition, topic_id, base});
@@ -103,6 +104,13 @@ void TailBuffer::run_writer() {
 
 std::shared_ptr<TailStore> TailBuffer::open_store() {
   const std::lock_guard files(files_mutex_);
+  // The index names only partition directories that are on disk. A start that lacks one then knows that it was
+  // moved away, and not lost in a power failure.
+  if (names_unsynced_.exchange(false, std::memory_order_acquire) &&
+      !env_.disk->sync_directory(directory_).ok()) {
+    names_unsynced_.store(true, std::memory_order_release);
+    return nullptr;
+  }
   if (store_) return store_;
   {
     const std::lock_guard lock(mutex_);

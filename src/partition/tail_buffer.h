@@ -15,6 +15,7 @@
 // the TailStore's.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -101,6 +102,7 @@ class TailBuffer final : public std::enable_shared_from_this<TailBuffer> {
   const Environment env_;
   const Options options_;
   const std::string directory_;
+  std::atomic<bool> names_unsynced_ = false;  // a log was opened since the data directory was synced
 
   std::mutex files_mutex_;  // held while the files are created, synced or removed
   std::shared_ptr<TailStore> store_;

@@ -4,6 +4,7 @@
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/partition_metadata.h"
+#include "log/pending_records.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 
@@ -229,7 +230,7 @@ TEST_CASE("journal: who stopped cleanly since had everything in its place") {
   CHECK_FALSE(r.disk.has(kRoot + "/record-journal-0"));
 }
 
-TEST_CASE("journal: records whose partition is gone are told") {
+TEST_CASE("journal: records whose partition is gone wait for it") {
   JournalRig r;
   r.begin();
   r.add("a-0", "lost");
@@ -239,7 +240,14 @@ TEST_CASE("journal: records whose partition is gone are told") {
     if (gone(path)) r.disk.erase(path);
   }
   r.disk.erase(kRoot + "/a-0");
-  CHECK(r.redo().missing == std::vector<std::string>{"a-0"});
+  CHECK(r.redo().partitions == 0);
+  r.disk.crash();
+  const Result<PendingRecords> pending =
+      read_pending(r.disk, kRoot + "/pending-" + kTopic.to_string() + "-0");
+  REQUIRE(pending.ok());
+  r.disk.put(JournalRig::segment("a-0"), {});
+  CHECK(*restore_pending(r.disk, *pending, kRoot + "/a-0") == 4);
+  CHECK(r.content("a-0") == "lost");
 }
 
 TEST_CASE("journal: what a write without room left behind follows on nothing") {

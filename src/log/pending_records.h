@@ -1,0 +1,46 @@
+// Records that only the journal or the tail buffer had, and whose partition directory was not in that data
+// directory at the start: an operator had moved it. They wait in the file `pending-<topic id>-<partition>`
+// until a start finds the partition directory in any data directory. File (big-endian):
+//
+//   0 CRC-32C u32 of all that follows | 4 topic id | 20 partition directory u16 + bytes
+//   then for each piece: base offset of the segment i64 | position in it u64 | length u32 | bytes
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/uuid.h"
+#include "io/disk.h"
+
+namespace millrace::log {
+
+struct PendingRecords {
+  /// Bytes of a segment. They need not begin or end with a batch.
+  struct Piece {
+    Offset segment;
+    uint64_t position = 0;
+    Bytes bytes;
+  };
+  std::string partition;  // the name of its directory
+  Uuid topic_id;
+  std::vector<Piece> pieces;
+};
+
+/// Whether a file in a data directory has pending records.
+bool is_pending_name(std::string_view name);
+/// Adds the records to their file. Durable on return. Errors: those of reading and writing.
+Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records);
+/// Errors: corrupt, those of reading.
+Result<PendingRecords> read_pending(io::Disk& disk, const std::string& path);
+/// Writes the records to the segments in `directory` and syncs them. Returns the number of bytes written. The
+/// directory may hold another copy of the partition than the one that the records were written to, so a
+/// segment is only continued: no gap is left, and no valid batch is changed. Errors: io_error, no_space.
+Result<uint64_t> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory);
+
+}  // namespace millrace::log

@@ -1,0 +1,173 @@
+#!/usr/bin/env python3
+"""A partition directory that is moved by hand after kill -9 keeps its acknowledged records, and a start that is refused changes
+no file.
+
+usage: tests/e2e/moved_partitions.py      the binary: $MILLRACE_BIN, else build/release/millrace
+"""
+
+import contextlib
+import hashlib
+import pathlib
+import shutil
+import tempfile
+
+from busy_logs import DIRECT_BYTES, SMALL_BUFFER, metric
+from disk_client import delete_topic
+from harness import Broker, Checks, array, batch, eventually, i32, i64, text
+
+DELETE_RECORDS = 21
+EARLIEST, LATEST = -2, -1
+RECORD = batch([bytes(20_000)])
+checks = Checks()
+
+
+@contextlib.contextmanager
+def broker_in(folder):
+    folder.mkdir()
+    with Broker(folder, directory=f"{folder}/a,{folder}/b", settings=[SMALL_BUFFER]) as broker:
+        yield broker.start()
+
+
+def offset(broker, which):
+    """(error, offset)"""
+    with broker.connect() as c:
+        return c.list_offset("t", which)[::2]
+
+
+def write_and_kill(broker, durability, deleted=0):
+    """Returns the number of acknowledged records. The newest are only in the tail buffer, if the file system allows one."""
+    with broker.connect() as c:
+        checks.equal("a topic", c.create_topic("t", configs={"durability": durability}), 0)
+        count = 0
+
+        def write(records):
+            nonlocal count
+            for _ in range(records):
+                if error := c.produce("t", RECORD)[0]:
+                    raise RuntimeError(f"produce: error {error}")
+                count += 1
+        write(20)
+        if deleted:
+            c.request(DELETE_RECORDS, 1, array([text("t") + array([i32(0) + i64(deleted)])]) + i32(10_000))
+        eventually(lambda: write(20) or metric(broker, DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20, 0)
+        write(3)
+    broker.kill()
+    return count
+
+
+def place_of(folder):
+    """The partition's directory, and its path in the other data directory."""
+    return (folder / "a/t-0", folder / "b/t-0") if (folder / "a/t-0").exists() else (folder / "b/t-0", folder / "a/t-0")
+
+
+def check_served(what, broker, first, end):
+    checks.becomes(f"{what}: the log has all it had", lambda: (offset(broker, EARLIEST), offset(broker, LATEST)), ((0, first), (0, end)), 5)
+    with broker.connect() as c:
+        answer = c.fetch("t", end - 1)
+    checks.equal(f"{what}: the last record is read", (answer["error"], answer["records"][16:] == RECORD[16:]), (0, True))
+
+
+def moved(folder, durability):
+    with broker_in(folder) as broker:
+        count = write_and_kill(broker, durability, deleted=7)
+        here, there = place_of(folder)
+        here.rename(there)
+        check_served("moved", broker.start(), 7, count)
+        broker.kill()
+        there.rename(here)
+        check_served("moved back", broker.start(), 7, count)
+        checks.equal("a clean stop", broker.stop(), 0)
+        here.rename(there)
+        segment = max(there.glob("*.log"))
+        segment.write_bytes(segment.read_bytes()[:-len(RECORD)])
+        broker.start()
+        checks.that("a copy that lacks synced records is not served", offset(broker, LATEST)[0] != 0 and "was synced" in broker.log())
+
+
+def returned(folder, durability):
+    with broker_in(folder) as broker:
+        count = write_and_kill(broker, durability)
+        here, there = place_of(folder)
+        here.rename(folder / "outside")
+        for stop in (broker.kill, broker.stop):
+            broker.start()
+            checks.that("without its directory the partition is offline", offset(broker, LATEST)[0] != 0)
+            stop()
+        (folder / "outside").rename(there)
+        check_served("returned", broker.start(), 0, count)
+        checks.equal("nothing is pending", list(folder.glob("*/pending-*")), [])
+
+
+def deleted(folder):
+    with broker_in(folder) as broker:
+        write_and_kill(broker, "fsync")
+        shutil.rmtree(place_of(folder)[0])
+        with broker.start().connect() as c:
+            checks.equal("records are pending", len(list(folder.glob("*/pending-*"))), 1)
+            delete_topic(c, "t")
+        broker.stop()
+        broker.start()
+        checks.becomes("they go with their topic", lambda: list(folder.glob("*/pending-*")), [], 5)
+
+
+def tree(folder):
+    return {str(p.relative_to(folder)): p.is_dir() or hashlib.sha256(p.read_bytes()).hexdigest()
+            for top in folder.iterdir() if top.is_dir() for p in [top, *top.rglob("*")]}
+
+
+@contextlib.contextmanager
+def changed(path, change):
+    before = path.read_bytes()
+    path.write_bytes(change(before))
+    yield
+    path.write_bytes(before)
+
+
+def refusals(what, folder, broker):
+    def refused(why, says, directories="a,new,b"):
+        before = tree(folder)
+        code, said = broker.run_to_end(more=["log.dirs=" + ",".join(str(folder / d) for d in directories.split(","))])
+        checks.that(f"{what}, {why}: refused", code not in (0, "still running") and says in said, (code, said[-500:]))
+        checks.equal(f"{what}, {why}: no file has changed", sorted({name for name, _ in before.items() ^ tree(folder).items()}), [])
+
+    here = place_of(folder)[0]
+    (folder / "c").mkdir()
+    here.rename(folder / "c/t-0")
+    refused("moved to a directory that is not a data directory", "no meta.properties", "a,new,b,c")
+    (folder / "c/t-0").rename(here)
+    shutil.rmtree(folder / "c")
+    with changed(folder / "b/meta.properties", lambda old: old.replace(b"node.id=", b"node.id=7")):
+        refused("another node's directory", "belongs to node")
+    with changed(folder / "a/quorum-founding", lambda old: old[:-1]):
+        refused("a damaged quorum file", "quorum-founding")
+
+
+def refused_starts(folder):
+    with broker_in(folder) as broker:
+        count = write_and_kill(broker, "fsync")
+        refusals("after a kill", folder, broker)
+        check_served("afterwards", broker.start(), 0, count)
+        broker.stop()
+        refusals("after a clean stop", folder, broker)
+
+
+def main():
+    folder = pathlib.Path(tempfile.mkdtemp(prefix="moved-partitions-"))
+    for durability in ("fsync", "replicated"):
+        with checks.group(f"moved to another data directory, durability={durability}"):
+            moved(folder / f"moved-{durability}", durability)
+        with checks.group(f"moved out and returned later, durability={durability}"):
+            returned(folder / f"returned-{durability}", durability)
+    with checks.group("removed for good"):
+        deleted(folder / "deleted")
+    with checks.group("refused starts"):
+        refused_starts(folder / "refused")
+    if checks.failed:
+        print(f"# logs are in {folder}", flush=True)
+    else:
+        shutil.rmtree(folder, ignore_errors=True)
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
