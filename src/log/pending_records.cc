@@ -21,17 +21,17 @@ constexpr size_t kPendingPieceHead = 20;
 constexpr size_t kPendingBytesMax = size_t{4} << 30;
 
 Bytes encode_pending(const PendingRecords& records) {
-  Bytes out(kPendingHead);
+  size_t size = kPendingHead + records.partition.size();
+  for (const PendingRecords::Piece& piece : records.pieces) size += kPendingPieceHead + piece.bytes.size();
+  Bytes out(size);
   std::ranges::copy(records.topic_id.bytes, &out[4]);
   store_be(&out[20], static_cast<uint16_t>(records.partition.size()));
-  out.insert(out.end(), records.partition.begin(), records.partition.end());
+  uint8_t* at = std::ranges::copy(as_bytes(records.partition), out.data() + kPendingHead).out;
   for (const PendingRecords::Piece& piece : records.pieces) {
-    const size_t at = out.size();
-    out.resize(at + kPendingPieceHead);
-    store_be(&out[at], piece.segment.v);
-    store_be(&out[at + 8], piece.position);
-    store_be(&out[at + 16], static_cast<uint32_t>(piece.bytes.size()));
-    out.insert(out.end(), piece.bytes.begin(), piece.bytes.end());
+    store_be(at, piece.segment.v);
+    store_be(at + 8, piece.position);
+    store_be(at + 16, static_cast<uint32_t>(piece.bytes.size()));
+    at = std::ranges::copy(piece.bytes, at + kPendingPieceHead).out;
   }
   store_be(out.data(), crc32c(ByteView(out).subspan(4)));
   return out;
