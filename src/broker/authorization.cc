@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "broker/handler_context.h"
 
 namespace millrace::broker {
@@ -20,10 +21,6 @@ inline security::Operations permitted_to(const LoopState& state, link::Connectio
   security::Authorizer* authorizer =
       client.authorizer ? client.authorizer.get() : make_authorizer(state, client);
   return authorizer == nullptr ? ~0 : authorizer->permitted(state.view->image->acls(), resource);
-}
-
-bool on_internal_listener(const BrokerConfig& config, const link::ConnectionContext& connection) {
-  return config.internal && connection.listener == config.internal->name;
 }
 
 }  // namespace
@@ -54,6 +51,10 @@ void Call::audit(std::string_view subject, ErrorCode result) const {
   loop_state_->audit.change(now().mono_ms, actor_of(*connection_), api_->name, subject, result);
 }
 
+bool on_internal_listener(const BrokerConfig& config, const link::ConnectionContext& connection) {
+  return config.internal && connection.listener == config.internal->name;
+}
+
 bool is_barred(const BrokerConfig& config, const link::ConnectionContext& connection) {
   return config.authorizer.enabled && on_internal_listener(config, connection) &&
          !config.authorizer.is_super_user(connection.principal.text);
@@ -64,6 +65,11 @@ bool from_broker(const Call& call) {
   const link::ConnectionContext& connection = call.connection();
   return connection.listener == kOwnListener ||
          (on_internal_listener(config, connection) && !is_barred(config, connection));
+}
+
+std::string budget_user(const Call& call) {
+  return call.principal().anonymous() || from_broker(call) ? std::string()
+                                                           : bounded_text(call.principal().text);
 }
 
 security::AuditLog::Actor actor_of(const link::ConnectionContext& connection) {

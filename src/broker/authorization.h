@@ -19,11 +19,16 @@ struct BrokerConfig;
 inline constexpr std::string_view kOwnListener = "(self)";
 inline constexpr const char* kNotAuthorized = "Authorization failed.";
 
+/// Whether the connection is on the listener that the nodes use among themselves.
+bool on_internal_listener(const BrokerConfig& config, const link::ConnectionContext& connection);
 /// Whether the connection is on the internal listener although its principal is no super user. Such a
 /// connection must be closed. Always false without an authorizer.
 bool is_barred(const BrokerConfig& config, const link::ConnectionContext& connection);
 /// Whether the request comes from a node of this cluster, and not from a client.
 bool from_broker(const Call& call);
+/// The user whose share of a table (base/user_budget.h) pays for the request. Empty without a login, and for
+/// brokers.
+std::string budget_user(const Call& call);
 
 security::AuditLog::Actor actor_of(const link::ConnectionContext& connection);
 /// Counts a denial and writes it to the audit log.

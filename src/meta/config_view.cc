@@ -106,21 +106,29 @@ EffectiveConfig ConfigView::broker(const OptionDef& option) const {
 
 // If a topic's partitions have different numbers of replicas, the first partition is shown.
 EffectiveConfig ConfigView::shown(const OptionDef& option, EffectiveConfig config, const Topic* topic) const {
-  if (option.name != kMinInsyncReplicas || config.value != std::to_string(kMinInsyncByReplicas))
-    return config;
-  if (topic != nullptr && !topic->partitions.empty()) {
-    config.value = std::to_string(min_insync_replicas(kMinInsyncByReplicas, topic->partitions[0]));
-  } else {
-    const Result<int64_t> replicas =
-        parse_config_int(broker_value("default.replication.factor").value_or("1"));
-    config.value = std::to_string(min_insync_replicas(
-        kMinInsyncByReplicas, replicas.ok() ? static_cast<size_t>(std::max<int64_t>(*replicas, 1)) : 1));
-  }
+  if (option.name != kMinInsyncReplicas) return config;
+  const Result<int64_t> factor = parse_config_int(broker_value("default.replication.factor").value_or("1"));
+  const std::string by_replicas = std::to_string(
+      topic != nullptr && !topic->partitions.empty()
+          ? min_insync_replicas(kMinInsyncByReplicas, topic->partitions[0])
+          : min_insync_replicas(kMinInsyncByReplicas,
+                                factor.ok() ? static_cast<size_t>(std::max<int64_t>(*factor, 1)) : 1));
+  const auto resolve = [&](std::optional<std::string>& value) {
+    if (value == std::to_string(kMinInsyncByReplicas)) value = by_replicas;
+  };
+  resolve(config.value);
+  for (ConfigSynonym& s : config.synonyms) resolve(s.value);
   return config;
 }
 
+// As in Kafka, a default is listed as a synonym only if it is the default of the broker key with the same unit.
 EffectiveConfig ConfigView::shown_topic(std::string_view topic, const OptionDef& option) const {
-  return shown(option, this->topic(topic, option), image_.topic(topic));
+  EffectiveConfig config = shown(option, this->topic(topic, option), image_.topic(topic));
+  std::erase_if(config.synonyms, [&](const ConfigSynonym& s) {
+    return s.source == ConfigSource::default_config &&
+           (option.synonyms.empty() || s.name != option.synonyms.front().name);
+  });
+  return config;
 }
 
 EffectiveConfig ConfigView::shown_broker(const OptionDef& option) const {

@@ -20,7 +20,7 @@ import zipfile
 from cluster import Node
 from harness import (API_VERSIONS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS, Broker, Checks, Connection, Reader, array, batch,
                      eventually, free_ports, i8, i16, i32, i64, text)
-from messages import tags, uvarint
+from messages import ask, errors, tags, uvarint
 
 DELETE_RECORDS, UPDATE_FEATURES, LIST_CONFIG_RESOURCES = 21, 57, 74
 TOPIC, BROKER, LOGGER = 2, 4, 8
@@ -143,7 +143,8 @@ def check_versions(checks, c):
             missing.add(name)
         elif ours[0] > versions[0] or ours[1] < versions[-1] - request.get("latestVersionUnstable", False):
             behind[name] = ours
-    checks.equal("the requests of Kafka 4.3.1 that are not served", sorted(missing), [])
+    checks.equal("of the requests of Kafka 4.3.1, only those that no client may send are not offered", sorted(missing),
+                 [f"{verb}ShareGroupState" for verb in ("Delete", "Initialize", "Read", "Write")])
     checks.equal("all are served in all their stable versions", behind, {})
 
 
@@ -193,6 +194,14 @@ def check_descriptions(checks, c, broker):
         checks.that("mirrors leave out what only Millrace knows", len(own) == 2 and all(e[1] == 1 for e in own.values()), own)
         if not set_on_topic:
             checks.equal("it can be set nevertheless", alter_one(c, TOPIC, "t", "durability", "replicated"), 0)
+
+
+def check_scram(checks, c):
+    def upsert(mechanism, length):
+        return errors(ask(c, "AlterUserScramCredentials", 0, Upsertions=[
+            dict(Name="u", Mechanism=mechanism, Iterations=4096, Salt=bytes(16), SaltedPassword=bytes(length))]))
+    checks.equal("unlike in Kafka, a salted password must have the length of its hash",
+                 [upsert(1, 32), upsert(2, 64), upsert(2, 32), upsert(1, 5)], [set(), set(), {93}, {93}])
 
 
 def check_broker_settings(checks, c):
@@ -322,7 +331,7 @@ def run_one(checks, folder):
         with broker.connect(20) as c:
             c.create_topic("t")
             for what, check in (("features", check_features), ("compaction", check_compaction), ("lists", check_lists),
-                                ("versions", check_versions), ("misrouted connections", check_misrouted),
+                                ("versions", check_versions), ("misrouted connections", check_misrouted), ("SCRAM", check_scram),
                                 ("delete records", check_delete_records), ("broker settings", check_broker_settings)):
                 with checks.group(what):
                     check(checks, c)

@@ -75,7 +75,8 @@ def rows(prefix, topic_id, new_topic, share_session):
     row("DescribeProducers", topic(READ), Topics=indexed)
     row("DeleteRecords", topic(DELETE), Topics=named)
     row("Metadata", topic(DESCRIBE), Topics=[dict(Name=t)])
-    row("Metadata", topic(DESCRIBE), versions="12+", Topics=[dict(Name=None, TopicId=topic_id)])
+    for name in None, "":
+        row("Metadata", topic(DESCRIBE), versions="12+", Topics=[dict(Name=name, TopicId=topic_id)])
     row("Metadata", topic(DESCRIBE), versions="1+", shows=t, Topics=None)
     row("DescribeTopicPartitions", topic(DESCRIBE), Topics=[dict(Name=t)])
     row("DescribeTopicPartitions", topic(DESCRIBE), shows=t)
@@ -131,9 +132,8 @@ def rows(prefix, topic_id, new_topic, share_session):
     for need in cluster(IDEMPOTENT_WRITE), topic(WRITE):
         row("InitProducerId", need, error=31, TransactionalId=None)
     row("InitProducerId", txn(WRITE), TransactionalId=x, TransactionTimeoutMs=60_000)
-    row("AddPartitionsToTxn", txn(WRITE), topic(WRITE), versions="0-3", V3AndBelowTransactionalId=x, V3AndBelowProducerId=10**9,
-        V3AndBelowTopics=numbered)
-    row("AddPartitionsToTxn", cluster(CLUSTER_ACTION), versions="4+", nodes_only=True, Transactions=[stranger])
+    row("AddPartitionsToTxn", txn(WRITE), topic(WRITE), V3AndBelowTransactionalId=x, V3AndBelowProducerId=10**9,
+        V3AndBelowTopics=numbered, Transactions=[dict(stranger, Topics=numbered)])
     row("AddOffsetsToTxn", txn(WRITE), group(READ), GroupId=g, **stranger)
     row("TxnOffsetCommit", txn(WRITE), group(READ), topic(READ), GroupId=g, Topics=either, **stranger)
     row("EndTxn", txn(WRITE), **stranger)

@@ -31,6 +31,11 @@ constexpr int64_t kNewsMs = 5;  // after this time, a loss that a client noticed
 
 using MetadataTopic = wire::MetadataResponse::MetadataResponseTopic;
 
+// The Java client sends an id with the name's default, which is empty and not null.
+bool by_id(const wire::MetadataRequest::MetadataRequestTopic& asked) {
+  return !asked.name || (asked.name->empty() && !asked.topic_id.is_zero());
+}
+
 class MetadataRun {
  public:
   MetadataRun(Call& call, const wire::MetadataRequest& request)
@@ -57,7 +62,7 @@ class MetadataRun {
     std::set<std::string_view> names;
     std::set<Uuid> ids;
     for (const auto& asked : *request_.topics) {
-      if (asked.name ? names.insert(*asked.name).second : ids.insert(asked.topic_id).second)
+      if (by_id(asked) ? ids.insert(asked.topic_id).second : names.insert(*asked.name).second)
         r.topics.push_back(one(asked));
     }
     return r;
@@ -85,11 +90,12 @@ class MetadataRun {
       t.error_code = static_cast<int16_t>(code);
       return t;
     };
-    if (call_.version() >= 10 && call_.version() < 12 && (!asked.topic_id.is_zero() || !asked.name)) {
+    if (call_.version() < 12 && (!asked.topic_id.is_zero() || !asked.name)) {
       if (!t.name) t.name = "";
       return refuse(ErrorCode::invalid_request);
     }
-    if (!asked.name) {
+    if (by_id(asked)) {
+      t.name.reset();
       const meta::Topic* known = image_.topic(asked.topic_id);
       if (known == nullptr) return refuse(ErrorCode::unknown_topic_id);
       return call_.may(Operation::describe, Resource::topic(known->name))

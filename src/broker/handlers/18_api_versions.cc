@@ -4,8 +4,11 @@
 // An unknown version does not close the connection: it is answered in the v0 layout with UNSUPPORTED_VERSION
 // and the range that is served (KIP-511). Clients take a closed connection for a broker older than 0.10.
 #include <algorithm>
+#include <array>
 
+#include "base/contains.h"
 #include "base/text.h"
+#include "broker/authorization.h"
 #include "broker/dispatcher.h"
 #include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
@@ -14,6 +17,11 @@
 
 namespace millrace::broker {
 namespace {
+
+// Clients are refused these whatever their ACLs are (83_share_group_state.cc), so they are not offered them.
+constexpr auto kOnlyForBrokers =
+    std::to_array({wire::ApiKey::initialize_share_group_state, wire::ApiKey::read_share_group_state,
+                   wire::ApiKey::write_share_group_state, wire::ApiKey::delete_share_group_state});
 
 // Letters and digits, with '-' and '.' inside.
 bool is_software_text(std::string_view text) {
@@ -69,7 +77,9 @@ void handle(Call call, wire::ApiVersionsRequest& request) {
     call.connection().software_version = bounded_text(request.client_software_version);
     add_features(*call.view().image, call.version(), r);
   }
+  const bool internal = on_internal_listener(call.broker().config(), call.connection());
   for (const wire::ApiInfo& api : wire::all_apis()) {
+    if (!internal && contains(kOnlyForBrokers, api.key)) continue;
     if (!api.served() || !is_handled(static_cast<int16_t>(api.key))) continue;
     r.api_keys.push_back({static_cast<int16_t>(api.key), api.advertised_min, api.served_max});
   }

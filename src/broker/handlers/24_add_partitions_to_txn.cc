@@ -1,6 +1,7 @@
 // AddPartitionsToTxn (24), versions 0-5. Either all partitions of a transaction are added, or none.
-//   2 PRODUCER_FENCED | 3 flexible | 4 for brokers only: several transactions, verification (KIP-890)
-//   5 TRANSACTION_ABORTABLE
+//   2 PRODUCER_FENCED | 3 flexible | 4 several transactions, verification (KIP-890) | 5 TRANSACTION_ABORTABLE
+// Kafka means versions 4 and 5 for brokers, but some clients take the highest version that is offered. A client
+// needs the same ACLs in all versions.
 #include "broker/authorization.h"
 #include "broker/gather.h"
 #include "broker/handlers/handlers.h"
@@ -12,12 +13,11 @@ namespace {
 
 using AddGather = Gather<wire::AddPartitionsToTxnResponse>;
 
-constexpr int16_t kAddByBrokersFrom = 4;
+constexpr int16_t kSeveralTransactionsFrom = 4;
 
 // Clients add partitions of __consumer_offsets with AddOffsetsToTxn, which checks the group.
 bool may_add_topic(const Call& call, const std::string& name) {
-  if (!call.checks_acls() || call.version() >= kAddByBrokersFrom) return true;
-  return call.may(Operation::write, Resource::topic(name)) && !is_internal_topic(name);
+  return from_broker(call) || (call.may(Operation::write, Resource::topic(name)) && !is_internal_topic(name));
 }
 
 void add_to_transaction(const std::shared_ptr<AddGather>& gather, size_t position,
@@ -60,20 +60,18 @@ void add_to_transaction(const std::shared_ptr<AddGather>& gather, size_t positio
   std::string& id = asked.transactional_id;
   if (asked.verify_only)
     return ask_txn_coordinator(call, {std::move(id), txn::Verify{producer, std::move(partitions)}}, done);
-  const bool version2 = call->version() >= kAddByBrokersFrom;
+  const bool version2 = call->version() >= kSeveralTransactionsFrom && from_broker(*call);
   ask_txn_coordinator(call, {std::move(id), txn::Add{producer, std::move(partitions), version2}}, done);
 }
 
 }  // namespace
 
 void handle(Call call, wire::AddPartitionsToTxnRequest& request) {
-  const bool single = call.version() < kAddByBrokersFrom;
+  const bool single = call.version() < kSeveralTransactionsFrom;
   if (single) {
     request.transactions.push_back({std::move(request.v3_and_below_transactional_id),
                                     request.v3_and_below_producer_id, request.v3_and_below_producer_epoch,
                                     false, std::move(request.v3_and_below_topics)});
-  } else if (!from_broker(call)) {
-    return deny_cluster<wire::AddPartitionsToTxnResponse>(call);
   }
   const size_t count = request.transactions.size();
   const auto gather = std::make_shared<AddGather>(share(std::move(call)), count);

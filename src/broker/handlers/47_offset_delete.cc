@@ -1,5 +1,6 @@
 // OffsetDelete (47), version 0: deletes committed offsets of topics to which no member of the group
 // subscribes.
+#include "broker/commit_topics.h"
 #include "broker/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/offset_delete.h"
@@ -9,12 +10,12 @@ namespace millrace::broker {
 void handle(Call call, wire::OffsetDeleteRequest& request) {
   using Response = wire::OffsetDeleteResponse;
   const SharedCall shared = share(std::move(call));
-  const auto denied = std::make_shared<Response>();
-  const auto reply = [shared, denied, id = request.group_id](Result<group::Response> answer) {
+  const auto refused = std::make_shared<Response>();
+  const auto reply = [shared, refused, id = request.group_id](Result<group::Response> answer) {
     Response r;
     r.error_code = group::wire_number(answer.code());
     if (answer.ok()) r = std::move(group::response_as<Response>(*answer));
-    if (r.error_code == 0) r.topics.insert(r.topics.end(), denied->topics.begin(), denied->topics.end());
+    if (r.error_code == 0) r = merge_commits(*refused, std::move(r));
     for (const auto& t : r.topics) {
       if (!t.partitions.empty())
         shared->audit("offsets of group " + id + " for topic " + t.name,
@@ -25,14 +26,19 @@ void handle(Call call, wire::OffsetDeleteRequest& request) {
   const Result<std::shared_ptr<GroupRunner>> runner =
       find_group_runner(*shared, Operation::remove, request.group_id);
   if (!runner.ok()) return reply(runner.error());
-  std::erase_if(request.topics, [&](const auto& t) {
-    if (shared->may(Operation::read, Resource::topic(t.name))) return false;
-    auto& out = denied->topics.emplace_back();
-    out.name = t.name;
-    for (const auto& p : t.partitions)
-      out.partitions.push_back(
-          {p.partition_index, group::wire_number(ErrorCode::topic_authorization_failed)});
-    return true;
+  std::erase_if(request.topics, [&](auto& t) {
+    const bool allowed = shared->may(Operation::read, Resource::topic(t.name));
+    const meta::Topic* known = allowed ? shared->view().image->topic(t.name) : nullptr;
+    const ErrorCode error =
+        allowed ? ErrorCode::unknown_topic_or_partition : ErrorCode::topic_authorization_failed;
+    Response::OffsetDeleteResponseTopic out{t.name, {}};
+    std::erase_if(t.partitions, [&](const auto& p) {
+      if (known != nullptr && static_cast<size_t>(p.partition_index) < known->partitions.size()) return false;
+      out.partitions.push_back({p.partition_index, group::wire_number(error)});
+      return true;
+    });
+    if (!out.partitions.empty()) refused->topics.push_back(std::move(out));
+    return t.partitions.empty();
   });
   ask_runner(shared, *runner, std::move(request), reply);
 }

@@ -4,6 +4,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "broker/internal_topics.h"
+#include "control/topic_name.h"
 #include "wire/messages/describe_topic_partitions.h"
 
 namespace millrace::broker {
@@ -44,7 +45,9 @@ void handle(Call call, wire::DescribeTopicPartitionsRequest& request) {
     t.is_internal = is_internal_topic(name);
     const meta::Topic* topic = image.topic(name);
     if (topic == nullptr) {
-      t.error_code = static_cast<int16_t>(ErrorCode::unknown_topic_or_partition);
+      t.error_code =
+          static_cast<int16_t>(control::topic_name_fault(name).empty() ? ErrorCode::unknown_topic_or_partition
+                                                                       : ErrorCode::invalid_topic_exception);
       continue;
     }
     t.topic_id = topic->id;
