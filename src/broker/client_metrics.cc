@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "base/text.h"
+#include "base/user_budget.h"
 #include "broker/client_subscriptions.h"
 #include "broker/otlp.h"
 
@@ -27,7 +28,8 @@ Labels labels_of_point(std::map<std::string, std::string> labels, const OtlpPoin
   }
   size_t bytes = 0;
   for (const auto& [key, value] : labels) bytes += key.size() + value.size();
-  return bytes > ClientMetrics::kLabelBytesMax ? Labels() : Labels(labels.begin(), labels.end());
+  const bool large = bytes > ClientMetrics::kLabelBytesMax || labels.size() > ClientMetrics::kLabelsMax;
+  return large ? Labels() : Labels(labels.begin(), labels.end());
 }
 
 }  // namespace
@@ -73,13 +75,38 @@ ErrorCode ClientMetrics::check_turn(const Push& push, int32_t subscription_id) {
   return early && !push.terminating ? ErrorCode::throttling_quota_exceeded : ErrorCode::none;
 }
 
+void ClientMetrics::evict_for(const std::string& user, size_t more, size_t limit,
+                              size_t (*units)(const Client&)) {
+  std::map<std::string_view, size_t> held;
+  size_t total = 0;
+  for (const auto& [key, client] : clients_) {
+    held[key.first] += units(client);
+    total += units(client);
+  }
+  std::vector<decltype(clients_)::node_type> evicted;  // `held` refers to their keys
+  while (total + more > limit) {
+    const std::optional<std::string_view> greedy = user_to_evict(held, user, more);
+    if (!greedy) return;
+    const Client& client =
+        evicted.emplace_back(clients_.extract(clients_.lower_bound({std::string(*greedy), Uuid()}))).mapped();
+    held[*greedy] -= units(client);
+    total -= units(client);
+    series_count_ -= client.series.size();
+    dropped_.add(client.series.size());
+  }
+}
+
 void ClientMetrics::store(const Push& push, const ClientSubscription& subscription, Series series) {
   const Key key(push.user, push.instance);
   const int64_t now_ms = clock_.now().mono_ms;
   const int64_t shown_ms = push.terminating ? 0 : kShownIntervals * subscription.interval_ms;
+  if (clients_.size() == kClientsMax && !clients_.contains(key))
+    evict_for(push.user, 1, kClientsMax, [](const Client&) { return size_t{1}; });
   if (clients_.size() == kClientsMax && !clients_.contains(key)) return dropped_.add(series.size());
   Client& client = clients_[key];
-  series_count_ -= client.series.size();
+  series_count_ -= std::exchange(client.series, {}).size();
+  if (series_count_ + series.size() > series_max_)
+    evict_for(push.user, series.size(), series_max_, [](const Client& c) { return c.series.size(); });
   while (series_count_ + series.size() > series_max_) {
     series.erase(std::prev(series.end()));
     dropped_.add();

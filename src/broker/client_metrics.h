@@ -19,6 +19,7 @@ class ClientMetrics {
   static constexpr size_t kClientsMax = 5'000;
   static constexpr size_t kSeriesPerClientMax = 2'000;
   static constexpr size_t kLabelBytesMax = 1024;  // all names and values of one series
+  static constexpr size_t kLabelsMax = 32;
 
   struct Value {
     double number = 0;
@@ -54,6 +55,9 @@ class ClientMetrics {
     int64_t expires_ms = 0;
   };
 
+  /// Forgets clients of the users who hold more than `user`, until that user's `more` further units fit into
+  /// `limit`. `units(client)`: what a client holds.
+  void evict_for(const std::string& user, size_t more, size_t limit, size_t (*units)(const Client&));
   void store(const Push& push, const ClientSubscription& subscription, Series series);
   void list(bool counters, MetricsRegistry::Samples& out);
   void expire();

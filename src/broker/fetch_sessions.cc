@@ -1,7 +1,9 @@
 #include "broker/fetch_sessions.h"
 
+#include <algorithm>
 #include <tuple>
 
+#include "base/user_budget.h"
 #include "control/topic_name.h"
 
 namespace millrace::broker {
@@ -11,9 +13,9 @@ constexpr int32_t kInitialEpoch = 0;
 constexpr int32_t kFinalEpoch = -1;
 constexpr int16_t kSessionsVersion = 7;
 constexpr int16_t kTopicIdsVersion = 13;
-constexpr size_t kPartitionsMax = 200'000;       // of one session; larger fetches are served without one
-constexpr size_t kPartitionsFew = 1'000;         // a session may always grow to this size
-constexpr size_t kPartitionsTotalMax = 500'000;  // of all sessions of a loop; then new ones get none
+constexpr size_t kPartitionsMax = 200'000;      // of one session; larger fetches are served without one
+constexpr size_t kClientBytesMax = 256u << 20;  // of the sessions of all clients on a loop
+constexpr size_t kPartitionBytes = 320;         // without the topic's name, which is kept twice
 
 FetchSession::Key session_key(bool by_id, const std::string& topic, const Uuid& id, int32_t partition) {
   return {by_id ? id.to_string() : topic, partition};
@@ -22,6 +24,7 @@ FetchSession::Key session_key(bool by_id, const std::string& topic, const Uuid& 
 // Adds the partitions that the request names, and removes those that it forgets.
 void update(FetchSession& session, const wire::FetchRequest& request) {
   for (const auto& t : request.topics) {
+    session.name_bytes_max = std::max(session.name_bytes_max, t.topic.size());
     for (const auto& p : t.partitions) {
       FetchSession::Partition& kept =
           session.partitions[session_key(session.by_id, t.topic, t.topic_id, p.partition)];
@@ -97,9 +100,8 @@ FetchSessions::Opened FetchSessions::open(const wire::FetchRequest& request, int
     // A full fetch ends the old session.
     if (found) sessions_.erase(it);
     if (request.session_epoch == kFinalEpoch || request.topics.empty()) return out;
-    const size_t count = partition_count(request);
     const bool of_replica = (version >= 15 ? request.replica_state.replica_id : request.replica_id) >= 0;
-    if (count > kPartitionsMax || (!of_replica && count + partitions() > kPartitionsTotalMax)) return out;
+    if (partition_count(request) > kPartitionsMax) return out;
     auto session = std::make_shared<FetchSession>();
     session->principal = principal;
     session->by_id = by_id;
@@ -107,6 +109,7 @@ FetchSessions::Opened FetchSessions::open(const wire::FetchRequest& request, int
     session->created_ms = session->used_ms = now_mono_ms;
     session->epoch = 1;
     update(*session, request);
+    if (!of_replica && !within_share(principal, session.get())) return out;
     if (!make_room(*session, settings, now_mono_ms)) return out;
     int32_t id = static_cast<int32_t>(fresh_id & 0x7fff'ffff);
     while (id == 0 || sessions_.contains(id)) id = id == INT32_MAX ? 1 : id + 1;
@@ -128,16 +131,17 @@ FetchSessions::Opened FetchSessions::open(const wire::FetchRequest& request, int
     out.error = ErrorCode::invalid_fetch_session_epoch;
     return out;
   }
-  const size_t count = session.partitions.size() + partition_count(request);
-  const bool large = !session.of_replica && count > kPartitionsFew;
-  if (count > kPartitionsMax || (large && partitions() > kPartitionsTotalMax)) {
+  const auto before = std::pair(session.partitions.size(), session.name_bytes_max);
+  const bool too_large = session.partitions.size() + partition_count(request) > kPartitionsMax;
+  if (!too_large) update(session, request);
+  const bool grown = session.partitions.size() > before.first || session.name_bytes_max > before.second;
+  if (too_large || (grown && !session.of_replica && !within_share(principal, nullptr))) {
     sessions_.erase(it);
     out.error = ErrorCode::fetch_session_id_not_found;
     return out;
   }
   session.used_ms = now_mono_ms;
   session.epoch = session.epoch == INT32_MAX ? 1 : session.epoch + 1;
-  update(session, request);
   out.session = it->second;
   out.incremental = true;
   // The session is empty now and is dropped; the answer still has its id.
@@ -156,15 +160,33 @@ uint64_t FetchSessions::looks(int32_t session) const {
   return it == sessions_.end() ? 0 : it->second->looks;
 }
 
+bool FetchSessions::within_share(std::string_view principal, const FetchSession* added) const {
+  const auto bytes_of = [](const FetchSession& s) {
+    return s.of_replica ? 0 : s.partitions.size() * (kPartitionBytes + 2 * s.name_bytes_max);
+  };
+  size_t own = added == nullptr ? 0 : bytes_of(*added);
+  size_t total = own;
+  for (const auto& [id, session] : sessions_) {
+    total += bytes_of(*session);
+    if (session->principal == principal) own += bytes_of(*session);
+  }
+  return millrace::within_share(own, total, kClientBytesMax);
+}
+
 // Evicts one session for `candidate`, if it may: idle sessions before active ones, clients' before
 // followers', small ones before large ones. An active session is evicted only if it is a client's and a
-// follower needs the place, or if it has existed for a while and the new one is larger.
+// follower needs the place, or if it has existed for a while and the new one is larger, or if its user has
+// more sessions than the user of the new one.
 bool FetchSessions::make_room(const FetchSession& candidate, const Settings& settings, int64_t now_ms) {
   if (sessions_.size() < settings.slots) return true;
+  std::map<std::string_view, size_t> held;
+  for (const auto& [id, s] : sessions_) held[s->principal] += s->of_replica ? 0u : 1u;
+  const std::optional<std::string_view> greedy = user_to_evict(held, candidate.principal);
   auto worst = sessions_.end();
   const auto rank = [&](const FetchSession& s) {
     const bool idle = now_ms - s.used_ms > settings.eviction_ms;
-    return std::tuple(!idle, s.of_replica, s.partitions.size(), s.used_ms);
+    return std::tuple(!idle, s.of_replica, s.principal != greedy.value_or(candidate.principal),
+                      s.partitions.size(), s.used_ms);
   };
   for (auto it = sessions_.begin(); it != sessions_.end(); ++it) {
     if (worst == sessions_.end() || rank(*it->second) < rank(*worst->second)) worst = it;
@@ -173,7 +195,7 @@ bool FetchSessions::make_room(const FetchSession& candidate, const Settings& set
   const FetchSession& s = *worst->second;
   const bool idle = now_ms - s.used_ms > settings.eviction_ms;
   const bool settled = now_ms - s.created_ms > settings.eviction_ms;
-  const bool outranks = candidate.of_replica && !s.of_replica;
+  const bool outranks = !s.of_replica && (candidate.of_replica || s.principal == greedy);
   const bool larger =
       candidate.of_replica == s.of_replica && settled && s.partitions.size() < candidate.partitions.size();
   if (!idle && !outranks && !larger) return false;

@@ -63,6 +63,7 @@ struct FetchSession {
   int64_t created_ms = 0;
   int64_t used_ms = 0;
   std::map<Key, Partition> partitions;
+  size_t name_bytes_max = 0;  // the longest topic name that it has had
   /// The partition with which the next answer begins, so that the byte limit does not always exclude the same
   /// partitions.
   Key first;
@@ -101,6 +102,8 @@ class FetchSessions {
   uint64_t evictions() const { return evictions_; }
 
  private:
+  /// Whether the sessions of the client's user, with `added` if it is not null, are within that user's share.
+  bool within_share(std::string_view principal, const FetchSession* added) const;
   bool make_room(const FetchSession& candidate, const Settings& settings, int64_t now_ms);
 
   std::map<int32_t, std::shared_ptr<FetchSession>> sessions_;

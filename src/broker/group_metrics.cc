@@ -190,6 +190,24 @@ GroupMetrics::GroupMetrics(const BrokerEnvironment& env, const BrokerConfig& con
                      from(&Figures::rebalances));
   m.computed_counter("millrace_group_expired_members_total", "Members that were removed after a timeout.",
                      from(&Figures::expired));
+  const auto of_runners = [this](auto figure) {
+    return [this, figure](MetricsRegistry::Samples& s) {
+      for (const CoordinatorType type : {CoordinatorType::group, CoordinatorType::transaction}) {
+        for (const RunnerRef& runner : local_runners<ledger::RunnerBase>(views_.newest(), type)) {
+          const auto& name = runner->partition().name();
+          if (const auto value = ((*runner).*figure)(); value > 0)
+            s.emplace_back(Labels{{"partition", std::to_string(name.partition.v)}, {"topic", name.topic}},
+                           static_cast<double>(value));
+        }
+      }
+    };
+  };
+  m.gauge("millrace_coordinator_used_bytes",
+          "Bytes that count towards group.coordinator.max.bytes or transaction.coordinator.max.bytes.",
+          of_runners(&ledger::RunnerBase::used_bytes));
+  m.computed_counter("millrace_coordinator_limit_refusals_total",
+                     "Requests whose records did not fit into their user's share of these limits.",
+                     of_runners(&ledger::RunnerBase::limit_refusals));
 }
 
 void GroupMetrics::step(int64_t now_mono_ms) {

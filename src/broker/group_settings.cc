@@ -25,6 +25,7 @@ group::GroupLimits group_limits(const meta::ConfigView& view) {
   l.offset_metadata_bytes_max = static_cast<size_t>(group_setting(view, "offset.metadata.max.bytes"));
   l.offsets_retention_ms = group_setting(view, "offsets.retention.minutes") * 60'000;
   l.offsets_retention_check_interval_ms = group_setting(view, "offsets.retention.check.interval.ms");
+  l.bytes_max = static_cast<size_t>(group_setting(view, "group.coordinator.max.bytes"));
   return l;
 }
 

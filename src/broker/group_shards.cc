@@ -1,5 +1,6 @@
 #include "broker/group_shards.h"
 
+#include "broker/authorization.h"
 #include "broker/group_settings.h"
 #include "broker/handler_context.h"
 #include "broker/internal_topics.h"
@@ -17,6 +18,7 @@ void inform_group_runner(ledger::RunnerBase& runner, const CoordinatorNews& news
       group_limits(meta::ConfigView(*news.image, news.config->node_id, *news.config->settings));
   limits.group_record_bytes_max = limits.commit_bytes_max =
       runner.partition().config()->validation.max_message_bytes;
+  runner.set_bytes_max(limits.bytes_max, "group.coordinator.max.bytes");
   static_cast<GroupRunner&>(runner).inform([limits, news](group::GroupShard& shard, Now now) {
     shard.set_limits(limits);
     shard.set_cluster({news.image, news.config->node_id, news.config->settings}, news.removed, now);
@@ -35,6 +37,7 @@ group::ClientContext group_context(const Call& call) {
   c.client_host = "/" + call.connection().peer.host;
   c.api_version = call.version();
   c.listener = call.connection().listener;
+  c.user = budget_user(call);
   c.fresh_uuid = call.broker().environment().random->uuid();
   if (call.checks_acls() && call.api().key == wire::ApiKey::consumer_group_heartbeat) {
     security::Authorizer own(call.broker().config().authorizer, call.principal().text,

@@ -19,12 +19,16 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
 
   void start(LocalShareGroup& group, ShareSession& session) {
     response_.lock_ms = static_cast<int32_t>(group.settings().limits.lock_ms);
+    const size_t partitions_before = session.partitions.size();
     if (request_.is_fetch) {
       for (const auto& [at, acknowledgements] : request_.partitions) session.partitions.try_emplace(at);
       for (const share::TopicPartition& at : request_.forgotten) session.partitions.erase(at);
     }
     if (session.partitions.size() > kSharePartitionsMax) {
       response_.error = ErrorCode::invalid_request;
+    } else if ((request_.epoch == 0 || session.partitions.size() > partitions_before) &&
+               !ShareSessions::of(state_).within_share(session.principal)) {
+      response_.error = ErrorCode::share_session_limit_reached;
     } else {
       acknowledge(group, session.holder);
     }
@@ -57,6 +61,17 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
     return client_may(state_, *request_.client, api, Operation::read, Resource::topic(topic->name))
                ? ErrorCode::none
                : ErrorCode::topic_authorization_failed;
+  }
+
+  // A top-level error would say that the acknowledgements had no effect, so a fetch that had some is only
+  // answered without records. The next request gets the error.
+  bool group_denied() {
+    if (!request_.client ||
+        client_may(state_, *request_.client, "ShareFetch", Operation::read, Resource::group(request_.group)))
+      return false;
+    if (std::ranges::all_of(request_.partitions, [](const auto& p) { return p.second.empty(); }))
+      response_ = {ErrorCode::group_authorization_failed};
+    return true;
   }
 
   void acknowledge(LocalShareGroup& group, share::Holder holder) {
@@ -95,7 +110,7 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
   /// Answers, starts a cold read, or waits.
   void go_on() {
     if (busy_ > 0) return;
-    if (session_ == nullptr || request_.demand.any || failed_) return answer();
+    if (session_ == nullptr || request_.demand.any || failed_ || group_denied()) return answer();
     int64_t left_ms = request_.deadline_mono_ms - state_.broker.environment().clock->now().mono_ms;
     resolve();
     const std::shared_ptr<ShareLeader> cold = left_ms <= 0 || failed_ || has_enough() ? acquire() : nullptr;
@@ -218,9 +233,8 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
 }  // namespace
 
 void run_share_request(LoopState& state, ShareRequest request, std::function<void(ShareResponse)> done) {
-  const Result<ShareSessions::Entered> entered =
-      ShareSessions::of(state).enter(request.group, request.member, request.epoch, request.connection,
-                                     request.client ? request.client->principal.text : std::string_view());
+  const Result<ShareSessions::Entered> entered = ShareSessions::of(state).enter(
+      request.group, request.member, request.epoch, request.connection, request.principal);
   if (!entered) return done({entered.code()});
   std::make_shared<ShareRun>(state, std::move(request), std::move(done))
       ->start(*entered->group, *entered->session);

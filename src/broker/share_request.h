@@ -17,6 +17,7 @@ namespace millrace::broker {
 struct ShareRequest {
   std::string group;
   std::string member;
+  std::string principal;
   int32_t epoch = 0;
   ShareSession::Connection connection;
   std::shared_ptr<link::ConnectionContext> client;  // from copy_identity(); null: ACLs are not checked

@@ -1,5 +1,6 @@
 #include "broker/share_sessions.h"
 
+#include "base/user_budget.h"
 #include "broker/handler_context.h"
 #include "broker/loop_state.h"
 #include "group/partition_for.h"
@@ -8,6 +9,8 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kShareSweepMs = 1'000;
+constexpr size_t kShareSessionsBytesMax = 64u << 20;  // on one loop
+constexpr size_t kShareEntryBytes = 512;              // a session, or a partition in it, without the ids
 
 void detach_fetch(ShareSession& session) {
   if (const auto fetch = std::exchange(session.fetch, nullptr)) fetch->detach();
@@ -88,7 +91,8 @@ Result<ShareSessions::Entered> ShareSessions::enter(const std::string& group, co
   if (found == groups_.end() || !found->second->sessions_.contains(member)) {
     if (epoch != 0) return ErrorCode::share_session_not_found;
     if (session_count_ >=
-        state_.broker.config().setting_int(*state_.view->image, "group.share.max.share.sessions")) {
+            state_.broker.config().setting_int(*state_.view->image, "group.share.max.share.sessions") &&
+        !evict_for(principal)) {
       return ErrorCode::share_session_limit_reached;
     }
     if (groups_.empty()) sweep_later();
@@ -116,6 +120,37 @@ void ShareSessions::close(LocalShareGroup& group, const std::string& member) {
   detach_fetch(closed.mapped());
   for (const auto& [at, leader] : group.leaders_) leader->release_all(closed.mapped().holder);
   --session_count_;
+}
+
+// Each partition may have a ShareLeader, which keeps a copy of the group id.
+bool ShareSessions::within_share(std::string_view principal) const {
+  size_t own = 0;
+  size_t total = 0;
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [member, session] : group->sessions_) {
+      const size_t bytes = member.size() + (2 + session.partitions.size()) * (kShareEntryBytes + id.size());
+      total += bytes;
+      if (session.principal == principal) own += bytes;
+    }
+  }
+  return millrace::within_share(own, total, kShareSessionsBytesMax);
+}
+
+bool ShareSessions::evict_for(std::string_view principal) {
+  std::map<std::string_view, size_t> held;
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [member, session] : group->sessions_) ++held[session.principal];
+  }
+  const std::optional<std::string_view> user = user_to_evict(held, principal);
+  if (!user) return false;
+  for (const auto& [id, group] : groups_) {
+    for (const auto& [member, session] : group->sessions_) {
+      if (session.principal != *user) continue;
+      close(*group, member);
+      return true;
+    }
+  }
+  return false;
 }
 
 void ShareSessions::close_all(ShareSession::Connection connection) {

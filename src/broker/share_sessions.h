@@ -93,8 +93,12 @@ class ShareSessions final : public std::enable_shared_from_this<ShareSessions> {
                         ShareSession::Connection connection, std::string_view principal);
   /// Ends an existing session.
   void close(LocalShareGroup& group, const std::string& member);
+  /// Whether the memory of the user's sessions is within that user's share (base/user_budget.h).
+  bool within_share(std::string_view principal) const;
 
  private:
+  /// Ends a session of the user who has most, for a user who has fewer. False if there is no such user.
+  bool evict_for(std::string_view principal);
   void close_all(ShareSession::Connection connection);
   void sweep_later();
   void sweep();

@@ -1,5 +1,6 @@
 #include "broker/txn_shards.h"
 
+#include "broker/authorization.h"
 #include "broker/handler_context.h"
 #include "broker/marker_sender.h"
 #include "ledger/machine_runner.h"
@@ -32,6 +33,8 @@ void inform_txn_runner(ledger::RunnerBase& runner, const CoordinatorNews& news) 
   settings.exists = [image = news.image](const txn::TopicPartition& p) {
     return partition_exists(*image, p);
   };
+  constexpr const char* kBytesMax = "transaction.coordinator.max.bytes";
+  runner.set_bytes_max(static_cast<size_t>(news.config->setting_int(*news.image, kBytesMax)), kBytesMax);
   static_cast<TxnRunner&>(runner).inform(
       [settings](txn::Coordinator& coordinator, Now) { coordinator.configure(settings); });
 }
@@ -53,7 +56,10 @@ void ask_txn_coordinator(const SharedCall& call, txn::Request request, TxnDone d
       ask_txn_coordinator(call, {again.id, again.what, *id}, then);
     });
   };
-  ask_runner(call->loop(), *runner, std::move(request), txn::Context(), std::move(on_answer));
+  txn::Context context;
+  // A transaction can always be ended.
+  if (!std::holds_alternative<txn::End>(request.what)) context.user = budget_user(*call);
+  ask_runner(call->loop(), *runner, std::move(request), std::move(context), std::move(on_answer));
 }
 
 void list_transactions(const SharedCall& call, const RunnerRef& runner, txn::List request, TxnDone done) {

@@ -9,6 +9,9 @@ namespace {
 
 constexpr size_t kGroupNameMax = 32'767 - 64;  // the same limit as in the coordinators
 constexpr size_t kResourcesMax = 1'000'000;    // resources of every kind that have settings
+// Limits the bytes of the names: beyond this number of resources, only groups with short names are added.
+constexpr size_t kResourcesWithLongNamesMax = 10'000;
+constexpr size_t kShortNameBytes = 255;
 
 int64_t bound(const meta::ConfigView& view, std::string_view key) {
   const std::optional<std::string> text = view.broker_value(key);
@@ -23,7 +26,8 @@ int64_t bound(const meta::ConfigView& view, std::string_view key) {
 Outcome check_group_resource(const meta::Image& image, const std::string& group) {
   if (group.empty()) return {ErrorCode::invalid_request, "Default group resources are not allowed."};
   if (group.size() > kGroupNameMax) return {ErrorCode::invalid_request, "The name of the group is too long."};
-  if (image.config({meta::ResourceType::group, group}) == nullptr && image.configs().size() >= kResourcesMax)
+  const size_t resources_max = group.size() > kShortNameBytes ? kResourcesWithLongNamesMax : kResourcesMax;
+  if (image.config({meta::ResourceType::group, group}) == nullptr && image.configs().size() >= resources_max)
     return {ErrorCode::policy_violation, "Too many groups and topics have settings of their own."};
   return {};
 }

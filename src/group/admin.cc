@@ -96,7 +96,7 @@ ErrorCode GroupShard::delete_group(const std::string& group_id, Output& out) {
 
 void GroupShard::handle(Token token, const DeleteGroupsRequest& request, const ClientContext& client, Now now,
                         Output& out) {
-  out.only_records = true;
+  out.only_records = out.needs_barrier = true;
   (void)client;
   (void)now;
   DeleteGroupsResponse response;
@@ -112,7 +112,7 @@ void GroupShard::handle(Token token, const DeleteGroupsRequest& request, const C
 
 void GroupShard::handle(Token token, const OffsetDeleteRequest& request, const ClientContext& client, Now now,
                         Output& out) {
-  out.only_records = true;
+  out.only_records = out.needs_barrier = true;
   (void)client;
   (void)now;
   OffsetDeleteResponse response;

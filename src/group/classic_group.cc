@@ -192,7 +192,7 @@ void ClassicGroup::refresh_subscribed_topics() {
 int64_t ClassicGroup::next_deadline_ms() const {
   int64_t next = kNoDeadline;
   for (const auto& [id, member] : members_) next = std::min(next, member.deadline_ms());
-  for (const auto& [id, deadline] : pending_) next = std::min(next, deadline);
+  for (const auto& [id, member] : pending_) next = std::min(next, member.deadline_ms);
   if (state == GroupState::preparing_rebalance) next = std::min(next, join_phase_deadline_ms);
   if (state == GroupState::completing_rebalance || state == GroupState::stable) {
     next = std::min(next, sync_phase_deadline_ms);

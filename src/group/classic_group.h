@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "base/user_budget.h"
 #include "group/output.h"
 #include "group/records.h"
 
@@ -50,6 +51,7 @@ struct Member {
   int32_t rebalance_timeout_ms = 0;
   int32_t session_timeout_ms = 0;
   std::vector<Protocol> protocols;  // in order of preference
+  UserBudget::Charge charge;        // none until the member joins at this coordinator
 
   /// True while the member's first JoinGroup is parked. The member then expires at join_deadline_ms,
   /// regardless of its session timeout.
@@ -69,6 +71,12 @@ struct Member {
   }
   void touch(Now now) { session_deadline_ms = now.mono_ms + session_timeout_ms; }
   const Bytes* metadata_for(std::string_view protocol) const;
+};
+
+/// A member id that was returned with MEMBER_ID_REQUIRED (JoinGroup v4+), and that no client has used to join yet.
+struct PendingMember {
+  int64_t deadline_ms = 0;  // monotonic clock
+  UserBudget::Charge charge;
 };
 
 class ClassicGroup {
@@ -97,9 +105,8 @@ class ClassicGroup {
   std::optional<Parked> take_join(Member& member);
   size_t joins_parked() const { return joins_parked_; }
 
-  // Member ids returned with MEMBER_ID_REQUIRED (JoinGroup v4+) that no client has used to join yet.
-  std::map<std::string, int64_t>& pending() { return pending_; }
-  const std::map<std::string, int64_t>& pending() const { return pending_; }
+  std::map<std::string, PendingMember>& pending() { return pending_; }
+  const std::map<std::string, PendingMember>& pending() const { return pending_; }
 
   /// Whether all known members have rejoined.
   bool all_joined() const { return joins_parked_ == members_.size() && pending_.empty(); }
@@ -148,7 +155,7 @@ class ClassicGroup {
   std::string group_id_;
   std::map<std::string, Member> members_;
   std::map<std::string, std::string> static_members_;  // instance id -> member id
-  std::map<std::string, int64_t> pending_;             // member id -> mono deadline
+  std::map<std::string, PendingMember> pending_;       // by member id
   std::map<std::string, size_t> protocol_support_;     // protocol -> number of members that support it
   size_t joins_parked_ = 0;
   std::optional<std::set<std::string>> subscribed_topics_;

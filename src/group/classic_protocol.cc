@@ -274,7 +274,7 @@ void ClassicProtocol::on_deadline(const std::string& group_id, Now now, Output& 
 void ClassicProtocol::expire_group(ClassicGroup& group, Now now, Output& out) {
   bool changed = false;
   for (auto it = group.pending().begin(); it != group.pending().end();) {
-    if (it->second > now.mono_ms) {
+    if (it->second.deadline_ms > now.mono_ms) {
       ++it;
       continue;
     }

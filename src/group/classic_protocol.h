@@ -99,6 +99,8 @@ class ClassicProtocol final : public GroupProtocol {
   void expire_group(ClassicGroup& group, Now now, Output& out);
 
   // join.cc
+  bool has_room_for(const JoinGroupRequest& request, const ClientContext& client) const;
+  UserBudget::Charge charge_for(const JoinGroupRequest& request, const ClientContext& client);
   ErrorCode admit(const ClassicGroup* group, const JoinGroupRequest& request) const;
   void join_unknown(Token token, const JoinGroupRequest& request, const ClientContext& client,
                     ClassicGroup& group, Now now, Output& out);
@@ -126,6 +128,7 @@ class ClassicProtocol final : public GroupProtocol {
 
   ShardContext& shard_;
   std::map<std::string, ClassicGroup> groups_;
+  TraceLimit complaints_{1, 60'000};
 };
 
 }  // namespace millrace::group

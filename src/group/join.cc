@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/text.h"
 #include "group/classic_protocol.h"
 #include "group/subscription.h"
 
@@ -53,6 +54,15 @@ bool same_interest(const ClassicGroup& group, const Bytes& before, const Bytes& 
   return old_topics && old_topics == subscription_topics(after);
 }
 
+/// The estimated memory for the member of a join, and for its group. Ids are kept several times.
+size_t join_weight(const JoinGroupRequest& request, const ClientContext& client) {
+  size_t bytes = 1'024 + request.protocol_type.size() +
+                 3 * (request.group_id.size() + client.client_id.size()) +
+                 4 * (request.group_instance_id ? request.group_instance_id->size() : 0);
+  for (const auto& p : request.protocols) bytes += 128 + 2 * p.name.size() + p.metadata.size();
+  return bytes;
+}
+
 }  // namespace
 
 Member joining_member(const JoinGroupRequest& request, const ClientContext& client,
@@ -75,6 +85,14 @@ void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const
     if (code == ErrorCode::invalid_request) ++shard_.counters.limit_refusals;
     return out.reply(token, join_error(code, request.member_id));
   }
+  if (!has_room_for(request, client)) {
+    ++shard_.counters.limit_refusals;
+    if (uint64_t held_back = 0; complaints_.admit(now.mono_ms, held_back)) {
+      shard_.trace.warn("a join to group {} is refused: the user's members have their share of {}",
+                        bounded_text(request.group_id), "group.coordinator.max.bytes");
+    }
+    return out.reply(token, join_error(ErrorCode::policy_violation, request.member_id));
+  }
   const bool unknown = request.member_id.empty();
   if (const GroupProtocol* owner = shard_.owner(request.group_id); owner != nullptr && owner != this) {
     if (!unknown) return out.reply(token, join_error(ErrorCode::unknown_member_id, request.member_id));
@@ -89,12 +107,6 @@ void ClassicProtocol::handle(Token token, const JoinGroupRequest& request, const
   ClassicGroup* group = find_group(request.group_id);
   if (group == nullptr) {
     if (!unknown) return out.reply(token, join_error(ErrorCode::unknown_member_id, request.member_id));
-    if (shard_.is_full()) {
-      ++shard_.counters.limit_refusals;
-      shard_.trace.warn("group {} refused: the shard has {} groups", request.group_id,
-                        shard_.limits.groups_max);
-      return out.reply(token, join_error(ErrorCode::policy_violation, ""));
-    }
     group = &make_group(request.group_id);
   }
   if (const ErrorCode code = admit(group, request); code != ErrorCode::none) {
@@ -131,6 +143,23 @@ ErrorCode ClassicProtocol::check_join(const JoinGroupRequest& request, const Cli
     bytes += p.name.size() + p.metadata.size();
   }
   return bytes > shard_.limits.member_metadata_bytes_max ? ErrorCode::invalid_request : ErrorCode::none;
+}
+
+// A member can always join again with what it had before.
+bool ClassicProtocol::has_room_for(const JoinGroupRequest& request, const ClientContext& client) const {
+  size_t had = 0;
+  if (const ClassicGroup* group = live(request.group_id)) {
+    if (const Member* member = group->find(request.member_id)) had = member->charge.bytes();
+    if (group->pending().contains(request.member_id))
+      had = group->pending().at(request.member_id).charge.bytes();
+  }
+  const size_t weight = join_weight(request, client);
+  return weight <= had || shard_.classic_members.admits(client.user.value_or(""), weight - had,
+                                                        shard_.limits.bytes_max, had == 0 ? 1 : 2);
+}
+
+UserBudget::Charge ClassicProtocol::charge_for(const JoinGroupRequest& request, const ClientContext& client) {
+  return {shard_.classic_members, client.user.value_or(""), join_weight(request, client)};
 }
 
 ErrorCode ClassicProtocol::admit(const ClassicGroup* group, const JoinGroupRequest& request) const {
@@ -180,7 +209,7 @@ void ClassicProtocol::join_unknown(Token token, const JoinGroupRequest& request,
     return out.reply(token, join_error(ErrorCode::group_max_size_reached, ""));
   }
   const int64_t deadline = now.mono_ms + request.session_timeout_ms;
-  group.pending().emplace(member_id, deadline);
+  group.pending().emplace(member_id, PendingMember{deadline, charge_for(request, client)});
   arm(group, deadline);
   out.reply(token, join_error(ErrorCode::member_id_required, member_id));
 }
@@ -230,6 +259,7 @@ void ClassicProtocol::add_and_rebalance(Token token, const JoinGroupRequest& req
   Member fresh = joining_member(request, client, shard_.limits);
   fresh.member_id = member_id;
   fresh.is_new = true;
+  fresh.charge = charge_for(request, client);
   fresh.join_deadline_ms = now.mono_ms + shard_.limits.new_member_join_timeout_ms;
   fresh.touch(now);
   Member& member = group.add(std::move(fresh), request.protocol_type);
@@ -247,6 +277,7 @@ void ClassicProtocol::update_and_rebalance(Token token, const JoinGroupRequest& 
   // A second join of the same member is a retry: the client has given up the first one.
   answer(group.take_join(member), std::nullopt, ErrorCode::rebalance_in_progress, member.member_id, out);
   group.set_protocols(member, protocols_of(request));
+  member.charge = charge_for(request, client);
   member.client_id = client.client_id;
   member.client_host = client.client_host;
   member.session_timeout_ms = request.session_timeout_ms;
@@ -277,8 +308,8 @@ void ClassicProtocol::replace_static_member(Token token, const JoinGroupRequest&
     return update_and_rebalance(token, request, client, group, member, now, out);
   }
 
-  const std::vector<Protocol> old_protocols = member.protocols;
   group.set_protocols(member, protocols_of(request));
+  member.charge = charge_for(request, client);
   const Bytes* new_metadata = member.metadata_for(*group.protocol);
   if (new_metadata == nullptr || group.vote() != *group.protocol ||
       !same_interest(group, old_metadata, *new_metadata)) {

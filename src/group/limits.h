@@ -23,9 +23,10 @@ struct GroupLimits {
   /// Limits the pending member ids of a group: ids given to clients that have not joined yet. A request for a
   /// further id gets GROUP_MAX_SIZE_REACHED (81).
   int32_t pending_members_max = 10'000;
-  /// The maximum number of groups in one `__consumer_offsets` partition, including empty groups and those
-  /// that only store offsets. Beyond this limit a new group gets POLICY_VIOLATION (44).
-  size_t groups_max = 100'000;
+  /// group.coordinator.max.bytes: the runner limits the records of one `__consumer_offsets` partition to this
+  /// size. The shard limits the members of classic groups, which are not stored while they join, to the same size.
+  /// A join beyond the user's share (base/user_budget.h) gets POLICY_VIOLATION (44).
+  size_t bytes_max = 64u << 20;
   /// A JoinGroup with more protocols than this gets INVALID_REQUEST (42).
   size_t protocols_per_member_max = 64;
   /// A JoinGroup with more metadata bytes than this, over all its protocols, gets INVALID_REQUEST (42).

@@ -83,10 +83,6 @@ ErrorCode GroupShard::check_commit(const Request& request, int16_t api_version, 
     }
   } else if (committer.epoch >= 0) {
     return old_errors ? ErrorCode::illegal_generation : ErrorCode::group_id_not_found;
-  } else if (context_.is_full()) {
-    // The commit of an admin, or of a consumer without group management, would create the group.
-    ++context_.counters.limit_refusals;
-    return ErrorCode::policy_violation;
   }
   if (partition_count(request) > context_.limits.offsets_per_commit_max ||
       record_bytes(request) > context_.limits.commit_bytes_max) {
@@ -176,6 +172,7 @@ void GroupShard::append_offsets(const Request& request, Response& response, int6
 void GroupShard::handle(Token token, const OffsetFetchRequest& request, const ClientContext& client, Now now,
                         Output& out) {
   (void)now;
+  out.needs_barrier = true;  // an old offset would have records processed twice
   const bool by_id = client.api_version >= kFetchedTopicIdsFrom;
   const std::string& group_id = request.group.group_id;
   OffsetFetchResponse response;

@@ -38,6 +38,8 @@ struct ClientContext {
   std::string listener;
   Uuid fresh_uuid;             // for the id of a new member
   TopicFilter may_describe{};  // limits the topics that a regular expression matches; null: no limit
+  std::optional<std::string>
+      user{};  // whose share of the coordinator pays; nullopt: the broker's own request
 };
 
 /// A response of the consumer, share or streams protocol, whose messages this header does not include.
@@ -85,6 +87,7 @@ struct Output {
   /// True if the in-memory state is also right without the records. Otherwise a refused append needs
   /// GroupShard::on_refused().
   bool only_records = false;
+  bool needs_barrier = false;  // see ledger/machine_runner.h
 
   template <class Message>
   void reply(Token token, Message message) {

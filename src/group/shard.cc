@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/plants.h"
 #include "base/saturating.h"
+#include "wire/records/share_group.h"
 #include "wire/versioned.h"
 
 namespace millrace::group {
@@ -71,6 +72,22 @@ Result<bool> GroupShard::apply_to_protocol(ByteView key, std::optional<ByteView>
 
 void GroupShard::apply_marker(ProducerId producer, bool committed) {
   context_.store.apply_marker(producer, committed || planted(Plant::apply_aborted_offsets));
+}
+
+size_t GroupShard::extra_weight(ByteView key, ByteView value) {
+  constexpr size_t kStateBytes = 512;  // without its copy of the group id
+  const Result<int16_t> type = wire::key_type(key);
+  if (!type || *type != wire::ShareGroupStatePartitionMetadataKey::kRecordType) return 0;
+  const auto states = wire::decode_versioned<wire::ShareGroupStatePartitionMetadataValue>(value);
+  if (!states) return 0;
+  size_t partitions = 0;
+  for (const auto& topic : states->initialized_topics) partitions += topic.partitions.size();
+  for (const auto& topic : states->initializing_topics) partitions += topic.partitions.size();
+  return partitions * (key.size() + kStateBytes);
+}
+
+Bytes GroupShard::barrier_key() {
+  return encode_key(OffsetKey{"", "", -1});
 }
 
 void GroupShard::on_loaded(Now now) {

@@ -76,6 +76,11 @@ class GroupShard {
   /// Applies a control record, which ends the producer's transaction.
   void apply_marker(ProducerId producer, bool committed);
 
+  /// The bytes that a record makes the share coordinators hold: they have a state for each partition in it.
+  static size_t extra_weight(ByteView key, ByteView value);
+  /// The key of an offset that cannot exist.
+  static Bytes barrier_key();
+
   /// Call it after the last apply() of a load. Members of complete generations get a full session timeout
   /// from now.
   void on_loaded(Now now);

@@ -29,20 +29,9 @@ std::optional<std::string> ShardContext::next_group(const std::optional<std::str
   return next;
 }
 
-bool ShardContext::is_full() const {
-  size_t groups = 0;
-  for (const auto& each : protocols_) groups += each ? each->size() : 0;
-  return std::max(groups, store.group_count_min()) >= limits.groups_max;
-}
-
 Status ShardContext::claim(const std::string& group_id, GroupType type, Output& out) {
   GroupProtocol* old = owner(group_id);
-  if (old == nullptr) {
-    if (!is_full()) return {};
-    ++counters.limit_refusals;
-    return Error(ErrorCode::policy_violation, "The coordinator has too many groups.");
-  }
-  if (old->type() == type) return {};
+  if (old == nullptr || old->type() == type) return {};
   const auto either_is = [&](GroupType one) { return type == one || old->type() == one; };
   if (either_is(GroupType::share) || !either_is(GroupType::classic) || !old->summary(group_id).empty)
     return not_found(group_id, type);

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "base/trace.h"
+#include "base/user_budget.h"
 #include "group/counters.h"
 #include "group/limits.h"
 #include "group/protocol.h"
@@ -41,11 +42,9 @@ class ShardContext {
   GroupProtocol* owner(const std::string& group_id) const;
   /// The next group of any type in order of ids (nullopt: the first).
   std::optional<std::string> next_group(const std::optional<std::string>& group_id) const;
-  /// Whether GroupLimits::groups_max permits no further group.
-  bool is_full() const;
   /// Call it before a group of `type` is created, when nothing else can fail. An empty classic group may
   /// become a consumer or streams group, and the reverse: the old group's tombstones are added to `out`, and
-  /// the offsets stay. Errors: group_id_not_found (the id belongs to another type), policy_violation.
+  /// the offsets stay. Error: group_id_not_found (the id belongs to another type).
   Status claim(const std::string& group_id, GroupType type, Output& out);
   /// The error group_id_not_found for a request that expects a group of `type`, with the reason as message.
   Error not_found(const std::string& group_id, GroupType type) const;
@@ -57,6 +56,7 @@ class ShardContext {
   GroupCounters counters;
   GroupStore store;
   GroupTimers timers;
+  UserBudget classic_members;  // also the pending member ids
   Cluster cluster;
   // A group compares these numbers with those that it saw last, so new metadata costs idle groups nothing.
   uint64_t cluster_version = 1;      // increases whenever `cluster` changes

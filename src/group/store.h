@@ -2,7 +2,6 @@
 // of each group. The state changes only when a record of the partition is applied. Owned by the GroupShard.
 #pragma once
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <string>
@@ -29,8 +28,6 @@ class GroupStore {
   bool contains(const std::string& group_id) const;
   /// The next group after this one (nullopt: the first), in order of ids.
   std::optional<std::string> next_group(const std::optional<std::string>& group_id) const;
-  /// A lower bound of the number of groups, in constant time.
-  size_t group_count_min() const { return std::max(records_.size(), offsets_.group_count()); }
 
  private:
   Records records_;

@@ -14,6 +14,14 @@
 //   `replaces_log`  set by tick(): the records hold the whole state. Earlier ones are deleted after the commit.
 //   `producer`   optional {id, epoch}: the records belong to this producer's transaction. apply() then takes
 //                the producer id as a fourth argument, and apply_marker(ProducerId, bool committed) follows.
+//   `needs_barrier`  set by handle(): the reply must not come from a coordinator that has been replaced. If there
+//                are no records, the runner adds a tombstone for Machine::barrier_key(), a key that never has a
+//                value. A replaced leader cannot commit it. (A "read barrier", as in section 6.4 of the Raft thesis.)
+//
+// The state is limited (set_bytes_max()) if Context has `user`, an optional string. Records that do not fit
+// into the user's share are refused with policy_violation; never if `user` is nullopt. The Machine may then have:
+//   static extra_weight(key, value)                  bytes that a record takes beyond StoredBytes::weight()
+//   make_room(user, is_own(key), Now, Output&)       adds tombstones to an Output that would be refused
 //
 // The records of an Output are applied before the machine's next call. All records of one iteration of the
 // loop (a "tick") become one batch, unless they are transactional or exceed the maximum message size.
@@ -28,11 +36,13 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
 #include "base/plants.h"
+#include "ledger/partition_reader.h"
 #include "ledger/runner_base.h"
 
 namespace millrace::ledger {
@@ -103,6 +113,9 @@ class MachineRunner final : public RunnerBase {
  private:
   static constexpr bool kTransactional = requires(Output out) { out.producer; };
   static constexpr bool kPrunes = requires(Output out) { out.replaces_log; };
+  static constexpr bool kLimited = requires(Context context) { context.user; };
+  /// A user whose share is full can add no keys, but the existing ones may grow to this many times the free bytes.
+  static constexpr size_t kGrowthFactor = 2;
 
   struct Held {
     Offset committed_at;
@@ -113,6 +126,7 @@ class MachineRunner final : public RunnerBase {
     Now now;
     bool of_timer = false;
     Output out{};
+    std::string user{};  // empty: each record counts for the same user as its predecessor
   };
   using Waiting = std::unordered_map<Token, Done>;
 
@@ -124,6 +138,20 @@ class MachineRunner final : public RunnerBase {
     const Token token = add_waiting(std::move(done));
     Step step{env_.clock->now()};
     machine_->handle(token, request, context, step.now, step.out);
+    if constexpr (kLimited) {
+      step.user = context.user.value_or("");
+      if (context.user && !admit(step)) {
+        refuse(step, ErrorCode::policy_violation);
+        return advance();
+      }
+    }
+    if constexpr (requires { step.out.needs_barrier; }) {
+      // Records that are collected but not appended yet are a barrier, too.
+      if (step.out.needs_barrier && step.out.records.empty() && seen_ != kUnwritten && may_have_successor()) {
+        step.out.records.push_back({Machine::barrier_key(), std::nullopt});
+        step.out.only_records = true;
+      }
+    }
     absorb(std::move(step));
   }
 
@@ -151,8 +179,9 @@ class MachineRunner final : public RunnerBase {
     machine_ = make_();
     if (inform_) inform_(*machine_, env_.clock->now());
   }
-  void apply(ByteView key, std::optional<ByteView> value, Now now,
-             [[maybe_unused]] ProducerId producer) override {
+  void apply(ByteView key, std::optional<ByteView> value, Now now, [[maybe_unused]] ProducerId producer,
+             [[maybe_unused]] std::string_view user) override {
+    if constexpr (kLimited) stored_.apply(key, weight_of(key, value), user, producer);
     if constexpr (kTransactional) {
       machine_->apply(key, value, now, producer);
     } else {
@@ -160,19 +189,74 @@ class MachineRunner final : public RunnerBase {
     }
   }
   void apply_marker([[maybe_unused]] ProducerId producer, [[maybe_unused]] bool committed) override {
+    stored_.apply_marker(producer, committed);
     if constexpr (kTransactional) machine_->apply_marker(producer, committed);
   }
   void on_loaded() override { machine_->on_loaded(env_.clock->now()); }
   int64_t next_deadline_mono_ms() const override { return machine_->next_deadline_mono_ms(); }
+
+  // --- the limit ---
+
+  static size_t weight_of(ByteView key, std::optional<ByteView> value) {
+    if (!value) return 0;
+    size_t weight = StoredBytes::weight(key, *value);
+    if constexpr (requires { &Machine::extra_weight; }) weight += Machine::extra_weight(key, *value);
+    return weight;
+  }
+  std::string_view user_of(const Step& step, ByteView key) const {
+    return step.user.empty() ? stored_.user_of(key) : step.user;
+  }
+
+  bool admit(Step& step) {
+    if (step.out.records.empty()) return true;
+    const std::string_view user = user_of(step, step.out.records.front().key);
+    if (fits(step.out, user)) return true;
+    if constexpr (requires { &Machine::make_room; }) {
+      machine_->make_room(
+          user, [&](ByteView key) { return stored_.user_of(key) == user; }, step.now, step.out);
+      if (fits(step.out, user)) return true;
+    }
+    note_limit_refusal(user);
+    return false;
+  }
+
+  bool fits(const Output& out, std::string_view user) const {
+    size_t added = 0;
+    for (const auto& r : out.records) added += weight_of(r.key, view_of(r.value));
+    if (stored_.budget().admits(user, added, bytes_max_)) return true;
+    bool replaces = true;
+    if constexpr (kTransactional) replaces = !out.producer;
+    size_t freed = 0;
+    bool adds_key = false;
+    std::set<std::string_view> seen;
+    for (const auto& r : out.records) {
+      const UserBudget::Charge* old = stored_.find(r.key);
+      if (old != nullptr && replaces && seen.insert(as_text(r.key)).second) freed += old->bytes();
+      adds_key = adds_key || (old == nullptr && r.value);
+    }
+    return added <= freed ||
+           stored_.budget().admits(user, added - freed, bytes_max_, adds_key ? 1 : kGrowthFactor);
+  }
 
   // --- records ---
 
   static std::optional<ByteView> view_of(const std::optional<Bytes>& value) {
     return value ? std::optional<ByteView>(*value) : std::nullopt;
   }
+  // Calls `use(key, value, headers)`.
+  template <class Record, class Use>
+  auto with_headers(const Step& step, const Record& r, Use use) const {
+    const std::string_view user = r.value ? user_of(step, r.key) : std::string_view();
+    const record::Header header{as_bytes(kUserHeader), as_bytes(user)};
+    return use(ByteView(r.key), view_of(r.value), std::span(&header, user.empty() ? 0u : 1u));
+  }
   template <class Record>
-  static size_t size_of(const Record& r) {
-    return record::BatchBuilder::record_size_max(ByteView(r.key), view_of(r.value));
+  size_t size_of(const Step& step, const Record& r) const {
+    return with_headers(step, r, &record::BatchBuilder::record_size_max);
+  }
+  template <class Record>
+  void add_to_batch(const Step& step, const Record& r) {
+    with_headers(step, r, [&](auto... parts) { batch_->append(step.now.wall_ms, parts...); });
   }
 
   void absorb(Step&& step) {
@@ -182,12 +266,11 @@ class MachineRunner final : public RunnerBase {
         options = {.producer_id = p->id, .producer_epoch = p->epoch, .transactional = true};
     }
     size_t bytes = 0;
-    for (const auto& r : step.out.records) bytes += size_of(r);
+    for (const auto& r : step.out.records) bytes += size_of(step, r);
     if (bytes == 0) {
       hold(step.out);
     } else if (!options.transactional && collect(bytes)) {
-      for (const auto& r : step.out.records)
-        batch_->append(step.now.wall_ms, ByteView(r.key), view_of(r.value));
+      for (const auto& r : step.out.records) add_to_batch(step, r);
       unapplied_ = std::move(step);
       return;
     } else if (write_collected()) {
@@ -212,7 +295,7 @@ class MachineRunner final : public RunnerBase {
 
   void apply_unapplied() {
     for (const auto& r : unapplied_->out.records)
-      apply(r.key, view_of(r.value), unapplied_->now, kNoProducerId);
+      apply(r.key, view_of(r.value), unapplied_->now, kNoProducerId, user_of(*unapplied_, r.key));
     hold(unapplied_->out);
     unapplied_.reset();
   }
@@ -242,10 +325,12 @@ class MachineRunner final : public RunnerBase {
     const auto& records = step.out.records;
     for (auto from = records.begin(), end = from; from != records.end();) {
       batch_.emplace(options);
-      for (; end != records.end() && (end == from || batch_->size() + size_of(*end) <= bytes_max); ++end)
-        batch_->append(step.now.wall_ms, ByteView(end->key), view_of(end->value));
+      for (; end != records.end() && (end == from || batch_->size() + size_of(step, *end) <= bytes_max);
+           ++end)
+        add_to_batch(step, *end);
       if (const ErrorCode error = write_batch(); error != ErrorCode::none) return refuse(step, error);
-      for (; from != end; ++from) apply(from->key, view_of(from->value), step.now, options.producer_id);
+      for (; from != end; ++from)
+        apply(from->key, view_of(from->value), step.now, options.producer_id, user_of(step, from->key));
     }
     hold(step.out);
   }

@@ -109,7 +109,11 @@ void PartitionReader::deliver(Step& step) {
       if (!*more) break;
       const Offset offset = b.base + r.offset_delta;
       if (offset < at_ || !r.key) continue;
-      on_record_({offset, b.base_timestamp + r.timestamp_delta, *r.key, r.value, b.producer});
+      StoredRecord stored{offset, b.base_timestamp + r.timestamp_delta, *r.key, r.value, b.producer};
+      for (const record::Header& header : r.headers) {
+        if (header.value && as_text(header.key) == kUserHeader) stored.user = as_text(*header.value);
+      }
+      on_record_(stored);
       ++records_;
     }
   }

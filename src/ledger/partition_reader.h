@@ -13,12 +13,16 @@
 
 namespace millrace::ledger {
 
+/// The record header that names the user for whom a record counts (stored_bytes.h).
+inline constexpr std::string_view kUserHeader = "millrace.user";
+
 struct StoredRecord {
   Offset offset;
   int64_t timestamp_ms = 0;
   ByteView key;
   std::optional<ByteView> value;        // nullopt: tombstone
   ProducerId producer = kNoProducerId;  // set if the record is part of a transaction
+  std::string_view user{};              // from kUserHeader
 };
 
 class PartitionReader final : public std::enable_shared_from_this<PartitionReader> {

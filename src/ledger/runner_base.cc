@@ -16,6 +16,7 @@ RunnerBase::RunnerBase(Environment environment, std::shared_ptr<partition::Parti
 void RunnerBase::start() {
   state_ = State::loading;
   ++life_;
+  stored_.clear();
   make_machine();
   // The reader stops at the high watermark, but uncommitted records may still become part of the state: wait
   // until they are committed. A new leader gets its followers' fetches within milliseconds.
@@ -35,7 +36,8 @@ void RunnerBase::load() {
   const int64_t begun_ns = env_.clock->mono_ns();
   reader->run(
       [this, life = life_](const StoredRecord& r) {
-        if (life == life_) apply(r.key, r.value, Now{env_.clock->now().mono_ms, r.timestamp_ms}, r.producer);
+        if (life == life_)
+          apply(r.key, r.value, Now{env_.clock->now().mono_ms, r.timestamp_ms}, r.producer, r.user);
       },
       [self = shared_from_this(), life = life_, begun_ns](const Status& status, uint64_t records) {
         if (life == self->life_) self->on_load_end(status, records, begun_ns);
@@ -112,6 +114,21 @@ void RunnerBase::when_open(std::function<void(ErrorCode)> then) {
   if (partition_->gate().wake(*env_.loop, opened)) opened({});
 }
 
+// The controller elects a replica of the ISR, which includes those that this leader has only proposed.
+bool RunnerBase::may_have_successor() const {
+  return std::ranges::any_of(partition_->as_leader().replica_states(),
+                             [](const partition::ReplicaState& r) { return r.in_sync || r.joining; });
+}
+
+void RunnerBase::note_limit_refusal(std::string_view user) {
+  limit_refusals_.fetch_add(1, std::memory_order_relaxed);
+  uint64_t held_back = 0;
+  if (!complaints_.admit(env_.clock->now().mono_ms, held_back)) return;
+  env_.trace.warn("{}: requests of {} are refused: this user holds {} bytes and all users {}; {} is {}",
+                  partition_->name().text(), user.empty() ? "User:ANONYMOUS" : user,
+                  stored_.budget().held_by(user), stored_.budget().total(), bytes_max_key_, bytes_max_);
+}
+
 bool RunnerBase::collect(size_t bytes) {
   const std::shared_ptr<const partition::PartitionConfig> config = partition_->config();
   const size_t bytes_max =
@@ -159,7 +176,7 @@ Result<partition::Appended> RunnerBase::append_marker(const log::TxnMarker& mark
 bool RunnerBase::was_refused(ErrorCode code) {
   return code == ErrorCode::not_enough_replicas || code == ErrorCode::no_space ||
          code == ErrorCode::record_list_too_large || code == ErrorCode::invalid_producer_epoch ||
-         code == ErrorCode::concurrent_transactions;
+         code == ErrorCode::concurrent_transactions || code == ErrorCode::policy_violation;
 }
 
 // The mapping is Kafka's. Errors that Kafka does not have become retriable ones, because another coordinator,
@@ -176,6 +193,7 @@ ErrorCode RunnerBase::coordinator_code(ErrorCode code) {
     case ErrorCode::record_list_too_large:
       return ErrorCode::invalid_commit_offset_size;
     case ErrorCode::invalid_producer_epoch:
+    case ErrorCode::policy_violation:
       return code;
     default:
       return ErrorCode::not_coordinator;
@@ -236,6 +254,7 @@ void RunnerBase::pause_ticks() {
 }
 
 void RunnerBase::arm_tick() {
+  used_bytes_.store(stored_.budget().total(), std::memory_order_relaxed);  // every change ends here
   const int64_t due = next_deadline_mono_ms();
   const int64_t at = std::max(due, no_tick_before_ms_);
   if (due == kNoDeadline || (timer_ != 0 && at >= timer_at_)) return;

@@ -3,6 +3,7 @@
 // partition() may be called from any thread.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <list>
 #include <memory>
@@ -11,6 +12,7 @@
 #include "base/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
+#include "ledger/stored_bytes.h"
 #include "partition/partition.h"
 #include "record/builder.h"
 
@@ -39,6 +41,15 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   /// the commit. Errors: coordinator_load_in_progress, not_coordinator, those of Partition::append_marker().
   Result<partition::Appended> append_marker(const log::TxnMarker& marker);
 
+  /// Limits the bytes of the machine's records (stored_bytes.h). `key`: the setting, for messages; a literal.
+  void set_bytes_max(size_t bytes_max, std::string_view key) {
+    bytes_max_ = bytes_max;
+    bytes_max_key_ = key;
+  }
+  /// For metrics, from any thread: the bytes that count towards that limit, and the requests that it has refused.
+  size_t used_bytes() const { return used_bytes_.load(std::memory_order_relaxed); }
+  uint64_t limit_refusals() const { return limit_refusals_.load(std::memory_order_relaxed); }
+
   /// `tag`: the awaited offset.
   void on_commit(uint64_t tag, ErrorCode outcome) override;
 
@@ -50,7 +61,8 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
 
   // Implemented by MachineRunner.
   virtual void make_machine() = 0;
-  virtual void apply(ByteView key, std::optional<ByteView> value, Now now, ProducerId producer) = 0;
+  virtual void apply(ByteView key, std::optional<ByteView> value, Now now, ProducerId producer,
+                     std::string_view user) = 0;
   virtual void apply_marker(ProducerId producer, bool committed) = 0;
   virtual void on_loaded() = 0;
   virtual int64_t next_deadline_mono_ms() const = 0;
@@ -71,6 +83,11 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   /// Opens the log on the disk's pool, then calls `then` with ErrorCode::none or the error for the client.
   /// Callers continue in the order of their calls.
   void when_open(std::function<void(ErrorCode)> then);
+
+  /// Whether another replica can have become the leader although this broker still has its lease.
+  bool may_have_successor() const;
+  /// Counts and logs a request that the user's share had no room for.
+  void note_limit_refusal(std::string_view user);
 
   /// Makes batch_ ready for `bytes` more bytes of records, and has it flushed at the end of the tick. False:
   /// they do not fit.
@@ -100,6 +117,8 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   std::optional<record::BatchBuilder> batch_;
   Offset seen_{0};      // after the last record that the machine has seen, or kUnwritten
   size_t opening_ = 0;  // calls that wait until the log is open
+  StoredBytes stored_;
+  size_t bytes_max_ = SIZE_MAX / 2;
 
  private:
   enum class State : uint8_t { loading, active, stopped };
@@ -127,6 +146,9 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   int64_t timer_at_ = kNoDeadline;
   int64_t no_tick_before_ms_ = 0;
   TraceLimit complaints_{1, 60'000};
+  std::string_view bytes_max_key_;
+  std::atomic<size_t> used_bytes_ = 0;
+  std::atomic<uint64_t> limit_refusals_ = 0;
 };
 
 }  // namespace millrace::ledger

@@ -280,6 +280,15 @@ const OptionDef kBrokerOptions[] = {
      .default_value = "45000",
      .doc = "Default of the group key consumer.session.timeout.ms.",
      .min = 1},
+    {.name = "group.coordinator.max.bytes",
+     .type = ConfigType::int64,
+     .default_value = "67108864",
+     .doc = "Maximum size of the groups, members, offsets and share states in one partition of "
+            "__consumer_offsets. "
+            "One user can take half of it. A committed offset counts about 400 bytes.",
+     .min = 65'536,
+     .max = int64_t{1} << 40,
+     .mode = OptionMode::cluster_wide},
     {.name = "group.initial.rebalance.delay.ms",
      .type = ConfigType::int32,
      .default_value = "3000",
@@ -1227,6 +1236,15 @@ const OptionDef kBrokerOptions[] = {
      .default_value = "20000",
      .doc = "How many time series of clients (KIP-714) this broker shows on /metrics.",
      .min = 0},
+    {.name = "transaction.coordinator.max.bytes",
+     .type = ConfigType::int64,
+     .default_value = "67108864",
+     .doc = "Maximum size of the transactional ids in one partition of __transaction_state. One user can "
+            "take half "
+            "of it. An id counts about 350 bytes.",
+     .min = 65'536,
+     .max = int64_t{1} << 40,
+     .mode = OptionMode::cluster_wide},
     {.name = "transaction.max.timeout.ms",
      .type = ConfigType::int32,
      .default_value = "900000",

@@ -27,6 +27,10 @@ Output::Record tombstone(const StateKey& key) {
 
 }  // namespace
 
+Bytes Coordinator::barrier_key() {
+  return tombstone({"", {Uuid(), -1}}).key;
+}
+
 void Coordinator::set_metadata(std::shared_ptr<const meta::Image> image, CoordinatorLimits limits) {
   image_ = std::move(image);
   limits_ = limits;
@@ -36,6 +40,8 @@ void Coordinator::set_metadata(std::shared_ptr<const meta::Image> image, Coordin
 void Coordinator::handle(Token token, const StateRequest& request, NoContext, Now now, Output& out) {
   const auto found = states_.find(request.key);
   const Stored* stored = found == states_.end() ? nullptr : &found->second;
+  // A summary is only shown. An old state would have acknowledged records delivered again.
+  out.needs_barrier = request.operation != StateOperation::summarize;
   StateReply reply{change(request, stored, now, out)};
   if (stored != nullptr && reply.error == ErrorCode::none) {
     reply.state_epoch = stored->state_epoch;
@@ -75,7 +81,6 @@ ErrorCode Coordinator::change(const StateRequest& request, const Stored* stored,
 
 ErrorCode Coordinator::initialize(const StateRequest& request, const Stored* stored, Now now,
                                   Output& out) const {
-  if (stored == nullptr && states_.size() >= limits_.states_max) return ErrorCode::coordinator_not_available;
   if (stored != nullptr && request.state_epoch <= stored->state_epoch)
     return request.state_epoch == stored->state_epoch ? ErrorCode::none : ErrorCode::fenced_state_epoch;
   Stored fresh;

@@ -4,6 +4,8 @@
 // The log has Kafka's records: for each share-partition a snapshot, then updates. Compaction would lose
 // updates, so the log is pruned instead: from time to time all states are written as snapshots, and
 // everything before them is deleted.
+//
+// Only group coordinators create states, and these count against their limit (GroupShard::extra_weight()).
 #pragma once
 
 #include <map>
@@ -39,12 +41,12 @@ struct Output {
   std::vector<Record> records;
   bool only_records = true;
   bool replaces_log = false;  // `records` hold the whole state: all earlier records may be deleted
+  bool needs_barrier = false;
 };
 
 struct CoordinatorLimits {
   int64_t updates_per_snapshot = 500;   // share.coordinator.snapshot.update.records.per.snapshot
   int64_t prune_interval_ms = 300'000;  // share.coordinator.state.topic.prune.interval.ms
-  size_t states_max = 100'000;
 };
 
 class Coordinator {
@@ -55,6 +57,8 @@ class Coordinator {
   void handle(Token token, const StateRequest& request, NoContext, Now now, Output& out);
   /// Records that cannot be read are ignored.
   void apply(ByteView key, std::optional<ByteView> value, Now now);
+  /// The key of a state that cannot exist.
+  static Bytes barrier_key();
   void on_loaded(Now now) { pruned_ms_ = now.mono_ms; }
   void tick(Now now, Output& out);
   int64_t next_deadline_mono_ms() const;

@@ -163,7 +163,6 @@ class ClusterRun {
       }
       if (s.run_one(std::min(until_us, look_at_us))) ++events_;
       look_at_quorum();
-      note_offset_reads();
       if (std::exchange(world_.look_now, false)) look();
       for (const auto& node : nodes_) {
         const std::string why = node->reap();
@@ -178,29 +177,6 @@ class ClusterRun {
     invariants_->look();
     committed_ends_->look();
     watch_->look();
-  }
-
-  // The controller may move a coordinator that still has its lease. Until it receives that change, the old
-  // coordinator answers OffsetFetch from memory. Reads that begin in this time are not checked.
-  void note_offset_reads() {
-    for (; operations_seen_ < world_.recorder.operations(); ++operations_seen_) {
-      const bool reads = world_.recorder.operation(operations_seen_).kind == check::Kind::fetch_commit;
-      if (reads && has_two_coordinators()) unchecked_reads_.push_back(operations_seen_);
-    }
-  }
-
-  bool has_two_coordinators() {
-    std::set<int32_t> led;
-    for (const auto& node : nodes_) {
-      if (!node->runs() || !node->view().image) continue;
-      const meta::Topic* topic = node->view().image->topic(broker::kOffsetsTopic);
-      for (int32_t i = 0; topic != nullptr && static_cast<size_t>(i) < topic->partitions.size(); ++i) {
-        const broker::PartitionRef* p = node->view().partition(topic->id, i);
-        if (p == nullptr || (*p)->role() != partition::Partition::Role::leader) continue;
-        if (!(*p)->in_doubt(node->clock().now()) && !led.insert(i).second) return true;
-      }
-    }
-    return false;
   }
 
   // Checks what the event changed in the quorum. A commit is checked at once, against the logs of that
@@ -601,9 +577,6 @@ class ClusterRun {
     out.events = events_;
     out.simulated_ms = world_.scheduler.now_us() / 1'000;
     note_compacted();
-    for (const Recorder::Id id : unchecked_reads_)
-      world_.recorder.operation(id).outcome = check::Outcome::info;
-    world_.count("offset reads that are not checked", unchecked_reads_.size());
     const check::History history = world_.recorder.take(final_);
     const check::Verdict verdict = check::check(history);
     if (!verdict.ok()) {
@@ -680,8 +653,6 @@ class ClusterRun {
   std::unique_ptr<Nemesis> nemesis_;
   std::map<SimReader::Place, int64_t> ends_;
   std::string unequal_;
-  Recorder::Id operations_seen_ = 0;
-  std::vector<Recorder::Id> unchecked_reads_;
   bool commits_read_ = false;
   bool final_ = false;
   uint64_t events_ = 0;

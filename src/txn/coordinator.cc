@@ -25,11 +25,8 @@ int64_t remaining_ms(int64_t span_ms, int64_t since_wall_ms, Now now) {
 ErrorCode Coordinator::check(const Request& request, bool known) const {
   if (request.id.empty() || request.id.size() > kIdBytesMax) return ErrorCode::invalid_request;
   if (const Init* init = std::get_if<Init>(&request.what)) {
-    if (init->timeout_ms <= 0 || init->timeout_ms > settings_.timeout_ms_max)
-      return ErrorCode::invalid_transaction_timeout;
-    const bool fits =
-        entries_.size() < settings_.ids_max && id_bytes_ + request.id.size() <= settings_.id_bytes_max;
-    return known || fits ? ErrorCode::none : ErrorCode::policy_violation;
+    const bool valid = init->timeout_ms > 0 && init->timeout_ms <= settings_.timeout_ms_max;
+    return valid ? ErrorCode::none : ErrorCode::invalid_transaction_timeout;
   }
   if (known) return ErrorCode::none;
   return std::holds_alternative<Describe>(request.what) ? ErrorCode::transactional_id_not_found
@@ -37,6 +34,7 @@ ErrorCode Coordinator::check(const Request& request, bool known) const {
 }
 
 void Coordinator::handle(Token token, const Request& request, const Context&, Now now, Output& out) {
+  out.needs_barrier = std::holds_alternative<Describe>(request.what);  // tools abort what they are shown
   const auto it = entries_.find(request.id);
   if (const ErrorCode error = check(request, it != entries_.end()); error != ErrorCode::none)
     return out.replies.push_back({token, {error}});
@@ -54,12 +52,41 @@ void Coordinator::handle(Token token, const Request& request, const Context&, No
 }
 
 void Coordinator::handle(Token token, const List& request, const Context&, Now, Output& out) const {
+  out.needs_barrier = true;  // a transaction that is not listed counts as hanging
   Response response;
   for (const auto& [id, entry] : entries_) {
     if (request.wanted(id, entry.transaction))
       response.transactions.emplace_back(id, entry.transaction).second.partitions.clear();
   }
   out.replies.push_back({token, std::move(response)});
+}
+
+// The search may pass the ids of all other users, so it frees much at once, and is not repeated soon in vain.
+void Coordinator::make_room(std::string_view user, const std::function<bool(ByteView key)>& is_own, Now now,
+                            Output& out) {
+  constexpr size_t kKeyBytesMax = 256 * 1024;
+  constexpr int64_t kSearchAgainMs = 10'000;
+  if (now.mono_ms >= searched_until_ms_) {
+    searched_.clear();
+    searched_until_ms_ = now.mono_ms + kSearchAgainMs;
+  }
+  if (searched_.contains(user)) return;
+  const int64_t expires_by_ms = now.mono_ms + settings_.id_expiration_ms - kDropAfterMs;
+  size_t ids = 0;
+  size_t bytes = 0;
+  for (const auto& [timer_ms, id] : timers_) {
+    if (timer_ms > expires_by_ms || ids == kIdsPerTickMax || bytes >= kKeyBytesMax) break;
+    const Entry& entry = entries_.find(id)->second;
+    if (entry.transaction.unfinished() || !entry.held.empty()) continue;
+    Bytes key = encode_key(std::string(id));
+    if (key == out.records.front().key || !is_own(key)) continue;
+    ++ids;
+    bytes += key.size();
+    out.records.push_back({std::move(key), std::nullopt});
+  }
+  if (ids == 0) return void(searched_.emplace(user));
+  trace_.warn("{} unused transactional ids are deleted early: their user has its share of {}", ids,
+              "transaction.coordinator.max.bytes");
 }
 
 // --- markers ---
@@ -109,12 +136,10 @@ void Coordinator::apply(ByteView key, std::optional<ByteView> value, Now now) {
   Result<Transaction> next = value ? decode_value(*value) : Transaction();
   if (!id.ok() || !next.ok())
     return trace_.error("skipped a record: {}", id.ok() ? next.error().message : id.error().message);
-  const auto [it, added] = entries_.try_emplace(std::move(*id));
-  if (added) id_bytes_ += it->first.size();
+  const auto it = entries_.try_emplace(std::move(*id)).first;
   Entry& entry = it->second;
   if (!value) {
     timers_.erase({entry.timer_ms, it->first});
-    id_bytes_ -= it->first.size();
     entries_.erase(it);
     return;
   }

@@ -16,8 +16,6 @@ namespace millrace::txn {
 struct Settings {
   int64_t timeout_ms_max = 900'000;        // transaction.max.timeout.ms
   int64_t id_expiration_ms = 604'800'000;  // transactional.id.expiration.ms
-  size_t ids_max = 100'000;                // of one coordinator; further ids get policy_violation
-  size_t id_bytes_max = 16u << 20;         // their total length
   /// False if the partition was deleted, and so needs no marker. The metadata behind it must not be older
   /// than the metadata against which partitions were added. Null: all partitions exist.
   std::function<bool(const TopicPartition&)> exists{};
@@ -28,6 +26,8 @@ class Coordinator {
   /// A request is held for at most this time, and then answered with concurrent_transactions.
   static constexpr int64_t kHoldMs = 1'000;
   static constexpr size_t kHeldMax = 256;  // for one transactional id
+  /// make_room() deletes only ids that have been unused for this time.
+  static constexpr int64_t kDropAfterMs = 3'600'000;
 
   explicit Coordinator(Trace trace = {}) : trace_(std::move(trace)) {}
   Coordinator(const Coordinator&) = delete;
@@ -41,6 +41,11 @@ class Coordinator {
   void on_event(const MarkersWritten& written, Now now, Output& out);
   /// The records of `refused` were not appended, and its markers were not sent.
   void on_refused(const Output& refused, Now now, Output& out);
+  /// The user's share has no room for `out`. Adds tombstones for the user's ids that have been unused longest.
+  void make_room(std::string_view user, const std::function<bool(ByteView key)>& is_own, Now now,
+                 Output& out);
+  /// The key of an id that cannot exist.
+  static Bytes barrier_key() { return encode_key(""); }
 
   void apply(ByteView key, std::optional<ByteView> value, Now now);
   /// Call it after the last apply() of a load. The markers of prepared transactions are sent again.
@@ -80,8 +85,9 @@ class Coordinator {
   const Trace trace_;
   Settings settings_;
   Entries entries_;
-  size_t id_bytes_ = 0;                                    // total length of the keys of entries_
   std::set<std::pair<int64_t, std::string_view>> timers_;  // the views refer to the keys of entries_
+  std::set<std::string, std::less<>> searched_;  // users for whom make_room() has recently found nothing
+  int64_t searched_until_ms_ = 0;
 };
 
 }  // namespace millrace::txn

@@ -80,7 +80,10 @@ inline bool marker_is_done(ErrorCode error) {
 
 // The remaining types are those that ledger/machine_runner.h asks for.
 using Token = Strong<struct TokenTag, uint64_t>;
-struct Context {};
+struct Context {
+  std::optional<std::string>
+      user{};  // whose share of the coordinator pays; nullopt: the request is not limited
+};
 
 struct Output {
   struct Reply {
@@ -95,6 +98,7 @@ struct Output {
   std::vector<Record> records;
   std::vector<WriteMarkers> messages;
   bool only_records = false;
+  bool needs_barrier = false;
 };
 
 }  // namespace millrace::txn

@@ -122,6 +122,8 @@ class Matrix:
         self.advertised = {by_key[k["ApiKey"]].name: [v for v in range(k["MinVersion"], k["MaxVersion"] + 1)
                                                       if within(by_key[k["ApiKey"]].versions, v)]
                            for k in ask(s.admin, "ApiVersions", 0)["ApiKeys"]}
+        for verb in "Initialize", "Read", "Write", "Delete":  # not advertised to clients, who can send them nevertheless
+            self.advertised[f"{verb}ShareGroupState"] = [0]
         self.rows = rows("app", s.topic_id, s.new_topic, self.share_session)
         self.absent = rows("absent", s.topic_id, s.id_of, self.share_session)
 
@@ -286,6 +288,19 @@ def check_sessions(s):
         checks.equal(f"{what} gets no records after its ACL is deleted", (errors(r), any(found(r, "Records"))), ({29}, False))
 
 
+def check_waiting_share_fetch(s):
+    topics = [dict(TopicId=s.new_topic("queue"), Partitions=[{}])]
+    s.grant((GROUP, "waiting", READ), (TOPIC, "queue", READ))
+    succeeds(s.ann, "AlterShareGroupOffsets", 0, GroupId="waiting", Topics=[dict(TopicName="queue", Partitions=[{}])])
+    send(s.ann, "ShareFetch", 1, GroupId="waiting", MemberId="m", MaxWaitMs=25_000, MaxRecords=1, MaxBytes=1000, Topics=topics)
+    s.new_topic("meanwhile")  # the fetch has arrived long before this is done
+    create_acls(s.admin, [acl(Need(GROUP, "waiting", READ), permission=DENY)])
+    s.await_acls(3)
+    s.admin.produce("queue", batch([b"later"]))
+    r = receive(s.ann, "ShareFetch", 1)
+    checks.equal("a waiting share fetch gets no records after READ on its group is denied", (errors(r), any(found(r, "Records"))), ({30}, False))
+
+
 def check_subscriptions(s):
     ids = [s.new_topic(name) for name in ("re.a", "re.b")]
 
@@ -376,7 +391,7 @@ def main():
         s = Secured(folder / "secured")
         with s.controller, s.broker:
             for part in (prepare, check_audit, lambda _: Matrix(s, o.long).check(), check_topics, check_writes, check_sessions,
-                         check_subscriptions, check_internal_listener, check_restart):
+                         check_waiting_share_fetch, check_subscriptions, check_internal_listener, check_restart):
                 with checks.group(part.__name__):
                     part(s)
         with checks.group("nodes without an authorizer"):

@@ -3,13 +3,17 @@
 which Millrace differs on purpose (docs/transactions.md), and the loss of a coordinator among three brokers.
 """
 
+import os
+import select
 import struct
 import tempfile
+import time
 
 from cluster_under_test import Cluster, Loopback
 from groups import NO_TAGS, Asker, compact, compact_array, uvarint
 from harness import (FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, LIST_OFFSETS, METADATA, OFFSET_FETCH, PRODUCE, Broker, Checks, array,
                      batch, batches_of, eventually, i8, i16, i32, i64, text, values_of)
+from messages import ask, errors, receive, send
 
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, WRITE_MARKERS, TXN_OFFSET_COMMIT = range(24, 29)
 DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS = 65, 66
@@ -179,7 +183,15 @@ def version_1(c):
     checks.equal("two transactions", [(p.add(), p.send(v, 9), p.end(version=e)) for v, e in (("a", 1), ("b", 4))], [([0], 0, 0)] * 2)
     checks.equal("the epoch stays", (c.committed("one"), c.epochs("one")), ("ab", [0] * 4))
     checks.equal("a late batch opens no transaction", p.send("x", 10), 48)
-    checks.equal("AddPartitionsToTxn 4 is for brokers", c.ask(ADD_PARTITIONS, 4, structs()).i16(), 31)
+
+    def add(version, topic):
+        return errors(ask(c, "AddPartitionsToTxn", version, Transactions=[dict(
+            TransactionalId=p.name, ProducerId=p.id, ProducerEpoch=p.epoch, Topics=[dict(Name=topic, Partitions=[0])])]))
+    checks.equal("a client may use AddPartitionsToTxn 4 and 5",
+                 [(add(v, "one"), p.send("c", 9), p.end(v == 5, 4)) for v in (4, 5)], [(set(), 0, 0)] * 2)
+    checks.equal("and its transactions count", c.committed("one"), "abc")
+    for topic in "__transaction_state", "__share_group_state", "__consumer_offsets":
+        checks.equal(f"{topic} cannot be added", (p.add(topic), add(5, topic)), ([55, 29], {29}))
 
 
 def fencing(c):
@@ -245,9 +257,7 @@ def restart(broker):
 
 
 def failover(cluster):
-    for node in cluster.nodes.values():
-        node.spawn()
-    eventually(lambda: all(n.healthy() for n in cluster.nodes.values()) and cluster.nodes[1].create("spread") == 0, 30)
+    eventually(lambda: cluster.nodes[1].create("spread") == 0, 30)
     clients = {n: Client(node.port) for n, node in cluster.nodes.items()}
 
     def coordinator():
@@ -273,6 +283,30 @@ def failover(cluster):
     checks.equal("a broker with connections for markers stops cleanly", cluster.nodes[coordinator()].terminate(), 0)
 
 
+def cut_off_reads(cluster):
+    """A coordinator cannot tell followers that are paused from followers that have a new leader."""
+    node = cluster.nodes[1]
+    with Client(node.port) as c:
+        name = eventually(lambda: next((k for k in map(str, range(300)) if c.coordinator(k) == c.coordinator(k, 0) == (0, 1)), None), 30)
+        Producer(c, name)
+        assert c.commit_offset(name, name, 5) == 0
+    reads = [("OffsetFetch", 7, dict(GroupId=name, Topics=None)), ("OffsetDelete", 0, dict(GroupId=name)),
+             ("DescribeTransactions", 0, dict(TransactionalIds=[name])), ("ListTransactions", 0, {})]
+    connections = [node.connect(30) for _ in reads]
+    for other in 2, 3:
+        cluster.nodes[other].pause()
+        os.waitid(os.P_PID, cluster.nodes[other].process.pid, os.WSTOPPED)
+    for c, (api, version, fields) in zip(connections, reads):
+        send(c, api, version, **fields)
+    time.sleep(0.3)
+    early = select.select([c.socket for c in connections], [], [], 0)[0]
+    for other in 2, 3:
+        cluster.nodes[other].resume()
+    for c, (api, version, _) in zip(connections, reads):
+        checks.that(f"{api} is answered only when the followers confirm the coordinator",
+                    receive(c, api, version) and c.socket not in early)
+
+
 def main():
     with tempfile.TemporaryDirectory() as folder:
         with Broker(folder, settings=["group.initial.rebalance.delay.ms=0"]).start() as broker, Client(broker.port) as c:
@@ -284,8 +318,12 @@ def main():
             with checks.group("restart"):
                 restart(broker)
         cluster = Cluster(folder, Loopback(), settings=["transaction.state.log.num.partitions=3"])
-        with checks.group("failover"):
-            failover(cluster)
+        for node in cluster.nodes.values():
+            node.spawn()
+        eventually(lambda: all(n.healthy() for n in cluster.nodes.values()), 30)
+        for case in cut_off_reads, failover:
+            with checks.group(case.__name__):
+                case(cluster)
         for node in cluster.nodes.values():
             node.kill()
     checks.finish()

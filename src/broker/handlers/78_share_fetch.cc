@@ -28,6 +28,7 @@ ErrorCode read_share_request(const Call& call, Message& message, ShareRequest& r
     return ErrorCode::group_authorization_failed;
   request.client = copy_identity(call);
   request.member = std::move(message.member_id).value_or("");
+  request.principal = call.principal().text;
   request.epoch = message.share_session_epoch;
   request.connection = {call.loop_state().index, call.connection().id};
   request.renews = message.is_renew_ack;

@@ -1,6 +1,8 @@
 // Incremental fetch sessions (KIP-227): what opens, goes on and ends one.
 #include "broker/fetch_sessions.h"
 
+#include <numeric>
+
 #include "support/catch.h"
 
 namespace millrace::broker {
@@ -122,12 +124,35 @@ TEST_CASE("the epoch comes round to one", "[sessions]") {
   CHECK(rig.open(fetch_of(opened.session->id, 1, {})).error == ErrorCode::none);
 }
 
+TEST_CASE("one user's sessions leave memory for those of others", "[sessions]") {
+  SessionRig rig;
+  std::vector<int32_t> partitions(100'000);
+  std::iota(partitions.begin(), partitions.end(), 0);
+  wire::FetchRequest large = fetch_of(0, 0, partitions);
+  large.topics[0].topic = std::string(249, 't');
+  CHECK(rig.open(large, 12).session);
+  CHECK(!rig.open(large, 12).session);
+  const int32_t small = rig.open(fetch_of(0, 0, {0}), 12).session->id;
+  large.session_id = small;
+  large.session_epoch = 1;
+  CHECK(rig.open(large, 12).error == ErrorCode::fetch_session_id_not_found);
+  large.session_epoch = 0;
+  CHECK(rig.sessions.open(large, 12, 7, rig.settings, rig.now, "other").session);
+}
+
 TEST_CASE("a full cache gives a slot to whom it should", "[sessions]") {
   SessionRig rig;
   std::vector<int32_t> ids;
   for (int i = 0; i < 4; ++i) ids.push_back(rig.begin({0, 1}));
   SECTION("nobody goes for a client while all are in use") {
     CHECK(rig.begin({0, 1, 2}) == 0);
+  }
+  SECTION("another user gets half of the slots") {
+    for (int i = 0; i < 3; ++i) {
+      const auto opened = rig.sessions.open(fetch_of(0, 0, {0}), kVersion, 7, rig.settings, rig.now, "other");
+      CHECK((opened.session != nullptr) == (i < 2));
+    }
+    CHECK(rig.begin({0}) == 0);
   }
   SECTION("a follower takes a client's") {
     CHECK(rig.begin({0}, true) != 0);

@@ -326,19 +326,25 @@ TEST_CASE("a deleted group takes pending offsets with it", "[group]") {
 TEST_CASE("every limit refuses with its code", "[group]") {
   GroupLimits limits;
   limits.initial_rebalance_delay_ms = 0;
-  SECTION("groups") {
-    limits.groups_max = 2;
+  SECTION("the bytes of one user's members") {
+    limits.bytes_max = 20'000;
     ShardHost host(limits);
-    for (const char* name : {"a", "b"}) host.send(commit_request(name, 1), v(8));
-    host.take_replies();
-    host.send(commit_request("c", 1), v(8));
-    CHECK(host.only_reply<OffsetCommitResponse>().topics[0].partitions[0].error_code ==
-          number(ErrorCode::policy_violation));
-    host.send(join_request("c"), v(5));
-    CHECK(host.only_reply<JoinGroupResponse>().error_code == number(ErrorCode::policy_violation));
-    host.send(join_request("a"), v(5));
-    CHECK(host.only_reply<JoinGroupResponse>().error_code == number(ErrorCode::member_id_required));
-    CHECK(host.shard().counters().limit_refusals == 2);
+    const auto joins = [&](const std::string& user) {
+      ClientContext client = v(5);
+      client.user = user;
+      for (int count = 0;; ++count) {
+        host.send(join_request(user + std::to_string(count)), client);
+        const int16_t error = host.only_reply<JoinGroupResponse>().error_code;
+        if (error == wire_number(ErrorCode::policy_violation)) return count;
+        REQUIRE(error == wire_number(ErrorCode::member_id_required));
+        REQUIRE(count < 20);
+      }
+    };
+    const int first = joins("a");
+    CHECK(joins("b") >= first / 2);
+    CHECK(first >= 6);
+    host.advance(limits.session_timeout_ms_max);
+    CHECK(joins("a") == first);
   }
   SECTION("pending members") {
     limits.pending_members_max = 1;

@@ -32,6 +32,7 @@ struct SumOutput {
   std::optional<Producer> producer;
   std::vector<std::string> messages;
   bool only_records = false;
+  bool needs_barrier = false;
 };
 
 struct Add {
@@ -40,6 +41,7 @@ struct Add {
 };
 struct Look {
   std::string name;
+  bool needs_barrier = false;
 };
 struct Forget {
   std::string name;
@@ -53,7 +55,9 @@ struct Promise {
   Add add;
   SumOutput::Producer producer;
 };
-struct Context {};
+struct Context {
+  std::optional<std::string> user{};
+};
 
 class SumMachine {
  public:
@@ -66,7 +70,8 @@ class SumMachine {
   bool modest = false;  // its ticks change nothing but what they record
   std::vector<int64_t> stamps;
 
-  void handle(SumToken token, const Add& request, const Context&, Now, SumOutput& out) {
+  void handle(SumToken token, const Add& request, const Context& context, Now, SumOutput& out) {
+    out.only_records = context.user.has_value();
     out.records.push_back({to_bytes(request.name), Bytes{request.amount}});
     out.replies.push_back({token, sums[request.name] + request.amount});
     out.messages.push_back(request.name);
@@ -82,7 +87,9 @@ class SumMachine {
   void apply_marker(ProducerId producer, bool committed) {
     for (const Add& add : std::exchange(promised[producer], {})) sums[add.name] += committed ? add.amount : 0;
   }
+  static Bytes barrier_key() { return to_bytes(std::string_view("barrier")); }
   void handle(SumToken token, const Look& request, const Context&, Now, SumOutput& out) {
+    out.needs_barrier = request.needs_barrier;
     out.replies.push_back({token, sums.contains(request.name) ? sums.at(request.name) : -1});
   }
   void handle(SumToken token, const Forget& request, const Context&, Now, SumOutput& out) {
@@ -159,9 +166,9 @@ struct MachineRig : partition::rig::Rig {
     run_all();
   }
   template <class Request>
-  void ask(const std::string& name, const Request& request) {
+  void ask(const std::string& name, const Request& request, const Context& context = {}) {
     loop.in_tick([&] {
-      runner->submit(request, Context{}, [this, name](Result<int64_t> answer) {
+      runner->submit(request, context, [this, name](Result<int64_t> answer) {
         if (answer.ok()) {
           answers.emplace_back(name, *answer);
         } else {
@@ -315,6 +322,80 @@ TEST_CASE("a machine that may have a successor answers nothing, not even what it
   r.lease->hold_until(kNoDeadline, 1'000);
   r.ask("again", Look{"a"});
   CHECK(r.answers.size() == 2);
+}
+
+TEST_CASE("a read with a barrier is not answered by a leader that has been replaced", "[ledger]") {
+  MachineRig r;
+  r.open();
+  REQUIRE(r.partition->lead({LeaderEpoch(5), {BrokerId(1), BrokerId(2)}, 2}).ok());
+  r.start();
+  r.loop.in_tick([&] {
+    r.ask("read", Look{"a", true});
+    r.ask("second", Look{"a", true});
+  });
+  r.run_all();
+  CHECK(r.answers.empty());  // although the lease is valid
+  CHECK(r.partition->usage().offsets.log_end == Offset(1));
+  if (GENERATE(true, false)) {
+    bool proposes = false;
+    r.loop.in_tick([&] {
+      const replica::FollowerFetch fetch{BrokerId(2), BrokerEpoch(1), LeaderEpoch(5),
+                                         Offset(1),   Offset(1),      LeaderEpoch(5)};
+      REQUIRE(r.partition->as_leader().on_replica_fetch(fetch, r.clock.now(), proposes).accepted());
+    });
+    r.run_all();
+    CHECK(r.answers == Answers{{"read", -1}, {"second", -1}});
+  } else {
+    r.loop.in_tick([&] { r.partition->follow(LeaderEpoch(6), BrokerId(2)); });
+    r.run_all();
+    CHECK(r.answers.empty());
+    CHECK(r.errors.size() == 2);
+  }
+}
+
+TEST_CASE("the only replica in sync needs no barrier", "[ledger]") {
+  MachineRig r;
+  r.start();
+  r.ask("read", Look{"a", true});
+  CHECK(r.answers.size() == 1);
+  CHECK(r.partition->usage().offsets.log_end == Offset(0));
+}
+
+TEST_CASE("a user gets a share of the bytes, also from the next coordinator", "[ledger]") {
+  MachineRig r;
+  const size_t one = StoredBytes::weight(as_bytes("a0"), Bytes{1});
+  const auto start = [&] {
+    r.start();
+    r.runner->set_bytes_max(16 * one, "limit");
+  };
+  const auto accepted = [&](const std::string& user, char prefix) {
+    r.answers.clear();
+    for (char digit = '0'; digit <= '9'; ++digit) r.ask("add", Add{{prefix, digit}, 1}, {user});
+    r.run_all();
+    return r.answers.size();
+  };
+  start();
+  CHECK(accepted("ann", 'a') == 8);
+  CHECK(r.errors == Errors(2, {"add", ErrorCode::policy_violation}));
+  r.ask("add", Add{"a0", 1});  // the broker's own record stays on ann's account
+  r.run_all();
+  r.runner->stop(ErrorCode::not_coordinator);
+  start();
+  CHECK(r.runner->used_bytes() == 8 * one);
+  CHECK(accepted("ann", 'b') == 0);
+  CHECK(accepted("bob", 'c') == 4);
+  CHECK(accepted("ann", 'a') == 8);  // existing keys can be written
+  for (char digit = '0'; digit <= '7'; ++digit) r.ask("forget", Forget{{'a', digit}}, {"ann"});
+  r.run_all();
+  CHECK(accepted("ann", 'd') == 6);
+
+  const SumOutput::Producer producer{ProducerId(4), ProducerEpoch(0)};
+  r.ask("promise", Promise{{"e0", 1}, producer}, {"eve"});
+  r.run_all();
+  CHECK(r.runner->used_bytes() == 11 * one);
+  const bool commit = GENERATE(true, false);
+  r.loop.in_tick([&] { REQUIRE(r.runner->append_marker({{producer.id, producer.epoch, commit, 0}}).ok()); });
+  CHECK(r.runner->used_bytes() == (commit ? 11 : 10) * one);
 }
 
 TEST_CASE("requests before the end of loading are told to come again", "[ledger]") {

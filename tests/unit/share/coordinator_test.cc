@@ -22,7 +22,7 @@ struct StateHost {
   }
   void reload() {
     machine = {};
-    machine.set_metadata(std::make_shared<meta::Image>(image), {3, 1'000, 2});
+    machine.set_metadata(std::make_shared<meta::Image>(image), {3, 1'000});
     append(std::exchange(log, {}));
     machine.on_loaded(now);
   }
@@ -107,17 +107,13 @@ TEST_CASE("snapshots, updates and pruning keep the state; it is removed with its
   CHECK(h.log.empty());
 }
 
-TEST_CASE("the share coordinator refuses impossible states, and too many") {
+TEST_CASE("the share coordinator refuses impossible states") {
   StateHost h;
   h.ask(Op::initialize, 0, -1);
   h.ask(Op::read, 0, 0);
   CHECK(h.ask(Op::write, 0, 0, {Offset(0), {{Offset(3), Offset(2)}}}).error == ErrorCode::invalid_request);
   CHECK(h.ask(Op::write, 0, 0, {Offset(0), {{Offset(3), Offset(INT64_MAX)}}}).error ==
         ErrorCode::invalid_request);
-  h.key.group = "second";
-  CHECK(h.ask(Op::initialize, 0, -1).error == ErrorCode::none);
-  h.key.group = "third";
-  CHECK(h.ask(Op::initialize, 0, -1).error == ErrorCode::coordinator_not_available);
   h.key.at.partition = 1;
   CHECK(h.ask(Op::initialize, 0, -1).error == ErrorCode::unknown_topic_or_partition);
 }

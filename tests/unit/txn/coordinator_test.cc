@@ -194,17 +194,34 @@ TEST_CASE_METHOD(OneId, "markers are sent again until they are written or their 
 }
 
 TEST_CASE_METHOD(OneId, "wrong requests change nothing") {
-  (GENERATE(true, false) ? settings.ids_max : settings.id_bytes_max) = 1;
-  load();
   CHECK(ask(Init{900'001}).error == invalid_transaction_timeout);
   CHECK(ask(Init{0}).error == invalid_transaction_timeout);
   CHECK(ask(Init{1}, "").error == invalid_request);
   CHECK(ask(Init{1}, std::string(32'768, 'y')).error == invalid_request);
-  CHECK(ask(Init{1}, "y").error == policy_violation);
   CHECK(ask(Add{at_epoch(1), two}).error == producer_fenced);
   CHECK(ask(Add{at_epoch(0, 8), two}).error == invalid_producer_id_mapping);
   CHECK(ask(Add{at_epoch(0), two}, "y").error == invalid_producer_id_mapping);
   CHECK(records.size() == 1);
+}
+
+TEST_CASE_METHOD(OneId, "room is made only from the user's own ids that have long been unused") {
+  ask(Init{1}, "foreign");
+  ask(Init{1}, "old");
+  pass(Coordinator::kDropAfterMs);
+  ask(Init{1}, "recent");
+  begin(at_epoch(0));
+  const auto dropped_for = [&](const std::string& id) {
+    Output out;
+    machine->handle(Token(0), Request{id, Init{1}, fresh}, {}, now, out);
+    machine->make_room("u", [](ByteView key) { return *decode_key(key) != "foreign"; }, now, out);
+    std::vector<std::string> ids;
+    for (const Output::Record& r : out.records) {
+      if (!r.value) ids.push_back(*decode_key(r.key));
+    }
+    return ids;
+  };
+  CHECK(dropped_for("new") == std::vector<std::string>{"old"});
+  CHECK(dropped_for("old").empty());
 }
 
 TEST_CASE_METHOD(OneId, "an unused id expires") {
