@@ -142,7 +142,7 @@ ShareProtocol::Target ShareProtocol::update_target(ShareGroup& group, const std:
   // first member has all states checked again, which repairs any that were lost.
   ShareGroup::States states = live_states(group);
   for (const TopicIdPartition& partition : subscribed)
-    states.initialized[partition] &= !group.members.empty();
+    states.enter(partition, image()) &= !group.members.empty();
   const size_t records_before = out.records.size();
   work = pursue(group, states, now, out);
   int32_t epoch = group.epoch;

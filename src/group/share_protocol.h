@@ -53,7 +53,7 @@ struct ListShareState {
   std::string group_id;
 };
 struct ShareStateReply {
-  /// invalid_group_id, group_id_not_found, non_empty_group, policy_violation, coordinator_load_in_progress
+  /// invalid_group_id, group_id_not_found, non_empty_group, coordinator_load_in_progress
   /// (other work comes first).
   Status status;
   ShareWork work{};           // also after an error
@@ -75,8 +75,14 @@ struct ShareMember : HeartbeatMember {
 struct ShareGroup : HeartbeatGroup {
   struct States {
     std::map<TopicIdPartition, bool> initialized;  // false: not confirmed yet
-    std::set<Uuid> removing;                       // topics
+    /// For each topic of `initialized`: its number of partitions when it was new to the group. Partitions from
+    /// this number on were added later, and begin at offset 0 whatever share.auto.offset.reset says.
+    std::map<Uuid, int32_t> first_added;
+    std::set<Uuid> removing;  // topics
     bool operator==(const States&) const = default;
+
+    /// The partition's entry in `initialized`, which is created if necessary. Its topic must be in `image`.
+    bool& enter(const TopicIdPartition& partition, const meta::Image& image);
   };
   std::map<std::string, ShareMember> members;
   std::map<std::string, PartitionSet> targets;  // by member id

@@ -19,12 +19,25 @@ Status check_share_group_at_rest(const ShareGroup& group, Now now) {
   return {};
 }
 
+// For each topic: the number after its highest partition.
+std::map<Uuid, int32_t> partition_ends(const std::map<TopicIdPartition, bool>& partitions) {
+  std::map<Uuid, int32_t> ends;
+  for (const auto& [at, done] : partitions) ends[at.topic_id] = std::min(at.partition, INT32_MAX - 1) + 1;
+  return ends;
+}
+
 }  // namespace
+
+bool& ShareGroup::States::enter(const TopicIdPartition& partition, const meta::Image& image) {
+  first_added.try_emplace(partition.topic_id, std::ssize(image.topic(partition.topic_id)->partitions));
+  return initialized[partition];
+}
 
 ShareGroup::States ShareProtocol::live_states(const ShareGroup& group) const {
   ShareGroup::States states = group.states;
   std::erase_if(states.initialized,
                 [&](const auto& s) { return image().topic(s.first.topic_id) == nullptr; });
+  std::erase_if(states.first_added, [&](const auto& t) { return image().topic(t.first) == nullptr; });
   std::erase_if(states.removing, [&](const Uuid& id) { return image().topic(id) == nullptr; });
   return states;
 }
@@ -39,6 +52,13 @@ void ShareProtocol::write_states(const ShareGroup& group, const ShareGroup::Stat
   wire::ShareGroupStatePartitionMetadataValue value;
   list_named_partitions(confirmed, image(), value.initialized_topics);
   list_named_partitions(unconfirmed, image(), value.initializing_topics);
+  const std::map<Uuid, int32_t> ends = partition_ends(states.initialized);
+  for (auto* topics : {&value.initialized_topics, &value.initializing_topics}) {
+    for (auto& topic : *topics) {
+      const int32_t first_added = states.first_added.at(topic.topic_id);
+      if (first_added != ends.at(topic.topic_id)) topic.first_added = first_added;
+    }
+  }
   for (const Uuid& id : states.removing) value.deleting_topics.push_back({id, image().topic(id)->name});
   write_record(out, wire::ShareGroupStatePartitionMetadataKey{group.id}, value);
 }
@@ -51,6 +71,12 @@ Status ShareProtocol::apply_states(ByteView key, std::optional<ByteView> value, 
         if (v == nullptr) return;
         for (const auto& p : partition_set(v->initialized_topics)) group.states.initialized[p] = true;
         for (const auto& p : partition_set(v->initializing_topics)) group.states.initialized[p] = false;
+        group.states.first_added = partition_ends(group.states.initialized);
+        for (const auto* topics : {&v->initialized_topics, &v->initializing_topics}) {
+          for (const auto& topic : *topics) {
+            if (topic.first_added >= 0) group.states.first_added[topic.topic_id] = topic.first_added;
+          }
+        }
         for (const auto& topic : v->deleting_topics) group.states.removing.insert(topic.topic_id);
       });
 }
@@ -81,7 +107,8 @@ ShareWork ShareProtocol::pursue(ShareGroup& group, const ShareGroup::States& sta
   if (partitions.empty() || now.mono_ms < group.work_deadline_ms) return {};
   ShareWork work = begin_share_work(group, removes, now);
   work.removes = removes;
-  for (const TopicIdPartition& partition : partitions) work.partitions[partition] = -1;
+  for (const TopicIdPartition& at : partitions)
+    work.partitions[at] = !removes && at.partition >= states.first_added.at(at.topic_id) ? 0 : -1;
   return work;
 }
 
@@ -135,7 +162,7 @@ Status ShareProtocol::serve(const ResetShareState& request, Now now, ShareStateR
   if (request.partitions.empty()) return {};
   for (const auto& [partition, start] : request.partitions) {
     if (image().topic(partition.topic_id) == nullptr) return ErrorCode::coordinator_load_in_progress;
-    states.initialized.try_emplace(partition, false);
+    states.enter(partition, image());
   }
   reply.work = begin_share_work(group, true, now);
   reply.work.partitions = request.partitions;
@@ -148,6 +175,7 @@ Status ShareProtocol::serve(const ResetShareState& request, Now now, ShareStateR
 
 Status ShareProtocol::serve(const RemoveShareState& request, Now now, ShareStateReply& reply, Output& out) {
   if (request.group_id.empty()) return ErrorCode::invalid_group_id;
+  out.needs_barrier = true;
   ShareGroup* group = open(request.group_id);
   if (group == nullptr) return shard_.not_found(request.group_id, kType);
   TRY(check_share_group_at_rest(*group, now));
@@ -158,6 +186,7 @@ Status ShareProtocol::serve(const RemoveShareState& request, Now now, ShareState
   }
   std::erase_if(states.initialized,
                 [&](const auto& s) { return states.removing.contains(s.first.topic_id); });
+  for (const Uuid& id : states.removing) states.first_added.erase(id);
   reply.work = pursue(*group, states, now, out);
   return {};
 }

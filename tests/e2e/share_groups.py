@@ -18,6 +18,7 @@ from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer, T
 from cluster_under_test import Cluster, Loopback
 from groups import NO_TAGS, Asker, compact, compact_array
 from harness import Broker, Checks, array, batch, batches_of, eventually, i8, i32, i64, text, values_of
+from messages import ask, found
 
 DELETE_RECORDS, DELETE_GROUPS, HEARTBEAT, SHARE_FETCH, SHARE_ACKNOWLEDGE = 21, 42, 76, 78, 79
 DESCRIBE_OFFSETS, ALTER_OFFSETS, DELETE_OFFSETS = 90, 91, 92
@@ -237,10 +238,27 @@ def dead_letters(broker):
                   (b"1", "dead", "0", "1", "dead", "2", "Offset delivery count exceeded the threshold.")])
 
 
+def added_partitions(broker):
+    a = Member(broker, "growing").prepare({}, 1).join()
+    checks.equal("a new group begins at the end", (a.take(wait=0), eventually(lambda: a.progress() == [(5, 0)] and a.take(wait=0) == [], 30)), ([], True))
+    a.heartbeat(-1)
+    ask(a, "CreatePartitions", 3, TimeoutMs=9000, Topics=[dict(Name="growing", Count=3, Assignments=None)])
+    for partition in 1, 2:
+        assert eventually(lambda p=partition: a.produce("growing", batch([b"v"] * 3), p)[0] == 0)
+    ask(a, "DeleteRecords", 2, TimeoutMs=9000, Topics=[dict(Name="growing", Partitions=[dict(PartitionIndex=2, Offset=2)])])
+    broker.stop()
+    a = Member(broker.start(), "growing").join()
+    checks.becomes("added partitions begin at 0, and their records are lag", lambda: a.progress(), [(5, 0), (0, 3), (0, 3)], 20)
+    for partition, first in (1, 0), (2, 2):
+        r = ask(a, "ShareFetch", 1, GroupId="growing", MemberId="a", MaxWaitMs=20_000, MaxRecords=9, MaxBytes=9000,
+                Topics=[dict(TopicId=a.topic_id, Partitions=[dict(PartitionIndex=partition)])])
+        checks.equal(f"all records of partition {partition} are delivered", (found(r, "FirstOffset"), found(r, "LastOffset")), ([first], [2]))
+
+
 def requests(folder):
     with Broker(folder, settings=[*SETTINGS, "share.coordinator.state.topic.num.partitions=1", "offsets.topic.num.partitions=1",
                                   "group.share.assignment.interval.ms=0"]).start() as broker:
-        for part in (sessions, locks, restart, administration, isolation, dead_letters):
+        for part in (sessions, locks, restart, administration, isolation, dead_letters, added_partitions):
             with checks.group(part.__name__):
                 part(broker)
         if checks.failed:

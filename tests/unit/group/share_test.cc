@@ -88,6 +88,35 @@ TEST_CASE("share group: new partitions are initialized until that has succeeded"
   CHECK(h.beat("a", 3).work.partitions.empty());
 }
 
+TEST_CASE("share group: added partitions begin at offset 0, however often they are initialized") {
+  ShareHost h;
+  const auto starts = [](const ShareWork& work) {
+    std::vector<int64_t> list;
+    for (const auto& [at, start] : work.partitions) list.push_back(start);
+    return list;
+  };
+  SECTION("the first initialization is not confirmed") {
+    CHECK(starts(h.beat("a", 0).work) == std::vector<int64_t>{-1, -1, -1, -1});
+  }
+  SECTION("it is confirmed") {
+    h.finish(h.beat("a", 0).work);
+  }
+  SECTION("the group began with the offset of one partition") {
+    h.finish(h.ask(ResetShareState{"g", {{{h.topic, 1}, 7}}}).work);
+  }
+  h.beat("a", -1);
+  h.add_topic("t", 6);
+  for (int i = 0; i < 3; ++i) {
+    h.reload();
+    const ShareWork work = h.beat("a", 0).work;  // the first member has all states checked
+    CHECK(starts(work) == std::vector<int64_t>{-1, -1, -1, -1, 0, 0});
+    if (i > 0) h.finish(work);
+    h.beat("a", -1);
+  }
+  h.finish(h.ask(RemoveShareState{"g"}).work);  // the topic is new to the group again
+  CHECK(starts(h.beat("a", 0).work) == std::vector<int64_t>(6, -1));
+}
+
 TEST_CASE("share group: a request whose records are refused does not delay the next one") {
   ShareHost h;
   h.finish(h.beat("a", 0).work);
