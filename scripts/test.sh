@@ -204,6 +204,8 @@ if [ -n "$release" ]; then
   run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py
+  run advertised tests/e2e/advertised_versions.py
+  run limits tests/e2e/coordinator_limits.py
   if [ -z "$quick" ]; then
     if [ -n "$zoo" ]; then
       run client-zoo scripts/client_zoo
@@ -242,6 +244,7 @@ if [ -n "$release" ]; then
       suite kafka-exchange build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
       suite client-metrics build/zoo/venv/bin/python tests/e2e/client_metrics.py
       suite admin-client python3 tests/e2e/admin_client.py
+      suite java-clients build/zoo/venv/bin/python tests/e2e/java_clients.py
       suite avro-java tests/avro/compare
       suite sql-java-time tests/sql/java_time/compare
       suite streams-java tests/streams/compare
