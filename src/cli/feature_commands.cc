@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "cli/table.h"
+#include "client/admin/cluster_state.h"
 #include "meta/format_level.h"
 #include "wire/messages/api_versions.h"
 #include "wire/messages/update_features.h"
@@ -12,13 +13,14 @@ namespace {
 
 Status show_features(const Context& context) {
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
-  TRY_ASSIGN(const client::ClusterView view, session->metadata(std::vector<std::string>()));
+  TRY_ASSIGN(auto brokers, client::read_brokers(*session));
+  std::erase_if(brokers, [](const auto& entry) { return !entry.second.alive; });
   struct Levels {
     int64_t in_force = 0;
     std::map<int32_t, int64_t> highest;  // by broker; 0 if the broker does not know the feature
   };
   std::map<std::string, Levels> features;
-  for (const auto& [id, broker] : view.brokers()) {
+  for (const auto& [id, broker] : brokers) {
     wire::ApiVersionsRequest request;
     request.client_software_name = "millrace";
     request.client_software_version = session->client().options().software_version;
@@ -32,7 +34,7 @@ Status show_features(const Context& context) {
                {"older_brokers", "OLDER BROKERS"}});
   for (auto& [name, levels] : features) {
     int64_t highest = 0;
-    for (const auto& [id, broker] : view.brokers()) highest = std::max(highest, levels.highest[id]);
+    for (const auto& [id, broker] : brokers) highest = std::max(highest, levels.highest[id]);
     std::vector<int32_t> older;
     for (const auto& [id, level] : levels.highest) {
       if (level < highest) older.push_back(id);

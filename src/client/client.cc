@@ -1,15 +1,11 @@
 #include "client/client.h"
 
-#include "client/addresses.h"
-#include "link/client_session.h"
 #include "wire/messages/find_coordinator.h"
 #include "wire/messages/metadata.h"
 
 namespace millrace::client {
 namespace {
 
-constexpr int32_t kFirstBootstrapId = -2;
-constexpr int64_t kClosedUnansweredMax = 4;
 // FindCoordinator's key types.
 constexpr int8_t kGroupKey = 0;
 constexpr int8_t kTransactionKey = 1;
@@ -22,6 +18,12 @@ bool about_topic(ErrorCode code) {
   return code == ErrorCode::unknown_topic_or_partition || code == ErrorCode::unknown_topic_id;
 }
 
+bool lacks_a_leader(const wire::MetadataResponse& response) {
+  return std::ranges::any_of(response.topics, [](const auto& topic) {
+    return std::ranges::any_of(topic.partitions, [](const auto& p) { return p.leader_id < 0; });
+  });
+}
+
 }  // namespace
 
 bool is_temporary(ErrorCode code) {
@@ -29,52 +31,38 @@ bool is_temporary(ErrorCode code) {
 }
 
 Client::Client(io::Loop& loop, io::Network& network, const io::Clock& clock, ClientOptions options)
-    : loop_(loop), network_(network), clock_(clock), options_(std::move(options)) {
+    : loop_(loop),
+      clock_(clock),
+      options_(std::move(options)),
+      connections_(loop, network, clock, options_, view_, [this](int32_t id) { forget_broker(id); }) {
   ASSERT(!options_.bootstrap.empty());
 }
 
-Client::~Client() {
-  life_.reset();
-  close_connections();
+bool Client::is_movable(const Target& target, wire::ApiKey api, const CallOptions& options) {
+  if (target.kind != Target::Kind::any && target.kind != Target::Kind::controller) return false;
+  if (!options.repeat_after_loss || options.once) return false;
+  const std::string_view name = wire::api_name(api);
+  return name.starts_with("Describe") || name.starts_with("List") || api == wire::ApiKey::metadata ||
+         api == wire::ApiKey::find_coordinator || api == wire::ApiKey::init_producer_id;
 }
 
-void Client::close_connections() {
-  for (auto& [key, link] : std::exchange(links_, {})) link->close();
-}
-
-std::shared_ptr<link::BrokerLink> Client::link_to(int32_t broker, Purpose purpose,
-                                                  const io::Endpoint& endpoint) {
-  std::shared_ptr<link::BrokerLink>& link = links_[{broker, purpose}];
-  if (link == nullptr || link->endpoint().host != endpoint.host || link->endpoint().port != endpoint.port) {
-    link::BrokerLink::Options o;
-    o.client_id = options_.client_id;
-    o.connect_timeout_ms = options_.connect_timeout_ms;
-    o.frame_bytes_max = options_.frame_bytes_max;
-    o.login = options_.login;
-    o.negotiation = {options_.software_version, options_.request_timeout_ms};
-    link = std::make_shared<link::BrokerLink>(loop_, network_, clock_, endpoint, std::move(o));
-  }
-  return link;
-}
-
-Status Client::check_admitted(ErrorCode outcome, const std::string& peer) {
-  if (outcome == ErrorCode::none) ever_answered_ = true;
-  if (outcome != ErrorCode::closed || ever_answered_ || options_.login) return {};
-  // All requests of a lost connection fail together, and they count as one.
-  loop_.post([this, life = life(), count = closed_unanswered_ + 1] {
-    if (!life.expired()) closed_unanswered_ = count;
-  });
-  if (closed_unanswered_ < kClosedUnansweredMax) return {};
-  return Error(outcome,
-               peer + " closes the connection at the first request; it probably requires a login (SASL)");
+void Client::forget_broker(int32_t id) {
+  std::erase_if(coordinators_, [id](const auto& entry) { return entry.second == id; });
+  view_.forget_broker(id);
 }
 
 bool Client::repeat_later(Retry& retry, const Target& target, ErrorCode code, bool allowed,
                           std::function<void()> again) {
   if (!allowed || !(is_temporary(code) || code == ErrorCode::not_found)) return false;
-  // No broker has ever been reached: the caller must decide whether to wait for one.
-  if (!ever_reached_) return false;
-  if (lost_connection(code)) distrust(target, code);
+  // If no broker has ever been reached, the caller must decide whether to wait for one.
+  if (!connections_.worth_retrying()) return false;
+  if (lost_connection(code)) {
+    if (target.kind == Target::Kind::broker && view_.broker(target.number) == nullptr)
+      return false;  // fenced
+    distrust(target, code);
+  } else {
+    connections_.note_retriable_error();
+  }
   const int64_t now = now_ms();
   int64_t deadline = retry.deadline_ms;
   if (about_topic(code)) {
@@ -103,9 +91,7 @@ void Client::distrust(const Target& target, ErrorCode code) {
       }
       break;
     case Target::Kind::controller:
-      if (code == ErrorCode::not_controller || lost_connection(code)) {
-        refresh(std::vector<std::string>{}, false, 0, [](Status) {});  // the next attempt uses the new view
-      }
+      if (code == ErrorCode::not_controller || lost_connection(code)) connections_.probe_again();
       break;
     case Target::Kind::any:
     case Target::Kind::broker:
@@ -116,7 +102,9 @@ void Client::distrust(const Target& target, ErrorCode code) {
 void Client::reach(const Target& target, int64_t deadline_ms, LinkDone done) {
   switch (target.kind) {
     case Target::Kind::any:
-      return reach_any(std::move(done));
+    case Target::Kind::controller:
+      // Other brokers forward requests to the controller, or answer that they know none.
+      return connections_.reach_any(target.kind == Target::Kind::controller, deadline_ms, std::move(done));
     case Target::Kind::broker:
       return reach_broker(target.number, target.purpose, deadline_ms, std::move(done));
     case Target::Kind::leader:
@@ -124,90 +112,19 @@ void Client::reach(const Target& target, int64_t deadline_ms, LinkDone done) {
     case Target::Kind::group_coordinator:
     case Target::Kind::transaction_coordinator:
       return reach_coordinator(target, deadline_ms, std::move(done));
-    case Target::Kind::controller: {
-      const auto go = [this, deadline_ms](LinkDone then) {
-        const int32_t id = view_.controller_id();
-        // Other brokers forward requests to the controller, or answer that they know none.
-        if (view_.broker(id) == nullptr) return reach_any(std::move(then));
-        reach_broker(id, Purpose::general, deadline_ms, std::move(then));
-      };
-      if (view_.controller_id() >= 0) return go(std::move(done));
-      refresh(std::vector<std::string>{}, false, deadline_ms - now_ms(),
-              [life = life(), go, done = std::move(done)](Status s) {
-                if (life.expired()) return;
-                if (!s.ok()) return done(std::move(s).error());
-                go(done);
-              });
-      return;
-    }
   }
 }
 
 void Client::reach_broker(int32_t id, Purpose purpose, int64_t deadline_ms, LinkDone done) {
-  const BrokerInfo* broker = view_.broker(id);
-  if (broker == nullptr) {
-    refresh(std::vector<std::string>{}, false, deadline_ms - now_ms(),
-            [this, life = life(), id, purpose, done = std::move(done)](Status s) {
-              if (life.expired()) return;
-              if (!s.ok()) return done(std::move(s).error());
-              const BrokerInfo* found = view_.broker(id);
-              if (found == nullptr) {
-                return done(Error(ErrorCode::broker_not_available,
-                                  "broker " + std::to_string(id) + " is not part of the cluster now"));
-              }
-              auto link = link_to(id, purpose, found->endpoint);
-              link->when_ready([link, done](Status ready) {
-                if (!ready.ok()) return done(std::move(ready).error());
-                done(link);
-              });
-            });
-    return;
-  }
-  auto link = link_to(id, purpose, broker->endpoint);
-  link->when_ready([link, id, done = std::move(done)](Status ready) {
-    if (link::is_login_error(ready.code())) return done(std::move(ready).error());
-    if (!ready.ok()) {
-      return done(Error(ErrorCode::closed, "broker " + std::to_string(id) + " advertises " + link->name() +
-                                               ", which does not answer: " + ready.error().message));
-    }
-    done(link);
-  });
-}
-
-void Client::reach_any(LinkDone done) {
-  auto candidates = std::make_shared<std::vector<std::shared_ptr<link::BrokerLink>>>();
-  for (const auto& [key, link] : links_) {
-    if (key.second != Purpose::general || !link->ready()) continue;
-    return done(link);
-  }
-  for (const auto& [id, broker] : view_.brokers()) {
-    candidates->push_back(link_to(id, Purpose::general, broker.endpoint));
-  }
-  int32_t id = kFirstBootstrapId;
-  for (const io::Endpoint& endpoint : options_.bootstrap) {
-    candidates->push_back(link_to(id--, Purpose::general, endpoint));
-  }
-  try_candidates(std::move(candidates), 0, {}, std::move(done));
-}
-
-void Client::try_candidates(std::shared_ptr<std::vector<std::shared_ptr<link::BrokerLink>>> candidates,
-                            size_t next, std::string complaints, LinkDone done) {
-  if (next == candidates->size()) {
-    return done(Error(ErrorCode::closed, "no broker can be reached: " + complaints));
-  }
-  const std::shared_ptr<link::BrokerLink> link = (*candidates)[next];
-  link->when_ready([this, life = life(), candidates = std::move(candidates), next,
-                    complaints = std::move(complaints), link, done = std::move(done)](Status ready) mutable {
-    if (life.expired()) return;
-    if (ready.ok()) {
-      ever_reached_ = true;
-      return done(link);
-    }
-    if (link::is_login_error(ready.code())) return done(std::move(ready).error());
-    if (!complaints.empty()) complaints += "; ";
-    complaints += ready.error().message;
-    try_candidates(std::move(candidates), next + 1, std::move(complaints), std::move(done));
-  });
+  if (const BrokerInfo* known = view_.broker(id)) return connections_.reach(*known, purpose, std::move(done));
+  refresh(std::vector<std::string>{}, false, deadline_ms - now_ms(),
+          [this, life = life(), id, purpose, done = std::move(done)](Status s) {
+            if (life.expired()) return;
+            if (!s.ok()) return done(std::move(s).error());
+            if (const BrokerInfo* found = view_.broker(id)) return connections_.reach(*found, purpose, done);
+            done(Error(ErrorCode::broker_not_available,
+                       "broker " + std::to_string(id) + " is not part of the cluster now"));
+          });
 }
 
 void Client::reach_leader(const Target& target, int64_t deadline_ms, LinkDone done) {
@@ -308,6 +225,8 @@ void Client::refresh(std::optional<std::vector<std::string>> topics, bool create
         if (response->error_code != 0)
           return done(Error(error_from_wire(response->error_code), "Metadata failed"));
         view_.update(*response, all);
+        if (response->controller_id < 0) connections_.probe_again();
+        if (lacks_a_leader(*response)) connections_.note_retriable_error();
         done({});
       });
 }

@@ -1,5 +1,5 @@
 // A client of a Kafka cluster: finds brokers, leaders and coordinators, sends typed requests to them, and
-// retries requests when that can help.
+// retries requests when that can help. client/connections.h leaves brokers that are paused or cut off.
 //
 // The client runs its callbacks on one event loop, which the caller owns; nothing here blocks or starts a
 // thread. Every call ends with its callback, at its deadline at the latest, unless the client is destroyed
@@ -18,34 +18,15 @@
 #include <utility>
 #include <vector>
 
+#include "client/client_options.h"
 #include "client/cluster_view.h"
+#include "client/connections.h"
 #include "io/clock.h"
 #include "io/loop.h"
 #include "io/network.h"
 #include "link/broker_link.h"
 
 namespace millrace::client {
-
-template <class T>
-using Done = std::function<void(Result<T>)>;
-
-struct ClientOptions {
-  std::vector<io::Endpoint> bootstrap;
-  std::string client_id = "millrace";
-  std::string software_version = "0";
-  int64_t connect_timeout_ms = 5'000;
-  int64_t request_timeout_ms = 30'000;
-  int64_t call_timeout_ms = 30'000;  // a whole call, including retries
-  int64_t retry_backoff_ms = 50;     // doubles up to the maximum
-  int64_t retry_backoff_ms_max = 1'000;
-  int64_t unknown_topic_grace_ms = 1'000;  // a new topic may not be known on all brokers yet
-  size_t frame_bytes_max = size_t{256} << 20;
-  std::shared_ptr<const security::ClientLogin> login{};  // null: no SASL
-};
-
-/// Each purpose has its own connection. Responses come in order, so a long poll or a JoinGroup would delay
-/// other requests on a shared connection.
-enum class Purpose : uint8_t { general, fetch, group };
 
 /// Where a request goes.
 struct Target {
@@ -85,7 +66,6 @@ bool is_temporary(ErrorCode code);
 class Client {
  public:
   Client(io::Loop& loop, io::Network& network, const io::Clock& clock, ClientOptions options);
-  ~Client();
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
@@ -113,7 +93,7 @@ class Client {
   void send_only(Target target, Request request, CallOptions options, std::function<void(Status)> done) {
     auto kept = std::make_shared<Request>(std::move(request));
     reach(target, deadline_after(options.timeout_ms),
-          [kept, options, done = std::move(done)](Result<std::shared_ptr<link::BrokerLink>> link) {
+          [kept, options, done = std::move(done)](Result<Link> link) {
             if (!link.ok()) return done(std::move(link).error());
             const Result<int16_t> version = version_for<Request>(**link, options);
             if (!version.ok()) return done(version.error());
@@ -133,7 +113,7 @@ class Client {
   /// topic, and those of call().
   void with_topic(const std::string& topic, bool create, int64_t timeout_ms, Done<TopicInfo> done);
   /// Connects to the target; the result is ready for requests.
-  void reach(const Target& target, int64_t deadline_ms, Done<std::shared_ptr<link::BrokerLink>> done);
+  void reach(const Target& target, int64_t deadline_ms, Done<Link> done);
   /// Drops cached metadata of `target` that the error `code` shows to be outdated; the next use requests them
   /// again.
   void distrust(const Target& target, ErrorCode code);
@@ -147,8 +127,6 @@ class Client {
   }
   const ClientOptions& options() const { return options_; }
   io::Loop& loop() { return loop_; }
-  /// Closes all connections; outstanding calls fail or are retried.
-  void close_connections();
   /// Expires when the client is destroyed: callbacks that may run later must check it first.
   std::weak_ptr<void> life() const { return life_; }
 
@@ -173,8 +151,7 @@ class Client {
     Retry retry;
     Done<TopicInfo> done;
   };
-  using LinkKey = std::pair<int32_t, Purpose>;
-  using LinkDone = Done<std::shared_ptr<link::BrokerLink>>;
+  using LinkDone = Done<Link>;
 
   template <class Request>
   static Result<int16_t> version_for(const link::BrokerLink& link, const CallOptions& options) {
@@ -185,7 +162,7 @@ class Client {
   template <class Request>
   void attempt(std::shared_ptr<Call<Request>> c) {
     reach(c->target, c->retry.deadline_ms,
-          [this, life = life(), c](Result<std::shared_ptr<link::BrokerLink>> link) {
+          [this, life = life(), c](Result<Link> link) {
             if (life.expired()) return;
             if (!link.ok()) {
               if (repeat_later(c->retry, c->target, link.code(), !c->options.once, [this, c] { attempt(c); }))
@@ -194,23 +171,33 @@ class Client {
             }
             const Result<int16_t> version = version_for<Request>(**link, c->options);
             if (!version.ok()) return c->done(version.error());
-            const int64_t per_request = c->options.request_timeout_ms > 0 ? c->options.request_timeout_ms
-                                                                          : options_.request_timeout_ms;
-            const int64_t timeout =
-                std::max<int64_t>(1, std::min(per_request, c->retry.deadline_ms - now_ms()));
-            (*link)->connection()->template send<Request>(
-                *version, c->request, timeout,
-                [this, life, c, peer = (*link)->name()](Result<typename Request::Response> response) {
-                  if (life.expired()) return;
-                  answered(c, std::move(response), peer);
-                });
+            send(c, *link, *version);
           });
+  }
+
+  template <class Request>
+  void send(const std::shared_ptr<Call<Request>>& c, const Link& link, int16_t version) {
+    const int64_t per_request =
+        c->options.request_timeout_ms > 0 ? c->options.request_timeout_ms : options_.request_timeout_ms;
+    const int64_t timeout = std::max<int64_t>(1, std::min(per_request, c->retry.deadline_ms - now_ms()));
+    const auto take = [this, c, peer = link->name()](Result<typename Request::Response> response) {
+      answered(c, std::move(response), peer);
+    };
+    int64_t wait_ms = 0;
+    if constexpr (requires { c->request.max_wait_ms; }) wait_ms = c->request.max_wait_ms;
+    const uint64_t watch =
+        connections_.watch({link, wait_ms, is_movable(c->target, Request::kApiKey, c->options), take});
+    link->connection()->template send<Request>(
+        version, c->request, timeout,
+        [this, life = life(), watch, take](Result<typename Request::Response> response) {
+          if (!life.expired() && connections_.unwatch(watch)) take(std::move(response));
+        });
   }
 
   template <class Request>
   void answered(std::shared_ptr<Call<Request>> c, Result<typename Request::Response> response,
                 const std::string& peer) {
-    if (Status admitted = check_admitted(response.code(), peer); !admitted.ok())
+    if (Status admitted = connections_.check_admitted(response.code(), peer); !admitted.ok())
       return c->done(std::move(admitted).error());
     if (!response.ok()) {
       if (repeat_later(c->retry, c->target, response.code(), c->options.repeat_after_loss && !c->options.once,
@@ -231,32 +218,24 @@ class Client {
     c->done(std::move(response));
   }
 
-  /// Takes the outcome of each request. A SASL listener answers ApiVersions but closes the connection at any
-  /// other request of a client without a login. Returns `closed` if only this has happened, several times.
-  Status check_admitted(ErrorCode outcome, const std::string& peer);
+  /// Whether the request may be sent to a second broker while the first one may still run it.
+  static bool is_movable(const Target& target, wire::ApiKey api, const CallOptions& options);
   /// Runs `again` after a pause. Returns false if the error is final or the deadline too near.
   bool repeat_later(Retry& retry, const Target& target, ErrorCode code, bool allowed,
                     std::function<void()> again);
-  std::shared_ptr<link::BrokerLink> link_to(int32_t broker, Purpose purpose, const io::Endpoint& endpoint);
   void reach_broker(int32_t id, Purpose purpose, int64_t deadline_ms, LinkDone done);
-  void reach_any(LinkDone done);
-  void try_candidates(std::shared_ptr<std::vector<std::shared_ptr<link::BrokerLink>>> candidates, size_t next,
-                      std::string complaints, LinkDone done);
+  void forget_broker(int32_t id);
   void reach_leader(const Target& target, int64_t deadline_ms, LinkDone done);
   void reach_coordinator(const Target& target, int64_t deadline_ms, LinkDone done);
   void poll_topic(std::shared_ptr<TopicWait> wait);
 
   io::Loop& loop_;
-  io::Network& network_;
   const io::Clock& clock_;
   const ClientOptions options_;
   ClusterView view_;
-  std::map<LinkKey, std::shared_ptr<link::BrokerLink>> links_;  // bootstrap addresses have ids -2, -3, ...
   std::map<std::pair<Target::Kind, std::string>, int32_t> coordinators_;  // by group or transactional id
-  bool ever_reached_ = false;
-  bool ever_answered_ = false;
-  int64_t closed_unanswered_ = 0;
-  std::shared_ptr<void> life_ = std::make_shared<char>();
+  Connections connections_;
+  std::shared_ptr<void> life_ = std::make_shared<char>();  // last, so that it expires before connections close
 };
 
 }  // namespace millrace::client

@@ -55,6 +55,14 @@ void ClusterView::update(const wire::MetadataResponse& response, bool all) {
   }
 }
 
+void ClusterView::forget_broker(int32_t id) {
+  brokers_.erase(id);
+  std::erase_if(topics_, [id](const auto& entry) {
+    return std::ranges::any_of(entry.second.partitions,
+                               [id](const PartitionInfo& p) { return p.leader == id; });
+  });
+}
+
 const TopicInfo* ClusterView::topic(const std::string& name) const {
   const auto found = topics_.find(name);
   return found == topics_.end() ? nullptr : &found->second;

@@ -54,6 +54,8 @@ class ClusterView {
   ErrorCode topic_error(const std::string& name) const;
   const BrokerInfo* broker(int32_t id) const;
   void add_broker(BrokerInfo broker) { brokers_[broker.id] = std::move(broker); }
+  /// Removes the broker, and the topics of which it leads a partition.
+  void forget_broker(int32_t id);
 
   const std::map<std::string, TopicInfo>& topics() const { return topics_; }
   const std::map<int32_t, BrokerInfo>& brokers() const { return brokers_; }

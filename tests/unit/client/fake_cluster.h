@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "io/network.h"
 #include "wire/headers.h"
 #include "wire/messages/api_versions.h"
+#include "wire/messages/describe_cluster.h"
 #include "wire/messages/metadata.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -80,7 +82,14 @@ class FakeCluster final : public io::Network {
       }
       return r;
     });
-    on<wire::MetadataRequest>([this](int, const wire::MetadataRequest& q) { return metadata(q); });
+    on<wire::MetadataRequest>([this](int broker, const wire::MetadataRequest& q) { return metadata(broker, q); });
+    on<wire::DescribeClusterRequest>([this](int broker, const wire::DescribeClusterRequest&) {
+      wire::DescribeClusterResponse r;
+      for (int b = 1; b <= brokers_; ++b) {
+        if (isolated_.contains(broker) || !fenced_.contains(b)) r.brokers.emplace_back().broker_id = b;
+      }
+      return r;
+    });
   }
 
   template <class Request>
@@ -101,6 +110,15 @@ class FakeCluster final : public io::Network {
   void set_range(wire::ApiKey key, int16_t min, int16_t max) { ranges_[key] = {min, max}; }
   void add_topic(const std::string& name, std::vector<int> leaders) { topics_[name] = std::move(leaders); }
   void refuse_connections(bool refuse) { refusing_ = refuse; }
+  /// The broker accepts connections and answers nothing.
+  void pause(int broker) { paused_.insert(broker); }
+  /// The broker keeps the present metadata. With `admits_it` it names no controller.
+  void isolate(int broker, bool admits_it = true) { isolated_[broker] = {topics_, admits_it}; }
+  /// The other brokers' DescribeCluster leaves the broker out, and `heir` leads its partitions.
+  void fence(int broker, int heir) {
+    fenced_.insert(broker);
+    for (auto& [name, leaders] : topics_) std::ranges::replace(leaders, broker, heir);
+  }
   void drop_connections();
   const std::vector<Seen>& seen() const { return seen_; }
   size_t count(wire::ApiKey api) const {
@@ -124,9 +142,18 @@ class FakeCluster final : public io::Network {
  private:
   friend class FakeStream;
 
-  wire::MetadataResponse metadata(const wire::MetadataRequest& q) const {
+  using Topics = std::map<std::string, std::vector<int>>;
+  struct Isolated {
+    Topics topics;
+    bool admits_it = false;
+  };
+
+  wire::MetadataResponse metadata(int broker, const wire::MetadataRequest& q) const {
+    const auto isolated = isolated_.find(broker);
+    const bool outdated = isolated != isolated_.end();
+    const Topics& topics = outdated ? isolated->second.topics : topics_;
     wire::MetadataResponse r;
-    r.controller_id = 1;
+    r.controller_id = outdated && isolated->second.admits_it ? -1 : 1;
     r.cluster_id = "fake";
     for (int b = 1; b <= brokers_; ++b)
       r.brokers.push_back({b, "broker-" + std::to_string(b), 9092, std::nullopt});
@@ -134,13 +161,13 @@ class FakeCluster final : public io::Network {
     if (q.topics) {
       for (const auto& t : *q.topics) names.push_back(t.name.value_or(""));
     } else {
-      for (const auto& [name, leaders] : topics_) names.push_back(name);
+      for (const auto& [name, leaders] : topics) names.push_back(name);
     }
     for (const std::string& name : names) {
       auto& t = r.topics.emplace_back();
       t.name = name;
-      const auto found = topics_.find(name);
-      if (found == topics_.end()) {
+      const auto found = topics.find(name);
+      if (found == topics.end()) {
         t.error_code = static_cast<int16_t>(ErrorCode::unknown_topic_or_partition);
         continue;
       }
@@ -149,7 +176,7 @@ class FakeCluster final : public io::Network {
       for (size_t i = 0; i < found->second.size(); ++i) {
         auto& p = t.partitions.emplace_back();
         p.partition_index = static_cast<int32_t>(i);
-        p.leader_id = found->second[i];
+        p.leader_id = outdated && found->second[i] == broker ? -1 : found->second[i];
         p.leader_epoch = 1;
         p.replica_nodes = {found->second[i]};
         p.isr_nodes = {found->second[i]};
@@ -162,7 +189,10 @@ class FakeCluster final : public io::Network {
   const int brokers_;
   std::map<wire::ApiKey, Handler> handlers_;
   std::map<wire::ApiKey, std::pair<int16_t, int16_t>> ranges_;
-  std::map<std::string, std::vector<int>> topics_;
+  Topics topics_;
+  std::set<int> paused_;
+  std::set<int> fenced_;
+  std::map<int, Isolated> isolated_;
   std::vector<Seen> seen_;
   std::vector<std::weak_ptr<struct FakeWire>> wires_;
   bool refusing_ = false;
@@ -190,7 +220,7 @@ class FakeStream final : public io::Stream {
     const int16_t version = header->request_api_version;
     cluster_.seen_.push_back({broker_, api, version});
     const auto handler = cluster_.handlers_.find(api);
-    if (handler == cluster_.handlers_.end()) return;
+    if (handler == cluster_.handlers_.end() || cluster_.paused_.contains(broker_)) return;
     const std::optional<Bytes> body = handler->second(broker_, version, reader);
     if (!body) return;
     wire::Writer writer;
