@@ -229,6 +229,7 @@ if [ -n "$release" ]; then
       suite cli-coordinators build/zoo/venv/bin/python tests/e2e/cli_coordinators.py
       suite monitoring build/zoo/venv/bin/python tests/e2e/monitoring.py
       suite dev build/zoo/venv/bin/python tests/e2e/dev.py
+      suite cut-off build/zoo/venv/bin/python tests/e2e/cut_off.py
       suite consumer-groups build/zoo/venv/bin/python tests/e2e/consumer_groups.py
       suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5
     else

@@ -1,5 +1,7 @@
 #include "broker/broker.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <atomic>
 #include <utility>
@@ -254,6 +256,7 @@ void Broker::start_quorum() {
 void Broker::on_leader(BrokerId leader) {
   auto view = std::make_shared<View>(views_->newest());
   view->controller = leader;
+  leader_changed_ms_ = env_.clock->now().mono_ms;
   views_->publish(std::move(view));
   if (config_.is_broker) {
     membership_->on_leader(leader);
@@ -317,6 +320,26 @@ std::string Broker::ailment() const {
 
 std::string Broker::refused_writes() const {
   return housekeeping_->refused_writes();
+}
+
+std::optional<Broker::NoController> Broker::no_controller() const {
+  const int64_t now_ms = env_.clock->now().mono_ms;
+  const int64_t session_ms = config_.setting_int(views_->image(), "broker.session.timeout.ms");
+  const partition::Lease& lease = *membership_->lease();
+  const bool leaderless = views_->newest().controller == kNoBroker;
+  const bool lost =
+      config_.is_broker ? lease.session_over(now_ms) : leaderless && now_ms - leader_changed_ms_ > session_ms;
+  if (ready_ || !lost) return std::nullopt;
+  NoController out;
+  out.leads = config_.is_broker && !lease.aside();
+  out.reason = fmt::format(
+      "this node has had no controller for more than {} ms (broker.session.timeout.ms): {}. Check that a "
+      "majority of the voters runs, and that this node reaches their controller listeners",
+      session_ms,
+      leaderless ? "it knows no leader of the metadata log"
+                 : fmt::format("node {} has not answered its heartbeats, or the metadata are not applied yet",
+                               views_->newest().controller.v));
+  return out;
 }
 
 // --- stop ---

@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/broker_config.h"
@@ -71,6 +72,12 @@ class Broker {
   std::string ailment() const;
   /// Which topics refuse writes on this broker; empty if none does.
   std::string refused_writes() const;
+  struct NoController {
+    std::string reason;
+    bool leads = false;  // some partitions are still served
+  };
+  /// Set if this node has started, and has had no contact with a controller for a session timeout.
+  std::optional<NoController> no_controller() const;
 
   // These accessors let the simulation check the broker's state.
   const PartitionHost& host() const { return *host_; }
@@ -128,6 +135,7 @@ class Broker {
   bool starting_job_ = false;          // a job of start() runs on the pool
   std::function<void()> stop_wanted_;  // continues stop() after that job
   bool stopping_ = false;
+  int64_t leader_changed_ms_ = 0;  // when the metadata log last got or lost its leader
 };
 
 }  // namespace millrace::broker

@@ -44,6 +44,10 @@ void Call::close_connection() {
   responder_.close_connection();
 }
 
+bool Call::lacks_controller() const {
+  return broker().config().is_broker && broker().lease().session_over(now().mono_ms);
+}
+
 void Call::reply_encoded(ByteView body) {
   if (sink_.armed()) return finish_forwarded(Bytes(body.begin(), body.end()));
   wire::Writer writer;
@@ -61,7 +65,12 @@ void Call::finish_forwarded(Bytes body) {
 void Call::finish(Payload framed) {
   ASSERT(loop().is_here());
   record_latency();
-  responder_.reply(std::move(framed));
+  if (!closes_) return responder_.reply(std::move(framed));
+  // kcat exits if its only connection closes before it has read the other brokers from an earlier response.
+  constexpr int64_t kCloseDelayMs = 250;
+  const auto last =
+      std::make_shared<std::pair<link::Responder, Payload>>(std::move(responder_), std::move(framed));
+  loop().call_after(kCloseDelayMs, [last] { last->first.close_connection(std::move(last->second)); });
 }
 
 void Call::record_latency() {

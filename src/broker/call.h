@@ -126,6 +126,10 @@ class Call {
   /// Ends the call without a response (Produce with acks=0).
   void no_reply();
   void close_connection();
+  /// Whether this broker's session with the controller has ended, so that its metadata may be outdated.
+  bool lacks_controller() const;
+  /// The connection is closed after the reply. Some clients (librdkafka 2.0) ask another broker only then.
+  void close_after_reply() { closes_ = true; }
 
  private:
   bool authorize(Operation operation, const Resource& resource) const;
@@ -142,6 +146,7 @@ class Call {
   link::Responder responder_;
   ForwardSink sink_;
   int64_t start_ns_;
+  bool closes_ = false;
 };
 
 /// A Call on the heap, for handlers that answer later (std::function needs copyable captures).

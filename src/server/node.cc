@@ -423,6 +423,8 @@ http::Response Node::health() const {
   }
   const std::string ailment = server_->broker().ailment();
   if (!ailment.empty()) return told(503, "storage_failed", ailment);
+  if (const auto alone = server_->broker().no_controller())
+    return told(alone->leads ? 200 : 503, "no_controller", alone->reason);
   // Status 200: the broker works, and a restart would not help.
   const std::string refused = server_->broker().refused_writes();
   if (!refused.empty()) return told(200, "refusing_writes", refused);

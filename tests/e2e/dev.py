@@ -43,10 +43,12 @@ class Dev:
         with (self.folder / "log").open("ab") as log:
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, text=True,
                                             env=self.environment)
-        self.told = {}
+        self.told, self.metrics = {}, []
         for line in self.process.stdout:
             name, _, value = line.strip().partition("  ")
             self.told[name] = value.strip()
+            if name == "metrics":
+                self.metrics.append(value.strip())
             if name == "stop":
                 return True
         return False

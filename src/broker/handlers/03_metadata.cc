@@ -3,8 +3,11 @@
 //   4 allow_auto_topic_creation | 5 offline replicas | 7 leader epoch
 //   8 authorized operations of topics and (until 10) the cluster | 9 flexible | 10 topic ids in the response
 //   12 topics by id | 13 top-level error, with which a proxy can ask for a new bootstrap (KIP-1102)
-// Addresses are those of the listener on which the request arrived. A broker that is cut off from the others
-// does not include itself, so that clients go to brokers with newer metadata.
+// Addresses are those of the listener on which the request arrived.
+//
+// A broker that is cut off from the others sends clients to brokers with newer metadata. It names no controller.
+// If it can serve no partition, it does not include itself. If its outdated metadata leave the client without a
+// leader, and the client asks again, it closes the connection after that response.
 //
 // When a leader has just refused a connection, the controller will soon replace it, and the answer waits a
 // short time for the new leader. Without this, clients that get a lost leader, or none, ask again only after
@@ -46,8 +49,7 @@ class MetadataRun {
     add_brokers(r);
     r.cluster_id = call_.broker().cluster_id();
     const BrokerId self = call_.broker().config().node_id;
-    const BrokerId controller = controller_for_clients(call_.view(), self);
-    r.controller_id = (controller == self && call_.broker().lease().aside() ? kNoBroker : controller).v;
+    r.controller_id = (call_.lacks_controller() ? kNoBroker : controller_for_clients(call_.view(), self)).v;
     r.cluster_authorized_operations =
         call_.authorized_operations(Resource::cluster(), request_.include_cluster_authorized_operations);
     const bool all = !request_.topics || (call_.version() == 0 && request_.topics->empty());
@@ -70,6 +72,19 @@ class MetadataRun {
 
   /// Not 0: a leader does not answer, and by this time the controller should have named another.
   int64_t doubt_until_ms() const { return doubt_until_ms_; }
+
+  /// Sends the result of run(). `asked_before`: the client has had a response with the other brokers.
+  void reply(const wire::MetadataResponse& r, bool asked_before) {
+    const auto has_error = [](const MetadataTopic& t) {
+      return t.error_code != 0 ||
+             std::ranges::any_of(t.partitions, [](const auto& p) { return p.error_code != 0; });
+    };
+    // A broker that still serves partitions may have produce requests on this connection: it keeps the connection
+    // unless the client needs a partition that another broker may lead by now.
+    const bool useless = call_.broker().lease().aside() && std::ranges::any_of(r.topics, has_error);
+    if (asked_before && (useless || maybe_replaced_) && !r.brokers.empty()) call_.close_after_reply();
+    call_.reply(r);
+  }
 
  private:
   void add_brokers(wire::MetadataResponse& r) const {
@@ -148,7 +163,9 @@ class MetadataRun {
                                                                    : ErrorCode::leader_not_available);
       }
       const bool here = p.leader == call_.broker().config().node_id;
-      if (here && (offline_here(topic, out.partition_index) || doubtful_here(topic, out.partition_index))) {
+      const bool doubtful = here && doubtful_here(topic, out.partition_index);
+      maybe_replaced_ = maybe_replaced_ || doubtful;
+      if (doubtful || (here && offline_here(topic, out.partition_index))) {
         out.error_code = static_cast<int16_t>(ErrorCode::leader_not_available);
         out.leader_id = -1;
       }
@@ -183,13 +200,14 @@ class MetadataRun {
   const wire::MetadataRequest& request_;
   const meta::Image& image_;
   int64_t doubt_until_ms_ = 0;
+  bool maybe_replaced_ = false;  // as the leader of a partition in the response
 };
 
 /// A Metadata request that waits for the next view, at most until a given time, and is then evaluated again.
 class WaitingMetadata : public std::enable_shared_from_this<WaitingMetadata> {
  public:
-  WaitingMetadata(Call call, wire::MetadataRequest request)
-      : call_(std::move(call)), request_(std::move(request)) {}
+  WaitingMetadata(Call call, wire::MetadataRequest request, bool asked_before)
+      : call_(std::move(call)), request_(std::move(request)), asked_before_(asked_before) {}
 
   void wait(int64_t until_mono_ms) {
     timer_ = call_.loop().call_after(std::max<int64_t>(until_mono_ms - call_.now().mono_ms, 0),
@@ -209,11 +227,12 @@ class WaitingMetadata : public std::enable_shared_from_this<WaitingMetadata> {
     MetadataRun run(call_, request_);
     const wire::MetadataResponse response = run.run();
     if (run.doubt_until_ms() > call_.now().mono_ms && call_.connected()) return wait(run.doubt_until_ms());
-    call_.reply(response);
+    run.reply(response, asked_before_);
   }
 
   Call call_;
   wire::MetadataRequest request_;
+  const bool asked_before_;
   io::TimerId timer_ = 0;
   uint64_t wait_ = 0;
 };
@@ -223,13 +242,13 @@ class WaitingMetadata : public std::enable_shared_from_this<WaitingMetadata> {
 void handle(Call call, wire::MetadataRequest& request) {
   MetadataRun run(call, request);
   const wire::MetadataResponse response = run.run();
-  const bool for_news = request.topics && !request.topics->empty() &&
-                        std::exchange(call.connection().asked_metadata, true) &&
-                        call.view().image->brokers().size() > 1;
+  const bool asked_before =
+      request.topics && !request.topics->empty() && std::exchange(call.connection().asked_metadata, true);
+  const bool for_news = asked_before && call.view().image->brokers().size() > 1;
   const int64_t now_ms = call.now().mono_ms;
   const int64_t until_ms = std::max(run.doubt_until_ms(), for_news ? now_ms + kNewsMs : now_ms);
-  if (until_ms <= now_ms) return call.reply(response);
-  std::make_shared<WaitingMetadata>(std::move(call), std::move(request))->wait(until_ms);
+  if (until_ms <= now_ms) return run.reply(response, asked_before);
+  std::make_shared<WaitingMetadata>(std::move(call), std::move(request), asked_before)->wait(until_ms);
 }
 
 }  // namespace millrace::broker

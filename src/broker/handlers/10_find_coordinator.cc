@@ -18,7 +18,7 @@ constexpr int8_t kGroupKey = 0;
 constexpr int8_t kTransactionKey = 1;
 constexpr int8_t kShareKey = 2;
 
-CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_t type) {
+CoordinatorAnswer coordinator_of(Call& call, const std::string& key, int8_t type) {
   CoordinatorAnswer a;
   a.key = key;
   a.node_id = -1;
@@ -40,6 +40,7 @@ CoordinatorAnswer coordinator_of(const Call& call, const std::string& key, int8_
     return refuse(ErrorCode::invalid_request, "the key of a share partition is GROUP:TOPIC_ID:PARTITION");
   const Result<BrokerId> leader =
       find_coordinator(call.loop_state(), static_cast<CoordinatorType>(type), key);
+  if (!leader.ok() && call.lacks_controller()) call.close_after_reply();
   if (!leader.ok()) return refuse(leader.code(), leader.error().message);
   const meta::Endpoint* at = endpoint_of(*call.view().image, *leader, call.connection().listener);
   if (at == nullptr)

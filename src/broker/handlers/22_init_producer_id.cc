@@ -20,7 +20,8 @@ void handle(Call call, wire::InitProducerIdRequest& request) {
   };
   if (!request.transactional_id) {
     if (!may_get_producer_id(*shared)) return reply({ErrorCode::cluster_authorization_failed});
-    return shared->broker().next_producer_id(shared->loop(), [reply](Result<ProducerId> id) {
+    return shared->broker().next_producer_id(shared->loop(), [shared, reply](Result<ProducerId> id) {
+      if (!id.ok() && shared->lacks_controller()) shared->close_after_reply();
       reply({id.code(), id.ok() ? txn::Producer{*id, ProducerEpoch(0)} : txn::Producer()});
     });
   }
