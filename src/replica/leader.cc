@@ -130,6 +130,9 @@ void Leader::note_fetch(Follower& f, Ends ends, Ends leader, int64_t now_ms) {
 bool Leader::tick(Now now, Offset log_start) {
   now_ms_ = std::max(now_ms_, now.mono_ms);
   last_tick_ms_ = now_ms_;
+  for (auto& [id, f] : followers_) {
+    if (isr_.contains(id) && f.ends && f.ends->durable_end >= local_.durable_end) f.last_at_end_ms = now_ms_;
+  }
   if (pending_) {
     if (pending_->send_again_ms <= now_ms_) {
       pending_->send_again_ms = kNoDeadline;
@@ -284,7 +287,8 @@ bool Leader::has_committed(const Follower& f) const {
 
 bool Leader::caught_up(const Follower& f) const {
   if (f.ends && f.ends->durable_end >= local_.durable_end) return true;
-  return f.last_caught_up_ms && now_ms_ - *f.last_caught_up_ms <= settings_.lag_time_max_ms;
+  const std::optional<int64_t> at_ms = std::max(f.last_caught_up_ms, f.last_at_end_ms);
+  return at_ms && now_ms_ - *at_ms <= settings_.lag_time_max_ms;
 }
 
 std::optional<Ends> Leader::ends_of(BrokerId id) const {

@@ -178,6 +178,9 @@ class Leader {
     std::optional<int64_t> last_fetch_ms;
     Offset leader_end_at_last_fetch{0};  // the leader's durable end
     std::optional<int64_t> last_caught_up_ms;
+    /// The last tick() at which it had all records. A fetch session does not report idle partitions, so
+    /// last_caught_up_ms can be old although the follower was never behind.
+    std::optional<int64_t> last_at_end_ms;
   };
   struct Pending {
     IsrProposal proposal;

@@ -226,6 +226,21 @@ TEST_CASE("who has not caught up for the lag time is proposed out, and counts un
   CHECK(l.high_watermark() == Offset(12));
 }
 
+TEST_CASE("the followers of a partition that was idle for long get time to fetch its next record") {
+  Leader l = leading({1, 2, 3}, 2, 10, 10);
+  (void)fetched(l, by(2, 10, 10));
+  (void)fetched(l, by(3, 10, 10));
+  (void)l.tick(at_ms(1'000), Offset(0));
+  (void)l.on_local(both(11));
+  (void)l.tick(at_ms(1'050), Offset(0));
+  CHECK_FALSE(l.take_proposal());
+  (void)fetched(l, by(2, 11, 11), 1'060);
+  (void)l.tick(at_ms(1'101), Offset(0));
+  const std::optional<IsrProposal> without_3 = l.take_proposal();
+  REQUIRE(without_3);
+  CHECK(without_3->isr.size() == 2);
+}
+
 TEST_CASE("one that has all there was at its previous fetch is not behind") {
   Leader l = leading({1, 2}, 1, 10, 10);
   (void)fetched(l, by(2, 10, 10), 0);
