@@ -3,9 +3,11 @@
 
 Three brokers and a node that is only a controller begin with the previous release. Idempotent producers, readers and a consumer
 group work all the time; `millrace verify history` judges what they saw. After each restart every broker is asked for a change.
+If both releases have the same format level, there is nothing to finalize, and the way back stays open.
 
-usage: build/zoo/venv/bin/python tests/e2e/upgrade.py [--previous PROGRAM]
-Without --previous, the last revision with the previous format is built in build/previous, which takes some minutes once.
+usage: build/zoo/venv/bin/python tests/e2e/upgrade.py [--revision COMMIT | --previous PROGRAM]
+Without --previous, the revision is built in build/previous, which takes some minutes once. The default is the last revision with
+the previous format.
 """
 
 import argparse
@@ -24,14 +26,15 @@ from recorded_clients import Scene
 from rolling import Applications
 
 PREVIOUS = "fc52d450c982df44a0def182087dc04147e1c7c2"  # the last revision whose highest level is 0
+LEVEL = 1  # the highest level of this revision
 CONTROLLER_ONLY = 4
 CALM_SECONDS = 3  # of load on each mixture of releases
 
 
-def build_previous():
-    source = ROOT / "build/previous" / PREVIOUS
+def build(revision):
+    source = ROOT / "build/previous" / revision
     source.mkdir(parents=True, exist_ok=True)
-    subprocess.run(["tar", "-x"], input=subprocess.check_output(["git", "archive", PREVIOUS], cwd=ROOT), cwd=source, check=True)
+    subprocess.run(["tar", "-x"], input=subprocess.check_output(["git", "archive", revision], cwd=ROOT), cwd=source, check=True)
     subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
     subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True)
     return source / "build/release/millrace"
@@ -63,19 +66,42 @@ class Upgrade:
         code, _, why = self.cluster.tool("cluster", "finalize")
         self.checks.that(f"no finalization with {what}", code != 0 and words in why, why)
 
+    def leader_last(self):
+        """The leader of the metadata log is restarted last, so that each release leads nodes of the other."""
+        leader = self.brokers[0].quorum()[1]
+        return sorted(self.cluster.nodes.values(), key=lambda n: n.number == leader)
+
+    def go_back(self):
+        for node in self.leader_last():
+            if node.number == 2:
+                (self.cluster.folder / "killed").touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/upgrades.md
+                node.kill()  # the previous release must also recover the files of the new one
+            self.restart(node, self.previous)
+            (self.cluster.folder / "killed").unlink(missing_ok=True)
+
+    def level(self):
+        return next((f["level"] for f in self.cluster.asked("cluster", "features") if f["feature"] == FEATURE), 0)
+
     def run(self):
+        print(f"# the previous release has {FEATURE} {self.level()}, this one {LEVEL}", flush=True)
+        self.within_a_level() if self.level() == LEVEL else self.to_the_next_level()
+
+    def within_a_level(self):
+        for node in self.leader_last():
+            self.restart(node, BINARY)
+            self.checks.equal("quotas are accepted", [e for e in self.set_quotas() if e != 0], [])
+        self.checks.equal("finalizing succeeds and changes nothing", (self.cluster.tool("cluster", "finalize")[0], self.level()), (0, LEVEL))
+        self.go_back()
+        for node in self.leader_last():
+            self.restart(node, BINARY)
+
+    def to_the_next_level(self):
         checks, cluster, controller = self.checks, self.cluster, self.cluster.nodes[CONTROLLER_ONLY]
-        # The leader of the metadata log is restarted last, so that each release leads nodes of the other.
-        for node in sorted(cluster.nodes.values(), key=lambda n: n.number == self.brokers[0].quorum()[1]):
+        for node in self.leader_last():
             self.cannot_finalize("an old node", "support")
             self.restart(node, BINARY)
             checks.equal("quotas are refused", [e for e in self.set_quotas() if e != users.UNSUPPORTED_VERSION], [])
-        for node in sorted(cluster.nodes.values(), key=lambda n: n.number == self.brokers[0].quorum()[1]):
-            if node.number == 2:
-                (cluster.folder / "killed").touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/upgrades.md
-                node.kill()  # the previous release must also recover the files of the new one
-            self.restart(node, self.previous)
-            (cluster.folder / "killed").unlink(missing_ok=True)
+        self.go_back()
         for node, older in zip(self.brokers, ("2,3", "3", None)):
             self.restart(node, BINARY)
             checks.equal("cluster features names the older brokers", [f["older_brokers"] for f in cluster.asked("cluster", "features")
@@ -98,7 +124,9 @@ class Upgrade:
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--previous", metavar="PROGRAM")
-    previous = parser.parse_args().previous or build_previous()
+    parser.add_argument("--revision", default=PREVIOUS, metavar="COMMIT")
+    arguments = parser.parse_args()
+    previous = arguments.previous or build(arguments.revision)
     checks = Checks()
     cluster = Cluster(tempfile.mkdtemp(prefix="upgrade-"), network(), CONTROLLER_ONLY)
     os.environ["BROKER_KILLED_MARKER"] = str(cluster.folder / "killed")
