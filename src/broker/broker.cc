@@ -30,6 +30,27 @@ namespace millrace::broker {
 namespace {
 
 constexpr size_t kClosersMax = 16;  // partitions closed at a time: their syncs share file system commits
+// For fewer logs it is not worth waiting for all that other programs have written to the file system.
+constexpr size_t kWriteBackLogsMin = 100;
+
+// Runs `job` for 0 to count - 1, then `done` on the control loop. The sync lane has the most threads, and no
+// request needs them during a stop.
+void run_in_parallel(const BrokerEnvironment& env, size_t count, const std::function<void(size_t)>& job,
+                     const std::function<void()>& done) {
+  const auto next = std::make_shared<std::atomic<size_t>>(0);
+  const size_t workers = std::clamp<size_t>(count, 1, kClosersMax);
+  const auto running = std::make_shared<size_t>(workers);
+  for (size_t w = 0; w < workers; ++w) {
+    env.disk->run_in(
+        io::Lane::sync, *env.control_loop,
+        [next, count, job] {
+          for (size_t i = (*next)++; i < count; i = (*next)++) job(i);
+        },
+        [running, done] {
+          if (--*running == 0) done();
+        });
+  }
+}
 
 partition::ReplicaFetcher::Settings fetcher_settings(const BrokerConfig& config, const meta::Image& image) {
   partition::ReplicaFetcher::Settings s;
@@ -47,9 +68,8 @@ partition::ReplicaFetcher::Settings fetcher_settings(const BrokerConfig& config,
 // The partitions that stop() closes.
 struct Broker::Closing {
   std::vector<PartitionRef> partitions;
-  std::vector<Status> outcomes;  // as partitions
-  std::atomic<size_t> next{0};
-  size_t workers = 0;
+  std::vector<Status> outcomes;     // as partitions
+  std::atomic<size_t> unsynced{0};  // logs that have something to sync
   std::function<void(Status)> done;
 };
 
@@ -396,27 +416,32 @@ void Broker::stop_all(std::function<void(Status)> done) {
   });
 }
 
+// A log needs about five syncs to close, and each would write a block or two. So all logs first write their files,
+// and the file system writes these blocks together.
 void Broker::close_partitions(std::function<void(Status)> done) {
   auto closing = std::make_shared<Closing>();
   closing->partitions = views_->newest().hosted_partitions();
   closing->outcomes.resize(closing->partitions.size());
-  closing->workers = std::clamp<size_t>(closing->partitions.size(), 1, kClosersMax);
   closing->done = std::move(done);
-  const size_t workers = closing->workers;
-  for (size_t w = 0; w < workers; ++w) {
-    env_.disk->run(
-        *env_.control_loop,
-        [closing] {
-          const size_t count = closing->partitions.size();
-          for (size_t i = closing->next++; i < count; i = closing->next++)
-            closing->outcomes[i] = closing->partitions[i]->close();
-        },
-        [this, closing] {
-          if (--closing->workers > 0) return;
-          // A checkpoint that is running writes the same files, with older contents.
-          housekeeping_->after_checkpoint([this, closing] { finish_stop(closing); });
-        });
-  }
+  const size_t count = closing->partitions.size();
+  const auto close = [this, closing, count] {
+    run_in_parallel(
+        env_, count, [closing](size_t i) { closing->outcomes[i] = closing->partitions[i]->close(); },
+        // A checkpoint that is running writes the same files, with older contents.
+        [this, closing] { housekeeping_->after_checkpoint([this, closing] { finish_stop(closing); }); });
+  };
+  const auto write_back = [this, closing, close] {
+    if (closing->unsynced < kWriteBackLogsMin || !env_.write_back) return close();
+    std::vector<std::string> paths;
+    for (const auto& state : host_->data_directories().states()) {
+      if (!state->failed()) paths.push_back(state->path());
+    }
+    run_in_parallel(env_, paths.size(), [this, paths](size_t i) { env_.write_back(paths[i]); }, close);
+  };
+  run_in_parallel(
+      env_, count,
+      [closing](size_t i) { closing->unsynced += closing->partitions[i]->prepare_close() ? 1 : 0; },
+      write_back);
 }
 
 // Called when every partition is closed.

@@ -49,6 +49,9 @@ struct BrokerEnvironment {
   /// Called once, on the control loop, when every data directory has failed. The broker then serves nothing
   /// and the process should end.
   std::function<void()> on_all_directories_failed;
+  /// Writes everything that is cached for this directory's file system to the disk, so that many syncs which
+  /// follow are cheap. It replaces none of them. Blocks. May be empty.
+  std::function<void(const std::string& directory)> write_back;
 };
 
 /// Sizes that have no configuration key; tests use a small metadata log.

@@ -13,6 +13,7 @@ namespace {
 constexpr std::string_view kCheckpointInterval = "log.flush.offset.checkpoint.interval.ms";
 constexpr std::string_view kRetentionInterval = "log.retention.check.interval.ms";
 constexpr int64_t kHousekeepingStepMs = 1'000;
+constexpr size_t kCheckpointGroup = 32;  // open logs
 
 }  // namespace
 
@@ -114,16 +115,32 @@ void Housekeeping::run_checkpoint() {
   auto all = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
   bool changed = applier_.take_partitions_gone();
   for (const PartitionRef& p : *all) changed = p->group_commit().take_changed() || changed;
+  checkpoint_from(0, all, changed);
+}
+
+// The syncs of each group of logs are queued before the job for the next group. So other background work, such
+// as a change of leaders or a stop, never waits behind the syncs of thousands of logs.
+void Housekeeping::checkpoint_from(size_t first, const std::shared_ptr<std::vector<PartitionRef>>& all,
+                                   bool changed) {
+  size_t end = first;
+  for (size_t open = 0; end < all->size() && open < kCheckpointGroup; ++end)
+    open += (*all)[end]->needs_opening() ? 0 : 1;
+  const bool last = end == all->size();
+  const bool write = last && changed;
+  // Not `all`: partitions may have come and gone since the first group.
+  auto hosted = write ? views_.newest().hosted_partitions() : std::vector<PartitionRef>();
+  auto known = write ? host_.recorded().checkpoints() : std::vector<RecordedOffsets::Checkpoints>();
   env_.disk->run(
       *env_.control_loop,
-      [this, all, changed, known = host_.recorded().checkpoints()] {
+      [this, all, first, end, write, hosted = std::move(hosted), known = std::move(known)] {
         // This writes indexes, which is too slow for the loop that votes and sends heartbeats.
-        for (const PartitionRef& p : *all) p->group_commit().checkpoint(*env_.control_loop);
-        if (!changed) return;
-        if (const Status s = host_.recorded().write_checkpoints(*all, known); !s.ok())
+        for (size_t i = first; i < end; ++i) (*all)[i]->group_commit().checkpoint(*env_.control_loop);
+        if (!write) return;
+        if (const Status s = host_.recorded().write_checkpoints(hosted, known); !s.ok())
           trace_.error("checkpoints: {}", s.error().message);
       },
-      [this] {
+      [this, all, changed, end, last] {
+        if (!last && !stopping_) return checkpoint_from(end, all, changed);
         checkpointing_ = false;
         if (after_checkpoint_) std::exchange(after_checkpoint_, nullptr)();
       });

@@ -52,6 +52,7 @@ class Housekeeping {
   void step();
   void run_retention();
   void run_checkpoint();
+  void checkpoint_from(size_t first, const std::shared_ptr<std::vector<PartitionRef>>& all, bool changed);
   void resume_moves();
   void note_full_directories();
   void make_room(const std::string& directory);

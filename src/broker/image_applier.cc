@@ -20,6 +20,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kDepartedMs = 10'000;  // View::names
+constexpr size_t kLeadersAtOnce = 12;    // leaves some threads of the sync lane to producers
 constexpr const char* kPutAside = ".stray";
 
 void update_schema_policies(const meta::Delta& delta, View& view) {
@@ -366,11 +367,15 @@ void ImageApplier::run_jobs(const std::shared_ptr<Change>& change, size_t jobs,
   change->next_job = 0;
   const auto per_directory =
       static_cast<size_t>(config_.setting_int(*change->image, "num.recovery.threads.per.data.dir"));
-  change->workers = std::min(jobs, std::max<size_t>(per_directory * config_.log_dirs.size(), 1));
+  // A new leader only syncs its log, and clients wait for all new leaders of a change.
+  const bool only_leads =
+      change->to_remove.empty() && change->strays.empty() && jobs == change->to_lead.size();
+  change->workers = std::min(
+      jobs, only_leads ? kLeadersAtOnce : std::max<size_t>(per_directory * config_.log_dirs.size(), 1));
   const size_t workers = change->workers;
   for (size_t w = 0; w < workers; ++w) {
-    env_.disk->run(
-        *env_.control_loop,
+    env_.disk->run_in(
+        only_leads ? io::Lane::sync : io::Lane::background, *env_.control_loop,
         [change, jobs, one] {
           for (size_t job = change->next_job++; job < jobs; job = change->next_job++) one(job);
         },

@@ -179,6 +179,12 @@ Status PosixDisk::sync_directory(const std::string& path) {
   return {};
 }
 
+void PosixDisk::write_back(const std::string& directory) const {
+  if (!descriptors_->unsevered(directory).ok()) return;
+  const Descriptor opened(open_directory(directory));
+  if (opened.get() >= 0) (void)::syncfs(opened.get());
+}
+
 Result<std::vector<DirectoryEntry>> PosixDisk::list(const std::string& path) {
   const int descriptor = open_directory(path);
   DIR* directory = descriptor < 0 ? nullptr : ::fdopendir(descriptor);

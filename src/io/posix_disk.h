@@ -44,6 +44,8 @@ class PosixDisk final : public Disk {
   void run(Loop& home, std::function<void()> work, std::function<void()> done) override;
   void run_in(Lane lane, Loop& home, std::function<void()> work, std::function<void()> done) override;
 
+  /// syncfs() for the file system of `directory`. Errors are left to the syncs of single files.
+  void write_back(const std::string& directory) const;
   /// Behaves as if the process had died: written data stay as they are (in the page cache, perhaps unsynced),
   /// and nothing more is changed. Every later change fails with io_error and is reported as a failure of the
   /// medium. Used to kill one broker while its process continues. From any thread.

@@ -132,13 +132,19 @@ void Log::truncated(Offset log_start, Offset log_end) {
 Status Log::close(bool clean) {
   if (files_.closed()) return {};
   if (clean) {
-    TRY(files_.usable());
-    (void)files_.remove_pending({}, true);
-    TRY(appender_.trim());
-    TRY(prepare_close());
+    TRY(write_for_close());
     if (!sync_.settled()) TRY(sync_.flush());
   }
   files_.set_closed();
+  return {};
+}
+
+Status Log::write_for_close() {
+  TRY(files_.usable());
+  (void)files_.remove_pending({}, true);
+  TRY(appender_.trim());
+  TRY(prepare_close());
+  if (!sync_.settled()) TRY(sync_.plan_sync(SyncScope::everything));  // writes the indexes
   return {};
 }
 

@@ -161,6 +161,8 @@ class Log {
   /// Writes (without sync) what a clean close would write. The next sync with SyncScope::everything makes
   /// these files durable.
   Status prepare_close();
+  /// Does all writes of close(true), but no sync. Nothing may be appended afterwards. Errors as close().
+  Status write_for_close();
   /// Returns the offsets and sizes that the owner keeps in memory after a clean close. Errors: io_error,
   /// corrupt (an index).
   Result<RestingLog> at_rest();

@@ -149,7 +149,9 @@ void GroupCommit::sync_alone(io::Loop& loop, const std::shared_ptr<Sync>& sync) 
         const int64_t begun_ns = self->local_.env().clock->mono_ns();
         const std::lock_guard files(self->local_.files_mutex());
         // After Partition::remove() a new partition of the same name may use these paths.
-        if (!self->log_.removed()) sync->outcome = sync->plan.run(*self->local_.env().disk);
+        // A stop may have closed the log, and so synced it, while the checkpoint waited for a thread.
+        const bool needless = self->log_.removed() || (sync->checkpoint && self->log_.at_rest());
+        if (!needless) sync->outcome = sync->plan.run(*self->local_.env().disk);
         sync->took_ns = self->local_.env().clock->mono_ns() - begun_ns;
       },
       [self = local_.share(this), sync, &loop] { self->end_sync(loop, *sync); });

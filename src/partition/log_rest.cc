@@ -156,6 +156,13 @@ void LogRest::lay_to_rest() {
   }
 }
 
+bool LogRest::prepare_close() {
+  const std::lock_guard files(local_.files_mutex());
+  const std::lock_guard lock(local_.mutex());
+  if (!log_ || log_->failed() || log_->closed() || log_.offline()) return false;
+  return log_->write_for_close().ok() && !log_->sync().settled();  // after an error, closing tries again
+}
+
 Status LogRest::put_to_rest(std::unique_ptr<log::Log> log) {
   const Status closed = log->close(true);
   const Result<log::RestingLog> rest = closed.ok() ? log->at_rest() : closed.error();

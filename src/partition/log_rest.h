@@ -24,6 +24,8 @@ class LogRest {
   bool must_wake_to_read(Offset from) const;
   /// Syncs and closes the log, unless it is in use, replicated or compacted. Blocks.
   void lay_to_rest();
+  /// See Partition::prepare_close().
+  bool prepare_close();
   /// Closes a log from PartitionLog::take_out(); the log is then at rest. The log is put back instead if
   /// closing it or reading its description (log::Log::at_rest) fails. Blocks. The caller holds
   /// LocalReplica::files_mutex().

@@ -165,6 +165,8 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// the partition has no role yet. Errors: no_space, kafka_storage_error (the partition is then offline), or
   /// the reason why it does not serve.
   Status open(bool for_role = false) { return rest_.open(for_role); }
+  /// Optional, between stop() and close(): writes what close() will sync. False if there is nothing. Blocks.
+  bool prepare_close() { return rest_.prepare_close(); }
   /// Syncs the log and closes it cleanly; it is then at rest. Blocks. Call stop() first.
   Status close();
   /// The offsets and sizes of a log at rest; nullopt: it is open, or was not closed cleanly.

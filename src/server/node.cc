@@ -316,6 +316,7 @@ void Node::make_server() {
   environment.trace = trace_;
   environment.trace_levels = &trace_levels_;
   environment.recent_log = [this] { return recent_log_.text(); };
+  environment.write_back = [this](const std::string& directory) { disk_->write_back(directory); };
   environment.on_all_directories_failed = [this] {
     trace_.error("every data directory failed: the node stops; restart it after they are repaired");
     if (on_storage_lost_) on_storage_lost_();
@@ -593,12 +594,14 @@ std::optional<http::Response> Node::ask_health(std::chrono::milliseconds timeout
 Status Node::stop() {
   ending_ = true;
   resume();
+  const int64_t begun_ms = clock_.now().mono_ms;
   if (!killed_) {
     trace_.info("stopping");
     std::promise<void> left;
     server_->broker().leave([&left] { left.set_value(); });
     left.get_future().wait();
   }
+  const int64_t left_ms = clock_.now().mono_ms;
   server_->close_listeners();
   for (size_t i = 0; i < loops_->size(); ++i) {
     std::promise<void> closed;
@@ -625,6 +628,8 @@ Status Node::stop() {
   disk_->stop();
   server_->drop_connections();
   if (killed_) return status;
+  trace_.info("the stop took {} ms to leave the cluster and {} ms to close the logs", left_ms - begun_ms,
+              clock_.now().mono_ms - left_ms);
   if (status.ok()) {
     trace_.info("stopped cleanly");
   } else {

@@ -6,6 +6,8 @@ application; its history is judged by `millrace verify history`: nothing lost, n
   rolling   all brokers restarted one after the other (SIGTERM), each when all replicas are in sync again
   term      a broker that leads is stopped, twice the one that leads the metadata log: how long a producer waits
   replace   a broker is killed, comes back with an empty disk, and is given its vote back
+  many      (not by default) a rolling restart while a topic with 5,000 partitions, each on all brokers, is written and read in Java;
+            with --speed a stop of more than 5 s is a failure
 
 usage: rolling.py [SCENARIO...] [--brokers N] [--clients NAME,...] [--rolls N] [--speed] [--loopback] [--port-base PORT]
 Each broker gets a network namespace of its own where that is allowed, else ports on loopback. The clients come from
@@ -25,7 +27,8 @@ from harness import BINARY, ROOT, eventually  # noqa: E402
 from recorded_clients import Scene, figures, load  # noqa: E402
 from scenarios import parse, parser_of, run_scenarios  # noqa: E402
 
-SCENARIOS = ("rolling", "term", "replace")
+SCENARIOS = ("rolling", "term", "replace", "many")
+STOP_SECONDS_MAX = 5
 ZOO, SOURCES = ROOT / "build/zoo", ROOT / "tests/zoo"
 PARTITIONS = 4
 
@@ -49,13 +52,13 @@ CLIENTS = {
 class Application:
     """One client program: a topic of its own, two lines of output, a history."""
 
-    def __init__(self, cluster, checks, name, scenario):
+    def __init__(self, cluster, checks, name, scenario, partitions, seconds):
         self.cluster, self.checks, self.name = cluster, checks, name
         self.topic = cluster.next_topic(f"{scenario}-{name}")
-        checks.equal(f"{name}: a topic", cluster.create(self.topic, PARTITIONS), None)
+        checks.equal(f"{name}: a topic", cluster.create(self.topic, partitions, seconds), None)
         self.history = cluster.folder / f"{self.topic}.history"
         self.errors = cluster.folder / f"{self.topic}.stderr"
-        command = [*map(str, CLIENTS[name]), cluster.servers, self.topic, str(PARTITIONS), str(self.history)]
+        command = [*map(str, CLIENTS[name]), cluster.servers, self.topic, str(partitions), str(self.history)]
         with self.errors.open("wb") as errors:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors, text=True)
         self.lines = []
@@ -92,12 +95,13 @@ class Application:
 
 
 class Applications:
-    def __init__(self, cluster, checks, names, scenario):
-        self.checks = checks
+    def __init__(self, cluster, checks, names, scenario, partitions=PARTITIONS, seconds=90):
+        """`seconds`: until all of them work."""
+        self.checks, self.seconds = checks, seconds
         self.all = []
         try:
             for name in names:
-                self.all.append(Application(cluster, checks, name, scenario))
+                self.all.append(Application(cluster, checks, name, scenario, partitions, seconds))
         except BaseException:
             for a in self.all:
                 a.process.kill()
@@ -105,7 +109,7 @@ class Applications:
 
     def __enter__(self):
         began = time.monotonic()
-        eventually(lambda: all(a.ready() or a.process.poll() is not None for a in self.all), 90, 0.1)
+        eventually(lambda: all(a.ready() or a.process.poll() is not None for a in self.all), self.seconds, 0.1)
         for a in self.all:
             self.checks.that(f"{a.name}: produces and consumes", a.ready(), a.errors.read_text(errors="replace")[-800:])
         print(f"# all work after {time.monotonic() - began:.1f} s, {load()}", flush=True)
@@ -168,6 +172,25 @@ class Run:
             s.settle("at the end")
         figures("gap after SIGTERM", gaps, None, 0.2, self.checks if self.arguments.speed else None)
 
+    def many(self):
+        stops, count, checks = [], self.arguments.partitions, self.checks
+        # Java's client has all partitions of a broker in one request, and fetch sessions. librdkafka has neither.
+        with Applications(self.cluster, checks, ["java-4"], "large", count, 300) as large, self.applications("many") as others:
+            for node in list(self.cluster.nodes.values()) * self.arguments.rolls:
+                self.settle(large, "many", 300)
+                self.settle(others, "many")
+                since, logs = time.time(), list(node.directory.glob(f"{large.all[0].topic}-*/*.log"))
+                checks.that(f"many: all logs of broker {node.number} get new records",
+                            len(logs) >= count and eventually(lambda: all(log.stat().st_mtime > since for log in logs), 120, 0.5))
+                began = time.monotonic()
+                checks.equal(f"many: the exit code of broker {node.number}", node.terminate(120), 0)
+                stops.append(time.monotonic() - began)
+                print(f"# many: broker {node.number} ended in {stops[-1]:.2f} s; {load()}; {node.log().splitlines()[-2]}", flush=True)
+                node.spawn()
+                checks.that(f"many: broker {node.number} serves again", eventually(node.healthy, 300, 0.1))
+            self.settle(large, "many: at the end", 300)
+        figures(f"stop with {count} partitions", stops, None, STOP_SECONDS_MAX, checks if self.arguments.speed else None)
+
     def replace(self):
         with self.applications("replace") as applications:
             self.settle(applications, "replace: before")
@@ -191,12 +214,13 @@ def main():
     parser.add_argument("--rolls", type=int, default=1, help="rolling: times that all are restarted")
     parser.add_argument("--stops", type=int, default=4, help="term: how many")
     parser.add_argument("--calm", type=float, default=2, help="seconds between two restarts, after all are in sync")
-    parser.add_argument("--speed", action="store_true", help="term: a gap of 200 ms is a failure")
+    parser.add_argument("--speed", action="store_true", help="term: a gap of 200 ms is a failure; many: so is a slow stop")
+    parser.add_argument("--partitions", type=int, default=5000, help="many: how many")
     arguments = parse(parser, SCENARIOS)
     arguments.clients = arguments.clients.split(",")
     if unknown := set(arguments.clients) - set(CLIENTS):
         parser.error(f"no such client: {', '.join(sorted(unknown))}")
-    run_scenarios("rolling", arguments, arguments.scenarios or SCENARIOS, Run)
+    run_scenarios("rolling", arguments, arguments.scenarios or SCENARIOS[:-1], Run)
 
 
 if __name__ == "__main__":

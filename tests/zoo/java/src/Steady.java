@@ -99,7 +99,7 @@ public final class Steady {
             if (last != null) longestPauseUs = Math.max(longestPauseUs, to - last);
           });
         }
-        Thread.sleep(PAUSE_MS);
+        Thread.sleep(Math.max(PAUSE_MS, partitions));  // at most 1,000 records a second
       }
       producer.flush();
     } catch (Exception e) {
