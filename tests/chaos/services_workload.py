@@ -11,6 +11,7 @@ Writes a history; driven by the same lines as millrace-chaos-client. tests/chaos
 """
 
 import argparse
+import base64
 import http.client
 import itertools
 import json
@@ -125,22 +126,22 @@ class CommandLine(Client):
 
 
 class Proxy(Client):
-    JSON = "application/vnd.kafka.json.v2+json"
+    BINARY_FORMAT = "application/vnd.kafka.binary.v2+json"
 
     def __init__(self, book, topic, server):
         super().__init__("rest", book, topic)
         self.server, self.instance, self.numbers = server, None, itertools.count()
 
     def write(self, partition, value):
-        body = {"records": [{"value": value, "partition": partition}]}
-        outcome = ok(self.server.post(f"/topics/{self.topic}", body, headers={"Content-Type": self.JSON}))["offsets"][0]
+        body = {"records": [{"value": base64.b64encode(b"%d" % value).decode(), "partition": partition}]}
+        outcome = ok(self.server.post(f"/topics/{self.topic}", body, headers={"Content-Type": self.BINARY_FORMAT}))["offsets"][0]
         if outcome["error_code"]:
             raise Refused(outcome["error_code"])
         return outcome["offset"]
 
     def new_instance(self):
         name = f"reader-{next(self.numbers)}"
-        ok(self.server.post("/consumers/proxy", {"name": name, "format": "json", "auto.commit.enable": "false"}))
+        ok(self.server.post("/consumers/proxy", {"name": name, "format": "binary", "auto.commit.enable": "false"}))
         path = f"/consumers/proxy/instances/{name}"
         places = [{"topic": self.topic, "partition": p} for p in range(len(self.positions))]
         ok(self.server.post(f"{path}/assignments", {"partitions": places}))
@@ -151,9 +152,9 @@ class Proxy(Client):
         # After a failed read the position of the instance is not known.
         path, self.instance = self.instance, None
         path = path or self.new_instance()
-        records = ok(self.server.get(f"{path}/records?timeout=500", headers={"Accept": self.JSON}))
+        records = ok(self.server.get(f"{path}/records?timeout=500", headers={"Accept": self.BINARY_FORMAT}))
         self.instance = path
-        return [(r["partition"], r["offset"], r["value"]) for r in records]
+        return [(r["partition"], r["offset"], int(base64.b64decode(r["value"]))) for r in records]
 
     def rewind(self):
         super().rewind()
