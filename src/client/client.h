@@ -161,18 +161,17 @@ class Client {
 
   template <class Request>
   void attempt(std::shared_ptr<Call<Request>> c) {
-    reach(c->target, c->retry.deadline_ms,
-          [this, life = life(), c](Result<Link> link) {
-            if (life.expired()) return;
-            if (!link.ok()) {
-              if (repeat_later(c->retry, c->target, link.code(), !c->options.once, [this, c] { attempt(c); }))
-                return;
-              return c->done(std::move(link).error());
-            }
-            const Result<int16_t> version = version_for<Request>(**link, c->options);
-            if (!version.ok()) return c->done(version.error());
-            send(c, *link, *version);
-          });
+    reach(c->target, c->retry.deadline_ms, [this, life = life(), c](Result<Link> link) {
+      if (life.expired()) return;
+      if (!link.ok()) {
+        if (repeat_later(c->retry, c->target, link.code(), !c->options.once, [this, c] { attempt(c); }))
+          return;
+        return c->done(std::move(link).error());
+      }
+      const Result<int16_t> version = version_for<Request>(**link, c->options);
+      if (!version.ok()) return c->done(version.error());
+      send(c, *link, *version);
+    });
   }
 
   template <class Request>
@@ -235,7 +234,8 @@ class Client {
   ClusterView view_;
   std::map<std::pair<Target::Kind, std::string>, int32_t> coordinators_;  // by group or transactional id
   Connections connections_;
-  std::shared_ptr<void> life_ = std::make_shared<char>();  // last, so that it expires before connections close
+  std::shared_ptr<void> life_ =
+      std::make_shared<char>();  // last, so that it expires before connections close
 };
 
 }  // namespace millrace::client

@@ -256,7 +256,7 @@ void Connections::advance(const std::shared_ptr<Search>& search) {
   search->timer = loop_.call_after(left_ms > 0 ? std::min(left_ms, kStepMs) : kStepMs,
                                    [this, life = std::weak_ptr(life_), search] {
                                      search->timer = 0;
-                                     if (!life.expired()) advance(search);
+                                     if (!life.expired() && search->done) advance(search);
                                    });
   if (next == all.end()) return;
   Peer& peer = **next;
@@ -304,7 +304,8 @@ uint64_t Connections::watch(Watch request) {
 
 void Connections::arm_watch() {
   if (watch_timer_ != 0 || watched_.empty() || view_.brokers().size() < 2) return;
-  watch_timer_ = loop_.call_after(kStepMs, [this] {
+  watch_timer_ = loop_.call_after(kStepMs, [this, life = std::weak_ptr(life_)] {
+    if (life.expired()) return;
     watch_timer_ = 0;
     arm_watch();
     look_at_overdue();

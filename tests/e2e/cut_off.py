@@ -62,7 +62,8 @@ class Scenario:
         return json.loads(self.millrace("produce", "t", "--partition", 0, "--json", at=at, given="1\n"))["delivered"] == 1
 
     def status(self, at=None):
-        return [node["state"] for node in json.loads(self.millrace("cluster", "status", "--json", at=at))["nodes"]] == ["fenced", "alive", "alive"]
+        nodes = json.loads(self.millrace("cluster", "status", "--json", at=at))["nodes"]
+        return [node["state"] for node in nodes] == ["fenced", "alive", "alive"]
 
     def post_record(self):
         status, answer = self.proxy.post("/topics/t", {"records": [{"value": 2, "partition": 0}]}, timeout=PATIENCE_SECONDS,

@@ -90,7 +90,7 @@ class Upgrade:
         for node in self.leader_last():
             self.restart(node, BINARY)
             self.checks.equal("quotas are accepted", [e for e in self.set_quotas() if e != 0], [])
-        self.checks.equal("finalizing succeeds and changes nothing", (self.cluster.tool("cluster", "finalize")[0], self.level()), (0, LEVEL))
+        self.checks.equal("finalizing changes nothing", (self.cluster.tool("cluster", "finalize")[0], self.level()), (0, LEVEL))
         self.go_back()
         for node in self.leader_last():
             self.restart(node, BINARY)

@@ -82,7 +82,8 @@ class FakeCluster final : public io::Network {
       }
       return r;
     });
-    on<wire::MetadataRequest>([this](int broker, const wire::MetadataRequest& q) { return metadata(broker, q); });
+    on<wire::MetadataRequest>(
+        [this](int broker, const wire::MetadataRequest& q) { return metadata(broker, q); });
     on<wire::DescribeClusterRequest>([this](int broker, const wire::DescribeClusterRequest&) {
       wire::DescribeClusterResponse r;
       for (int b = 1; b <= brokers_; ++b) {
