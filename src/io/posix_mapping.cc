@@ -2,16 +2,21 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
 #include <linux/magic.h>
 #include <setjmp.h>
 #include <signal.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <cstring>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "base/crc32c.h"
@@ -46,14 +51,34 @@ void install_bus_handler() {
   ASSERT(::sigaction(SIGBUS, &action, &earlier_bus_action) == 0);
 }
 
+/// Writes the file's first byte again, and returns where its block then lies on the device.
+std::optional<uint64_t> place_after_write(int descriptor) {
+  uint8_t byte = 0;
+  if (::pread(descriptor, &byte, 1, 0) != 1 || ::pwrite(descriptor, &byte, 1, 0) != 1 ||
+      ::fdatasync(descriptor) != 0)
+    return std::nullopt;
+  alignas(fiemap) std::array<uint8_t, sizeof(fiemap) + sizeof(fiemap_extent)> memory{};
+  auto* const request = reinterpret_cast<fiemap*>(memory.data());
+  request->fm_length = 1;
+  request->fm_extent_count = 1;
+  if (::ioctl(descriptor, FS_IOC_FIEMAP, request) != 0 || request->fm_mapped_extents != 1)
+    return std::nullopt;
+  const fiemap_extent& extent = request->fm_extents[0];
+  if ((extent.fe_flags & (FIEMAP_EXTENT_UNKNOWN | FIEMAP_EXTENT_NOT_ALIGNED)) != 0) return std::nullopt;
+  return extent.fe_physical;
+}
+
 // Copy-on-write file systems (btrfs, ZFS) need new blocks whenever a page was written back. On network file
-// systems a store may wait for the server.
+// systems a store may wait for the server. overlayfs hides the type of the file system below it, so that one
+// must show that a block stays in its place.
 bool writes_in_place(int descriptor) {
   struct statfs status{};
   if (::fstatfs(descriptor, &status) != 0) return false;
   const auto type = status.f_type;
-  return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC || type == TMPFS_MAGIC ||
-         type == OVERLAYFS_SUPER_MAGIC;
+  if (type != OVERLAYFS_SUPER_MAGIC)
+    return type == EXT4_SUPER_MAGIC || type == XFS_SUPER_MAGIC || type == TMPFS_MAGIC;
+  const std::optional<uint64_t> first = place_after_write(descriptor);
+  return first && first == place_after_write(descriptor);
 }
 
 constexpr std::string_view kNoPage = "the file system did not supply a mapped page";
@@ -76,7 +101,8 @@ template <class Access>
 Result<std::unique_ptr<Mapping>> PosixMapping::map(int descriptor, size_t size, std::string path,
                                                    std::shared_ptr<const DescriptorCache> cache) {
   if (!writes_in_place(descriptor))
-    return Error(ErrorCode::invalid_argument, path + ": files are mapped only on ext4 and XFS");
+    return Error(ErrorCode::invalid_argument,
+                 path + ": files are mapped only on ext4 and XFS, also below overlayfs");
   const int own = ::fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
   void* const memory =
       own < 0 ? MAP_FAILED : ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, own, 0);

@@ -13,6 +13,7 @@ import contextlib
 import pathlib
 import random
 import re
+import shutil
 import signal
 import struct
 import subprocess
@@ -199,6 +200,26 @@ def zeros(folder, image):
         stop_cleanly("zeros", broker)
 
 
+def overlays(folder):
+    """overlayfs hides the file system below it."""
+    for below, buffered in (("ext4", True), ("btrfs", False)):
+        if not shutil.which(f"mkfs.{below}") or f"\t{below}\n" not in pathlib.Path("/proc/filesystems").read_text():
+            print(f"SKIPPED overlayfs on {below}: this machine lacks it", flush=True)
+            continue
+        image = loop_image.Image(folder, f"below-{below}", 400, below)
+        lower, upper, work, merged = (image.path / name for name in ("lower", "upper", "work", "merged"))
+        for directory in (lower, upper, work, merged):
+            directory.mkdir()
+        loop_image.run("mount", "-t", "overlay", "overlay", "-o", f"lowerdir={lower},upperdir={upper},workdir={work}", str(merged))
+        with Broker(folder, f"overlay-{below}", merged / "data", [SMALL_BUFFER]).start() as broker:
+            topic = Topic(broker, "overlay", 1, durability="replicated")
+            with topic.written():
+                eventually(lambda: metric(broker, DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20)
+            checks.equal(f"overlayfs on {below}: a tail buffer", metric(broker, DIRECT_BYTES) > 0, buffered)
+        loop_image.run("umount", str(merged))
+        image.remove()
+
+
 def slow_disk(folder, library):
     with Shimmed(folder, "slow", library, [folder / "slow-data"]) as broker:
         broker.settings += [SMALL_BUFFER, "log.segment.bytes=1073741824"]
@@ -301,6 +322,8 @@ def main():
             with checks.group(run.__name__):
                 run(folder, image, *more)
             image.remove()
+        with checks.group("overlayfs"):
+            overlays(folder)
         with checks.group("slow disk"):
             slow_disk(folder, build_shim(folder))
     checks.finish()
