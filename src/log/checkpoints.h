@@ -7,7 +7,7 @@
 //
 // Millrace adds the file topic-id-checkpoint, which has the same layout, with the topic id in place of the
 // offset. It says which topic the offsets belong to: a topic that was deleted and created again has the same
-// name, but other offsets.
+// name, but other offsets. Each of these files has a checksum beside it (log/checked_file.h).
 #pragma once
 
 #include <map>

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "log/checked_file.h"
 #include "log/partition_metadata.h"
 #include "log/pending_records.h"
 #include "log/text_lines.h"
@@ -16,7 +17,6 @@ namespace {
 constexpr std::string_view kMetaPropertiesName = "meta.properties";
 constexpr std::string_view kMetadataTopicName = "__cluster_metadata";
 constexpr size_t kSmallFileBytesMax = 64 * 1024;
-constexpr size_t kCheckpointBytesMax = 256u << 20;
 
 std::string_view trimmed(std::string_view text) {
   const size_t first = text.find_first_not_of(" \t\f");
@@ -264,7 +264,7 @@ std::string DataDirectory::partition_path(std::string_view topic, PartitionId pa
 
 Result<OffsetCheckpoint> DataDirectory::read_checkpoint(std::string_view name) {
   const std::string path = io::join_path(path_, name);
-  Result<Bytes> content = disk_.read_file(path, kCheckpointBytesMax);
+  Result<Bytes> content = read_checked_file(disk_, path);
   if (!content && content.code() == ErrorCode::not_found) return OffsetCheckpoint();
   if (!content) return std::move(content).error();
   Result<OffsetCheckpoint> parsed = parse_checkpoint(as_text(*content));
@@ -273,15 +273,15 @@ Result<OffsetCheckpoint> DataDirectory::read_checkpoint(std::string_view name) {
 }
 
 Status DataDirectory::write_checkpoint(std::string_view name, const OffsetCheckpoint& checkpoint) {
-  return disk_.replace_file(io::join_path(path_, name), as_bytes(encode_checkpoint(checkpoint)));
+  return replace_checked_file(disk_, io::join_path(path_, name), as_bytes(encode_checkpoint(checkpoint)));
 }
 
 Result<std::optional<TopicIdCheckpoint>> DataDirectory::read_topic_ids() {
   const std::string path = io::join_path(path_, kTopicIdCheckpoint);
-  Result<Bytes> content = disk_.read_file(path, kCheckpointBytesMax);
+  Result<Bytes> content = read_checked_file(disk_, path);
   if (!content && content.code() == ErrorCode::not_found) return std::optional<TopicIdCheckpoint>();
-  if (!content) return std::move(content).error();
-  Result<TopicIdCheckpoint> parsed = parse_topic_ids(as_text(*content));
+  if (!content && content.code() != ErrorCode::corrupt) return std::move(content).error();
+  Result<TopicIdCheckpoint> parsed = content ? parse_topic_ids(as_text(*content)) : content.error();
   if (!parsed) {
     trace_.warn("{}: {}, the checkpoints count for nothing", path, parsed.error().message);
     return std::optional<TopicIdCheckpoint>(TopicIdCheckpoint());
@@ -290,7 +290,8 @@ Result<std::optional<TopicIdCheckpoint>> DataDirectory::read_topic_ids() {
 }
 
 Status DataDirectory::write_topic_ids(const TopicIdCheckpoint& ids) {
-  return disk_.replace_file(io::join_path(path_, kTopicIdCheckpoint), as_bytes(encode_topic_ids(ids)));
+  return replace_checked_file(disk_, io::join_path(path_, kTopicIdCheckpoint),
+                              as_bytes(encode_topic_ids(ids)));
 }
 
 }  // namespace millrace::log

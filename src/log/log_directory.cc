@@ -60,7 +60,7 @@ Status LogDirectory::retire(const Segment& segment, int64_t due_mono_ms) {
     const std::string to = path + std::string(kDeletedSuffix);
     Status renamed = disk_.rename(path, to);
     if (!renamed) {
-      if (renamed.code() == ErrorCode::not_found && kind != FileKind::log) continue;
+      if (renamed.code() == ErrorCode::not_found) continue;  // a lost segment is no failure of the disk
       return renamed;
     }
     removal.paths.push_back(to);

@@ -117,12 +117,16 @@ Status ProducerHistory::sync_snapshots() {
   const Offset used = snapshots_.back();
   const Offset front = segments_.front().base_offset();
   remove_snapshots(front + 1, used);
-  if (snapshots_.front() != used) {
-    const Result<Bytes> first = read_snapshot(snapshots_.front());
-    if (!first || !ProducerState::decode_snapshot(*first)) remove_snapshots(Offset(0), used);
-  }
-  for (const Offset at : snapshots_) {
+  for (const Offset at : std::vector(snapshots_)) {
+    const Result<Bytes> content = read_snapshot(at);
+    const bool sound = content && ProducerState::decode_snapshot(*content);
+    if (!sound && at != used) {
+      remove_snapshots(at, at + 1);
+      continue;
+    }
     TRY_ASSIGN(std::shared_ptr<io::File> file, files_.disk().open(snapshot_path(at), io::OpenMode::write));
+    // After a failed sync the page cache shows bytes that no later sync writes. So they are written again.
+    if (sound) TRY(file->write_at(0, *content));
     files_.unsynced().push_back(std::move(file));
   }
   return {};

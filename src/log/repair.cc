@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/endian.h"
+#include "log/checked_file.h"
 #include "log/commit_file.h"
 #include "log/epoch_cache.h"
 #include "log/file_names.h"
@@ -254,8 +255,9 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
   for (const std::string_view name :
        {kRecoveryPointCheckpoint, kHighWatermarkCheckpoint, kLogStartCheckpoint, kCleanerCheckpoint}) {
     const std::string path = io::join_path(data_directory, name);
-    const Result<Bytes> content = disk.read_file(path, kRepairFileBytesMax);
-    if (!content && content.code() == ErrorCode::not_found) continue;
+    const Result<Bytes> content = read_checked_file(disk, path);
+    // The next start ignores a damaged checkpoint, too.
+    if (content.code() == ErrorCode::not_found || content.code() == ErrorCode::corrupt) continue;
     if (!content) return content.error();
     Result<OffsetCheckpoint> checkpoint = parse_checkpoint(as_text(*content));
     if (!checkpoint) return Error(ErrorCode::corrupt, path + ": " + checkpoint.error().message);
@@ -271,7 +273,7 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
       if (it == checkpoint->end() || it->second <= *end) continue;
       it->second = *end;
     }
-    TRY(disk.replace_file(path, as_bytes(encode_checkpoint(*checkpoint))));
+    TRY(replace_checked_file(disk, path, as_bytes(encode_checkpoint(*checkpoint))));
   }
   return known ? disk.replace_file(commit_path, CommitFile::encode_all(*known)) : Status();
 }

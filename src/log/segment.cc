@@ -101,6 +101,7 @@ Status Segment::truncate_to(Offset offset, Bytes& scratch) {
   next_offset_ = end;
   if (empty()) first_append_wall_ms.reset();
   offset_index_.truncate_to_position(position);
+  offset_index_.truncate_to_offset(end - base_offset_);
   TRY(truncate_txn_index(end));
   // The timestamps after the last time entry are found again by reading from the last offset entry.
   time_index_.truncate_to_offset(end - base_offset_);
@@ -240,7 +241,10 @@ bool Segment::names_a_batch(const TimeIndex::Entry& entry, uint64_t from, Bytes&
     if (!more || !*more) return false;
     const int64_t last = scanner.header().last_offset() - base_offset_;
     if (last < entry.relative_offset) continue;
-    return last == entry.relative_offset && scanner.header().max_timestamp == entry.timestamp;
+    if (last == entry.relative_offset && scanner.header().max_timestamp == entry.timestamp) return true;
+    // A damaged batch does not refute the entry: an index made from it would hide its records from a search.
+    const Result<bool> sound = scanner.crc_matches();
+    return last == entry.relative_offset && sound && !*sound;
   }
 }
 
@@ -592,14 +596,22 @@ Result<uint64_t> Segment::adopt_indexes(int64_t trusted, Bytes& scratch) {
   const Result<bool> found = probe.next();
   if (!found || !*found || probe.header().last_offset() - base_offset_ != last.relative_offset)
     return uint64_t{0};
+  // The last time entry gives the segment's greatest timestamp so far, by which retention goes.
+  const std::optional<TimeIndex::Entry> newest = time_index.last();
+  if (probe.header().indexed_timestamp() > (newest ? newest->timestamp : -1)) return uint64_t{0};
+  if (newest) {
+    const auto near = offset_index.floor_offset(newest->relative_offset);
+    if (!names_a_batch(*newest, near ? static_cast<uint64_t>(near->position) : 0, scratch))
+      return uint64_t{0};
+  }
   offset_index_ = std::move(offset_index);
   time_index_ = std::move(time_index);
   offset_entries_written_ = offset_index_.size();
   time_entries_written_ = time_index_.size();
   index_files_ = FileState::longer;
-  if (const auto entry = time_index_.last()) {
-    max_timestamp_ = entry->timestamp;
-    max_timestamp_offset_ = base_offset_ + int64_t{entry->relative_offset};
+  if (newest) {
+    max_timestamp_ = newest->timestamp;
+    max_timestamp_offset_ = base_offset_ + int64_t{newest->relative_offset};
   }
   return static_cast<uint64_t>(last.position);
 }
@@ -648,6 +660,15 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
     result.damaged = true;
     result.damage = fmt::format("{}: {} at position {}", file_->path(), what, position);
   };
+  // What is wrong with a header that follows `last`; empty: nothing.
+  const auto fault_of = [&](const BatchHeader& h) -> std::string_view {
+    if (h.base_offset < (last ? last->next_offset() : base_offset_) || h.base_offset > params.stop_at ||
+        h.last_offset() - base_offset_ > INT32_MAX)
+      return "offset out of order";
+    const LeaderEpoch epoch = std::max(result.last_epoch, last ? last->leader_epoch : kNoLeaderEpoch);
+    const bool older_content = h.next_offset() > params.checksums_from && h.leader_epoch < epoch;
+    return older_content ? "leader epoch goes backwards" : "";
+  };
   BatchScanner scanner(*file_, start, file_bytes, scratch, kScanWindow);
   while (!result.damaged && !result.overrun) {
     Result<bool> more = scanner.next();
@@ -665,12 +686,8 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
         h.base_offset == next_offset_ + (last->next_offset() - last->base_offset)) {
       last.reset();
       damaged_at(size_bytes_, "offset out of order");
-    } else if (h.base_offset < (last ? last->next_offset() : base_offset_) ||
-               h.base_offset > params.stop_at || h.last_offset() - base_offset_ > INT32_MAX) {
-      damaged_at(scanner.position(), "offset out of order");
-    } else if (unsynced &&
-               h.leader_epoch < std::max(result.last_epoch, last ? last->leader_epoch : kNoLeaderEpoch)) {
-      damaged_at(scanner.position(), "leader epoch goes backwards");  // remains of older content
+    } else if (const std::string_view fault = fault_of(h); !fault.empty()) {
+      damaged_at(scanner.position(), fault);
     } else {
       TRY_ASSIGN(const bool matches, unsynced ? scanner.crc_matches() : true);
       if (!matches && !planted(Plant::recover_without_checksums)) {

@@ -155,7 +155,12 @@ void SegmentList::replace(size_t first, size_t count, std::unique_ptr<Segment> s
 
 Status SegmentList::truncate_active(Offset offset) {
   std::erase(loaded_, active().base_offset());
+  // The cut relies on an entry of each index. These lookups rebuild an index whose entry is wrong; damage in the
+  // segment itself is reported by the cut, if it matters.
+  bool would_block = false;
+  if (offset > active().base_offset()) (void)locate(size() - 1, offset - 1, ReadMode::may_block, would_block);
   TRY(active().truncate_to(offset, scratch_));
+  (void)active().time_floor(INT64_MAX, scratch_, config_.index_interval_bytes);
   return sync_cut();
 }
 

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "base/zeros.h"
+#include "log/checked_file.h"
 #include "log/data_directory.h"
 #include "log/file_names.h"
 #include "log/journal_file.h"
@@ -22,7 +23,8 @@ constexpr size_t kDirectoryFileBytesMax = 256u << 20;
 
 /// The content of a file; nullopt if it does not exist or cannot be read. The latter adds a finding.
 std::optional<Bytes> content_of(io::Disk& disk, const std::string& path, Findings& findings) {
-  Result<Bytes> content = disk.read_file(path, kDirectoryFileBytesMax);
+  Result<Bytes> content = path.ends_with("-checkpoint") ? read_checked_file(disk, path)
+                                                        : disk.read_file(path, kDirectoryFileBytesMax);
   if (content) return std::move(*content);
   if (content.code() != ErrorCode::not_found) {
     findings.add({Severity::damage, path, {}, kNoOffset, content.error().message});
@@ -159,7 +161,8 @@ Result<DirectoryVerdict> verify_directory(io::Disk& disk, const std::string& pat
   for (const io::DirectoryEntry& entry : entries) {
     const std::string where = io::join_path(path, entry.name);
     if (!entry.is_directory) {
-      if (entry.name.ends_with(".tmp")) add(Severity::note, where, "left by an interrupted replacement");
+      if (entry.name.ends_with(".tmp") && !entry.name.ends_with("-checkpoint.tmp"))
+        add(Severity::note, where, "left by an interrupted replacement");
       if (is_pending_name(entry.name))
         add(Severity::note, where, "the newest records of a partition whose directory was moved away");
       continue;

@@ -132,7 +132,7 @@ TEST_CASE("a directory goes offline at the start after its checkpoints were read
   r.note_what_is_served();
   bool topic_ids_read = false;
   r.files.fault = [&](test::DiskOp, const std::string& path) {
-    if (path == io::join_path("/b", log::kTopicIdCheckpoint)) {
+    if (path.starts_with(io::join_path("/b", log::kTopicIdCheckpoint))) {
       topic_ids_read = true;
       return ErrorCode::none;
     }
@@ -401,7 +401,8 @@ TEST_CASE("the checkpoint of a partition that does not open answers the cap of i
   REQUIRE(r.files.has("/a/t-0/00000000000000000000.log"));
   const log::TopicPartition key{"t", PartitionId(0)};
   r.files.put("/a/recovery-point-offset-checkpoint", to_bytes(log::encode_checkpoint({{key, Offset(26)}})));
-  r.files.put("/a/topic-id-checkpoint", to_bytes(log::encode_topic_ids({{key, r.topic}})));
+  REQUIRE(
+      r.files.replace_file("/a/topic-id-checkpoint", as_bytes(log::encode_topic_ids({{key, r.topic}}))).ok());
   const std::pair<log::CommitKey, Offset> cap{{r.topic, PartitionId(0)}, Offset(23)};
   r.files.put("/a/commit-file", log::CommitFile::encode_caps({&cap, 1}));
   REQUIRE(r.open().ok());

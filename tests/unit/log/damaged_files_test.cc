@@ -1,0 +1,100 @@
+// Damage to one file costs no more than that file had.
+#include "log/checked_file.h"
+
+#include "log_fixture.h"
+
+namespace millrace::log {
+namespace {
+
+using namespace fixture;
+
+TEST_CASE("a checked file: every flipped bit is noticed, another program's rewrite is no damage") {
+  test::MemoryDisk disk;
+  REQUIRE(disk.make_directories("/d").ok());
+  const std::string path = "/d/cleaner-offset-checkpoint";
+  const std::string text = "0\n1\nt 0 12\n";
+  CHECK(read_checked_file(disk, path).code() == ErrorCode::not_found);
+  for (int i = 0; i < 2; ++i) REQUIRE(replace_checked_file(disk, path, as_bytes(text)).ok());
+  for (size_t bit = 0; bit < text.size() * 8; ++bit) {
+    disk.flip_bit(path, bit / 8, static_cast<int>(bit % 8));
+    CHECK(read_checked_file(disk, path).code() == ErrorCode::corrupt);
+    disk.flip_bit(path, bit / 8, static_cast<int>(bit % 8));
+  }
+  CHECK(*read_checked_file(disk, path) == to_bytes(text));
+  SECTION("lost") {
+    disk.erase(path);
+    CHECK(read_checked_file(disk, path).code() == ErrorCode::corrupt);
+  }
+  SECTION("rewritten as Kafka and earlier releases do it, with one other bit") {
+    REQUIRE(disk.replace_file(path, as_bytes("0\n1\nt 0 13\n")).ok());
+    CHECK(read_checked_file(disk, path).ok());
+  }
+  SECTION("another program ended before its rename") {
+    disk.put(path + ".tmp", to_bytes("0\n1\nt 0 1"));
+    CHECK(read_checked_file(disk, path).ok());
+  }
+  SECTION("a crash between checksum and file") {
+    disk.fault = [](test::DiskOp op, const std::string& at) {
+      return op == test::DiskOp::rename && at.ends_with(".next.tmp") ? ErrorCode::io_error : ErrorCode::none;
+    };
+    REQUIRE_FALSE(replace_checked_file(disk, path, as_bytes("0\n0\n")).ok());
+    CHECK(*read_checked_file(disk, path) == to_bytes(text));
+  }
+}
+
+// Cluster seed 700345.
+TEST_CASE("a lookup by time does not answer from a damaged batch, nor pass over it") {
+  constexpr size_t kFirstTimestamp = 27, kMaxTimestamp = 35;
+  Fixture f;
+  f.config.index_interval_bytes = 1;
+  f.open();
+  for (int64_t i = 0; i < 4; ++i) f.append({.timestamp = kT0 + 1'000 * i});
+  const size_t third = 2 * batch({}).size();
+  const std::string segment = f.path(Offset(0), FileKind::log);
+  SECTION("a later timestamp") {
+    f.disk.flip_bit(segment, third + kFirstTimestamp + 1, 0);
+  }
+  SECTION("an earlier timestamp") {
+    f.disk.flip_bit(segment, third + kMaxTimestamp + 2, 0);
+  }
+  CHECK(f.log->reader().offset_for_timestamp(kT0 + 2'000, Offset(4)).code() == ErrorCode::corrupt);
+  CHECK((*f.log->reader().offset_for_timestamp(kT0 + 3'000, Offset(4)))->offset == Offset(3));
+}
+
+// Storage seed 720496.
+TEST_CASE("a producer snapshot whose sync failed is written again by the next start") {
+  Fixture f;
+  f.open();
+  f.append({.producer = ProducerId(1), .epoch = ProducerEpoch(0), .sequence = 0});
+  REQUIRE(f.log->sync().flush().ok());
+  f.disk.settle();
+  REQUIRE(f.log->producer_history().write_snapshot().ok());
+  const std::string snapshot = f.path(Offset(1), FileKind::snapshot);
+  const Bytes written = f.disk.content(snapshot);
+  f.disk.fault = [&](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::sync && path == snapshot ? ErrorCode::io_error : ErrorCode::none;
+  };
+  REQUIRE_FALSE(f.log->sync().flush().ok());
+  f.disk.fault = nullptr;
+  f.reopen_unclean(Offset(1));
+  REQUIRE(f.log->sync().flush().ok());
+  f.log.reset();
+  f.disk.crash();
+  CHECK(f.disk.content(snapshot) == written);
+}
+
+TEST_CASE("a truncation does not trust a damaged index entry") {
+  Fixture f;
+  f.config.index_interval_bytes = 1;
+  f.open();
+  for (int64_t i = 0; i < 6; ++i) f.append({.timestamp = kT0 + 1'000 * i});
+  REQUIRE(f.log->sync().flush().ok());
+  f.disk.flip_bit(f.path(Offset(0), FileKind::offset_index), 2 * OffsetIndex::kEntrySize - 1,
+                  0);  // of offset 2
+  f.reopen_clean();
+  REQUIRE(f.log->truncate_to(Offset(3), at_ms(0)).ok());
+  CHECK(base_offsets(f.everything()) == std::vector{Offset(0), Offset(1), Offset(2)});
+}
+
+}  // namespace
+}  // namespace millrace::log
