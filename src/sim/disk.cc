@@ -210,6 +210,8 @@ std::optional<Error> SimDisk::refuses(Call call, size_t device, const std::strin
   const auto i = static_cast<size_t>(call);
   if (d.dead || dice_.per_million(d.errors[i])) {
     ++counters.refused[i];
+    if (call == Call::write) ++counters.write_errors;
+    errors_met_ = errors_met_ || call == Call::write;
     return refused(path, "input/output error");
   }
   if (needs_space && dice_.per_million(d.no_space[i])) {
@@ -281,8 +283,10 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t position,
   Device& device = devices_[inode.device()];
   const bool reserved = position + bytes.size() <= inode.content().reserved();
   if (std::optional<Error> error = refuses(Call::write, inode.device(), path, !reserved)) {
-    ++(error->code == ErrorCode::no_space ? counters.short_writes : counters.write_errors);
-    errors_met_ = true;
+    if (error->code == ErrorCode::no_space) {
+      ++counters.short_writes;
+      errors_met_ = true;
+    }
     bytes.resize(inode.content().whole_sectors(position, dice_.index(bytes.size())));
     store(inode, {position, std::move(bytes), false});
     if (bugs.swallow_write_error) return {};
@@ -328,11 +332,7 @@ Status SimDisk::write_direct(Inode& inode, const std::string& path, uint64_t pos
 Status SimDisk::store_mapped(Inode& inode, const std::string& path, uint64_t position, ByteView bytes) {
   ASSERT(position + bytes.size() <= inode.content().data().size());
   if (!powered()) return no_power(path);
-  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, false)) {
-    ++counters.write_errors;
-    errors_met_ = true;
-    return *error;
-  }
+  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, false)) return *error;
   ++counters.mapped_stores;
   store(inode, {position, to_bytes(bytes), false});
   return {};
@@ -400,15 +400,16 @@ Result<size_t> SimDisk::read(Inode& inode, const std::string& path, uint64_t pos
     }
     const uint64_t ahead = position + count + kReadAhead;
     inode.content().cache(position, ahead);
-    // The directory's identity has no checksum (Kafka's format). It is assumed to be safe.
-    if (!path.ends_with("meta.properties") && dice_.per_million(device.read_flip)) {
+    if (dice_.per_million(device.read_flip)) {
       // The bit flips on the way into the page cache and stays wrong there, maybe in a part that was only
       // read ahead.
-      ++counters.read_flips;
       const uint64_t end = std::min<uint64_t>(ahead, inode.content().data().size());
       const uint64_t at = position + dice_.below(end - position);
       const auto mask = static_cast<uint8_t>(1u << dice_.below(8));
-      inode.content().flip_in_cache(at, mask);
+      if (!before_read_flip || before_read_flip(path, at, mask)) {
+        ++counters.read_flips;
+        inode.content().flip_in_cache(at, mask);
+      }
     }
   }
   std::copy_n(inode.content().data().begin() + static_cast<std::ptrdiff_t>(position), count, out.begin());
@@ -500,6 +501,10 @@ void SimDisk::lose_sector(const std::string& path, uint64_t position) {
   inode->content().lose_sector(position);
 }
 
+void SimDisk::mend_sectors(const std::string& path) {
+  if (const std::shared_ptr<Inode> inode = find(path)) inode->content().mend_sectors();
+}
+
 std::vector<std::string> SimDisk::files_under(const std::string& directory) const {
   std::vector<std::string> out;
   const std::shared_ptr<Inode> inode = find(directory);
@@ -551,7 +556,7 @@ Status SimDisk::rename(const std::string& from, const std::string& to) {
   if (!powered()) return no_power(from);
   if (std::optional<Error> error = refuses(Call::rename, device_of(from), from)) return *error;
   if (bugs.keep_old_epochs && to.ends_with("/leader-epoch-checkpoint") && find(to)) return {};
-  if (bugs.keep_old_checkpoints && to.ends_with("-offset-checkpoint") && find(to)) return {};
+  if (bugs.keep_old_checkpoints && to.find("-offset-checkpoint") != std::string::npos && find(to)) return {};
   if (const std::shared_ptr<Inode> old = find(to)) give_back(*old);
   find(io::parent_path(from))->change({Inode::NameChange::Kind::rename, leaf_of(from), leaf_of(to), nullptr});
   return {};

@@ -24,6 +24,7 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -93,6 +94,8 @@ class SimDisk final : public io::Disk {
   bool direct_writes = true;  // false: the file system has none
   DiskBugs bugs;
   DiskCounters counters;
+  /// Called before a read flips the bits of `mask` in a file (Device::read_flip); false prevents it.
+  std::function<bool(const std::string& path, uint64_t position, uint8_t mask)> before_read_flip;
 
   /// Adds a device mounted at `root`; the directory exists and is durable.
   void add_device(const std::string& root);
@@ -124,6 +127,8 @@ class SimDisk final : public io::Disk {
   void lose_file(const std::string& path);
   /// Reads of this sector fail until it is written.
   void lose_sector(const std::string& path, uint64_t position);
+  /// Makes the lost sectors of the file readable again.
+  void mend_sectors(const std::string& path);
   /// Truncates the file to `size`.
   void cut_file(const std::string& path, uint64_t size);
   void fill_with(const std::string& path, uint8_t byte);

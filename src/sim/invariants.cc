@@ -233,10 +233,10 @@ void Invariants::look_at_copies(const Leadership& leadership, const Uuid& topic,
 }
 
 // What was committed and on disk when a process ended must be there when the next one starts, whatever faults
-// the disk had. With several directories a replica may start again, empty, in another one.
+// the disk had.
 void Invariants::look_at_memory(SimNode& node, const Uuid& topic, size_t number,
                                 const partition::Partition::Usage& usage) {
-  if (world_.knobs.directories > 1 || world_.losses.forgetful.contains(node.id().v)) return;
+  if (world_.losses.forgetful.contains(node.id().v)) return;
   Memory& m = memories_[{node.id().v, topic, static_cast<int32_t>(number)}];
   const int64_t end = usage.offsets.log_end.v;
   const auto answers_for_it = [&] {

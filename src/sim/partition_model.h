@@ -63,7 +63,7 @@ class PartitionModel {
     maybe_.clear();
     log_start = end_ = start;
     deleted_below = promised = promised_start = 0;
-    damaged = cut_short = suspect = compacted = lost_marker = stale = false;
+    damaged = cut_short = loose_epochs = compacted = lost_marker = stale = false;
   }
 
   // --- events ---
@@ -132,9 +132,8 @@ class PartitionModel {
   int64_t deleted_below = 0;   // the greatest earlier log start; records below it may be missing
   bool damaged = false;        // records were damaged on purpose: errors are allowed, wrong data are not
   bool cut_short = false;      // a fault truncated one of the log's files, maybe while it was open
-  bool suspect = false;        // only files without records were damaged: the partition may be offline
   bool compacted = false;      // the log was compacted, or may have been
-  bool loose_epochs = false;   // epochs are not compared: reads flip bits, and no checksum covers them
+  bool loose_epochs = false;   // a read has flipped a bit of a leader epoch, which no checksum covers
   bool stale = false;          // the last survey could not read everything
   bool relaxed = false;        // committed records need not be synced
   bool lost_marker = false;    // a power cut removed the end marker of a transaction

@@ -128,6 +128,8 @@ void StorageSim::recreate_topic(Slot& chosen) {
     slot.incarnation = ++last_incarnation_;
     slot.leader_epoch = 0;
     slot.model.reset(0);
+    slot.allowed = {};
+    slot.moved_from = {};
     take_config(slot, config);
     slot.follows = slot.restarting = slot.torn_indexes = false;
     slot.committed = 0;
@@ -171,7 +173,9 @@ void StorageSim::recreate_topic(Slot& chosen) {
     loop_.in_tick([&] { opened = host_->open(*plan); });
     if (disk_.power_is_out()) return;
     if (!opened.ok()) {
-      (void)faults_.judge_error(slot, opened.error(), "making the topic again");
+      plan->stale.push_back(plan->path);
+      if (!faults_.excused(slot, opened.error(), plan->stale))
+        report_.fail("{}: cannot be made again: {}", slot.name(), opened.error().message);
       continue;
     }
     slot.ref = std::move(*opened);
@@ -251,7 +255,7 @@ void StorageSim::compact(Slot& slot) {
     return;
   }
   report_.saw("compaction: done");
-  if (slot.model.damaged || slot.model.suspect) return;
+  if (slot.model.damaged) return;
   if (const std::string wrong = slot.model.judge_cleaned(usage.cleaned_end.v); !wrong.empty())
     report_.fail("{}: after compaction: {}", slot.name(), wrong);
 }
@@ -259,7 +263,6 @@ void StorageSim::compact(Slot& slot) {
 // Checks every closed segment while the partition serves.
 void StorageSim::scrub(Slot& slot) {
   if (!slot.ref) return;
-  const bool healthy = !slot.model.damaged && !faults_.faulty(slot);
   Offset from(0);
   while (report_.ok() && !disk_.power_is_out()) {
     const std::optional<log::ScrubTarget> target = slot.ref->scrub().target(from);
@@ -274,6 +277,7 @@ void StorageSim::scrub(Slot& slot) {
       }
       if (*done) break;
     }
+    const bool healthy = !slot.model.damaged && !faults_.faulty(slot);
     report_.saw("segment scrubbed");
     report_.say("{}: segment {} scrubbed", slot.name(), target->base.v);
     for (const log::DamagedRange& range : run.damaged()) {
@@ -282,7 +286,11 @@ void StorageSim::scrub(Slot& slot) {
       (void)slot.ref->scrub().note_damage(range, target->file);
     }
     if (run.index_problem().empty()) continue;
-    if (healthy && !slot.model.suspect) report_.fail("{}: scrub: {}", slot.name(), run.index_problem());
+    const auto was_damaged = [&](log::FileKind kind) {
+      return faults_.was_damaged(io::join_path(slot.path, log::file_name(target->base, kind)));
+    };
+    if (healthy && !was_damaged(log::FileKind::offset_index) && !was_damaged(log::FileKind::time_index))
+      report_.fail("{}: scrub: {}", slot.name(), run.index_problem());
     report_.saw("index made anew by scrub");
     if (const Status made = slot.ref->scrub().rebuild_indexes_of(target->base); !made.ok())
       (void)faults_.judge_error(slot, made.error(), "making an index anew");
@@ -302,7 +310,11 @@ void StorageSim::verify_live(Slot& slot) {
   check.holes_are_damage = !slot.model.compacted;
   for (const log::TailEntry& e : buffered_pieces(disk_, slot.path))
     check.buffered.insert(e.segment.base_offset);
+  // Bits that another program flips in the page cache are a known limit.
+  uint64_t& read_flip = faults_.device_of(slot.path).read_flip;
+  const uint64_t flips_before = std::exchange(read_flip, 0);
   const Result<log::PartitionVerdict> verdict = log::verify_partition(disk_, slot.path, check);
+  read_flip = flips_before;
   if (!verdict.ok()) {
     (void)faults_.judge_error(slot, verdict.error(), "verifying while it serves");
     return;
@@ -312,11 +324,11 @@ void StorageSim::verify_live(Slot& slot) {
   // The check has read damage into the page cache. The partition cannot detect that, so the files are
   // evicted.
   if (slot.model.damaged) faults_.evict(slot);
-  if (slot.model.damaged || slot.model.suspect || faults_.faulty(slot)) return;
+  if (slot.model.damaged || faults_.faulty(slot)) return;
   for (const log::Finding& f : verdict->findings.list) {
     // The file may be outdated until the next checkpoint; a start corrects it.
     if (f.path.ends_with(log::kEpochCheckpointName)) continue;
-    if (slot.torn_indexes && f.path.ends_with("index")) continue;
+    if (faults_.was_damaged(f.path) || (slot.torn_indexes && f.path.ends_with("index"))) continue;
     if (f.severity == log::Severity::damage)
       report_.fail("{}: while it serves: {}", slot.name(), log::text_of(f));
   }

@@ -2,28 +2,82 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
+#include <utility>
 
 #include "log/checkpoints.h"
 #include "log/commit_file.h"
+#include "log/data_directory.h"
 #include "log/file_names.h"
+#include "log/partition_metadata.h"
+#include "log/pending_records.h"
 #include "log/tail_index.h"
 #include "sim/log_files.h"
 
 namespace millrace::sim {
 
-SimDisk::Device& StorageFaults::device_of(const std::string& path) {
+namespace {
+
+constexpr size_t kEpochBegin = 12, kEpochEnd = 16;  // in a batch
+
+bool is_storage_error(ErrorCode code) {
+  return code == ErrorCode::kafka_storage_error || code == ErrorCode::io_error || code == ErrorCode::no_space;
+}
+
+/// The position of a byte within its batch; nullopt if it is in none.
+std::optional<size_t> place_in_batch(ByteView segment, uint64_t position) {
+  for (size_t at = 0; at <= position;) {
+    const Result<record::BatchView> batch = record::BatchView::parse(segment.subspan(at));
+    if (!batch.ok()) break;
+    if (position < at + batch->size()) return position - at;
+    at += batch->size();
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+StorageFaults::StorageFaults(SimDisk& disk, Dice& dice, StorageReport& report,
+                             const std::vector<std::string>& roots,
+                             const std::vector<std::unique_ptr<Slot>>& slots)
+    : disk_(disk), dice_(dice), report_(report), roots_(roots), slots_(slots) {
+  disk_.before_read_flip = std::bind_front(&StorageFaults::before_read_flip, this);
+}
+
+SimDisk::Device& StorageFaults::device_of(const std::string& path) const {
   for (size_t i = 0; i < roots_.size(); ++i) {
-    if (path.starts_with(disk_.device(i).root + "/")) return disk_.device(i);
+    if ((path + "/").starts_with(roots_[i] + "/")) return disk_.device(i);
   }
   return disk_.device(0);
 }
 
-bool StorageFaults::faulty(const Slot& slot) const {
-  return slot.failed || tampered_ || trouble_since_start_;
+Slot* StorageFaults::slot_of(const std::string& file) const {
+  const auto found = std::ranges::find(slots_, io::parent_path(file), [](const auto& s) { return s->path; });
+  return found == slots_.end() ? nullptr : found->get();
 }
 
-bool StorageFaults::flips_bits(const Slot& slot) const {
-  return !slot.path.empty() && const_cast<StorageFaults*>(this)->device_of(slot.path).read_flip > 0;
+void StorageFaults::begin_start() {
+  failing_ = {std::exchange(failing_at_start_, {})};
+  sync_errors_at_start_ = disk_.counters.sync_errors;
+  std::erase_if(unreadable_, [this](const std::string& file) { return !disk_.exists(file); });
+  starting_ = true;
+}
+
+bool StorageFaults::end_start() {
+  starting_ = false;
+  return std::exchange(start_trouble_, false);
+}
+
+// --- judging ---
+
+bool StorageFaults::faulty(const Slot& slot) const {
+  return slot.failed || failing_.contains(device_of(slot.path).root);
+}
+
+bool StorageFaults::may_fail(const std::string& path) const {
+  const std::string& root = device_of(path).root;
+  return failing_.contains(root) ||
+         std::ranges::any_of(unreadable_, [&](const auto& file) { return device_of(file).root == root; });
 }
 
 // Whether a call may have failed with this code.
@@ -32,51 +86,119 @@ bool StorageFaults::judge_error(const Slot& slot, const Error& error, std::strin
   if (disk_.power_is_out()) return true;
   // A write that failed in part is in doubt until its truncation is on disk.
   const bool in_doubt = code == ErrorCode::request_timed_out && what == "append";
-  const bool storage = code == ErrorCode::kafka_storage_error || code == ErrorCode::io_error ||
-                       code == ErrorCode::no_space || code == ErrorCode::closed || in_doubt;
+  const bool storage = is_storage_error(code) || code == ErrorCode::closed || in_doubt;
   if (storage && faulty(slot)) return true;
+  const bool damaged = slot.model.damaged || slot.allowed.refusal;
   // The directory failed during the start, or the log could not be opened.
   if (code == ErrorCode::not_leader_or_follower &&
-      (slot.failed || (slot.ref->needs_opening() && faulty(slot))))
+      (slot.failed || (slot.ref && slot.ref->needs_opening() && (faulty(slot) || damaged))))
     return true;
-  if ((slot.model.damaged || slot.model.suspect) && (storage || code == ErrorCode::corrupt)) {
+  if (damaged && (storage || code == ErrorCode::corrupt)) {
     report_.saw("damage found while serving");
     // Once the damage has put the partition offline, later callers get only the error code.
-    const bool told = slot.ref->role() == partition::Partition::Role::none || error.message.empty();
-    if (!told && error.message.find(slot.path) == std::string::npos && !slot.failed && !faulty(slot))
+    const bool told =
+        !slot.ref || slot.ref->role() == partition::Partition::Role::none || error.message.empty();
+    if (!told && error.message.find(slot.path) == std::string::npos && !faulty(slot))
       report_.fail("{}: {}: damage without a name: {}", slot.name(), what, error.message);
     return true;
   }
-  if (code == ErrorCode::corrupt && trouble_since_start_ && disk_.counters.read_flips > 0) return true;
   report_.fail("{}: {} failed with {}: {}", slot.name(), what, static_cast<int>(code), error.message);
   return false;
 }
 
-// Whether a partition or a directory may refuse to open with this error.
-bool StorageFaults::excused(const Slot& slot, const Error& error) {
-  const bool storage = error.code == ErrorCode::kafka_storage_error || error.code == ErrorCode::io_error ||
-                       error.code == ErrorCode::no_space;
-  if (start_trouble_ && (storage || (flips_bits(slot) && (error.code == ErrorCode::corrupt ||
-                                                          error.code == ErrorCode::parse_error)))) {
+bool StorageFaults::excused(const Slot& slot, const Error& error, const std::vector<std::string>& needed) {
+  const bool storage = is_storage_error(error.code);
+  if (storage && std::ranges::any_of(needed, [this](const std::string& path) { return may_fail(path); })) {
     report_.saw("partition offline: failing disk");
     return true;
   }
-  if (tampered_ && !slot.model.damaged && storage) return true;
-  if (!slot.model.damaged && !slot.model.suspect) return false;
+  if (!slot.model.damaged && !slot.allowed.refusal) return false;
   if (error.code != ErrorCode::corrupt && !storage) return false;
   report_.saw(slot.model.damaged ? "damage found at the start" : "damaged small file found at the start");
-  if (error.message.find(slot.path) == std::string::npos && error.message.find("/d") == std::string::npos) {
+  if (error.message.find("/" + slot.name()) == std::string::npos)
     report_.fail("{}: damage without a name: {}", slot.name(), error.message);
+  return true;
+}
+
+// --- what damage may cost ---
+
+// These have no checksum and nothing to be compared with (docs/known-limits.md): the identity of a data
+// directory, and the topic of a partition directory for which no durable end is recorded.
+bool StorageFaults::may_damage(const std::string& file) const {
+  if (!file.ends_with(log::kPartitionMetadataName)) return !file.ends_with("meta.properties");
+  const Slot* slot = slot_of(file);
+  return slot != nullptr && recorded_end(*slot) > 0;
+}
+
+// Checkpoints, manifest, clean-shutdown marker, partition.metadata, offset indexes and producer snapshots cost
+// nothing.
+void StorageFaults::charge(const std::string& file, ByteView after) {
+  damaged_files_.insert(file);
+  const std::string name = file.substr(file.rfind('/') + 1);
+  if (Slot* slot = slot_of(file)) {
+    if (name.find(log::kLogSuffix) != std::string::npos) {
+      slot->model.damaged = true;
+      slot->allowed.unrecorded_end |= starting_;
+    }
+    slot->allowed.aborted |= name.ends_with(log::kTxnIndexSuffix);
+    // An entry of a time index is compared with its batch when it is used, but missing entries are not noticed.
+    slot->allowed.times |= name.ends_with(log::kTimeIndexSuffix);
+    // Compaction may have removed the batches that show where an epoch begins.
+    slot->allowed.epochs |= name == log::kEpochCheckpointName && slot->model.compacted;
+    return;
   }
+  if (name == log::kCommitFileName) return charge_commit_file(*disk_.content(file), after);
+  const bool has_synced = name.starts_with("record-journal") || log::is_pending_name(name);
+  if (!has_synced && !name.starts_with(log::kTailBufferName)) return;
+  const Bytes* const index = has_synced
+                                 ? disk_.content(file)
+                                 : disk_.content(io::join_path(io::parent_path(file), log::kTailIndexName));
+  for (const auto& slot : slots_) {
+    if (index == nullptr || as_text(*index).find(slot->name()) == std::string_view::npos) continue;
+    slot->cut_unseen = true;  // records that were only in this file are lost, as they are in a power cut
+    slot->allowed.refusal |= has_synced;
+    slot->allowed.unrecorded_end |= has_synced;
+  }
+}
+
+// Only the partitions whose last entries are lost pay, and only for these entries.
+void StorageFaults::charge_commit_file(ByteView before, ByteView after) {
+  const log::CommitFile::Replayed was = log::CommitFile::replay(before), is = log::CommitFile::replay(after);
+  for (const auto& slot : slots_) {
+    const auto entry = [&](const log::DurableEnds& entries) {
+      const auto it = entries.find({slot->id, PartitionId(slot->number)});
+      return it == entries.end() ? kNoOffset : it->second;
+    };
+    const bool start = entry(was.starts) != entry(is.starts), cap = entry(was.caps) != entry(is.caps);
+    slot->allowed.other_start |= start;
+    slot->allowed.forgotten_end |= entry(is.ends) < entry(was.ends) || cap;
+    slot->allowed.refusal |= start || cap || entry(is.ends) > entry(was.ends);
+  }
+}
+
+bool StorageFaults::before_read_flip(const std::string& file, uint64_t position, uint8_t mask) {
+  const Bytes* const content = disk_.content(file);
+  // A file that was renamed is still read under its old name.
+  if (content == nullptr || position >= content->size() || !may_damage(file)) return false;
+  if (Slot* slot = slot_of(file); slot != nullptr && file.find(log::kLogSuffix) != std::string::npos) {
+    const std::optional<size_t> place = place_in_batch(*content, position);
+    slot->model.loose_epochs |= place && *place >= kEpochBegin && *place < kEpochEnd;
+    report_.say("  byte {} of a batch:", place ? std::to_string(*place) : "none");
+  }
+  report_.say("  a read flips a bit of {} at {}", file, position);
+  Bytes after = *content;
+  after[position] ^= mask;
+  charge(file, after);
   return true;
 }
 
 // --- faults ---
 
 void StorageFaults::break_disk() {
-  trouble_since_start_ = true;
   SimDisk::Device& device = disk_.device(dice_.index(disk_.devices()));
-  switch (dice_.below(10)) {
+  const uint64_t kind = dice_.below(10);
+  if (kind < 5) failing_.insert(device.root);
+  switch (kind) {
     case 0:
       device.capacity = device.used + static_cast<uint64_t>(dice_.skewed(0, 20'000));
       report_.say("{} is almost full", device.root);
@@ -100,10 +222,7 @@ void StorageFaults::break_disk() {
       break;
     }
     case 5:
-      if (options_.flips_on_the_way) {
-        flip_on_the_way(device);
-        break;
-      }
+      if (read_flips_) return flip_on_the_way(device);
       [[fallthrough]];
     case 6:
       disk_.timing.slow_per_million = 300'000;
@@ -122,7 +241,6 @@ void StorageFaults::break_disk() {
 
 void StorageFaults::flip_on_the_way(SimDisk::Device& device) {
   device.read_flip = 50'000;
-  for (const auto& slot : slots_) slot->model.loose_epochs = true;
   report_.say("{}: bits flip on the way", device.root);
 }
 
@@ -143,10 +261,7 @@ void StorageFaults::break_start() {
       break;
     }
     case 2:
-      if (options_.flips_on_the_way) {
-        flip_on_the_way(device);
-        break;
-      }
+      if (read_flips_) return flip_on_the_way(device);
       [[fallthrough]];
     default:
       device.no_space[static_cast<size_t>(Call::create)] = device.no_space[static_cast<size_t>(Call::write)] =
@@ -154,6 +269,7 @@ void StorageFaults::break_start() {
       report_.say("{} is almost full", device.root);
       break;
   }
+  failing_at_start_ = device.root;
 }
 
 // The next reads of these files come from the medium. The active segment stays in the page cache, as it was
@@ -191,7 +307,7 @@ void StorageFaults::damage(Slot& slot) {
   const std::optional<FoundBatch> victim =
       find_batch_below(disk_, slot.path, std::max<int64_t>(slot.model.log_start, 0), it->second.v, dice_);
   if (!victim) return;
-  slot.model.damaged = tampered_ = true;
+  slot.model.damaged = true;
   const uint64_t roll = dice_.below(12);
   if (roll < 6) {
     const uint64_t at = victim->position + 16 + dice_.below(victim->size - 16);
@@ -199,6 +315,7 @@ void StorageFaults::damage(Slot& slot) {
     report_.say("{}: a bit flips in {} at {}", slot.name(), victim->path, at);
     report_.saw("bit flipped");
   } else if (roll < 8) {
+    unreadable_.insert(victim->path);
     disk_.lose_sector(victim->path, victim->position);
     report_.say("{}: a sector of {} at {} is unreadable", slot.name(), victim->path, victim->position);
     report_.saw("sector lost");
@@ -222,8 +339,12 @@ void StorageFaults::damage(Slot& slot) {
   if (active && !disk_.exists(victim->path)) slot.nameless_from = slot.model.end();
 }
 
+void StorageFaults::mend_sectors() {
+  for (const std::string& file : std::exchange(unreadable_, {})) disk_.mend_sectors(file);
+}
+
 // The durable end in the commit file; 0: none.
-int64_t StorageFaults::recorded_end(const Slot& slot) {
+int64_t StorageFaults::recorded_end(const Slot& slot) const {
   const Bytes* file = disk_.durable_content(io::join_path(device_of(slot.path).root, log::kCommitFileName));
   if (file == nullptr) return 0;
   const log::CommitFile::Replayed known = log::CommitFile::replay(*file);
@@ -231,51 +352,40 @@ int64_t StorageFaults::recorded_end(const Slot& slot) {
   return it == known.ends.end() ? 0 : it->second.v;
 }
 
-bool StorageFaults::on_record(const std::string& path) {
-  return std::any_of(slots_.begin(), slots_.end(), [&](const auto& slot) {
-    return path.starts_with(slot->path + "/") && recorded_end(*slot) > 0;
-  });
-}
-
 // Damages one of the files beside the records, while no process runs.
 void StorageFaults::damage_small_file() {
   std::vector<std::string> files;
   for (const std::string& root : roots_) {
     for (const std::string& f : disk_.files_under(root)) {
-      const bool named = f.ends_with("-checkpoint") || f.ends_with("commit-file") ||
-                         f.ends_with("log-manifest") || f.ends_with("cleanshutdown") ||
-                         f.ends_with("partition.metadata") || f.ends_with("index") ||
-                         f.ends_with(log::kSnapshotSuffix);
-      // Without partition.metadata, the owner of a directory is only known if a durable end was recorded for
-      // it.
-      const bool recorded = !f.ends_with("partition.metadata") || on_record(f);
-      if (named && recorded && !disk_.content(f)->empty()) files.push_back(f);
+      const bool named = f.ends_with("-checkpoint") || f.ends_with("-checkpoint.tmp") ||
+                         f.ends_with("commit-file") || f.ends_with("log-manifest") ||
+                         f.ends_with("cleanshutdown") || f.ends_with("partition.metadata") ||
+                         f.ends_with("index") || f.ends_with(log::kSnapshotSuffix);
+      if (named && may_damage(f) && !disk_.content(f)->empty()) files.push_back(f);
     }
   }
   if (files.empty()) return;
   const std::string file = files[dice_.index(files.size())];
-  bool inside = false;
-  for (const auto& slot : slots_) inside = inside || file.starts_with(slot->path + "/");
-  for (const auto& slot : slots_) {
-    const bool concerned = inside ? file.starts_with(slot->path + "/") : true;
-    slot->model.suspect = slot->model.suspect || concerned;
-    // Records that were only in the tail buffer are lost with its index, as they are in a power cut.
-    slot->cut_unseen = slot->cut_unseen || file.ends_with(log::kTailIndexName);
-  }
-  small_files_damaged_ = true;
-  const uint64_t size = disk_.content(file)->size();
+  Bytes after = *disk_.content(file);
+  const size_t at = dice_.index(after.size());
   const uint64_t roll = dice_.below(10);
   if (roll < 5) {
-    const uint64_t at = dice_.below(size);
-    disk_.flip_bit(file, at, static_cast<uint32_t>(dice_.below(8)));
+    const auto bit = static_cast<uint32_t>(dice_.below(8));
+    after[at] ^= static_cast<uint8_t>(1u << bit);
+    charge(file, after);
+    disk_.flip_bit(file, at, bit);
+    disk_.evict(file);
     report_.say("a bit flips in {} at {}", file, at);
   } else if (roll < 7) {
-    disk_.cut_file(file, dice_.below(size));
-    report_.say("{} is cut short", file);
+    charge(file, ByteView(after).first(at));
+    disk_.cut_file(file, at);
+    report_.say("{} is cut short at {}", file, at);
   } else if (roll < 8) {
+    charge(file, Bytes(after.size()));
     disk_.fill_with(file, 0);
     report_.say("{} is all zeros", file);
   } else {
+    charge(file, {});
     disk_.lose_file(file);
     report_.say("{} is lost", file);
   }
@@ -296,6 +406,32 @@ void StorageFaults::damage_tail(Slot& slot) {
   slot.cut_unseen = true;
   report_.say("{}: a bit flips in {}, beyond what is durable", slot.name(), victim->path);
   report_.saw("tail damaged");
+}
+
+// A move costs nothing. The copy is synced, as it is when `mv` and `sync` have run.
+void StorageFaults::move_by_hand(Slot& slot) {
+  const std::string to = io::join_path(roots_[dice_.index(roots_.size())], slot.name());
+  const auto copies = std::ranges::count_if(
+      roots_, [&](const std::string& root) { return disk_.exists(io::join_path(root, slot.name())); });
+  const auto named = log::read_partition_metadata(disk_, slot.path);
+  const std::vector<std::string> files = disk_.files_under(slot.path);
+  if (copies != 1 || to == slot.path || !named.ok() || !*named || (*named)->topic_id != slot.id ||
+      slot.model.damaged || !slot.moved_from.is_zero() ||
+      std::ranges::any_of(files, [this](const std::string& file) { return was_damaged(file); }))
+    return;
+  const std::string from_root = io::parent_path(slot.path), to_root = io::parent_path(to);
+  if (!disk_.exists(io::join_path(to_root, "meta.properties"))) return;
+  slot.moved_from =
+      log::parse_meta_properties(as_text(*disk_.content(io::join_path(from_root, "meta.properties"))))
+          ->directory_id;
+  ASSERT(disk_.make_directories(to).ok());
+  for (const std::string& file : files)
+    ASSERT(disk_.replace_file(to + file.substr(slot.path.size()), *disk_.content(file)).ok());
+  ASSERT(disk_.sync_directory(to_root).ok() && disk_.remove_tree(slot.path).ok() &&
+         disk_.sync_directory(from_root).ok());
+  report_.say("{} is moved to {}", slot.path, to);
+  report_.saw("moved by hand");
+  slot.path = to;
 }
 
 }  // namespace millrace::sim

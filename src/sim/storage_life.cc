@@ -20,6 +20,8 @@ void StorageSim::on_storage_failure(const std::string& path, const Error& why) {
   const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
   if (!state || !state->fail(why)) return;
   report_.saw("directory fenced");
+  if (!faults_.may_fail(path))
+    report_.fail("{} went offline without a fault: {}", state->path(), why.message);
   if (why.message.starts_with("the tail buffer") && why.message.ends_with("no space left"))
     report_.fail("a full disk has taken {} offline: {}", path, why.message);
   const std::string directory = state->path();
@@ -61,14 +63,19 @@ void StorageSim::crash(Stop how) {
   } else {
     disk_.kill_process();
   }
-  if (may_damage_ && dice_.percent(25)) {
-    if (dice_.percent(50)) {
-      faults_.damage_small_file();
-    } else {
-      faults_.damage_tail(any_slot());
-    }
-  }
+  tamper(true);
   scheduler_.run_until(scheduler_.now_us() + dice_.between(0, 1'000'000));
+}
+
+// What happens to the files while no process runs.
+void StorageSim::tamper(bool crashed) {
+  if (dice_.percent(10)) faults_.move_by_hand(any_slot());
+  if (!may_damage_ || !dice_.percent(50)) return;
+  if (crashed && dice_.percent(25)) {
+    faults_.damage_tail(any_slot());
+  } else {
+    faults_.damage_small_file();
+  }
 }
 
 void StorageSim::clean_stop() {
@@ -88,18 +95,25 @@ void StorageSim::clean_stop() {
     disk_.run(
         loop_,
         [this, all, closed] {
-          if (const Status s = host_->recorded().write_checkpoints(*all, host_->recorded().checkpoints());
-              !s.ok())
-            *closed = s;
-          if (closed->ok()) *closed = host_->write_clean_markers(*all, BrokerEpoch(1));
+          Status written = host_->recorded().write_checkpoints(*all, host_->recorded().checkpoints());
+          if (written.ok() && closed->ok()) written = host_->write_clean_markers(*all, BrokerEpoch(1));
+          if (written.ok()) return;
+          *closed = written;
+          if (!disk_.power_is_out() &&
+              std::ranges::none_of(roots_, [&](const auto& r) { return faults_.may_fail(r); }))
+            report_.fail("a stop without faults was not clean: {}", written.error().message);
         },
         [finished] { *finished = true; });
   };
-  for (const PartitionRef& p : *all) {
+  for (const auto& slot : slots_) {
+    if (!slot->ref) continue;
     disk_.run(
         loop_,
-        [p, closed] {
-          if (const Status s = p->close(); !s.ok()) *closed = s;
+        [this, &slot, closed] {
+          const Status s = slot->ref->close();
+          if (s.ok()) return;
+          *closed = s;
+          (void)faults_.judge_error(*slot, s.error(), "closing");
         },
         [open, finish] {
           if (--*open == 0) finish();
@@ -123,11 +137,6 @@ void StorageSim::clean_stop() {
   const bool was_clean = closed->ok();
   report_.say("  stopped{}", was_clean ? "" : ": " + closed->error().message);
   if (was_clean) report_.saw("clean stop");
-  if (!was_clean && !faults_.tampered()) {
-    bool excused = false;
-    for (const auto& slot : slots_) excused = excused || faults_.faulty(*slot);
-    if (!excused) report_.fail("a stop without faults was not clean: {}", closed->error().message);
-  }
   loop_.kill();
   bool fenced = false;
   std::vector<bool> was_open;
@@ -160,7 +169,7 @@ void StorageSim::clean_stop() {
   } else {
     disk_.kill_process();
   }
-  if (may_damage_ && dice_.percent(25)) faults_.damage_small_file();
+  tamper(false);
   if (power_off) {
     start(was_clean && !fenced && !faults_.page_cache_lies() ? Stop::clean : Stop::power_cut);
   } else {
@@ -181,24 +190,17 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
   for (const std::string& root : roots_) {
     if (!disk_.exists(io::join_path(root, "meta.properties"))) continue;  // it never existed
     const Result<log::DirectoryVerdict> directory = log::verify_directory(disk_, root);
-    if (!directory.ok()) {
-      if (!faults_.tampered() && !faults_.small_files_damaged())
-        report_.fail("{}: {}", root, directory.error().message);
-      return;
-    }
+    if (!directory.ok()) return report_.fail("{}: {}", root, directory.error().message);
     // What a power failure left of a partition that could not be opened since is still there.
     const bool all_open = std::find(was_open.begin(), was_open.end(), false) == was_open.end();
-    if (directory->findings.damages > 0 && !faults_.tampered() && !faults_.small_files_damaged() &&
-        all_open) {
-      for (const log::Finding& f : directory->findings.list) {
-        if (f.severity == log::Severity::damage) report_.fail("after a clean stop: {}", log::text_of(f));
-      }
-      return;
+    for (const log::Finding& f : directory->findings.list) {
+      if (f.severity == log::Severity::damage && all_open && !faults_.was_damaged(f.path))
+        return report_.fail("after a clean stop: {}", log::text_of(f));
     }
     for (const log::PartitionDirectory& p : directory->partitions) {
       const auto slot =
           std::find_if(slots_.begin(), slots_.end(), [&](const auto& s) { return s->path == p.path; });
-      if (slot == slots_.end() || (*slot)->model.damaged || (*slot)->model.suspect) continue;
+      if (slot == slots_.end() || (*slot)->model.damaged) continue;
       if (!was_open[static_cast<size_t>(slot - slots_.begin())]) continue;  // it was not closed
       log::PartitionCheck check = log::check_of(*directory, p);
       check.records = true;
@@ -218,7 +220,7 @@ void StorageSim::verify_offline(const std::vector<bool>& was_open) {
       for (const log::Finding& f : verdict->findings.list) {
         const bool unused = (f.path.ends_with(log::kSnapshotSuffix) && f.path != newest) ||
                             ((*slot)->torn_indexes && f.path.ends_with("index"));
-        if (f.severity == log::Severity::damage && !unused)
+        if (f.severity == log::Severity::damage && !unused && !faults_.was_damaged(f.path))
           report_.fail("after a clean stop: {}", log::text_of(f));
       }
       if (!report_.ok()) return;
@@ -234,7 +236,7 @@ void StorageSim::start(Stop after) {
     if (attempt < kStartsMax && may_fault_ && dice_.percent(15)) faults_.break_start();
     const bool up = start_once(after);
     const bool troubled = faults_.end_start();
-    if (disk_.power_is_out() || (!up && troubled && report_.ok())) {
+    if (disk_.power_is_out() || (!up && report_.ok())) {
       const bool cut = disk_.power_is_out();
       report_.saw(cut ? "power cut in a start" : "start refused by a failing disk");
       report_.count_crash();
@@ -309,23 +311,25 @@ bool StorageSim::start_once(Stop after) {
   if (disk_.power_is_out()) return false;
   if (!status.ok()) {
     report_.say("the directories do not open: {}", status.error().message);
-    // An input/output error takes its whole directory offline, also while the tail buffer is restored.
-    if (status.error().message.find(".log: unreadable sector") != std::string::npos) {
-      report_.end_early();  // only an operator can mend this
-    } else if (!faults_.start_trouble()) {
+    // Only the directory of the metadata log can stop a start.
+    if (!faults_.may_fail(roots_.front()))
       report_.fail("the directories do not open: {}", status.error().message);
-    }
+    faults_.mend_sectors();
     return false;
   }
+  for (const auto& state : host_->data_directories().states()) {
+    if (state->failed() && !faults_.may_fail(state->path()))
+      report_.fail("{} is offline without a fault: {}", state->path(), state->failure());
+  }
   for (const auto& slot : slots_) {
-    open_slot(*slot, after);
+    open_slot(*slot);
     if (!report_.ok() || disk_.power_is_out()) return false;
   }
   registered_ = host_->missing().ids_to_register();
   return true;
 }
 
-void StorageSim::open_slot(Slot& slot, Stop after) {
+void StorageSim::open_slot(Slot& slot) {
   if (slot.follows && dice_.percent(40)) slot.follows = false;
   if (!slot.follows) ++slot.leader_epoch;
   const auto plan_it = [&](bool existing) {
@@ -335,6 +339,7 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
                        {LeaderEpoch(slot.leader_epoch), {BrokerId(1)}, 1}};
     spec.existing = existing;
     spec.leads = !slot.follows;
+    spec.directory = slot.moved_from;
     return host_->plan(std::move(spec));
   };
   Result<OpenPlan> plan = plan_it(!registered_.empty());
@@ -342,9 +347,10 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
   if (plan.code() == ErrorCode::unknown_topic_id || plan.code() == ErrorCode::kafka_storage_error)
     plan = plan_it(false);
   if (!plan.ok()) {
-    // The partitions of a directory that cannot be read are not available.
+    // A partition that is not found, or was moved, may have its records in any directory that cannot be read.
+    const bool at_home = disk_.exists(slot.path) && slot.moved_from.is_zero() && slot.model.promised > 0;
     report_.say("  {}: {}", slot.name(), plan.error().message);
-    if (!faults_.excused(slot, plan.error()))
+    if (!faults_.excused(slot, plan.error(), at_home ? std::vector{slot.path} : roots_))
       report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
     return;
   }
@@ -360,10 +366,10 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
     if (options_.bugs.forget_swaps) forget_swaps(plan->path);
     found = find_log(disk_, plan->path, slot.model.compacted, plan->clean ? 0 : plan->log_start.v);
     if (found && found->end < plan->log_start.v) found->end = plan->log_start.v;
-    if (plan->rest || faults_.flips_bits(slot)) found.reset();
+    if (plan->rest) found.reset();
   }
   if (plan->rest && !plan->create) report_.saw("log at rest at the start");
-  slot.path = plan->path;
+  const std::string earlier_path = std::exchange(slot.path, plan->path);
   slot.failed = host_->data_directories().state_of(slot.path)->failed();
   report_.say("  {}: recovery point {}, durable end {}, log start {}{}{}{}", slot.name(),
               plan->recovery_point.v, plan->durable_end.v, plan->log_start.v,
@@ -387,12 +393,18 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
       opened = host_->open(*plan);
     }
     if (!opened.ok()) {
-      if (!faults_.excused(slot, opened.error()))
+      if (!slot.moved_from.is_zero() && faults_.may_fail(earlier_path)) {
+        slot.path = earlier_path;  // it was moved to a directory that is offline now
+        return;
+      }
+      plan->stale.push_back(plan->path);
+      if (!faults_.excused(slot, opened.error(), plan->stale))
         report_.fail("{}: does not open: {}", slot.name(), opened.error().message);
       return;
     }
   }
   slot.ref = std::move(*opened);
+  slot.moved_from = {};
   if (slot.cut_unseen && faults_.device_of(slot.path).no_space[static_cast<size_t>(Call::write)] > 0)
     slot.torn_indexes = true;
   if (plan->create && slot.model.promised > slot.model.log_start && slot.model.promised > 0 &&
@@ -400,7 +412,7 @@ void StorageSim::open_slot(Slot& slot, Stop after) {
     report_.fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);
     return;
   }
-  if (faults_.flips_bits(slot) && after != Stop::clean) {
+  if (std::exchange(slot.allowed.unrecorded_end, false)) {
     // Records beyond the recorded durable end look like a torn tail if one of their bits flips on a read.
     slot.cut_unseen = true;
     slot.model.promised =
@@ -422,7 +434,8 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   // An empty log may begin at another offset.
   const bool has_promises = model.promised > model.log_start;
   if (end < std::min(model.promised, slot.nameless_from) && has_promises &&
-      !(emptied && start >= model.promised) && !(model.damaged && (model.suspect || model.cut_short))) {
+      !(emptied && start >= model.promised) &&
+      !(model.damaged && (slot.allowed.forgotten_end || model.cut_short))) {
     report_.fail("{}: ends at {}, but {} was promised", slot.name(), end, model.promised);
     return;
   }
@@ -434,12 +447,12 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
                  model.end());
     return;
   }
-  if (start < model.promised_start && !model.suspect && !model.damaged) {
+  if (start < model.promised_start && !slot.allowed.other_start) {
     report_.fail("{}: starts at {}, everything below {} was deleted", slot.name(), start,
                  model.promised_start);
     return;
   }
-  const bool twice_damaged = model.damaged && model.suspect;
+  const bool twice_damaged = model.damaged && (slot.allowed.other_start || slot.allowed.forgotten_end);
   const bool nothing_promised = start == end && model.promised <= model.log_start;
   if (start > model.log_start && !emptied && !slot.restarting && !twice_damaged && !nothing_promised) {
     report_.fail("{}: starts at {}, it started at {}", slot.name(), start, model.log_start);
@@ -447,7 +460,7 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   }
   if (start < model.log_start) report_.saw("log start rolled back");
   if (end < model.end()) report_.saw("unsynced records lost");
-  if (found && !model.damaged && !model.suspect) {
+  if (found && !model.damaged) {
     if (found->torn) report_.saw("torn tail cut");
     if (found->segments_lost) report_.saw("segments beyond a torn tail removed");
     if (found->end != end && !emptied) {

@@ -69,7 +69,7 @@ void StorageSim::fetch(Slot& slot) {
       (slot.model.nothing_between(stable, offsets.last_stable.v) ||
        offsets.last_stable.v <= slot.model.last_stable(offsets.high_watermark.v, slot.follows, true));
   if (stable >= slot.model.log_start && offsets.last_stable.v != stable && !as_decided && !begins_later &&
-      !slot.model.damaged && !slot.model.suspect) {
+      !slot.model.damaged) {
     report_.fail("{}: last stable offset {}, expected {}", slot.name(), offsets.last_stable.v, stable);
     return;
   }
@@ -115,7 +115,7 @@ void StorageSim::fetch(Slot& slot) {
       return;
     }
   }
-  if (committed && !slot.model.damaged && !slot.model.suspect) {
+  if (committed && !slot.model.damaged && !slot.allowed.aborted) {
     if (const std::string wrong = slot.model.judge_committed(views, fetched->aborted); !wrong.empty()) {
       report_.fail("{}: fetch: {}", slot.name(), wrong);
       return;
@@ -144,8 +144,7 @@ bool StorageSim::read_all(Slot& slot, bool adopt) {
       (void)faults_.judge_error(slot, fetched.error(), "reading everything");
       break;
     }
-    // A segment is missing, or a wrong cleaner checkpoint has made lost unsynced records look compacted.
-    if (fetched->verified.empty() && (slot.model.damaged || slot.model.suspect) && compacted) break;
+    if (fetched->verified.empty() && slot.model.damaged && compacted) break;  // a segment is missing
     if (fetched->verified.empty()) {
       report_.fail("{}: nothing at {}, the log ends at {}", slot.name(), at, end);
       break;
@@ -171,7 +170,7 @@ bool StorageSim::read_all(Slot& slot, bool adopt) {
         break;
       }
       at = view.next_offset().v;
-      if (view.leader_epoch().v < epoch) {
+      if (view.leader_epoch().v < epoch && !slot.model.loose_epochs) {
         report_.fail("{}: epoch {} after {}", slot.name(), view.leader_epoch().v, epoch);
         break;
       }
@@ -211,7 +210,7 @@ void StorageSim::look_up(Slot& slot) {
     }
     const int64_t expected = slot.model.offset_for_timestamp(timestamp, offsets->high_watermark.v);
     report_.say("{}: timestamp {}: offset {}", slot.name(), timestamp, answer->offset.v);
-    if (answer->offset.v != expected && !slot.model.damaged && !slot.model.stale && !slot.model.suspect) {
+    if (answer->offset.v != expected && !slot.model.damaged && !slot.model.stale && !slot.allowed.times) {
       for (const std::string& f : disk_.files_under(slot.path)) {
         if (!f.ends_with(".timeindex")) continue;
         const Bytes& c = *disk_.content(f);
@@ -239,7 +238,7 @@ void StorageSim::look_up(Slot& slot) {
       (void)faults_.judge_error(slot, end.error(), "a look-up by epoch");
       return;
     }
-    if (slot.model.damaged || slot.model.suspect || !*end || (*end)->end_offset.v < 0) return;
+    if (slot.model.damaged || slot.allowed.epochs || !*end || (*end)->end_offset.v < 0) return;
     for (const ModelBatch& b : batches) {
       const bool gone =
           std::all_of(b.records.begin(), b.records.end(), [](const ModelRecord& r) { return r.gone; });

@@ -159,7 +159,7 @@ void StorageSim::replicate(Slot& slot) {
   // The leader relies on it.
   if (slot.config->fsync) model.promise(position->durable_end.v);
   const bool empty = model.batches().empty() || model.batches().back().last < model.log_start;
-  if (!empty && !model.suspect && !model.damaged &&
+  if (!empty && !slot.allowed.epochs && !model.damaged &&
       position->last_fetched_epoch.v != model.batches().back().epoch) {
     report_.fail("{}: says that its last epoch is {}, it is {}", slot.name(), position->last_fetched_epoch.v,
                  model.batches().back().epoch);
@@ -318,7 +318,7 @@ void StorageSim::cut_as_told(Slot& slot, const partition::ReplicaAnswer& answer,
   }
   // With a damaged leader-epoch-checkpoint the logs seem to diverge earlier: the truncated records are copied
   // again.
-  if (slot.failed || model.damaged || model.suspect) {
+  if (slot.failed || model.damaged || slot.allowed.epochs) {
     if (end >= before) return;
     keep_for_leader(slot, end);
     model.truncate(end);

@@ -31,10 +31,7 @@ class StorageReport {
     out_.failure = fmt::format("operation {}: ", out_.operations) + fmt::format(f, std::forward<A>(a)...);
     say("FAILED {}", out_.failure);
   }
-  /// Ends the run without a failure.
-  void end_early() { ended_ = true; }
-  /// Whether the run goes on.
-  bool ok() const { return out_.failure.empty() && !ended_; }
+  bool ok() const { return out_.failure.empty(); }
   void saw(std::string_view what, uint64_t times = 1) {
     const auto it = out_.sightings.find(what);
     if (it != out_.sightings.end()) {
@@ -67,7 +64,6 @@ class StorageReport {
   StorageSimOutcome out_;
   Narrator narrator_;
   Trace trace_;
-  bool ended_ = false;
 };
 
 }  // namespace millrace::sim

@@ -88,8 +88,9 @@ class StorageSim {
   void let_pass(int64_t us);
   void check_power();
 
-  void open_slot(Slot& slot, Stop after);
+  void open_slot(Slot& slot);
   void verify_offline(const std::vector<bool>& was_open);
+  void tamper(bool crashed);
   void forget_swaps(const std::string& directory);
 
   // --- operations ---
@@ -140,7 +141,7 @@ class StorageSim {
   std::vector<std::string> roots_;
   std::unique_ptr<PartitionHost> host_;
   std::vector<std::unique_ptr<Slot>> slots_;
-  StorageFaults faults_{options_, disk_, dice_, report_, roots_, slots_};
+  StorageFaults faults_{disk_, dice_, report_, roots_, slots_};
   std::map<uint64_t, Wait> waits_;
   uint64_t last_tag_ = 0;
   uint64_t last_value_ = 0;

@@ -101,7 +101,8 @@ void StorageSim::choose_knobs() {
   disk_.timing.work_us_max = dice_.skewed(1, 20'000);
   disk_.timing.done_us_max = dice_.skewed(1, 5'000);
   disk_.timing.slow_per_million = dice_.percent(20) ? 50'000 : 0;
-  may_fault_ = dice_.percent(40);
+  may_fault_ = dice_.percent(40) || options_.flips_on_the_way;
+  if (dice_.percent(25) || options_.flips_on_the_way) faults_.allow_read_flips();
   may_damage_ = dice_.percent(15);
   const WritePathKnobs write_path = draw_write_path(options_.seed, 512, 32'768);
   write_path_ = write_path.options;
@@ -202,7 +203,7 @@ void StorageSim::settle() {
     return;
   }
   for (const auto& slot : slots_) {
-    if (!slot->ref || slot->follows || slot->failed || faults_.faulty(*slot)) continue;
+    if (!slot->ref || slot->follows || faults_.faulty(*slot)) continue;
     const Result<partition::Offsets> offsets = slot->ref->offsets();
     if (offsets.ok() && offsets->high_watermark != offsets->log_end) {
       report_.fail("{}: left alone, the high watermark stays at {} of {}", slot->name(),
@@ -396,6 +397,7 @@ std::vector<std::string_view> expected_sightings() {
           "damage found while serving",
           "damaged small file found at the start",
           "directory fenced",
+          "disk: bit flipped on the way",
           "disk: create without room",
           "disk: device gone at the start",
           "disk: direct write",
@@ -431,6 +433,7 @@ std::vector<std::string_view> expected_sightings() {
           "log at rest at the start",
           "log start rolled back",
           "log woken",
+          "moved by hand",
           "partition offline: failing disk",
           "power cut in a clean stop",
           "power cut in a start",

@@ -42,9 +42,8 @@ std::vector<std::string_view> plantable_bugs();
 struct StorageSimOptions {
   uint64_t seed = 0;
   StorageBugs bugs;
-  /// Bits may flip when they are read from the medium, and stay wrong in the page cache. A failure of such a
-  /// run may be a false alarm, because the model does not cover every effect of a flipped bit
-  /// (docs/storage-simulation.md).
+  /// Bits may flip when they are read from the medium, and stay wrong in the page cache. False: only in some
+  /// seeds.
   bool flips_on_the_way = false;
   /// Called with a line for every step, if set.
   std::function<void(const std::string&)> narrate;

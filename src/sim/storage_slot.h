@@ -35,6 +35,18 @@ struct LeaderLog {
   int64_t end() const { return own.empty() ? parts_at : own.back().last + 1; }
 };
 
+/// What damage to files without records may cost a partition. StorageFaults sets it before it does the damage.
+/// Damage to records is in PartitionModel::damaged.
+struct Allowance {
+  bool refusal = false;         // the log may refuse to open
+  bool other_start = false;     // a start may find another log start
+  bool forgotten_end = false;   // damaged records may be taken for a torn tail
+  bool unrecorded_end = false;  // the next start may lose records above the recorded durable end
+  bool aborted = false;         // the list of aborted transactions may be wrong
+  bool times = false;           // lookups by time may miss records
+  bool epochs = false;          // leader epochs may begin at other offsets
+};
+
 struct Slot {
   std::string topic;
   int32_t number = 0;
@@ -44,7 +56,9 @@ struct Slot {
   std::shared_ptr<const partition::PartitionConfig> config;
   broker::PartitionRef ref;  // null: offline
   std::string path;
+  Uuid moved_from;  // the data directory that had it, if it was moved by hand and not opened since
   PartitionModel model;
+  Allowance allowed;
   std::vector<Producer> producers;
   bool failed = false;      // its data directory has failed
   bool cut_unseen = false;  // power was cut, and the partition has not been opened since

@@ -7,7 +7,7 @@
 //   --listed FILE first the seeds that FILE names (tests/sim/failed_seeds.txt); alone: only those
 //   --jobs N      threads; default: the number of cores
 //   --plant BUG   with a mistake planted: ends at the first seed that finds it ("all": a table of them all)
-//   --flips       every read may bring flipped bits
+//   --flips       reads may flip bits in every seed, not only in one of ten
 //   --twice P     this percentage of the seeds runs twice: the hashes must agree; default 1
 // Prints how often each rare state was met; with 50,000 seeds or more, one that was never met is a failure.
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
