@@ -144,8 +144,12 @@ void LocalReplica::stop_locked(ErrorCode why, Notices& notices) {
 }
 
 void LocalReplica::fail_locked(const Error& error, Notices& notices) {
-  // One failure causes many errors: only the first is reported.
-  if (!failure_told_) notices.storage_failure = error;
+  // Damaged records are no failure of the directory. One failure causes many errors: only the first is reported.
+  if (error.code == ErrorCode::corrupt) {
+    log_.mark_damaged();
+  } else if (!failure_told_) {
+    notices.storage_failure = error;
+  }
   failure_told_ = true;
   stop_locked(ErrorCode::kafka_storage_error, notices);
 }

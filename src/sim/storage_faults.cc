@@ -18,21 +18,27 @@ namespace millrace::sim {
 
 namespace {
 
-constexpr size_t kEpochBegin = 12, kEpochEnd = 16;  // in a batch
+constexpr size_t kOffsetEnd = 8, kEpochBegin = 12, kEpochEnd = 16;  // in a batch
 
 bool is_storage_error(ErrorCode code) {
   return code == ErrorCode::kafka_storage_error || code == ErrorCode::io_error || code == ErrorCode::no_space;
 }
 
-/// The position of a byte within its batch; nullopt if it is in none.
-std::optional<size_t> place_in_batch(ByteView segment, uint64_t position) {
-  for (size_t at = 0; at <= position;) {
+struct PlaceInBatch {
+  size_t position = 0;
+  bool last = false;  // no valid batch follows in the segment
+};
+
+/// nullopt if the byte is in no batch.
+std::optional<PlaceInBatch> place_in_batch(ByteView segment, uint64_t position) {
+  for (size_t at = 0;;) {
     const Result<record::BatchView> batch = record::BatchView::parse(segment.subspan(at));
-    if (!batch.ok()) break;
-    if (position < at + batch->size()) return position - at;
-    at += batch->size();
+    if (!batch.ok()) return std::nullopt;
+    const size_t begin = std::exchange(at, at + batch->size());
+    if (position >= at) continue;
+    const Result<record::BatchView> next = record::BatchView::parse(segment.subspan(at));
+    return PlaceInBatch{position - begin, !next.ok() || !next->crc_matches()};
   }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -113,7 +119,8 @@ bool StorageFaults::excused(const Slot& slot, const Error& error, const std::vec
     return true;
   }
   if (!slot.model.damaged && !slot.allowed.refusal) return false;
-  if (error.code != ErrorCode::corrupt && !storage) return false;
+  const bool ahead = slot.model.loose_epochs && error.code == ErrorCode::unknown_leader_epoch;
+  if (error.code != ErrorCode::corrupt && !storage && !ahead) return false;
   report_.saw(slot.model.damaged ? "damage found at the start" : "damaged small file found at the start");
   if (error.message.find("/" + slot.name()) == std::string::npos)
     report_.fail("{}: damage without a name: {}", slot.name(), error.message);
@@ -181,9 +188,10 @@ bool StorageFaults::before_read_flip(const std::string& file, uint64_t position,
   // A file that was renamed is still read under its old name.
   if (content == nullptr || position >= content->size() || !may_damage(file)) return false;
   if (Slot* slot = slot_of(file); slot != nullptr && file.find(log::kLogSuffix) != std::string::npos) {
-    const std::optional<size_t> place = place_in_batch(*content, position);
-    slot->model.loose_epochs |= place && *place >= kEpochBegin && *place < kEpochEnd;
-    report_.say("  byte {} of a batch:", place ? std::to_string(*place) : "none");
+    const std::optional<PlaceInBatch> place = place_in_batch(*content, position);
+    // A wrong base offset shows only beside the next batch, and not where gaps are normal (docs/known-limits.md).
+    if (place && place->position < kOffsetEnd && (place->last || slot->model.compacted)) return false;
+    slot->model.loose_epochs |= place && place->position >= kEpochBegin && place->position < kEpochEnd;
   }
   report_.say("  a read flips a bit of {} at {}", file, position);
   Bytes after = *content;
