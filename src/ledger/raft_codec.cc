@@ -16,6 +16,11 @@ Error not_raft(const char* what) {
 
 // --- parts ---
 
+/// An empty field leaves `out` zero.
+Status get_directory(const std::string& in, Uuid& out) {
+  return in.empty() || parse_protobuf_uuid(in, out) ? Status() : not_raft("not a directory");
+}
+
 void put_part(const raft::Membership& in, pb::RaftMembership& out) {
   for (const raft::NodeId n : in.voters) out.add_voters(n.v);
   for (const raft::NodeId n : in.learners) out.add_learners(n.v);
@@ -83,6 +88,7 @@ void put_body(const raft::VoteReply& in, pb::RaftMessage& out) {
   pb::RaftVoteReply& m = *out.mutable_vote_reply();
   m.set_pre(in.pre);
   m.set_granted(in.granted);
+  if (!in.candidate_directory.is_zero()) m.set_candidate_directory(protobuf_uuid(in.candidate_directory));
 }
 
 void put_body(const raft::AppendRequest& in, pb::RaftMessage& out) {
@@ -125,14 +131,16 @@ Status get_body(const pb::RaftMessage& in, raft::Message& out) {
     case pb::RaftMessage::kVoteRequest: {
       const pb::RaftVoteRequest& m = in.vote_request();
       raft::VoteRequest request{m.pre(), m.transfer(), LogIndex(m.last_index()), Term(m.last_term())};
-      if (!m.voter_directory().empty() && !parse_protobuf_uuid(m.voter_directory(), request.voter_directory))
-        return not_raft("not a directory");
+      TRY(get_directory(m.voter_directory(), request.voter_directory));
       out.body = request;
       return {};
     }
-    case pb::RaftMessage::kVoteReply:
-      out.body = raft::VoteReply{in.vote_reply().pre(), in.vote_reply().granted()};
+    case pb::RaftMessage::kVoteReply: {
+      raft::VoteReply reply{in.vote_reply().pre(), in.vote_reply().granted()};
+      TRY(get_directory(in.vote_reply().candidate_directory(), reply.candidate_directory));
+      out.body = reply;
       return {};
+    }
     case pb::RaftMessage::kAppendRequest: {
       const pb::RaftAppendRequest& m = in.append_request();
       raft::AppendRequest r{LogIndex(m.prev_index()), Term(m.prev_term()), LogIndex(m.commit()), {}};
@@ -178,6 +186,7 @@ Bytes encode_raft_message(const raft::Message& message, const Uuid& quorum) {
   m.set_to(message.to.v);
   m.set_term(message.term.v);
   m.set_asked_ms(message.asked_mono_ms);
+  if (!message.directory.is_zero()) m.set_directory(protobuf_uuid(message.directory));
   std::visit([&m](const auto& body) { put_body(body, m); }, message.body);
   return protobuf_bytes(m);
 }
@@ -193,6 +202,7 @@ Result<raft::Message> decode_raft_message(ByteView bytes, const Uuid& quorum) {
   out.to = raft::NodeId(m.to());
   out.term = Term(m.term());
   out.asked_mono_ms = m.asked_ms();
+  TRY(get_directory(m.directory(), out.directory));
   TRY(get_body(m, out));
   return out;
 }

@@ -93,7 +93,7 @@ void Raft::on_vote_request(const Message& m, const VoteRequest& request) {
   if (request.pre) {
     const bool grant = m.term > hard_.term && is_up_to_date(request, log_) && !hears_leader();
     // A refusal carries this node's term, so that a candidate with an older term catches up.
-    send(m.from, grant ? m.term : hard_.term, VoteReply{true, grant}, !grant);
+    send(m.from, grant ? m.term : hard_.term, VoteReply{true, grant, m.directory}, !grant);
     return;
   }
   const bool free =
@@ -107,11 +107,13 @@ void Raft::on_vote_request(const Message& m, const VoteRequest& request) {
     election_timer_.reset(now_ms_);
     if (role_ == Role::pre_candidate) role_ = Role::follower;
   }
-  send(m.from, hard_.term, VoteReply{false, grant}, !planted(Plant::vote_before_sync));
+  send(m.from, hard_.term, VoteReply{false, grant, m.directory}, !planted(Plant::vote_before_sync));
 }
 
 void Raft::on_vote_reply(const Message& m, const VoteReply& reply) {
-  if (!reply.granted || !membership().is_voter(m.from)) return;
+  if (!reply.granted || !membership().votes_with(m.from, m.directory)) return;
+  // Replies are addressed by node id, so this one may answer another process with this node's id.
+  if (!reply.candidate_directory.is_zero() && reply.candidate_directory != options_.directory) return;
   if (reply.pre ? role_ != Role::pre_candidate || m.term != hard_.term + 1 : role_ != Role::candidate) return;
   votes_.insert(m.from);
   count_votes();

@@ -14,24 +14,27 @@ void Followers::refresh(int64_t now_ms) {
   std::erase_if(progress_, [&m](const auto& p) { return !m.contains(p.first); });
   for (const std::vector<NodeId>* nodes : {&m.voters, &m.learners}) {
     for (const NodeId node : *nodes) {
-      if (node == options_.self || progress_.contains(node)) continue;
-      Progress& p = progress_[node];
-      p.next = log_.last_index() + 1;
-      p.last_heard_ms = now_ms;
-      p.next_beat_ms = now_ms;
+      if (node != options_.self && !progress_.contains(node)) progress_[node] = unknown(now_ms, now_ms);
     }
   }
+}
+
+Followers::Progress Followers::unknown(int64_t heard_ms, int64_t now_ms) const {
+  Progress p;
+  p.next = log_.last_index() + 1;
+  p.last_heard_ms = heard_ms;
+  p.next_beat_ms = now_ms;
+  return p;
 }
 
 void Followers::restart(NodeId node, const LeaderState& leader) {
   const auto at = progress_.find(node);
   if (at == progress_.end()) return;
-  Progress p;
-  p.next = log_.last_index() + 1;
-  p.last_heard_ms = at->second.last_heard_ms;
-  p.next_beat_ms = leader.now_ms;
-  at->second = std::move(p);
-  replicate(node, at->second, true, leader);
+  Progress& p = at->second;
+  const Uuid directory = p.directory;
+  p = unknown(p.last_heard_ms, leader.now_ms);
+  p.directory = directory;
+  replicate(node, p, true, leader);
 }
 
 // --- sending ---
@@ -110,7 +113,8 @@ void Followers::send_chunk(NodeId to, Progress& p, const LeaderState& leader) {
 }
 
 void Followers::send(NodeId to, decltype(Message::body) body, const LeaderState& leader) {
-  outbox_.push_back(Message{options_.self, to, leader.term, std::move(body), leader.now_ms});
+  outbox_.push_back(
+      Message{options_.self, to, leader.term, std::move(body), leader.now_ms, options_.directory});
 }
 
 // --- replies ---
@@ -120,6 +124,8 @@ Followers::Progress* Followers::answered(const Message& m, int64_t now_ms) {
   const auto at = progress_.find(m.from);
   if (at == progress_.end()) return nullptr;
   Progress& p = at->second;
+  if (p.directory != m.directory && p.answered_ms != INT64_MIN) p = unknown(now_ms, now_ms);
+  p.directory = m.directory;
   p.last_heard_ms = now_ms;
   p.answered_ms = std::max(p.answered_ms, std::min(m.asked_mono_ms, now_ms));
   return &p;
@@ -181,12 +187,20 @@ std::optional<LogIndex> Followers::match_of(NodeId node) const {
   return at->second.match;
 }
 
+bool Followers::votes(NodeId node) const {
+  const auto at = progress_.find(node);
+  return at != progress_.end() && log_.membership().votes_with(node, at->second.directory);
+}
+
+bool Followers::answers_with(NodeId node, const Uuid& directory) const {
+  const Uuid& last = progress_.at(node).directory;
+  return last.is_zero() || directory.is_zero() || last == directory;
+}
+
 LogIndex Followers::majority_match(LogIndex own) const {
   std::vector<LogIndex> matches;
-  for (const NodeId node : log_.membership().voters) {
-    const auto at = progress_.find(node);
-    matches.push_back(node == options_.self ? own : at->second.match);
-  }
+  for (const NodeId node : log_.membership().voters)
+    matches.push_back(node == options_.self ? own : votes(node) ? progress_.at(node).match : LogIndex(0));
   if (planted(Plant::count_observers)) {
     for (const auto& [node, p] : progress_)
       if (!log_.membership().is_voter(node)) matches.push_back(p.match);
@@ -199,7 +213,9 @@ LogIndex Followers::majority_match(LogIndex own) const {
 int64_t Followers::majority_answered_ms() const {
   std::vector<int64_t> answered;
   for (const NodeId node : log_.membership().voters)
-    answered.push_back(node == options_.self ? INT64_MAX : progress_.at(node).answered_ms);
+    answered.push_back(node == options_.self ? INT64_MAX
+                       : votes(node)         ? progress_.at(node).answered_ms
+                                             : INT64_MIN);
   std::sort(answered.begin(), answered.end(), std::greater<>());
   return answered[log_.membership().majority() - 1];
 }
@@ -211,15 +227,14 @@ bool Followers::is_majority_active(int64_t now_ms) const {
       ++heard;
       continue;
     }
-    const auto at = progress_.find(node);
-    if (now_ms - at->second.last_heard_ms < options_.election_timeout_ms) ++heard;
+    if (votes(node) && now_ms - progress_.at(node).last_heard_ms < options_.election_timeout_ms) ++heard;
   }
   return heard >= log_.membership().majority();
 }
 
 std::vector<PeerStatus> Followers::statuses() const {
   std::vector<PeerStatus> out;
-  for (const auto& [node, p] : progress_) out.push_back({node, p.match, p.last_heard_ms});
+  for (const auto& [node, p] : progress_) out.push_back({node, p.match, p.last_heard_ms, votes(node)});
   return out;
 }
 

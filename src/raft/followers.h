@@ -19,6 +19,7 @@ struct PeerStatus {
   NodeId node = kNobody;
   LogIndex match;
   int64_t last_heard_mono_ms = 0;
+  bool votes = false;  // see Followers::votes
 };
 
 /// The leader's values that go into its messages.
@@ -56,6 +57,11 @@ class Followers {
 
   /// The last entry that `node` is known to hold durably; nullopt if `node` is not a follower.
   std::optional<LogIndex> match_of(NodeId node) const;
+  /// Whether `node` is a follower and a voter, and its last answer did not come from another directory. The
+  /// majorities below count only such nodes, and the leader.
+  bool votes(NodeId node) const;
+  /// False if the last answer of the follower `node` came from another directory than `directory`.
+  bool answers_with(NodeId node, const Uuid& directory) const;
   /// The last entry that a majority of the voters holds durably. `own`: the leader's last durable entry.
   LogIndex majority_match(LogIndex own) const;
   /// The latest time T such that a majority has answered a message sent at T or later. INT64_MAX if there is
@@ -68,6 +74,7 @@ class Followers {
  private:
   enum class Flow : uint8_t { probe, replicate, snapshot };
   struct Progress {
+    Uuid directory;  // of the last answer; all other fields describe that directory
     Flow flow = Flow::probe;
     LogIndex match{0};
     LogIndex next{1};
@@ -81,6 +88,8 @@ class Followers {
     uint64_t snapshot_offset = 0;
   };
 
+  /// The progress of a follower whose log is not known.
+  Progress unknown(int64_t heard_ms, int64_t now_ms) const;
   void replicate(NodeId to, Progress& p, bool beat, const LeaderState& leader);
   void begin_snapshot(NodeId to, Progress& p, const LeaderState& leader);
   void send_chunk(NodeId to, Progress& p, const LeaderState& leader);

@@ -32,6 +32,8 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
       break;
     case ChangeKind::promote_learner: {
       if (!next.is_learner(node)) return Error(ErrorCode::invalid_argument, "only learners become voters");
+      if (!followers_.answers_with(node, directory))
+        return Error(ErrorCode::invalid_argument, "the learner answers with another directory");
       if (log_.last_index() - *followers_.match_of(node) > options_.promotable_lag) {
         return Error(ErrorCode::invalid_argument, "the learner is too far behind");
       }
@@ -64,6 +66,12 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
 bool Raft::may_vote() const {
   const Uuid* directory = membership().directory_of(options_.self);
   return directory != nullptr ? *directory == options_.directory : options_.may_vote;
+}
+
+void Raft::replace_directory(const Uuid& directory) {
+  options_.directory = directory;
+  options_.may_vote = false;
+  become_follower(hard_.term, kNobody);
 }
 
 void Raft::restart_peer(NodeId node) {

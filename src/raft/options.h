@@ -25,9 +25,9 @@ struct Options {
   /// The id of the directory with this node's Raft state. If the membership has another id for this node, the
   /// node has lost its earlier state and does not vote.
   Uuid directory;
-  /// False: this voter has lost its Raft state. It follows and acknowledges entries, but does not stand for
-  /// election or grant votes: it may have lost entries and votes that other nodes rely on. Used only while
-  /// the membership names no directory for this node.
+  /// False: this voter has lost its Raft state. It follows, but does not stand for election or grant
+  /// votes: it may have lost entries and votes that other nodes rely on. Used only while the membership names
+  /// no directory for this node.
   bool may_vote = true;
 };
 

@@ -194,7 +194,7 @@ void Raft::become_follower(Term term, NodeId leader) {
 
 // `after_writes`: the message is sent only when all changes so far are durable.
 void Raft::send(NodeId to, Term term, decltype(Message::body) body, bool after_writes) {
-  Message m{options_.self, to, term, std::move(body), now_ms_};
+  Message m{options_.self, to, term, std::move(body), now_ms_, options_.directory};
   if (std::holds_alternative<AppendReply>(m.body) || std::holds_alternative<SnapshotReply>(m.body))
     m.asked_mono_ms = asked_ms_;
   if (after_writes && !writes_.is_durable(writes_.last_change())) {

@@ -20,6 +20,9 @@
 // leader has committed an entry of its own term), snapshots in chunks (5), conflict hints by term (5.3 of the
 // paper), and several messages in flight to each follower. Committed entries are handed out only when they
 // are durable on this node, too.
+//
+// A voter is a node id together with the id of its directory (KIP-853). A process with a voter's node id and
+// another directory gets the log, but neither its votes nor its acknowledgements count.
 #pragma once
 
 #include <memory>
@@ -74,6 +77,8 @@ class Raft {
   Result<LogIndex> change_membership(ChangeKind kind, NodeId node, Now now, const Uuid& directory = {});
   /// Call when `node` has rejoined and may have lost its log. The leader probes the node's log again.
   void restart_peer(NodeId node);
+  /// From now on this node follows with the id `directory`, and does not vote until a membership names that id.
+  void replace_directory(const Uuid& directory);
   /// False if this node has lost its Raft state and so must not vote (see Options::directory and may_vote).
   bool may_vote() const;
   /// Transfers leadership to the voter `to`. The attempt ends after an election timeout. Errors:
@@ -154,7 +159,7 @@ class Raft {
   void on_snapshot_request(const Message& m, SnapshotRequest& request);
   void install(Snapshot snapshot);
 
-  const Options options_;
+  Options options_;
   int64_t now_ms_;
   int64_t asked_ms_ = 0;  // send time of the message being answered
 

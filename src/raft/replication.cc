@@ -47,7 +47,7 @@ int64_t Raft::led_until_mono_ms() const {
 Status Raft::transfer_leadership(NodeId to, Now now) {
   see(now);
   if (role_ != Role::leader) return Error(ErrorCode::not_controller, "not the leader");
-  if (to == options_.self || !membership().is_voter(to)) {
+  if (!followers_.votes(to)) {
     return Error(ErrorCode::invalid_argument, "leadership goes to another voter");
   }
   transfer_to_ = to;
@@ -60,7 +60,7 @@ Status Raft::transfer_leadership(NodeId to, Now now) {
 void Raft::continue_transfer() {
   if (transfer_to_ == kNobody || transfer_sent_) return;
   const std::optional<LogIndex> match = followers_.match_of(transfer_to_);
-  if (!match || *match < log_.last_index()) return;
+  if (!match || *match < log_.last_index() || !followers_.votes(transfer_to_)) return;
   transfer_sent_ = true;
   send(transfer_to_, hard_.term, TimeoutNow{}, false);
 }

@@ -68,6 +68,11 @@ const Uuid* Membership::directory_of(NodeId node) const {
   return nullptr;
 }
 
+bool Membership::votes_with(NodeId node, const Uuid& directory) const {
+  const Uuid* known = directory_of(node);
+  return is_voter(node) && (known == nullptr || directory.is_zero() || *known == directory);
+}
+
 bool Membership::is_voter(NodeId node) const {
   return std::binary_search(voters.begin(), voters.end(), node);
 }

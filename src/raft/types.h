@@ -41,6 +41,9 @@ struct Membership {
   std::vector<std::pair<NodeId, Uuid>> directories{};
 
   const Uuid* directory_of(NodeId node) const;
+  /// Whether a process that uses `directory` is the voter `node` (KIP-853). True for any voter if one of the
+  /// two directory ids is not known.
+  bool votes_with(NodeId node, const Uuid& directory) const;
   bool is_voter(NodeId node) const;
   bool is_learner(NodeId node) const;
   bool contains(NodeId node) const { return is_voter(node) || is_learner(node); }
@@ -96,6 +99,7 @@ struct VoteRequest {
 struct VoteReply {
   bool pre = false;
   bool granted = false;
+  Uuid candidate_directory{};  // Message::directory of the request
 };
 
 /// An AppendRequest without entries is a heartbeat.
@@ -139,6 +143,8 @@ struct Message {
       body;
   /// The leader's monotonic clock when it sent the request. The reply returns the same value.
   int64_t asked_mono_ms = 0;
+  /// The id of the sender's Raft directory; zero if the sender's release does not send it.
+  Uuid directory{};
 };
 
 }  // namespace millrace::raft

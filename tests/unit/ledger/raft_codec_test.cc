@@ -91,6 +91,15 @@ TEST_CASE("a raft message of another cluster is refused") {
         ErrorCode::inconsistent_cluster_id);
 }
 
+TEST_CASE("a raft message names the directories of its sender and of the candidate") {
+  raft::Message m = raft_message(raft::VoteReply{false, true, Uuid{{5}}});
+  m.directory = Uuid{{6}};
+  const auto back = decode_raft_message(encode_raft_message(m));
+  REQUIRE(back.ok());
+  CHECK(back->directory == Uuid{{6}});
+  CHECK(std::get<raft::VoteReply>(back->body).candidate_directory == Uuid{{5}});
+}
+
 TEST_CASE("a seat in the quorum survives its file, and any flipped bit of it") {
   const QuorumSeat seat{
       {Uuid{{1}}, {{BrokerId(1), Uuid{{2}}}, {BrokerId(2), Uuid{{3}}}}, false}, Uuid{{4}}, true};

@@ -23,6 +23,20 @@ class Story {
     for (int i = 1; i <= voters; ++i) add(i);
   }
 
+  /// Voter N has the directory N.
+  static Story with_directories(int voters) {
+    Story s(0);
+    for (int i = 1; i <= voters; ++i) {
+      s.initial_.voters.emplace_back(i);
+      s.initial_.directories.emplace_back(NodeId(i), Uuid{{static_cast<uint8_t>(i)}});
+    }
+    for (const auto& [node, directory] : s.initial_.directories) {
+      s.options_.directory = directory;
+      s.add(node.v);
+    }
+    return s;
+  }
+
   void add(int id) { open(id, {}); }
   /// A node that is not what it was: it knows nothing, and that it has forgotten something.
   void come_back_empty(int id, const Uuid& directory) {

@@ -377,6 +377,65 @@ TEST_CASE("story: a voter that has not heard of its own return votes for who kno
   CHECK(s[3].vote() == kNobody);
 }
 
+TEST_CASE("story: the answers of a voter's id with another directory count for nothing") {
+  Story s = Story::with_directories(3);
+  s.time_out(1);
+  s.settle();
+  s.come_back_empty(3, Uuid{{7}});
+  s.isolate(2);
+  const LogIndex committed = s[1].commit_index();
+  const int64_t led_until_ms = s[1].led_until_mono_ms();
+  s.pass(500);
+  s.propose(1, "a");
+  s.settle();
+  REQUIRE(s[3].log().last_index() == s[1].log().last_index());
+  CHECK(s[1].commit_index() == committed);
+  CHECK(s[1].led_until_mono_ms() == led_until_ms);
+  CHECK(s[1].transfer_leadership(NodeId(3), s.now()).code() == ErrorCode::invalid_argument);
+
+  SECTION("the leader steps down") {
+    s.pass(600);
+    s.tick(1);
+    CHECK_FALSE(s[1].leads());
+  }
+  SECTION("what the other directory has is not credited to the right one when it is back") {
+    s[1].step(
+        {NodeId(3), NodeId(1), s[1].term(), AppendReply{true, committed, committed, {}, {}}, 0, Uuid{{3}}},
+        s.now());
+    CHECK(s[1].commit_index() == committed);
+  }
+  SECTION("a real voter commits") {
+    s.rejoin(2);
+    s.pass(300);
+    s.tick(1);
+    s.settle();
+    CHECK(s[1].commit_index() == committed + 1);
+  }
+}
+
+TEST_CASE("story: a vote counts only from the voter's directory, and for the candidate's") {
+  Story s = Story::with_directories(3);
+  s.time_out(1);
+  const auto grant = [&s](uint8_t from, uint8_t to) {
+    s[1].step({NodeId(2), NodeId(1), Term(1), VoteReply{true, true, Uuid{{to}}}, 0, Uuid{{from}}}, s.now());
+    return s[1].role();
+  };
+  CHECK(grant(7, 1) == Role::pre_candidate);
+  CHECK(grant(2, 7) == Role::pre_candidate);
+  CHECK(grant(2, 1) == Role::candidate);
+}
+
+TEST_CASE("story: a learner becomes a voter only with the directory that has caught up") {
+  Story s = Story::with_directories(2);
+  s.time_out(1);
+  s.settle();
+  s.come_back_empty(3, Uuid{{7}});
+  REQUIRE(s[1].change_membership(ChangeKind::add_learner, NodeId(3), s.now()).ok());
+  s.settle();
+  CHECK_FALSE(s[1].change_membership(ChangeKind::promote_learner, NodeId(3), s.now(), Uuid{{8}}).ok());
+  CHECK(s[1].change_membership(ChangeKind::promote_learner, NodeId(3), s.now(), Uuid{{7}}).ok());
+}
+
 TEST_CASE("what a removed voter voted with is forgotten") {
   Story s(2);
   s.time_out(1);
