@@ -42,6 +42,8 @@ class MetadataCheck {
     }
     TRY(too_new_);
     check_quorum_state();
+    verdict_.index = LogIndex(std::max(next_, covered_end_).v);
+    verdict_.term = std::max(verdict_.term, covered_term_);
     return std::move(verdict_);
   }
 
@@ -52,6 +54,7 @@ class MetadataCheck {
     if (!snapshot) return {};
     TRY_ASSIGN(verdict_.image, meta::decode_snapshot(snapshot->data.view()));
     covered_end_ = Offset(snapshot->meta.index.v);
+    covered_term_ = snapshot->meta.term;
     return {};
   }
 
@@ -121,6 +124,7 @@ class MetadataCheck {
   std::string path_;
   Offset next_{0};
   Offset covered_end_{0};  // the snapshot has the entries below this offset
+  Term covered_term_{0};   // of the last of them
   Status too_new_;         // an error if a newer release has written an entry
   bool applying_ = true;
   MetadataVerdict verdict_;

@@ -15,7 +15,8 @@ namespace millrace::ledger {
 struct MetadataVerdict {
   meta::Image image;  // up to the last entry that could be applied
   uint64_t entries = 0;
-  Term term{0};  // of the last entry
+  LogIndex index{0};  // of the last entry
+  Term term{0};       // of the last entry
   log::Findings findings;
 };
 

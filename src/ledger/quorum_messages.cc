@@ -14,8 +14,9 @@ namespace {
 namespace pb = millrace::internal::v1;
 
 constexpr int kVotersMax = 1000;
-constexpr int kAddressesMax = 10'000;
-constexpr size_t kSeatChecksumBytes = 4;
+constexpr int kListMax = 10'000;
+constexpr int64_t kGenerationMax = int64_t{1} << 62;
+constexpr size_t kChecksumBytes = 4;
 constexpr uint8_t kFoundingBegins = 0x0a;  // the tag of its first field
 
 Error not_quorum(const char* what) {
@@ -55,6 +56,11 @@ void put_founding(const Founding& in, pb::Founding& out) {
     voter.set_directory_id(protobuf_uuid(v.directory));
   }
   out.set_may_vote(in.may_vote);
+  if (!in.recovery) return;
+  pb::Recovery& recovery = *out.mutable_recovery();
+  recovery.set_replaced_quorum(protobuf_uuid(in.recovery->replaced_quorum));
+  recovery.set_index(in.recovery->index.v);
+  recovery.set_term(in.recovery->term.v);
 }
 
 Status get_founding(const pb::Founding& in, Founding& out) {
@@ -70,7 +76,53 @@ Status get_founding(const pb::Founding& in, Founding& out) {
     out.voters.push_back(voter);
   }
   out.may_vote = in.may_vote();
+  if (!in.has_recovery()) return {};
+  out.recovery = Recovery{{}, LogIndex(in.recovery().index()), Term(in.recovery().term())};
+  return get_uuid(in.recovery().replaced_quorum(), out.recovery->replaced_quorum);
+}
+
+void put_generation(const Generation& in, pb::Generation& out) {
+  out.set_node_id(in.node.v);
+  out.set_series(protobuf_uuid(in.series));
+  out.set_process_id(protobuf_uuid(in.process));
+  out.set_number(in.number);
+}
+
+Status get_generation(const pb::Generation& in, Generation& out) {
+  if (in.number() < 0 || in.number() > kGenerationMax) return not_quorum("a generation out of range");
+  out.node = BrokerId(in.node_id());
+  out.number = in.number();
+  TRY(get_uuid(in.series(), out.series));
+  return get_uuid(in.process_id(), out.process);
+}
+
+/// Converts the elements of a repeated field with `get`.
+template <class Field, class T, class Get>
+Status get_all(const Field& in, std::vector<T>& out, Get get) {
+  if (in.size() > kListMax) return not_quorum("a list that is too long");
+  for (const auto& element : in) TRY(get(element, out.emplace_back()));
   return {};
+}
+
+/// The framing of a file: see QuorumSeat.
+Bytes in_two_copies(const Bytes& message) {
+  Bytes file;
+  for (int copy = 0; copy < 2; ++copy) {
+    file.resize(file.size() + kChecksumBytes);
+    store_be(file.data() + file.size() - kChecksumBytes, crc32c(message));
+    file.insert(file.end(), message.begin(), message.end());
+  }
+  return file;
+}
+
+Result<ByteView> valid_copy(ByteView file) {
+  const size_t half = file.size() / 2;
+  for (const ByteView copy : {file.subspan(0, half), file.subspan(half), file}) {
+    if (copy.size() < kChecksumBytes) continue;
+    const ByteView message = copy.subspan(kChecksumBytes);
+    if (load_be<uint32_t>(copy.data()) == crc32c(message)) return message;
+  }
+  return not_quorum("the checksum does not match");
 }
 
 ErrorCode get_error(int32_t code) {
@@ -110,24 +162,13 @@ Bytes encode(const QuorumSeat& m) {
   if (!m.directory.is_zero()) out.set_directory_id(protobuf_uuid(m.directory));
   out.set_begun(m.begun);
   if (m.others_vote) out.set_others_vote(*m.others_vote);
-  const Bytes message = protobuf_bytes(out);
-  Bytes file;
-  for (int copy = 0; copy < 2; ++copy) {
-    file.resize(file.size() + kSeatChecksumBytes);
-    store_be(file.data() + file.size() - kSeatChecksumBytes, crc32c(message));
-    file.insert(file.end(), message.begin(), message.end());
-  }
-  return file;
+  return in_two_copies(protobuf_bytes(out));
 }
 
 Result<QuorumSeat> decode_quorum_seat(ByteView bytes) {
-  const size_t half = bytes.size() / 2;
-  for (const ByteView copy : {bytes.subspan(0, half), bytes.subspan(half), bytes}) {
-    if (copy.size() < kSeatChecksumBytes) continue;
-    const ByteView message = copy.subspan(kSeatChecksumBytes);
-    if (load_be<uint32_t>(copy.data()) != crc32c(message)) continue;
+  if (const Result<ByteView> message = valid_copy(bytes); message.ok()) {
     pb::QuorumSeat in;
-    TRY(parse_into(message, in));
+    TRY(parse_into(*message, in));
     QuorumSeat m;
     TRY(get_founding(in.founding(), m.founding));
     TRY(get_uuid(in.directory_id(), m.directory));
@@ -146,10 +187,59 @@ Result<QuorumSeat> decode_quorum_seat(ByteView bytes) {
   return before;
 }
 
+Bytes encode(const KnownAddresses& m) {
+  pb::KnownAddresses out;
+  for (const NodeAddress& a : m.addresses) put_address(a, *out.add_addresses());
+  return in_two_copies(protobuf_bytes(out));
+}
+
+Result<KnownAddresses> decode_known_addresses(ByteView bytes) {
+  TRY_ASSIGN(const ByteView message, valid_copy(bytes));
+  pb::KnownAddresses in;
+  TRY(parse_into(message, in));
+  KnownAddresses m;
+  TRY(get_all(in.addresses(), m.addresses, get_address));
+  return m;
+}
+
+Bytes encode(const GenerationFile& m) {
+  pb::GenerationFile out;
+  put_generation(m.own, *out.mutable_own());
+  out.set_directory_id(protobuf_uuid(m.directory));
+  for (const auto& [id, number] : m.directories) {
+    pb::DirectoryGeneration& directory = *out.add_directories();
+    directory.set_directory_id(protobuf_uuid(id));
+    directory.set_number(number);
+  }
+  for (const Generation& g : m.others) put_generation(g, *out.add_others());
+  return in_two_copies(protobuf_bytes(out));
+}
+
+Result<GenerationFile> decode_generation_file(ByteView bytes) {
+  TRY_ASSIGN(const ByteView message, valid_copy(bytes));
+  pb::GenerationFile in;
+  TRY(parse_into(message, in));
+  GenerationFile m;
+  TRY(get_generation(in.own(), m.own));
+  if (m.own.series.is_zero()) return not_quorum("no generation");
+  TRY(get_uuid(in.directory_id(), m.directory));
+  TRY(get_all(in.directories(), m.directories, [](const pb::DirectoryGeneration& d, auto& out) {
+    out.second = d.number();
+    return get_uuid(d.directory_id(), out.first);
+  }));
+  TRY(get_all(in.others(), m.others, get_generation));
+  return m;
+}
+
 Bytes encode(const HelloRequest& m) {
   pb::HelloRequest out;
   out.set_node_id(m.node.v);
   out.set_directory_id(protobuf_uuid(m.directory));
+  if (m.quorum_id.is_zero()) return protobuf_bytes(out);
+  out.set_quorum_id(protobuf_uuid(m.quorum_id));
+  out.set_process_id(protobuf_uuid(m.process));
+  put_address({m.node, m.address}, *out.mutable_address());
+  for (const Generation& g : m.generations) put_generation(g, *out.add_generations());
   return protobuf_bytes(out);
 }
 
@@ -159,6 +249,12 @@ Result<HelloRequest> decode_hello_request(ByteView bytes) {
   HelloRequest m;
   m.node = BrokerId(in.node_id());
   TRY(get_uuid(in.directory_id(), m.directory));
+  TRY(get_uuid(in.quorum_id(), m.quorum_id));
+  TRY(get_uuid(in.process_id(), m.process));
+  NodeAddress address;
+  TRY(get_address(in.address(), address));
+  m.address = std::move(address.endpoint);
+  TRY(get_all(in.generations(), m.generations, get_generation));
   return m;
 }
 
@@ -172,6 +268,10 @@ Bytes encode(const HelloReply& m) {
   out.set_leader(m.leader.v);
   out.set_format_level_max(m.format_level_max);
   for (const NodeAddress& a : m.addresses) put_address(a, *out.add_addresses());
+  out.set_process_id(protobuf_uuid(m.process));
+  for (const BrokerId node : m.founders) out.add_founders(node.v);
+  out.set_is_duplicate(m.is_duplicate);
+  for (const Generation& g : m.generations) put_generation(g, *out.add_generations());
   return protobuf_bytes(out);
 }
 
@@ -186,8 +286,11 @@ Result<HelloReply> decode_hello_reply(ByteView bytes) {
   if (in.has_founding()) TRY(get_founding(in.founding(), m.founding.emplace()));
   m.leader = BrokerId(in.leader());
   m.format_level_max = in.format_level_max();
-  if (in.addresses_size() > kAddressesMax) return not_quorum("too many addresses");
-  for (const pb::NodeAddress& a : in.addresses()) TRY(get_address(a, m.addresses.emplace_back()));
+  TRY(get_all(in.addresses(), m.addresses, get_address));
+  TRY(get_uuid(in.process_id(), m.process));
+  for (const int32_t node : in.founders()) m.founders.emplace_back(node);
+  m.is_duplicate = in.is_duplicate();
+  TRY(get_all(in.generations(), m.generations, get_generation));
   return m;
 }
 
@@ -198,6 +301,7 @@ Bytes encode(const JoinRequest& m) {
   out.set_cluster_id(protobuf_uuid(m.cluster_id));
   if (!m.quorum_id.is_zero()) out.set_quorum_id(protobuf_uuid(m.quorum_id));
   put_address(m.address, *out.mutable_address());
+  out.set_process_id(protobuf_uuid(m.process));
   return protobuf_bytes(out);
 }
 
@@ -209,6 +313,7 @@ Result<JoinRequest> decode_join_request(ByteView bytes) {
   TRY(get_uuid(in.cluster_id(), m.cluster_id));
   TRY(get_uuid(in.quorum_id(), m.quorum_id));
   TRY(get_address(in.address(), m.address));
+  TRY(get_uuid(in.process_id(), m.process));
   if (m.address.node.v < 0) return not_quorum("no node id");
   return m;
 }

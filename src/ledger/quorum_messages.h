@@ -5,6 +5,8 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -28,9 +30,18 @@ inline constexpr auto kForwardApi = static_cast<wire::ApiKey>(wire::kFirstPrivat
 /// visible to clients.
 inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 5);
 
+/// The file in the first data directory that says how the quorum of this node began (QuorumSeat).
+inline constexpr std::string_view kFoundingFile = "quorum-founding";
+
+/// Compares the texts: two names of one host are different.
+inline bool same_address(const io::Endpoint& a, const io::Endpoint& b) {
+  return a.host == b.host && a.port == b.port;
+}
+
 struct NodeAddress {
   BrokerId node = kNoBroker;
   io::Endpoint endpoint;
+  bool operator==(const NodeAddress& o) const { return node == o.node && same_address(endpoint, o.endpoint); }
 };
 
 struct FoundingVoter {
@@ -39,11 +50,20 @@ struct FoundingVoter {
   bool operator==(const FoundingVoter&) const = default;
 };
 
+/// Where a quorum came from that ledger/quorum_recovery.h has made.
+struct Recovery {
+  Uuid replaced_quorum;
+  LogIndex index{0};  // the last entry that was taken over from that quorum
+  Term term{0};       // of that entry
+  bool operator==(const Recovery&) const = default;
+};
+
 /// The voters with which this node's metadata quorum was created.
 struct Founding {
   Uuid cluster_id;
   std::vector<FoundingVoter> voters;  // ascending by node
   bool may_vote = true;               // false: this directory replaces one that a voter has lost
+  std::optional<Recovery> recovery{};
 
   std::vector<BrokerId> nodes() const;
   /// The initial Raft membership: these voters, each with its directory.
@@ -54,6 +74,7 @@ struct Founding {
   Uuid quorum_id() const {
     return voters.front().directory.is_zero() ? cluster_id : voters.front().directory;
   }
+  bool replaces(const Uuid& quorum) const { return recovery && recovery->replaced_quorum == quorum; }
   bool operator==(const Founding&) const = default;
 };
 
@@ -73,9 +94,36 @@ struct QuorumSeat {
   }
 };
 
+/// The content of the file quorum-addresses, which is framed like a QuorumSeat.
+struct KnownAddresses {
+  std::vector<NodeAddress> addresses;
+};
+
+/// How far the data directories of a node had come; see broker/generations.h.
+struct Generation {
+  BrokerId node = kNoBroker;
+  Uuid series;   // only numbers of one series can be compared
+  Uuid process;  // the process that stored `number`
+  int64_t number = 0;
+};
+
+/// The content of a data directory's file `generation`, which is framed like a QuorumSeat.
+struct GenerationFile {
+  Generation own;
+  Uuid directory;  // the data directory that holds the file
+  // Only in the first data directory:
+  std::vector<std::pair<Uuid, int64_t>> directories{};  // the numbers that the node's other directories have
+  std::vector<Generation> others{};                     // the highest numbers of other nodes
+};
+
 struct HelloRequest {
   BrokerId node = kNoBroker;
   Uuid directory;
+  // Set by a node that belongs to a quorum:
+  Uuid quorum_id{};
+  Uuid process{};
+  io::Endpoint address{};  // of the sender's internal listener
+  std::vector<Generation> generations{};
 };
 
 struct HelloReply {
@@ -87,6 +135,11 @@ struct HelloReply {
   BrokerId leader = kNoBroker;
   std::vector<NodeAddress> addresses;
   int32_t format_level_max = 0;  // the highest level of millrace.version that the sender supports
+  Uuid process{};                // new at each start; zero: the sender's release has none of the next fields
+  /// Without `founding`: the voters with which the sender would found a quorum, ascending. Empty: with none.
+  std::vector<BrokerId> founders{};
+  bool is_duplicate = false;  // another process has the sender's node id and came first
+  std::vector<Generation> generations{};
 };
 
 struct JoinRequest {
@@ -94,6 +147,7 @@ struct JoinRequest {
   Uuid quorum_id;  // zero: not given
   Uuid directory;
   NodeAddress address;
+  Uuid process{};  // as in HelloReply
 };
 
 struct JoinReply {
@@ -126,6 +180,8 @@ struct PublishedRequest {
 
 Bytes encode(const PublishedRequest& m);
 Bytes encode(const QuorumSeat& m);
+Bytes encode(const KnownAddresses& m);
+Bytes encode(const GenerationFile& m);
 Bytes encode(const HelloRequest& m);
 Bytes encode(const HelloReply& m);
 Bytes encode(const JoinRequest& m);
@@ -135,6 +191,8 @@ Bytes encode(const ForwardReply& m);
 
 // Error of every decode: corrupt.
 Result<QuorumSeat> decode_quorum_seat(ByteView bytes);
+Result<KnownAddresses> decode_known_addresses(ByteView bytes);
+Result<GenerationFile> decode_generation_file(ByteView bytes);
 Result<HelloRequest> decode_hello_request(ByteView bytes);
 Result<HelloReply> decode_hello_reply(ByteView bytes);
 Result<JoinRequest> decode_join_request(ByteView bytes);

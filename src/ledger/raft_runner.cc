@@ -83,6 +83,12 @@ void RaftRunner::restart_peer(BrokerId node) {
   pump_soon();
 }
 
+void RaftRunner::replace_directory(const Uuid& directory) {
+  if (failed_ || !raft_) return;
+  raft_->replace_directory(directory);
+  pump_soon();
+}
+
 Status RaftRunner::transfer_leadership(BrokerId to) {
   if (failed_ || !raft_) return Error(ErrorCode::not_controller, "the metadata log has failed");
   Status begun = raft_->transfer_leadership(to, env_.clock->now());

@@ -76,6 +76,8 @@ class RaftRunner {
   Result<LogIndex> change_membership(raft::ChangeKind kind, BrokerId node, const Uuid& directory = {});
   /// As raft::Raft::restart_peer.
   void restart_peer(BrokerId node);
+  /// As raft::Raft::replace_directory.
+  void replace_directory(const Uuid& directory);
   /// As raft::Raft::may_vote.
   bool may_vote() const { return raft_->may_vote(); }
   /// As raft::Raft::transfer_leadership.
@@ -93,7 +95,7 @@ class RaftRunner {
   /// noticed. Blocks; call it before start().
   Status take_part() { return store_.write_hard_state({}); }
   bool started() const { return raft_ != nullptr; }
-  /// The Raft core, for checks in the simulation; nullptr before start().
+  /// The Raft core, for reading; nullptr before start().
   const raft::Raft* core() const { return raft_.get(); }
   bool leading() const;
   BrokerId leader() const { return raft_ ? raft_->leader() : kNoBroker; }

@@ -1,0 +1,29 @@
+// The way out when a majority of the voters has lost its disks: one surviving node becomes the only voter of a
+// new quorum, which continues that node's metadata log. Entries that only the lost voters had are gone, and
+// entries that the survivor has but that were not committed take effect.
+//
+// The new quorum has another id, so former voters that come back cannot disturb it. They follow it without a
+// vote (broker/quorum.h).
+#pragma once
+
+#include <string>
+
+#include "base/uuid.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "ledger/quorum_messages.h"
+
+namespace millrace::ledger {
+
+inline constexpr std::string_view kMetadataLogDirectory = "__cluster_metadata-0";
+
+/// The seat file of a data directory. Errors: not_found, corrupt, io_error.
+Result<QuorumSeat> read_quorum_seat(io::Disk& disk, const std::string& data_directory);
+
+/// Makes `node` the only voter, with the new directory id `voter_directory`. `data_directory` is the first of
+/// its log.dirs; no broker may use it. Blocking. If it is interrupted, call it again. Errors: not_found (no
+/// metadata log), corrupt, those of the disk.
+Status recover_quorum(io::Disk& disk, const io::Clock& clock, const std::string& data_directory,
+                      BrokerId node, const Uuid& voter_directory);
+
+}  // namespace millrace::ledger
