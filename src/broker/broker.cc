@@ -13,6 +13,7 @@
 #include "broker/controller_channel.h"
 #include "broker/coordinators.h"
 #include "broker/forwarding.h"
+#include "broker/generations.h"
 #include "broker/handler_context.h"
 #include "broker/housekeeping.h"
 #include "broker/image_applier.h"
@@ -30,6 +31,8 @@ namespace millrace::broker {
 namespace {
 
 constexpr size_t kClosersMax = 16;  // partitions closed at a time: their syncs share file system commits
+constexpr int64_t kWaitingCheckMs = 5'000;
+constexpr int64_t kWaitingRepeatMs = 60'000;
 // For fewer logs it is not worth waiting for all that other programs have written to the file system.
 constexpr size_t kWriteBackLogsMin = 100;
 
@@ -130,7 +133,8 @@ void Broker::build_metadata_parts() {
                                                                    env_.random, env_.trace.named("metadata")},
                                        *peers_);
   seat_ = std::make_unique<Seat>(env_, config_, *host_, *peers_, *ledger_);
-  quorum_ = std::make_unique<Quorum>(env_, config_, *seat_, *peers_, *ledger_);
+  generations_ = std::make_unique<Generations>(env_, config_, host_->data_directories());
+  quorum_ = std::make_unique<Quorum>(env_, config_, *seat_, *peers_, *ledger_, *generations_);
   controller_ =
       std::make_unique<ControllerChannel>(*env_.control_loop, config_.node_id, *peers_, *ledger_, *quorum_);
   forwarding_ = std::make_unique<Forwarding>(env_, config_, *views_, *peers_, *ledger_, *quorum_);
@@ -205,14 +209,18 @@ LoopState& Broker::loop_state(size_t loop_index) {
 void Broker::start(std::function<void(Status)> ready) {
   env_.control_loop->post([this, ready = std::move(ready)]() mutable {
     ready_ = std::move(ready);
+    if (config_.has_peers()) report_waiting({}, 0);
     struct Found {
       Status status;
       Seat::Stored stored;
+      std::optional<ledger::GenerationFile> generation;
     };
     auto found = std::make_shared<Found>();
     run_at_start(
         [this, found] {
           found->status = [&]() -> Status {
+            TRY(seat_->check(found->stored));
+            TRY_ASSIGN(found->generation, read_generation(*env_.disk, config_.log_dirs));
             const Status opened = host_->data_directories().open(
                 {config_.log_dirs, config_.cluster_id, config_.node_id, config_.write_path});
             env_.disk->watch_failures(
@@ -223,6 +231,7 @@ void Broker::start(std::function<void(Status)> ready) {
         },
         [this, found] {
           seat_->adopt(std::move(found->stored));
+          generations_->adopt(std::move(found->generation), seat_->process());
           on_directories_open(found->status);
         });
   });
@@ -246,7 +255,13 @@ void Broker::on_directories_open(const Status& status) {
 
 void Broker::on_seat_found(const Status& status) {
   if (!status.ok()) return started(status);
-  // Every reason to refuse the start is known by now, so files may change.
+  const auto start_log = [this] { quorum_->start(); };
+  // What the other nodes know may still refuse a node that has a seat, so its files stay as they are until then.
+  if (seat_->recorded()) return discover([this, start_log] { recover(start_log); });
+  recover([this, start_log] { discover(start_log); });
+}
+
+void Broker::recover(std::function<void()> then) {
   auto written = std::make_shared<Status>();
   run_at_start(
       [this, written, recorded = seat_->recorded()] {
@@ -255,22 +270,23 @@ void Broker::on_seat_found(const Status& status) {
         if (written->ok()) *written = host_->data_directories().begin_serving();
         if (written->ok() && !recorded) *written = seat_->record();
       },
-      [this, written] {
+      [this, written, then = std::move(then)] {
         if (!written->ok()) return started(*written);
         housekeeping_->watch_disks();
-        start_quorum();
+        then();
       });
 }
 
-void Broker::start_quorum() {
+void Broker::discover(std::function<void()> then) {
   Quorum::Events events;
+  events.on_cleared = std::move(then);
   events.on_committed = [this](std::shared_ptr<const meta::Image> image, meta::Delta delta,
                                std::function<void()> published) {
     applier_->on_committed(std::move(image), std::move(delta), std::move(published));
   };
   events.on_leader = [this](BrokerId leader) { on_leader(leader); };
   events.on_failure = [this](const Error& why) { started(why); };
-  quorum_->start(std::move(events));
+  quorum_->discover(std::move(events));
 }
 
 void Broker::on_leader(BrokerId leader) {
@@ -301,7 +317,23 @@ void Broker::started(Status status) {
 }
 
 std::string Broker::waiting_for() const {
-  return ready_ ? membership_->waiting_for() : std::string();
+  if (!ready_) return {};
+  if (starting_job_) return "its data directories (log.dirs)";
+  const std::string quorum = quorum_->waiting_for();
+  return quorum.empty() ? membership_->waiting_for() : quorum;
+}
+
+// Also logs why a node that serves has no leader of the metadata log.
+void Broker::report_waiting(const std::string& reported, int64_t reported_ms) {
+  env_.control_loop->call_after(kWaitingCheckMs, [this, reported, reported_ms] {
+    if (stopping_) return;
+    const std::string text = ready_ ? waiting_for() : quorum_->waiting_for();
+    const int64_t now_ms = env_.clock->now().mono_ms;
+    if (text == reported && now_ms - reported_ms < kWaitingRepeatMs)
+      return report_waiting(reported, reported_ms);
+    if (!text.empty()) trace_.warn("waiting for {}", text);
+    report_waiting(text, now_ms);
+  });
 }
 
 // --- failures of the storage ---

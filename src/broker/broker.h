@@ -18,6 +18,7 @@ namespace millrace::broker {
 class AutomaticTopics;
 class ControllerChannel;
 class Forwarding;
+class Generations;
 class HandlerContext;
 class Housekeeping;
 class ImageApplier;
@@ -95,10 +96,12 @@ class Broker {
   void run_at_start(std::function<void()> job, std::function<void()> then);
   void on_directories_open(const Status& status);
   void on_seat_found(const Status& status);
-  void start_quorum();
+  void discover(std::function<void()> then);
+  void recover(std::function<void()> then);
   void on_leader(BrokerId leader);
   void on_registered(BrokerEpoch epoch, bool first);
   void started(Status status);
+  void report_waiting(const std::string& reported, int64_t reported_ms);
 
   /// Called when a file operation at `path` has failed permanently. From any thread, possibly with locks
   /// held.
@@ -119,6 +122,7 @@ class Broker {
   std::unique_ptr<Peers> peers_;
   std::unique_ptr<MetadataLedger> ledger_;
   std::unique_ptr<Seat> seat_;
+  std::unique_ptr<Generations> generations_;
   std::unique_ptr<Quorum> quorum_;
   std::unique_ptr<ControllerChannel> controller_;
   std::unique_ptr<Forwarding> forwarding_;

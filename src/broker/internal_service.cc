@@ -64,7 +64,7 @@ void InternalService::on_request(const std::shared_ptr<link::ConnectionContext>&
   } else if (api == ledger::kHelloApi) {
     const Result<ledger::HelloRequest> hello = ledger::decode_hello_request(request.body);
     if (!hello.ok()) return refuse(hello.error().message);
-    answer(request.responder, request.header, ledger::encode(broker_.quorum().on_hello()));
+    answer(request.responder, request.header, ledger::encode(broker_.quorum().on_hello(*hello)));
   } else if (api == ledger::kJoinApi) {
     const Result<ledger::JoinRequest> join = ledger::decode_join_request(request.body);
     if (!join.ok()) return refuse(join.error().message);

@@ -119,30 +119,34 @@ void Lifecycle::catch_up() {
 }
 
 void Lifecycle::enroll() {
-  links_.register_broker(links_.registration(), current<control::RegisterBrokerReply>([this](auto r) {
-                           if (!r.ok()) return again_in(kRetryMs);
-                           if (!r->outcome.ok()) {
-                             const Error why(r->outcome.error, r->outcome.message);
-                             // These two errors pass: the session of a dead predecessor ends within seconds,
-                             // and a cluster is founded soon.
-                             if (why.code != ErrorCode::duplicate_broker_registration &&
-                                 why.code != ErrorCode::invalid_request) {
-                               trace_.error("the controller does not register this broker: {}", why.message);
-                               if (!served_) return links_.on_refused(why);
-                             }
-                             uint64_t held_back = 0;
-                             if (complaints_.admit(clock_.now().mono_ms, held_back))
-                               trace_.warn("the controller does not register this broker yet: {}",
-                                           why.message);
-                             return again_in(2 * kRetryMs);
-                           }
-                           epoch_ = r->epoch;
-                           state_ = State::registered;
-                           trace_.info("registered with epoch {}", epoch_.v);
-                           links_.on_heard(asked_ms_);
-                           links_.on_registered(epoch_);
-                           step();
-                         }));
+  links_.register_broker(
+      links_.registration(), current<control::RegisterBrokerReply>([this](auto r) {
+        if (!r.ok()) return again_in(kRetryMs);
+        if (!r->outcome.ok()) {
+          const Error why(r->outcome.error, r->outcome.message);
+          // These two errors pass: the session of a dead predecessor ends within seconds,
+          // and a cluster is founded soon.
+          if (why.code != ErrorCode::duplicate_broker_registration &&
+              why.code != ErrorCode::invalid_request) {
+            trace_.error("the controller does not register this broker: {}", why.message);
+            if (!served_) return links_.on_refused(why);
+          }
+          refusal_ = why.message;
+          if (why.code == ErrorCode::duplicate_broker_registration)
+            refusal_ += " (node.id), until it stops or its broker.session.timeout.ms has passed";
+          uint64_t held_back = 0;
+          if (complaints_.admit(clock_.now().mono_ms, held_back))
+            trace_.warn("the controller does not register this broker yet: {}", why.message);
+          return again_in(2 * kRetryMs);
+        }
+        epoch_ = r->epoch;
+        refusal_.clear();
+        state_ = State::registered;
+        trace_.info("registered with epoch {}", epoch_.v);
+        links_.on_heard(asked_ms_);
+        links_.on_registered(epoch_);
+        step();
+      }));
 }
 
 void Lifecycle::beat() {
@@ -215,7 +219,8 @@ std::string Lifecycle::waiting_for() const {
       return "the metadata quorum";
     case State::catching_up:
     case State::registering:
-      return controller_known_ ? "registration with the controller" : "a leader of the metadata log";
+      if (!controller_known_) return "a leader of the metadata log";
+      return "registration with the controller" + (refusal_.empty() ? "" : ": " + refusal_);
     case State::registered:
       return "the controller to unfence this broker";
     case State::serving:

@@ -100,6 +100,7 @@ class Lifecycle {
   int64_t last_answer_ms_ = 0;
   int64_t asked_ms_ = 0;  // when the current or the last request was sent
   std::function<void()> left_;
+  std::string refusal_;  // why the controller refused the last registration
   TraceLimit complaints_{1, 5'000};
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

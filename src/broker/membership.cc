@@ -92,7 +92,6 @@ bool Membership::serves() const {
 }
 
 std::string Membership::waiting_for() const {
-  if (!seat_.known()) return "the metadata quorum";
   return lifecycle_ ? lifecycle_->waiting_for() : "a leader of the metadata log";
 }
 

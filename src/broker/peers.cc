@@ -44,18 +44,33 @@ Peers::~Peers() {
 
 void Peers::set_address(BrokerId node, const io::Endpoint& at) {
   if (node == self_) return;
-  auto [it, added] = addresses_.emplace(node, at);
-  if (!added && (it->second.host != at.host || it->second.port != at.port)) {
-    if (const auto old = peers_.find(to_string(it->second)); old != peers_.end()) {
-      const std::shared_ptr<Peer> peer = old->second;
-      peers_.erase(old);
-      peer->link->close();
-      for (Peer::Question& q : std::exchange(peer->waiting, {}))
-        q.done(Error(ErrorCode::closed, "the node has another address"));
-    }
-    it->second = at;
-  }
+  const io::Endpoint old = std::exchange(addresses_[node], at);
   if (const auto known = peers_.find(to_string(at)); known != peers_.end()) known->second->node = node;
+  if (!ledger::same_address(old, at)) release(old);
+}
+
+const io::Endpoint* Peers::address_of(BrokerId node) const {
+  const auto found = addresses_.find(node);
+  return found == addresses_.end() ? nullptr : &found->second;
+}
+
+void Peers::forget(BrokerId node) {
+  if (const auto old = addresses_.extract(node)) release(old.mapped());
+}
+
+void Peers::release(const io::Endpoint& at) {
+  const auto found = peers_.find(to_string(at));
+  if (found == peers_.end()) return;
+  const std::shared_ptr<Peer> peer = found->second;
+  peer->node = kNoBroker;
+  for (const auto& [node, address] : addresses_) {
+    if (ledger::same_address(address, at)) peer->node = node;
+  }
+  if (peer->node != kNoBroker) return;
+  peers_.erase(found);
+  peer->link->close();
+  for (Peer::Question& q : std::exchange(peer->waiting, {}))
+    q.done(Error(ErrorCode::closed, "the node has another address"));
 }
 
 std::vector<ledger::NodeAddress> Peers::addresses() const {

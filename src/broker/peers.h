@@ -39,7 +39,14 @@ class Peers {
   /// Sets the address of `node`. If it has changed, the old connection is closed.
   void set_address(BrokerId node, const io::Endpoint& at);
   bool knows(BrokerId node) const { return addresses_.contains(node); }
+  bool knows_any() const { return !addresses_.empty(); }
+  /// Null if no address is known.
+  const io::Endpoint* address_of(BrokerId node) const;
   std::vector<ledger::NodeAddress> addresses() const;
+  /// From now on nothing is sent to `node`, until it gets an address again.
+  void forget(BrokerId node);
+  /// Closes the connection to `at`, unless that is the address of a node.
+  void release(const io::Endpoint& at);
 
   /// Sets the quorum id that all Raft messages carry from now on.
   void set_quorum(const Uuid& id) { quorum_ = id; }

@@ -1,14 +1,18 @@
 #include "broker/quorum.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
+#include "broker/generations.h"
 #include "broker/seat.h"
+#include "ledger/quorum_recovery.h"
 
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kJoinEveryMs = 500;
+constexpr int64_t kStepMs = 500;
 // Election timeouts without a message, after which a voter sends a join request: it may have been removed.
 constexpr int64_t kForgottenElections = 4;
 constexpr int64_t kLearnerSilenceMs = 10'000;
@@ -21,13 +25,42 @@ constexpr int64_t kVoterChangeTimeoutMs = 10'000;
 }  // namespace
 
 Quorum::Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
-               MetadataLedger& metadata)
-    : env_(env), config_(config), seat_(seat), peers_(peers), ledger_(metadata) {}
+               MetadataLedger& metadata, Generations& generations)
+    : env_(env),
+      config_(config),
+      seat_(seat),
+      peers_(peers),
+      ledger_(metadata),
+      generations_(generations),
+      discovery_(env, config, seat, peers, metadata.runner(), generations) {}
 
-void Quorum::start(Events events) {
+void Quorum::discover(Events events) {
+  if (stopping_) return;
+  events_ = std::move(events);
+  seat_.settle();
+  discovery_.start(
+      {.on_cleared = events_.on_cleared, .on_refused = [this](const Error& why) { refuse(why); }});
+  step();
+}
+
+void Quorum::begin_stop() {
+  stopping_ = true;
+  discovery_.stop();
+}
+
+void Quorum::refuse(const Error& why) {
+  if (!ledger_.runner().started()) {
+    begin_stop();
+    return events_.on_failure(why);
+  }
+  discovery_.stop();
+  ledger_.abandon(why);
+  note_leader(kNoBroker);  // which ends the heartbeats
+}
+
+void Quorum::start() {
   if (stopping_) return;
   const ledger::Founding& founding = seat_.founding();
-  seat_.settle();
   MetadataLedger::Start start;
   start.quorum.self = config_.node_id;
   start.quorum.initial = founding.membership();
@@ -40,16 +73,15 @@ void Quorum::start(Events events) {
   start.quorum.snapshot_chunk_bytes = config_.metadata_log.snapshot_chunk_bytes;
   start.snapshot_every_bytes = config_.metadata_log.snapshot_every_bytes;
   start.cluster_id = founding.cluster_id;
+  if (founding.recovery) start.recovered_at = founding.recovery->index;
   start.settings = config_.settings;
   start.first_users.assign(config_.first_users.begin(), config_.first_users.end());
-  start.on_committed = std::move(events.on_committed);
-  start.on_leader = [this, then = std::move(events.on_leader)](BrokerId leader) {
-    note_leader(leader);
-    then(leader);
-  };
-  start.on_failure = std::move(events.on_failure);
+  start.on_committed = events_.on_committed;
+  start.on_leader = [this](BrokerId leader) { note_leader(leader); };
+  start.on_failure = events_.on_failure;
   leader_heard_ms_ = env_.clock->now().mono_ms;
   ledger_.start(std::move(start));
+  follow_recovery();
   keep_joined();
 }
 
@@ -60,7 +92,7 @@ void Quorum::hand_over(std::function<void()> done) {
   if (ledger_.leading()) {
     LogIndex best{-1};
     for (const raft::PeerStatus& p : ledger_.runner().peers()) {
-      if (!ledger_.runner().membership().is_voter(p.node) || p.match <= best) continue;
+      if (!p.votes || p.match <= best) continue;
       best = p.match;
       to = p.node;
     }
@@ -85,7 +117,62 @@ void Quorum::note_leader(BrokerId leader) {
   told_leader_ = kNoBroker;
   joined_directories_.clear();  // nodes send their ids to each new leader
   leader_heard_ms_ = env_.clock->now().mono_ms;
-  if (leader != kNoBroker) trace_.info("node {} leads the metadata log", leader.v);
+  if (leader != kNoBroker) {
+    had_leader_ = true;
+    refusal_.clear();
+    trace_.info("node {} leads the metadata log", leader.v);
+  }
+  events_.on_leader(leader);
+}
+
+// A node without a vote starts no election, so it keeps a leader that has long been silent.
+bool Quorum::has_leader() const {
+  const int64_t silent_ms = env_.clock->now().mono_ms - leader_heard_ms_;
+  return leader_ == config_.node_id || (leader_ != kNoBroker && silent_ms < 2 * config_.election_timeout_ms);
+}
+
+std::string Quorum::waiting_for() const {
+  if (!seat_.known()) {
+    const std::string obstacle = seat_.obstacle();
+    return "the metadata quorum" + (obstacle.empty() ? "" : ": " + obstacle);
+  }
+  if (has_leader() || ledger_.failed()) return {};
+  return refusal_.empty() ? discovery_.waiting_for() : "admission to the metadata quorum: " + refusal_;
+}
+
+void Quorum::step() {
+  if (stopping_) return;
+  env_.control_loop->call_after(kStepMs, [this] { step(); });
+  discovery_.step(has_leader() ? leader_ : kNoBroker);
+  if (!ledger_.runner().started()) return;
+  if (!ledger_.failed())
+    generations_.step(has_leader(), peers_.knows_any(), [this] { discovery_.ask_voters(); });
+  forget_silent_learners();
+  seat_.note_others_vote();
+  follow_recovery();
+  keep_joined();
+}
+
+// The recovered quorum has every committed entry of this node, unless this node's log is the more recent one
+// (thesis 3.6.1). A node that has followed a leader is not ended for that: its quorum may be well, and the
+// recovery a mistake.
+void Quorum::follow_recovery() {
+  const ledger::Founding* recovered = discovery_.successor();
+  if (recovered == nullptr || has_leader() || ledger_.failed()) return;
+  const raft::EntryLog& log = ledger_.runner().core()->log();
+  const ledger::Recovery& from = *recovered->recovery;
+  const BrokerId survivor = recovered->voters.front().node;
+  if (std::pair(log.last_term(), log.last_index()) <= std::pair(from.term, from.index)) {
+    trace_.warn("the metadata quorum was recovered on node {}: this node follows it, without a vote",
+                survivor.v);
+    return seat_.move_to(*recovered);
+  }
+  refusal_ = fmt::format(
+      "the metadata quorum was recovered on node {} from entry {} of term {}, but this node has entry {} of "
+      "term {}: to give up the later metadata, rename {} in {} and start this node again",
+      survivor.v, from.index.v, from.term.v, log.last_index().v, log.last_term().v,
+      ledger::kMetadataLogDirectory, config_.log_dirs.front());
+  if (!had_leader_) refuse(Error(ErrorCode::inconsistent_cluster_id, refusal_));
 }
 
 // A node that is not a member of the quorum asks to be admitted, and asks again if no messages arrive. A node
@@ -93,10 +180,7 @@ void Quorum::note_leader(BrokerId leader) {
 // lost its directory. A voter without messages for a long time asks, too: it may have been removed, and a
 // removed node is not notified.
 void Quorum::keep_joined() {
-  if (stopping_ || !ledger_.runner().started()) return;
-  env_.control_loop->call_after(kJoinEveryMs, [this] { keep_joined(); });
-  forget_silent_learners();
-  seat_.note_others_vote();
+  if (!ledger_.runner().started()) return;
   const raft::Membership& members = ledger_.runner().membership();
   const int64_t silent_ms = env_.clock->now().mono_ms - leader_heard_ms_;
   const bool outside = !members.contains(config_.node_id);
@@ -122,24 +206,33 @@ void Quorum::keep_joined() {
   request.quorum_id = seat_.founding().quorum_id();
   request.directory = seat_.directory();
   request.address = {config_.node_id, {config_.internal->host, config_.internal->port}};
+  request.process = seat_.process();
   joining_ = true;
   peers_.ask(ask, ledger::kJoinApi, ledger::encode(request), kJoinTimeoutMs,
              [this, ask, term](Result<MutableByteView> answer) {
                joining_ = false;
                if (!answer.ok()) return;
                const Result<ledger::JoinReply> reply = ledger::decode_join_reply(*answer);
-               if (!reply.ok()) return;
-               if (reply->error == ErrorCode::none) {
-                 told_leader_ = ask;
-                 told_term_ = term;
-                 return;
-               }
-               if (reply->error == ErrorCode::not_controller && reply->leader != kNoBroker) {
-                 join_hint_ = reply->leader;
-               } else if (reply->error != ErrorCode::not_controller) {
-                 trace_.warn("the quorum does not let this node in: {}", reply->message);
-               }
+               if (reply.ok()) on_join_reply(*reply, ask, term);
              });
+}
+
+// While another process has this node's place, this one has no leader. So it sends no heartbeats, and the
+// other can register.
+void Quorum::on_join_reply(const ledger::JoinReply& reply, BrokerId from, Term term) {
+  if (stopping_ || ledger_.failed()) return;
+  if (reply.error == ErrorCode::none) {
+    refusal_.clear();
+    if (leader_ == kNoBroker && ledger_.runner().leader() == from) note_leader(from);
+    told_leader_ = from;
+    told_term_ = term;
+  } else if (reply.error != ErrorCode::not_controller) {
+    refusal_ = reply.message;
+    if (reply.error == ErrorCode::duplicate_broker_registration && leader_ != kNoBroker)
+      note_leader(kNoBroker);
+  } else if (reply.leader != kNoBroker) {
+    join_hint_ = reply.leader;
+  }
 }
 
 // A member that neither votes nor is registered as a broker, and is silent, is removed. If it comes back, it
@@ -159,12 +252,18 @@ void Quorum::forget_silent_learners() {
 
 void Quorum::on_raft_message(raft::Message message) {
   if (stopping_ || !ledger_.runner().started()) return;
+  if (!ledger_.runner().leading()) {
+    if (!discovery_.has_answered(message.from)) return discovery_.ask(message.from);
+  } else if (!message.directory.is_zero() && ledger_.runner().membership().contains(message.from)) {
+    joined_directories_[message.from] = message.directory;
+  }
   if (message.from == leader_) leader_heard_ms_ = env_.clock->now().mono_ms;
   ledger_.runner().step(std::move(message));
 }
 
-ledger::HelloReply Quorum::on_hello() const {
+ledger::HelloReply Quorum::on_hello(const ledger::HelloRequest& request) {
   ledger::HelloReply reply = seat_.hello(leader_);
+  discovery_.on_hello(request, reply);
   reply.format_level_max = meta::kFormatLatest;
   return reply;
 }
@@ -180,8 +279,9 @@ ledger::JoinReply Quorum::on_join(const ledger::JoinRequest& request) {
             config_.node_id};
   }
   const BrokerId node = request.address.node;
-  if (node == config_.node_id) return {ErrorCode::invalid_request, "the leader has this node id", node};
-  peers_.set_address(node, request.address.endpoint);
+  if (node == config_.node_id) return {ErrorCode::invalid_request, "the leader has this node.id", node};
+  if (const Status own = discovery_.claim(request.address, request.directory, request.process); !own.ok())
+    return {own.code(), own.error().message, config_.node_id};
   if (joined_directories_.size() < kJoinedMax) joined_directories_[node] = request.directory;
   if (ledger_.runner().membership().contains(node)) {
     ledger_.runner().restart_peer(node);

@@ -6,8 +6,10 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <string>
 
 #include "broker/broker_config.h"
+#include "broker/discovery.h"
 #include "broker/metadata_ledger.h"
 #include "broker/quorum_description.h"
 
@@ -17,29 +19,35 @@ class Seat;
 
 class Quorum {
  public:
-  /// As in MetadataLedger::Start.
   struct Events {
+    std::function<void()> on_cleared;  // as in Discovery::Events
+    // As in MetadataLedger::Start:
     MetadataLedger::OnCommitted on_committed;
     std::function<void(BrokerId leader)> on_leader;
     std::function<void(const Error&)> on_failure;
   };
 
   Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
-         MetadataLedger& metadata);
+         MetadataLedger& metadata, Generations& generations);
 
-  /// Starts the metadata log. Seat::record() must have stored the node's membership, at this or an earlier
-  /// start.
-  void start(Events events);
+  /// Looks for the other nodes (broker/discovery.h). Seat::record() must have stored the node's membership, at
+  /// this or an earlier start.
+  void discover(Events events);
+  /// Starts the metadata log. Call it after Events::on_cleared.
+  void start();
   /// If this node leads the metadata log, makes another voter the leader. Calls `done` after that, or after a
   /// short timeout.
   void hand_over(std::function<void()> done);
   /// Raft messages are dropped from now on, and no join request is sent.
-  void begin_stop() { stopping_ = true; }
+  void begin_stop();
 
   /// Zero until the quorum is known.
   Uuid id() const;
   /// The leader of the metadata log, or kNoBroker.
   BrokerId leader() const { return leader_; }
+  /// What keeps this node from following a leader of the metadata log, as text for the operator that continues
+  /// "waiting for"; empty if nothing does.
+  std::string waiting_for() const;
   /// Error: not_controller, unless this node is the leader.
   Result<QuorumDescription> describe() const;
   /// Promotes a follower of the metadata log to voter, or removes a voter; `done` runs when the change is
@@ -50,12 +58,19 @@ class Quorum {
 
   // Requests of other nodes (broker/internal_service.h).
   void on_raft_message(raft::Message message);
-  ledger::HelloReply on_hello() const;
+  ledger::HelloReply on_hello(const ledger::HelloRequest& request);
   ledger::JoinReply on_join(const ledger::JoinRequest& request);
 
  private:
   void note_leader(BrokerId leader);
+  /// Whether this node leads, or gets the messages of a leader.
+  bool has_leader() const;
+  void step();
   void keep_joined();
+  void on_join_reply(const ledger::JoinReply& reply, BrokerId from, Term term);
+  void follow_recovery();
+  /// Ends this node's part in the quorum, and its start if that is not over.
+  void refuse(const Error& why);
   void forget_silent_learners();
   /// The directory id with which `node` votes, as far as the quorum knows.
   Uuid voting_directory(BrokerId node) const;
@@ -66,12 +81,17 @@ class Quorum {
   Seat& seat_;
   Peers& peers_;
   MetadataLedger& ledger_;
+  Generations& generations_;
+  Discovery discovery_;
+  Events events_;
+  std::string refusal_;                          // why the leader refused the last join request
+  bool had_leader_ = false;                      // at any time since the start
   BrokerId leader_ = kNoBroker;                  // of the metadata log
   int64_t leader_heard_ms_ = 0;                  // when something last arrived from the leader
   std::optional<BrokerId> join_hint_;            // the leader according to the last join reply
   BrokerId told_leader_ = kNoBroker;             // the leader that has this node's directory id
   Term told_term_{0};                            // the term in which told_leader_ received that id
-  std::map<BrokerId, Uuid> joined_directories_;  // directory ids of nodes that joined while this node led
+  std::map<BrokerId, Uuid> joined_directories_;  // the directory ids of the followers, while this node leads
   bool joining_ = false;
   bool stopping_ = false;
 };

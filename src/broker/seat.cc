@@ -7,14 +7,32 @@
 
 #include "base/contains.h"
 #include "base/plants.h"
+#include "broker/discovery.h"
 #include "broker/founding.h"
 #include "broker/metadata_ledger.h"
 #include "broker/partition_host.h"
+#include "ledger/quorum_recovery.h"
 
 namespace millrace::broker {
 namespace {
 
-constexpr size_t kFoundingFileMax = 64 * 1024;
+constexpr size_t kAddressesFileMax = size_t{8} << 20;
+
+// A start that found no quorum leaves a metadata log without these two files.
+bool has_metadata(io::Disk& disk, const std::string& directory) {
+  const std::string hard_state =
+      io::join_path(std::string(ledger::kMetadataLogDirectory), ledger::kHardStateFile);
+  return disk.exists(io::join_path(directory, ledger::kFoundingFile)) ||
+         disk.exists(io::join_path(directory, hard_state));
+}
+
+bool holds_partitions(io::Disk& disk, const std::string& directory) {
+  const Result<std::vector<io::DirectoryEntry>> entries = disk.list(directory);
+  return entries.ok() && std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) {
+           const std::optional<log::PartitionName> name = log::parse_partition_directory(entry.name);
+           return entry.is_directory && name && !name->being_deleted && name->topic != kMetadataTopic;
+         });
+}
 
 }  // namespace
 
@@ -24,24 +42,48 @@ Seat::Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHo
 
 Seat::~Seat() = default;
 
-std::string Seat::file_path() const {
-  return io::join_path(host_.data_directories().metadata_directory().path(), kFoundingFile);
+std::string Seat::path_of(std::string_view name) const {
+  return io::join_path(host_.data_directories().metadata_directory().path(), name);
+}
+
+Status Seat::check(Stored& stored) const {
+  io::Disk& disk = *env_.disk;
+  const std::vector<std::string>& directories = config_.log_dirs;
+  if (directories.empty()) return {};  // opening them reports it
+  const bool seated = has_metadata(disk, directories.front());
+  for (size_t i = 1; i < directories.size(); ++i) {
+    if (!has_metadata(disk, directories[i])) continue;
+    const std::string text =
+        seated
+            ? fmt::format(
+                  "{} and {} both hold a metadata log, and only one can be this node's: put that "
+                  "directory first in log.dirs, and rename {} and {} in the other",
+                  directories.front(), directories[i], ledger::kMetadataLogDirectory, ledger::kFoundingFile)
+            : fmt::format("the metadata log is in {0}, but log.dirs begins with {1}: put {0} first",
+                          directories[i], directories.front());
+    return Error(ErrorCode::inconsistent_cluster_id, text);
+  }
+  if (seated) return {};
+  const auto data =
+      std::ranges::find_if(directories, [&](const auto& d) { return holds_partitions(disk, d); });
+  if (data == directories.end()) return {};
+  stored.data = *data;
+  if (!addresses_to_ask(config_).empty()) return {};
+  return Error(ErrorCode::inconsistent_cluster_id, refusal_to_found(config_, stored.data));
 }
 
 Status Seat::load(Stored& stored) {
-  TRY_ASSIGN(stored.seat, read_seat());
-  stored.has_served = env_.disk->exists(
-      io::join_path(host_.data_directories().metadata_directory().path(), log::kRecoveryPointCheckpoint));
+  if (env_.disk->exists(file_path())) {
+    TRY_ASSIGN(stored.seat, ledger::read_quorum_seat(*env_.disk, config_.log_dirs.front()));
+  }
+  stored.has_served = env_.disk->exists(path_of(log::kRecoveryPointCheckpoint));
+  if (stored.seat && env_.disk->exists(path_of(kAddressesFile))) {
+    TRY_ASSIGN(const Bytes bytes, env_.disk->read_file(path_of(kAddressesFile), kAddressesFileMax));
+    // A damaged file is written again; until then the settings name the other nodes.
+    if (auto known = ledger::decode_known_addresses(bytes); known.ok())
+      stored.addresses = std::move(known->addresses);
+  }
   return open_metadata_log(stored.seat);
-}
-
-Result<std::optional<ledger::QuorumSeat>> Seat::read_seat() const {
-  const std::string path = file_path();
-  if (!env_.disk->exists(path)) return std::optional<ledger::QuorumSeat>();
-  TRY_ASSIGN(const Bytes bytes, env_.disk->read_file(path, kFoundingFileMax));
-  Result<ledger::QuorumSeat> seat = ledger::decode_quorum_seat(bytes);
-  if (!seat.ok()) return Error(ErrorCode::corrupt, path + ": " + seat.error().message);
-  return std::optional(std::move(*seat));
 }
 
 Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
@@ -59,14 +101,17 @@ Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
 
 void Seat::adopt(Stored stored) {
   seat_ = std::move(stored.seat);
+  data_ = std::move(stored.data);
+  stored_addresses_ = std::move(stored.addresses);
+  process_ = env_.random->uuid();
   if (!seat_ && stored.has_served) new_directory_ = env_.random->uuid();
 }
 
 Status Seat::prepare() {
   TRY(leave_lost_seat());
+  for (const ledger::NodeAddress& a : stored_addresses_) peers_.set_address(a.node, a.endpoint);
   for (const ledger::NodeAddress& v : config_.voters) peers_.set_address(v.node, v.endpoint);
   QuorumFounding::Params params;
-  params.self = config_.node_id;
   params.directory = directory();
   if (!host_.data_directories().cluster_id().empty()) {
     const Result<Uuid> id = Uuid::parse(host_.data_directories().cluster_id());
@@ -79,11 +124,9 @@ Status Seat::prepare() {
   params.proposed_cluster = host_.data_directories()
                                 .metadata_directory()
                                 .id();  // does not change if the node crashes while it founds
-  params.voters = config_.voters;
-  params.bootstrap = config_.bootstrap;
-  params.may_found = config_.is_controller;
-  finding_ =
-      std::make_unique<QuorumFounding>(peers_, *env_.control_loop, *env_.clock, trace_, std::move(params));
+  params.data = data_;
+  finding_ = std::make_unique<QuorumFounding>(env_, config_, peers_, std::move(params));
+  if (seat_) finding_->settled(seat_->founding);  // so that no cluster is founded with this node
   return {};
 }
 
@@ -124,7 +167,12 @@ void Seat::find(const std::function<void(const Status&)>& done) {
     if (seat_->begun) return done({});
     // A node that crashed while it founded continues with that; one that has lost its log looks for others.
     const bool founds = founding.may_vote && contains(founding.nodes(), config_.node_id);
-    return founds || knows_others() ? done({}) : find_others(done);
+    if (founds || peers_.knows_any() || !addresses_to_ask(config_).empty()) return done({});
+    return done(
+        Error(ErrorCode::invalid_config,
+              host_.data_directories().metadata_path() +
+                  ": the metadata log is missing, and nobody is known who has the metadata: name other "
+                  "nodes in controller.quorum.bootstrap.servers"));
   }
   if (!ledger_.runner().is_blank()) {
     return done(Error(ErrorCode::corrupt,
@@ -134,25 +182,6 @@ void Seat::find(const std::function<void(const Status&)>& done) {
     if (!found.ok()) return done(found.error());
     seat_ = ledger::QuorumSeat{std::move(*found), new_directory_, false};
     done({});
-  });
-}
-
-bool Seat::knows_others() const {
-  const std::vector<ledger::NodeAddress> known = peers_.addresses();
-  return std::any_of(known.begin(), known.end(),
-                     [this](const ledger::NodeAddress& a) { return a.node != config_.node_id; });
-}
-
-// The addresses of the other nodes were in the metadata log that is lost.
-void Seat::find_others(const std::function<void(const Status&)>& done) {
-  finding_->settled(seat_->founding);  // so that no cluster is founded with this node
-  finding_->begin([this, done](Result<ledger::Founding> found) {
-    if (!found.ok()) return done(found.error());
-    if (knows_others()) return done({});
-    done(Error(ErrorCode::invalid_config,
-               host_.data_directories().metadata_path() +
-                   ": the metadata log is missing, and nobody is known who has the metadata: name other "
-                   "nodes in controller.quorum.bootstrap.servers"));
   });
 }
 
@@ -178,9 +207,15 @@ void Seat::stop() {
   if (finding_) finding_->stop();
 }
 
+std::string Seat::obstacle() const {
+  return finding_ ? finding_->obstacle() : std::string();
+}
+
 ledger::HelloReply Seat::hello(BrokerId leader) const {
   if (!finding_) return {config_.node_id, {}, {}, {}, {}, kNoBroker, {}};  // the directories are not open yet
   ledger::HelloReply reply = finding_->hello(leader);
+  reply.directory = directory();
+  reply.process = process_;
   if (config_.internal) {
     reply.addresses.push_back({config_.node_id, {config_.internal->host, config_.internal->port}});
   }
@@ -192,23 +227,34 @@ ledger::HelloReply Seat::hello(BrokerId leader) const {
 void Seat::note_others_vote() {
   const ledger::RaftRunner& raft = ledger_.runner();
   const bool others = raft.membership().voters != std::vector{config_.node_id};
-  if (noting_voters_ || ledger_.failed() || seat_->votes_alone(config_.node_id) == !others) return;
+  if (rewriting_ || ledger_.failed() || seat_->votes_alone(config_.node_id) == !others) return;
   if (!others && (!ledger_.leading() || raft.commit_index() < raft.end_index())) return;
-  noting_voters_ = true;
-  auto seat = std::make_shared<ledger::QuorumSeat>(*seat_);
-  seat->others_vote = others;
+  ledger::QuorumSeat seat = *seat_;
+  seat.others_vote = others;
+  rewrite(seat);
+}
+
+// With its old directory id the node could still form a majority with other former voters.
+void Seat::move_to(const ledger::Founding& recovered) {
+  if (rewriting_) return;
+  ledger::QuorumSeat seat{recovered, env_.random->uuid(), true, true};
+  seat.founding.may_vote = false;
+  ledger_.runner().replace_directory(seat.directory);
+  rewrite(seat);
+}
+
+void Seat::rewrite(const ledger::QuorumSeat& seat) {
+  rewriting_ = true;
   auto written = std::make_shared<Status>();
   env_.disk->run(
       *env_.control_loop,
+      [this, seat, written] { *written = env_.disk->replace_file(file_path(), ledger::encode(seat)); },
       [this, seat, written] {
-        const std::string path = file_path();
-        *written = env_.disk->replace_file(path, ledger::encode(*seat));
-      },
-      [this, seat, written] {
-        noting_voters_ = false;
+        rewriting_ = false;
         uint64_t held_back = 0;
         if (written->ok()) {
-          seat_->others_vote = seat->others_vote;
+          seat_ = seat;
+          settle();
         } else if (not_noted_.admit(env_.clock->now().mono_ms, held_back)) {
           trace_.warn("{}", written->error().message);
         }

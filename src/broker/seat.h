@@ -8,6 +8,8 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "broker/broker_config.h"
 #include "ledger/quorum_messages.h"
@@ -25,6 +27,8 @@ class Seat {
   struct Stored {
     std::optional<ledger::QuorumSeat> seat;
     bool has_served = false;
+    std::string data;  // without a seat: a data directory that holds partitions, if there is one
+    std::vector<ledger::NodeAddress> addresses;  // see broker/discovery.h
   };
 
   Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host, Peers& peers,
@@ -32,7 +36,10 @@ class Seat {
   ~Seat();
 
   // The steps of the start, in order.
-  /// Fills in `stored` and opens the metadata log. Blocking. Errors: corrupt, those of the disk.
+  /// Refuses a log.dirs whose metadata log is not in the first directory, or that has partitions over which
+  /// this node would found a new cluster. Blocking; changes nothing on disk. Error: inconsistent_cluster_id.
+  Status check(Stored& stored) const;
+  /// Fills in the rest of `stored` and opens the metadata log. Blocking. Errors: corrupt, those of the disk.
   Status load(Stored& stored);
   /// Stores the result of load() in this object. Call it even if load() failed.
   void adopt(Stored stored);
@@ -57,18 +64,28 @@ class Seat {
   const ledger::Founding& founding() const { return seat_->founding; }
   /// The directory id with which this node votes and follows.
   Uuid directory() const;
+  /// Identifies this run of the process.
+  const Uuid& process() const { return process_; }
+  /// The addresses of the nodes, this one included, as an earlier process stored them.
+  const std::vector<ledger::NodeAddress>& stored_addresses() const { return stored_addresses_; }
+  /// The path of a file beside the metadata log.
+  std::string path_of(std::string_view name) const;
+  /// Why find() has not ended, as text for the operator; empty if no reason is known.
+  std::string obstacle() const;
   /// The answer to a node that looks for the quorum. `leader`: of the metadata log, or kNoBroker.
   ledger::HelloReply hello(BrokerId leader) const;
   /// Updates the file if this node became, or ceased to be, the only voter. Call it regularly.
   void note_others_vote();
+  /// Makes this node a follower of `recovered`, a quorum that has replaced its own. The node stops voting at
+  /// once, and takes part in the new quorum when the file is written. Call it again until founding() shows it.
+  void move_to(const ledger::Founding& recovered);
 
  private:
-  std::string file_path() const;
-  Result<std::optional<ledger::QuorumSeat>> read_seat() const;
+  std::string file_path() const { return path_of(ledger::kFoundingFile); }
+  /// Writes `seat` to disk, and then makes it the current one.
+  void rewrite(const ledger::QuorumSeat& seat);
   Status open_metadata_log(const std::optional<ledger::QuorumSeat>& seat);
   Status leave_lost_seat();
-  bool knows_others() const;
-  void find_others(const std::function<void(const Status&)>& done);
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
@@ -80,8 +97,11 @@ class Seat {
   // A new directory id, used if the seat file is lost. The directory's own id must not be used then, because
   // the quorum may still count it as a voter.
   Uuid new_directory_;
+  Uuid process_;
+  std::string data_;  // as in Stored
+  std::vector<ledger::NodeAddress> stored_addresses_;
   std::unique_ptr<QuorumFounding> finding_;
-  bool noting_voters_ = false;
+  bool rewriting_ = false;
   TraceLimit not_noted_;
 };
 

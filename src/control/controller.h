@@ -146,6 +146,8 @@ class Controller {
 
   /// Runs the timed work that is due: expires sessions and tokens, elects leaders, restores preferred leaders.
   Decision<Ticked> tick(Now now);
+  /// Ends the sessions of all brokers: the next tick() fences them together.
+  void end_sessions();
 
   /// The only function that changes replicated state. Error: corrupt (the record contradicts the current
   /// state; discard the controller).

@@ -44,6 +44,10 @@ bool Controller::has_session(BrokerId broker, Now now) {
   return now.mono_ms - at->second.heard_mono_ms < setting("broker.session.timeout.ms");
 }
 
+void Controller::end_sessions() {
+  image_.brokers().for_each([this](BrokerId id, const meta::BrokerRef&) { sessions_[id] = {INT64_MIN / 2}; });
+}
+
 void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticked& out) {
   std::vector<BrokerId> lost;
   image_.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {

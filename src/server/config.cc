@@ -84,6 +84,15 @@ const ConfigValue& ServerConfig::listener_setting(std::string_view listener, std
   return at != listener_values_.end() ? at->second : effective(key);
 }
 
+bool ServerConfig::is_own_controller_address(const HostPort& at) const {
+  if (controller_listeners.empty()) return false;
+  const Listener& own = controller_listeners.front();
+  if (at == own.advertised || at == own.address) return true;
+  const auto is_localhost = [](std::string_view host) { return host == "localhost" || host == "127.0.0.1"; };
+  return at.port == own.address.port && is_localhost(at.host) &&
+         (is_wildcard(own.address.host) || is_localhost(own.address.host));
+}
+
 std::string nearest_key(std::string_view key) {
   if (key.empty() || key.size() > kKeyBytesMax) return {};
   std::string_view best;

@@ -87,6 +87,8 @@ class ServerConfig {
   std::vector<std::string> exposures;
   std::vector<QuorumVoter> voters;              // controller.quorum.voters
   std::vector<HostPort> bootstrap_controllers;  // controller.quorum.bootstrap.servers
+  /// Whether a connection to `at` certainly reaches this node's first controller listener.
+  bool is_own_controller_address(const HostPort& at) const;
   /// From log.dirs or log.dir, in the order given, without duplicates; the first also holds the metadata log.
   std::vector<std::string> log_dirs;
   /// The HTTP address for metrics and health; nullopt: switched off.

@@ -457,6 +457,7 @@ class ConfigLoader {
     if (!errors_.empty()) return;
     advertise();
     judge_listeners();
+    judge_node_principal();
     secure_listeners(config_, security_);
     check_sasl_settings(config_, security_);
     if (const ConfigValue& users = config_.value("bootstrap.users.file"); users.text)
@@ -488,6 +489,28 @@ class ConfigLoader {
         listener->advertised = a.address;
       }
     }
+  }
+
+  // Nodes are anonymous on a plain controller listener, and a node serves only super users there.
+  void judge_node_principal() {
+    constexpr std::string_view kAnonymous = "User:ANONYMOUS";
+    if (!config_.authorizer.enabled || config_.authorizer.is_super_user(kAnonymous)) return;
+    if (config_.controller_listeners.empty() ||
+        config_.controller_listeners.front().protocol != SecurityProtocol::plaintext)
+      return;
+    const bool others =
+        config_.voters.empty()
+            ? !std::ranges::all_of(
+                  config_.bootstrap_controllers,
+                  [this](const HostPort& at) { return config_.is_own_controller_address(at); })
+            : std::ranges::any_of(config_.voters,
+                                  [this](const QuorumVoter& v) { return v.id != config_.node_id; });
+    if (!others) return;
+    fault_at("super.users",
+             fmt::format(
+                 "super.users: the nodes would refuse each other, because they are {0} on the listener {1}; "
+                 "add {0} to super.users, or let the nodes log in on that listener by TLS or SASL",
+                 kAnonymous, config_.controller_listeners.front().name));
   }
 
   void judge_listeners() {

@@ -245,8 +245,6 @@ Result<broker::BrokerConfig> Node::broker_config() {
     e.protocol = protocol_of(l.protocol);
     c.advertised.push_back(std::move(e));
   }
-  for (const QuorumVoter& v : config_.voters) c.voters.push_back({v.id, {v.address.host, v.address.port}});
-  for (const HostPort& b : config_.bootstrap_controllers) c.bootstrap.push_back({b.host, b.port});
   if (!config_.controller_listeners.empty()) {
     const Listener& l = config_.controller_listeners.front();
     meta::Endpoint e;
@@ -256,6 +254,13 @@ Result<broker::BrokerConfig> Node::broker_config() {
     e.protocol = protocol_of(l.protocol);
     c.internal = std::move(e);
   }
+  // The broker recognises its own address only in the form in which it advertises it.
+  const auto endpoint = [&](const HostPort& at) {
+    return config_.is_own_controller_address(at) ? io::Endpoint{c.internal->host, c.internal->port}
+                                                 : io::Endpoint{at.host, at.port};
+  };
+  for (const QuorumVoter& v : config_.voters) c.voters.push_back({v.id, endpoint(v.address)});
+  for (const HostPort& b : config_.bootstrap_controllers) c.bootstrap.push_back(endpoint(b));
   c.is_broker = config_.is_broker;
   c.is_controller = config_.is_controller;
   c.rack = config_.rack;

@@ -284,6 +284,7 @@ def run_grown(checks, folder):
         with checks.group("the first one loses its metadata log"):
             one.kill()
             shutil.rmtree(pathlib.Path(one.directory) / "__cluster_metadata-0")
+            pathlib.Path(one.directory, "quorum-addresses").unlink(missing_ok=True)
             code, said = one.run_to_end(15)
             checks.that("knowing nobody, it does not start", code not in (0, "still running"), code)
             checks.that("and says what it needs", "controller.quorum.bootstrap.servers" in said, said[-500:])
