@@ -8,11 +8,15 @@
 #include <optional>
 #include <thread>
 
+#include "base/contains.h"
 #include "base/properties.h"
 #include "base/text.h"
 #include "cli/json.h"
+#include "io/posix_clock.h"
 #include "io/posix_disk.h"
+#include "io/posix_random.h"
 #include "ledger/metadata_check.h"
+#include "ledger/quorum_recovery.h"
 #include "log/file_names.h"
 #include "log/journal_file.h"
 #include "log/partition_metadata.h"
@@ -24,7 +28,8 @@ namespace {
 
 constexpr size_t kVerifyThreadsMax = 8;
 constexpr size_t kPropertiesMax = 4 << 20;
-constexpr std::string_view kMetadataDirectory = "__cluster_metadata-0";
+constexpr std::string_view kMetadataDirectory = ledger::kMetadataLogDirectory;
+constexpr size_t kPartitionsNamed = 20;
 constexpr uint64_t kProgressBytes = 64 << 20;  // between two lines of progress
 
 std::string without_slash(std::string path) {
@@ -464,6 +469,79 @@ Result<ExitCode> adopt_partition(io::Disk& disk, const DiskAdopt& options, Outpu
 
 namespace {
 
+// --- recover-quorum ---
+
+/// The partitions of which `node` may not have all committed records, as "TOPIC-N (brokers that have them)".
+std::vector<std::string> complete_only_elsewhere(const meta::Image& image, BrokerId node) {
+  std::vector<std::string> out;
+  image.topics().for_each([&](const std::string& name, const meta::TopicRef& topic) {
+    for (size_t i = 0; i < topic->partitions.size(); ++i) {
+      std::vector<int32_t> complete;
+      for (const BrokerId id : topic->partitions[i].isr) complete.push_back(id.v);
+      for (const BrokerId id : topic->partitions[i].elr) complete.push_back(id.v);
+      if (!contains(complete, node.v))
+        out.push_back(fmt::format("{}-{} ({})", name, i, fmt::join(complete, ", ")));
+    }
+  });
+  return out;
+}
+
+std::string text_of_recovery(const ledger::MetadataVerdict& metadata, BrokerId node, bool done) {
+  std::string out = fmt::format(
+      "node {} has the metadata up to entry {} of term {}: {} topics, {} brokers\n"
+      "what may be lost:\n"
+      "  - changes of the metadata after that entry: topics, partitions, settings, ACLs, users, and leader\n"
+      "    changes, together with the records that this node did not get after them\n",
+      node.v, metadata.index.v, metadata.term.v, metadata.image.topics().size(),
+      metadata.image.brokers().size());
+  const std::vector<std::string> elsewhere = complete_only_elsewhere(metadata.image, node);
+  if (!elsewhere.empty()) {
+    const size_t named = std::min(elsewhere.size(), kPartitionsNamed);
+    out += fmt::format(
+        "  - records of {} partitions for which this node is not in sync; each stays without a leader until "
+        "one\n"
+        "    of the brokers in parentheses is back with its disk: {}{}\n",
+        elsewhere.size(), fmt::join(std::span(elsewhere).first(named), ", "),
+        named < elsewhere.size() ? ", and more (--json lists all)" : "");
+  }
+  if (done) {
+    return out + fmt::format(
+                     "node {} is now the only voter. Start it, then the other nodes; then run `millrace "
+                     "cluster replace NODE` for each former voter\n",
+                     node.v);
+  }
+  return out +
+         "nothing was changed. Run this on every node that still has its disk. Then repeat it with --yes on "
+         "ONE of them: the one with the highest term, and in that term the highest entry\n";
+}
+
+Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
+                                std::string& out) {
+  const std::string path = without_slash(options.path);
+  const std::string log = io::join_path(path, kMetadataDirectory);
+  if (!disk.exists(io::join_path(path, ledger::kFoundingFile)) || !disk.exists(log))
+    return Error(ErrorCode::not_found, path + " has no metadata log: name the first directory of log.dirs");
+  TRY_ASSIGN(const auto lock, lock_against_broker(disk, path, "stop the node first"));
+  TRY_ASSIGN(const Bytes properties, disk.read_file(io::join_path(path, "meta.properties"), kPropertiesMax));
+  TRY_ASSIGN(const log::MetaProperties meta, log::parse_meta_properties(as_text(properties)));
+  TRY_ASSIGN(const ledger::MetadataVerdict metadata, ledger::verify_metadata_log(disk, log));
+  if (metadata.index == LogIndex(0))
+    return Error(ErrorCode::not_found, log + " is empty: use a node that still has its disk");
+  if (metadata.findings.damages > 0)
+    return Error(ErrorCode::corrupt, log + " is damaged: see `millrace verify disk`, and use another node");
+  if (options.yes)
+    TRY(ledger::recover_quorum(disk, io::PosixClock(), path, meta.node_id, io::PosixRandom().uuid()));
+  out = output == Output::json
+            ? render_json({{"node", meta.node_id.v},
+                           {"term", metadata.term.v},
+                           {"entry", metadata.index.v},
+                           {"topics", metadata.image.topics().size()},
+                           {"not_in_sync", complete_only_elsewhere(metadata.image, meta.node_id)},
+                           {"done", options.yes}})
+            : text_of_recovery(metadata, meta.node_id, options.yes);
+  return ExitCode::ok;
+}
+
 template <class Work>
 ExitCode on_this_disk(const Context& context, Work work) {
   io::PosixDisk disk({.descriptors_max = 256, .threads = 1});
@@ -487,6 +565,10 @@ ExitCode run(const DiskRepair& options, const Context& context) {
 ExitCode run(const DiskAdopt& options, const Context& context) {
   return on_this_disk(
       context, [&](io::Disk& d, Output o, std::string& s) { return adopt_partition(d, options, o, s); });
+}
+ExitCode run(const DiskRecoverQuorum& options, const Context& context) {
+  return on_this_disk(
+      context, [&](io::Disk& d, Output o, std::string& s) { return recover_quorum(d, options, o, s); });
 }
 
 }  // namespace millrace::cli

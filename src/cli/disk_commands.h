@@ -1,5 +1,5 @@
 // Commands that work directly on data directories: check all files, remove damaged data, adopt a partition
-// from another cluster. They need no broker, and refuse a directory that a running broker has locked.
+// from another cluster, recover the metadata quorum. They need no broker, and refuse a directory that a running broker has locked.
 #pragma once
 
 #include <cstdint>
@@ -35,12 +35,18 @@ struct DiskAdopt {
   bool yes = false;
 };
 
+struct DiskRecoverQuorum {
+  std::string path;  // the data directory with the metadata log
+  bool yes = false;  // false: only say what would happen
+};
+
 /// Exit code `damaged` if any damage is found.
 ExitCode run(const VerifyDisk& options, const Context& context);
 ExitCode run(const DiskRepair& options, const Context& context);
 ExitCode run(const DiskAdopt& options, const Context& context);
+ExitCode run(const DiskRecoverQuorum& options, const Context& context);
 
-// These functions run the three commands on a given io::Disk, so that tests can call them. `out` gets the
+// These functions run three of the commands on a given io::Disk, so that tests can call them. `out` gets the
 // text for standard output.
 Result<ExitCode> verify_disk(io::Disk& disk, const VerifyDisk& options, Output output, std::string& out);
 Result<ExitCode> repair_partition(io::Disk& disk, const DiskRepair& options, Output output, std::string& out);
