@@ -36,6 +36,7 @@ struct NodeLosses {
   std::set<int32_t> emptied;    // nodes that lost their disks or metadata and have not recovered yet
   std::set<int32_t> forgetful;  // nodes that ever lost a disk, and so records they had acknowledged
   std::set<int32_t> voteless;   // nodes that ever lost their metadata log, and with it their votes
+  bool in_accident = false;     // a mistake of sim/accidents.h lasts: nothing else may be lost meanwhile
 };
 
 /// The compacted topics, and which records they must have.
@@ -77,6 +78,8 @@ struct World {
   CompactedTopics compacted;
   NodeLosses losses;
   int64_t votes_in_doubt_until_us = 0;  // a requested change of voters may take effect until this time
+  std::set<int32_t> kept_down;          // nodes that must not be started
+  bool operator_waits = false;          // the voters are not changed
   int32_t draining = -1;                // the node that is being drained
   size_t blocked_links = 0;             // number of blocked links between nodes
   bool look_now = false;                // the nodes are checked right after the current event

@@ -11,6 +11,7 @@
 #include "check/timeline.h"
 #include "client/offsets.h"
 #include "ledger/raft_store.h"
+#include "sim/accidents.h"
 #include "sim/committed_ends.h"
 #include "sim/coordinated_clients.h"
 #include "sim/invariants.h"
@@ -57,6 +58,7 @@ class ClusterRun {
   ~ClusterRun() {
     for (const auto& c : owned_) c->kill();
     for (const auto& node : nodes_) node->kill();
+    if (accidents_) accidents_->kill_processes();
     // Timers of dead processes hold streams, which must not outlive the network.
     world_.scheduler.clear();
   }
@@ -73,6 +75,7 @@ class ClusterRun {
       return recovered_since(topic, partition, offset, since_us);
     };
     nemesis_ = std::make_unique<Nemesis>(world_, nodes_, killable_);
+    accidents_ = std::make_unique<Accidents>(world_, nodes_, *nemesis_, options_.narrate && options_.verbose);
     if (found() && safety() && liveness() && final_reads()) compare_replicas();
     return outcome();
   }
@@ -92,8 +95,11 @@ class ClusterRun {
     plan.metadata_append_bytes = k.metadata.append_bytes;
     for (int32_t i = 1; i <= k.nodes; ++i) {
       const BrokerId id{i};
-      if (i <= k.voters) plan.voters.push_back({id, {SimNode::host_name(id), SimNode::kInternalPort}});
-      world_.bootstrap.push_back({SimNode::host_name(id), SimNode::kClientPort});
+      const io::Endpoint internal{SimNode::host_name(id), SimNode::kInternalPort};
+      if (i <= k.voters && k.setup == QuorumSetup::voters) plan.voters.push_back({id, internal});
+      if (i <= k.voters && k.setup == QuorumSetup::bootstrap) plan.bootstrap.push_back(internal);
+      if (i == 1 && k.setup == QuorumSetup::grown) plan.bootstrap.push_back(internal);
+      if (i >= k.first_broker) world_.bootstrap.push_back({SimNode::host_name(id), SimNode::kClientPort});
     }
     plan.segment_bytes = k.log.segment_bytes;
     plan.write_path = k.log.write_path;
@@ -102,6 +108,8 @@ class ClusterRun {
     plan.metadata_log.snapshot_chunk_bytes = static_cast<size_t>(k.metadata.snapshot_chunk_bytes);
     for (int32_t i = 1; i <= k.nodes; ++i) {
       plan.id = BrokerId(i);
+      plan.is_controller = i <= k.voters;
+      plan.is_broker = i >= k.first_broker;
       if (k.racks) plan.rack = rack_name(static_cast<size_t>(i) % 2);
       lines_.push_back(std::make_unique<NodeLines>(world_, SimNode::host_name(plan.id),
                                                    options_.narrate && options_.verbose));
@@ -168,6 +176,7 @@ class ClusterRun {
         const std::string why = node->reap();
         if (!why.empty()) nemesis_->on_end(*node, why);
       }
+      accidents_->look();
       if (failed()) return false;
     }
     return false;
@@ -239,6 +248,9 @@ class ClusterRun {
       if (!failed()) world_.fail("liveness: the cluster was not founded in time");
       return false;
     }
+    // As the manual says. Otherwise the first node would create a new cluster if it lost its disks.
+    for (int32_t i = 2; world_.knobs.setup == QuorumSetup::grown && i <= world_.knobs.voters; ++i)
+      nodes_.front()->plan().bootstrap.push_back({SimNode::host_name(BrokerId(i)), SimNode::kInternalPort});
     return true;
   }
 
@@ -250,6 +262,7 @@ class ClusterRun {
     for (ClientProcess* c : killable_) c->start();
     operator_->start();
     nemesis_->begin();
+    accidents_->begin();
     pass(world_.knobs.pace.safety_ms * 1'000);
     return !failed();
   }
@@ -266,7 +279,7 @@ class ClusterRun {
       const meta::Image& image = *node->view().image;
       for (const auto& other : nodes_) {
         const meta::Broker* b = image.broker(other->id());
-        if (b == nullptr || b->fenced)
+        if (other->plan().is_broker && (b == nullptr || b->fenced))
           return fmt::format("node {} knows node {} as fenced", node->id().v, other->id().v);
       }
       if (const raft::Raft* core = node->broker().ledger().runner().core();
@@ -363,6 +376,7 @@ class ClusterRun {
     if (gone == nullptr) return true;
     world_.say(fmt::format("node {} dies for a while", gone->id().v));
     world_.count("one away");
+    world_.kept_down.insert(gone->id().v);
     gone->kill();
     const uint64_t written = world_.recorder.acknowledged_writes();
     std::string ill;
@@ -382,8 +396,21 @@ class ClusterRun {
     });
     if (!well && !failed())
       world_.fail(fmt::format("liveness: 30 s after the death of node {} {}", gone->id().v, ill));
+    world_.kept_down.clear();
     gone->start();
     return !failed();
+  }
+
+  /// Whether the cluster is whole again after a mistake of the operator that meets no other fault.
+  bool survives_a_mistake() {
+    if (!world_.knobs.faults.accidents) return true;
+    pass(kCalmUs);  // processes that were restarted reach each other again
+    for (int tries = 0; tries < 10 && !accidents_->in_progress(); ++tries) accidents_->make_one();
+    return await([this] {
+      if (accidents_->in_progress()) return std::string("a mistake does not end");
+      const bool in_doubt = world_.scheduler.now_us() < world_.votes_in_doubt_until_us;
+      return in_doubt ? std::string("the voters still change") : ailment();
+    });
   }
 
   bool clients_idle() const {
@@ -410,6 +437,7 @@ class ClusterRun {
   bool liveness() {
     admin_->rest();
     operator_->rest();
+    accidents_->end();
     nemesis_->heal();
     world_.healed = true;
     int64_t until = world_.scheduler.now_us() + kLivenessUs;
@@ -431,7 +459,7 @@ class ClusterRun {
       return false;
     }
     world_.say("the cluster is whole");
-    if (!goes_on_without_one()) return false;
+    if (!survives_a_mistake() || !goes_on_without_one()) return false;
     until = world_.scheduler.now_us() + kLivenessUs;
     if (!run_until(until,
                    [&] {
@@ -651,6 +679,7 @@ class ClusterRun {
   std::unique_ptr<CommittedEnds> committed_ends_;
   std::unique_ptr<StateWatch> watch_;
   std::unique_ptr<Nemesis> nemesis_;
+  std::unique_ptr<Accidents> accidents_;
   std::map<SimReader::Place, int64_t> ends_;
   std::string unequal_;
   bool commits_read_ = false;

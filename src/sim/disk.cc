@@ -450,6 +450,18 @@ void SimDisk::replace(size_t device) {
   d.used = 0;
 }
 
+std::shared_ptr<Inode> SimDisk::copy(size_t device) const {
+  const auto made = std::make_shared<Inode>(true, device);
+  made->copy_from(top(device));
+  return made;
+}
+
+void SimDisk::restore(size_t device, const Inode& copy) {
+  ASSERT(locks_.empty());
+  find(devices_[device].root)->copy_from(copy);
+  devices_[device].used = copy.total_bytes();
+}
+
 void SimDisk::flip_bit(const std::string& path, uint64_t position, uint32_t bit) {
   const std::shared_ptr<Inode> inode = find(path);
   if (!inode) return;

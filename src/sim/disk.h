@@ -120,6 +120,10 @@ class SimDisk final : public io::Disk {
   /// Replaces all devices by empty ones. No process may be running.
   void replace_all();
   void replace(size_t device);
+  /// A snapshot of the device's files.
+  std::shared_ptr<Inode> copy(size_t device) const;
+  /// Replaces the device's files by those of a copy(). No process may be running.
+  void restore(size_t device, const Inode& copy);
   void flip_bit(const std::string& path, uint64_t position, uint32_t bit);
   /// Whether the file still has a wrong byte from flip_bit(), also after a rename. False once the right byte
   /// was written over it (as recovery from the journal does) or the file was truncated before it.
@@ -139,6 +143,8 @@ class SimDisk final : public io::Disk {
 
   // --- for the checks of the simulation ---
   std::vector<std::string> files_under(const std::string& directory) const;
+  /// The root directory of a device.
+  const Inode& top(size_t device) const { return *find(devices_[device].root); }
   const Bytes* content(const std::string& path) const;
   const Bytes* durable_content(const std::string& path) const;
   /// A range of the file as the network would send it, from the page cache or the tail buffer; nullopt if the

@@ -54,6 +54,17 @@ void Inode::lose_children() {
   pending_names_.clear();
 }
 
+void Inode::copy_from(const Inode& other) {
+  lose_children();
+  content_ = other.content_;
+  content_.sync();
+  for (const auto& [name, child] : other.children_) {
+    const auto copy = std::make_shared<Inode>(child->is_directory_, device_);
+    copy->copy_from(*child);
+    children_[name] = durable_children_[name] = copy;
+  }
+}
+
 void Inode::cut_power(bool lossless, Dice& dice, DiskCounters& counters, std::set<Inode*>& seen) {
   if (!seen.insert(this).second) return;
   if (!is_directory_) return content_.cut_power(lossless, dice, counters);

@@ -41,6 +41,8 @@ class Inode {
   void lose_children();
 
   // --- this inode and everything below it ---
+  /// Gives this directory a copy of the entries of `other`, as a file system that was synced and unmounted.
+  void copy_from(const Inode& other);
   /// Unless `lossless`, drops a random part of the changes that are not synced. Skips the inodes in `seen`.
   void cut_power(bool lossless, Dice& dice, DiskCounters& counters, std::set<Inode*>& seen);
   /// Drops all files from the page cache.

@@ -7,6 +7,7 @@
 #include "base/contains.h"
 #include "base/endian.h"
 #include "base/zeros.h"
+#include "broker/membership.h"
 #include "broker/metadata_ledger.h"
 #include "broker/partition_host.h"
 #include "record/batch_iterator.h"
@@ -218,6 +219,9 @@ void Invariants::look_at_copies(const Leadership& leadership, const Uuid& topic,
     // still found: its ISR is then smaller than the controller's.
     const meta::Partition* now = newest_->partition(topic, PartitionId(static_cast<int32_t>(number)));
     if (now == nullptr || !contains(now->isr, r.id)) continue;
+    // Until a node with other disks has registered, the ISR means the process before it.
+    if (world_.losses.emptied.contains(r.id.v) && !holder.broker().membership().is_registered(*newest_))
+      continue;
     // A follower in another leader epoch may have been truncated by its new leader.
     if (copy == nullptr || (*copy)->offline() || (*copy)->leader_epoch() != led.leader_epoch()) continue;
     const partition::Partition::Usage usage = (*copy)->usage();

@@ -40,10 +40,8 @@ FaultKinds draw_faults(Dice& dice) {
 void draw_more(uint64_t seed, Knobs& k) {
   Dice dice(seed, "more knobs");
   FaultKinds& f = k.faults;
-  // What is lost with a disk must exist on other nodes.
-  const bool safe = k.fsync && k.nodes > 2 && k.replication_factor > 1 && k.min_insync > 1;
   f.dead_disk = dice.percent(25) && k.fsync;
-  f.empty_disk = dice.percent(30) && safe;
+  f.empty_disk = dice.percent(30) && k.survives_loss_of_a_disk();
   k.workload.voter_changes = dice.percent(30) && k.nodes > 2;
   k.workload.drains = dice.percent(50);
   if (dice.percent(25)) k.fetch_session_slots = static_cast<int32_t>(dice.between(1, 4));
@@ -100,6 +98,18 @@ void draw_guests(uint64_t seed, Knobs& k) {
   // Only closed segments are compacted or deleted.
   if ((k.workload.compacted || k.workload.retained) && dice.percent(80))
     k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
+}
+
+void draw_operator(uint64_t seed, Knobs& k) {
+  Dice dice(seed, "operator knobs");
+  k.faults.accidents = dice.percent(40);
+  k.setup =
+      one_of(dice, {QuorumSetup::voters, QuorumSetup::voters, QuorumSetup::bootstrap, QuorumSetup::grown});
+  if (!dice.percent(15)) return;
+  k.voters = one_of(dice, {1, 3, 3});
+  k.first_broker = k.voters + 1;
+  k.nodes += k.voters;
+  k.faults.empty_disk = k.faults.empty_disk && k.survives_loss_of_a_disk();
 }
 
 // `chosen`: see kRandomSeeds. These clients take the place of others, too.
@@ -183,6 +193,7 @@ Knobs draw_knobs(uint64_t full_seed) {
   draw_upkeep(seed, k);
   draw_guests(seed, k);
   draw_coordinated(seed, full_seed / kRandomSeeds, k);
+  draw_operator(seed, k);
   // The largest batch of a producer must fit.
   k.log.segment_bytes =
       std::max(k.log.segment_bytes, 4'096 + k.workload.records_max * k.workload.value_bytes_max);
@@ -190,6 +201,7 @@ Knobs draw_knobs(uint64_t full_seed) {
 }
 
 std::string describe(const Knobs& k) {
+  constexpr const char* kSetups[] = {"listed", "by bootstrap servers", "grown from one"};
   std::string faults;
   const auto add = [&](bool on, const char* name) {
     if (on) faults += std::string(faults.empty() ? "" : " ") + name;
@@ -215,6 +227,7 @@ std::string describe(const Knobs& k) {
   add(f.rot, "rot");
   add(f.client_pause, "client-pause");
   add(f.outage, "outage");
+  add(f.accidents, "accidents");
   add(k.workload.voter_changes, "voters");
   add(k.workload.drains, "drains");
   add(k.workload.deletes_records, "deletes");
@@ -229,17 +242,18 @@ std::string describe(const Knobs& k) {
   if (k.coordinated.share_group) guests += " a share group,";
   if (k.racks) guests += " two racks,";
   return fmt::format(
-      "{} nodes ({} voters) of {} loops and {} directories; {} topics of {} partitions, {} replicas, "
+      "{} nodes ({} {}, {}) of {} loops and {} directories; {} topics of {} partitions, {} replicas, "
       "min.insync {}, {}; segments {}, lag {} ms, election {} ms{}, session {} ms, latency {} us, "
       "metadata snapshots each {} bytes; "
       "{} producers ({}% idempotent), "
       "{} readers, {} members,{} {} ms, a fault each {} ms for up to {} ms, {} down at most; faults: {}",
-      k.nodes, k.voters, k.data_loops, k.directories, k.topics, k.partitions, k.replication_factor,
-      k.min_insync, k.fsync ? "fsync" : "replicated", k.log.segment_bytes, k.replica.lag_ms,
-      k.metadata.election_timeout_ms, k.metadata.append_bytes == 1 ? " by single entries" : "",
-      k.metadata.session_timeout_ms, k.latency_us_max, k.metadata.snapshot_every_bytes, k.workload.producers,
-      k.workload.idempotent_percent, k.workload.readers, k.workload.group_members, guests, k.pace.safety_ms,
-      k.pace.fault_gap_ms, k.pace.fault_ms_max, k.pace.down_max, faults);
+      k.nodes, k.voters, k.first_broker > 1 ? "controllers" : "voters", kSetups[static_cast<size_t>(k.setup)],
+      k.data_loops, k.directories, k.topics, k.partitions, k.replication_factor, k.min_insync,
+      k.fsync ? "fsync" : "replicated", k.log.segment_bytes, k.replica.lag_ms, k.metadata.election_timeout_ms,
+      k.metadata.append_bytes == 1 ? " by single entries" : "", k.metadata.session_timeout_ms,
+      k.latency_us_max, k.metadata.snapshot_every_bytes, k.workload.producers, k.workload.idempotent_percent,
+      k.workload.readers, k.workload.group_members, guests, k.pace.safety_ms, k.pace.fault_gap_ms,
+      k.pace.fault_ms_max, k.pace.down_max, faults);
 }
 
 // Passed to the broker directly, so these may be values that a configuration file may not have.

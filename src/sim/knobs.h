@@ -17,7 +17,14 @@ struct FaultKinds {
   bool kill = false, power = false, pause = false, partition = false, one_way = false, isolate = false,
        clog = false, cut = false, disk_error = false, disk_full = false, clock = false, drift = false,
        stop = false, slow_disk = false, client_kill = false, dead_disk = false, empty_disk = false,
-       rot = false, client_pause = false, outage = false;
+       rot = false, client_pause = false, outage = false, accidents = false;
+};
+
+/// How the nodes find their metadata quorum.
+enum class QuorumSetup : uint8_t {
+  voters,     // controller.quorum.voters
+  bootstrap,  // controller.quorum.bootstrap.servers names all voters
+  grown,      // it names the first voter, which begins alone; the operator gives the others their votes
 };
 
 /// How brokers store and maintain the logs of partitions.
@@ -97,7 +104,9 @@ struct FaultPace {
 
 struct Knobs {
   int32_t nodes = 3;
-  int32_t voters = 3;  // of the metadata quorum; the other nodes are observers
+  int32_t voters = 3;        // of the metadata quorum; the other nodes are observers
+  int32_t first_broker = 1;  // the nodes before it are only controllers
+  QuorumSetup setup = QuorumSetup::voters;
   size_t data_loops = 1;
   size_t directories = 1;
   size_t recovery_threads = 1;
@@ -120,6 +129,11 @@ struct Knobs {
   FaultPace pace;
   FaultKinds faults;
 
+  int32_t brokers() const { return nodes - first_broker + 1; }
+  /// Whether other nodes have everything that is lost with the disks of one.
+  bool survives_loss_of_a_disk() const {
+    return fsync && voters > 2 && replication_factor > 1 && min_insync > 1;
+  }
   /// Whether no clock jumps or drifts. Only then can the clients' clocks tell whether brokers acted at the
   /// right time.
   bool clocks_agree() const { return !faults.clock && !faults.drift; }

@@ -150,6 +150,7 @@ void Nemesis::act() {
 // --- processes and machines ---
 
 void Nemesis::bring_up(SimNode& node) {
+  if (world_.kept_down.contains(node.id().v)) return;
   if (node.state() == SimNode::State::off) node.power_on();
   if (node.state() != SimNode::State::dead) return;
   world_.say(fmt::format("node {} starts", node.id().v));
@@ -429,7 +430,6 @@ void Nemesis::dead_disk(SimNode& node) {
   });
 }
 
-// Whether all voters vote, as far as is known, and all nodes except this one are serving.
 bool Nemesis::all_others_vote(const SimNode& node) const {
   if (world_.scheduler.now_us() < world_.votes_in_doubt_until_us) return false;
   return std::all_of(nodes_.begin(), nodes_.end(), [&](const std::unique_ptr<SimNode>& n) {
@@ -441,11 +441,11 @@ bool Nemesis::all_others_vote(const SimNode& node) const {
   });
 }
 
-// Whether other nodes have everything that this one has acknowledged, and no other node's disks are missing.
 bool Nemesis::may_empty(SimNode& node) {
   note_cured();
   const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
-  if (!world_.losses.emptied.empty() || !image || !all_others_vote(node)) return false;
+  if (!world_.losses.emptied.empty() || world_.losses.in_accident || !image || !all_others_vote(node))
+    return false;
   // If a segment is damaged anywhere, the copy on this node may be needed.
   for (const auto& n : nodes_) {
     if (!rotten_segments(n->disk()).empty()) return false;
@@ -493,6 +493,7 @@ void Nemesis::empty_disk(SimNode& node) {
 
 // A node has recovered when all its replicas are in sync again and it votes.
 void Nemesis::note_cured() {
+  if (world_.losses.in_accident) return;
   std::erase_if(world_.losses.emptied, [&](int32_t id) {
     SimNode& node = *nodes_[static_cast<size_t>(id - 1)];
     if (node.state() != SimNode::State::serving || has_rotten_metadata(node)) return false;
@@ -500,7 +501,7 @@ void Nemesis::note_cured() {
     if (core == nullptr) return false;
     if (id <= world_.knobs.voters && (!core->membership().is_voter(node.id()) || !core->may_vote()))
       return false;
-    bool whole = node.broker().membership().is_registered(*node.view().image);
+    bool whole = !node.plan().is_broker || node.broker().membership().is_registered(*node.view().image);
     node.view().image->topics().for_each([&](const std::string&, const meta::TopicRef& topic) {
       for (const meta::Partition& p : topic->partitions) {
         if (contains(p.replicas, node.id()) && !contains(p.isr, node.id())) whole = false;
@@ -545,7 +546,7 @@ bool Nemesis::stands_in(const Uuid& topic, const meta::Partition& state, int32_t
 void Nemesis::rot(SimNode& node) {
   note_cured();
   const std::shared_ptr<const meta::Image> image = newest_image(nodes_);
-  if (!image || !world_.losses.emptied.empty()) return;
+  if (!image || !world_.losses.emptied.empty() || world_.losses.in_accident) return;
   if (rot_dice_.percent(20)) return rot_epochs(node);
   if (rot_dice_.percent(10)) return rot_metadata(node);
   const SimDisk& disk = node.disk();

@@ -31,15 +31,23 @@ class Nemesis {
   void on_leader(SimNode& node);
   uint64_t faults() const { return faults_; }
 
+  // For sim/accidents.h.
+  /// Counts and prints a fault.
+  void note(const char* kind, const std::string& what);
+  /// Starts the node unless it runs, or is in World::kept_down.
+  void bring_up(SimNode& node);
+  /// Whether all voters vote, as far as is known, and all nodes except this one are serving.
+  bool all_others_vote(const SimNode& node) const;
+  /// Whether other nodes have everything that this one has acknowledged, and no other node's disks are missing.
+  bool may_empty(SimNode& node);
+
  private:
   void arm();
   void act();
-  void note(const char* kind, const std::string& what);
   void in_a_while(std::function<void()> f);
   void after(int64_t ms, std::function<void()> f);
   SimNode* pick_running(bool may_stop_it);
   size_t missing() const;
-  void bring_up(SimNode& node);
   void reboot(SimNode& node);
   void strike_again();
 
@@ -61,8 +69,6 @@ class Nemesis {
   void kill_client();
   void pause_client();
   void dead_disk(SimNode& node);
-  bool all_others_vote(const SimNode& node) const;
-  bool may_empty(SimNode& node);
   void empty_disk(SimNode& node);
   void note_cured();
   void arm_rot();

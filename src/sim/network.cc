@@ -39,6 +39,8 @@ SimHost& SimNetwork::add_host(const std::string& name, io::Loop& acceptor) {
 }
 
 SimHost* SimNetwork::find(const std::string& name) {
+  if (const auto at = redirected_.find(name); at != redirected_.end() && at->second != nullptr)
+    return at->second;
   for (const auto& host : hosts_) {
     if (host->name() == name) return host.get();
   }

@@ -53,6 +53,9 @@ class SimNetwork {
   /// Adds a machine. Its connections are accepted on `acceptor`, which must live as long as the machine.
   SimHost& add_host(const std::string& name, io::Loop& acceptor);
 
+  /// From now on connections to `name` reach `to`; null: the host of that name again.
+  void redirect(const std::string& name, SimHost* to) { redirected_[name] = to; }
+
   /// The link in one direction; both hosts exist. The link of a host to itself is never blocked.
   Link& link(const SimHost& from, const SimHost& to);
   void block(const SimHost& from, const SimHost& to);
@@ -96,6 +99,7 @@ class SimNetwork {
   Scheduler& scheduler_;
   Dice dice_;
   std::vector<std::unique_ptr<SimHost>> hosts_;
+  std::map<std::string, SimHost*> redirected_;
   std::map<std::pair<size_t, size_t>, Link> links_;
   std::map<std::pair<size_t, size_t>, std::vector<Packet>> held_;  // packets that wait on blocked links
   std::map<uint64_t, std::weak_ptr<Connection>> connections_;      // by number, in order of creation

@@ -16,10 +16,18 @@ std::string directory_path(BrokerId id, size_t index) {
   return "/" + SimNode::host_name(id) + "/d" + std::to_string(index);
 }
 
-meta::Endpoint endpoint_named(std::string_view listener, BrokerId id, uint16_t port) {
+NodePlan completed(NodePlan plan) {
+  if (plan.host.empty()) plan.host = SimNode::host_name(plan.id);
+  if (plan.advertised_host.empty()) plan.advertised_host = plan.host;
+  for (size_t i = plan.log_dirs.size(); i < plan.directories; ++i)
+    plan.log_dirs.push_back(directory_path(plan.id, i));
+  return plan;
+}
+
+meta::Endpoint endpoint_named(std::string_view listener, const std::string& host, uint16_t port) {
   meta::Endpoint e;
   e.name = listener;
-  e.host = SimNode::host_name(id);
+  e.host = host;
   e.port = port;
   e.protocol = meta::SecurityProtocol::plaintext;
   return e;
@@ -29,13 +37,13 @@ meta::Endpoint endpoint_named(std::string_view listener, BrokerId id, uint16_t p
 
 SimNode::SimNode(Scheduler& scheduler, SimNetwork& network, NodePlan plan, TraceSink* sink, TraceLevel level)
     : scheduler_(scheduler),
-      plan_(std::move(plan)),
-      trace_(sink, host_name(plan_.id), level),
+      plan_(completed(std::move(plan))),
+      trace_(sink, plan_.host, level),
       clock_(scheduler),
-      random_(Dice(plan_.seed, "random-" + host_name(plan_.id))),
+      random_(Dice(plan_.seed, "random-" + plan_.host)),
       control_(scheduler, &clock_),
-      disk_(scheduler, Dice(plan_.seed, "disk-" + host_name(plan_.id))),
-      host_(&network.add_host(host_name(plan_.id), control_)) {
+      disk_(scheduler, Dice(plan_.seed, "disk-" + plan_.host)),
+      host_(&network.add_host(plan_.host, control_)) {
   for (size_t i = 0; i < plan_.data_loops; ++i)
     loops_.push_back(std::make_unique<NodeLoop>(scheduler, &clock_));
   for (size_t i = 0; i < plan_.directories; ++i) disk_.add_device(directory_path(plan_.id, i));
@@ -58,10 +66,13 @@ std::vector<NodeLoop*> SimNode::all_loops() {
 broker::BrokerConfig SimNode::config() const {
   broker::BrokerConfig c;
   c.node_id = plan_.id;
-  for (size_t i = 0; i < plan_.directories; ++i) c.log_dirs.push_back(directory_path(plan_.id, i));
-  c.advertised.push_back(endpoint_named(kClientListener, plan_.id, kClientPort));
+  c.log_dirs = plan_.log_dirs;
+  c.is_broker = plan_.is_broker;
+  c.is_controller = plan_.is_controller;
+  if (c.is_broker) c.advertised = {endpoint_named(kClientListener, plan_.advertised_host, plan_.client_port)};
   c.voters = plan_.voters;
-  c.internal = endpoint_named(kInternalListener, plan_.id, kInternalPort);
+  c.bootstrap = plan_.bootstrap;
+  c.internal = endpoint_named(kInternalListener, plan_.advertised_host, plan_.internal_port);
   c.election_timeout_ms = plan_.election_timeout_ms;
   c.metadata_append_bytes = plan_.metadata_append_bytes;
   c.settings = plan_.settings;
@@ -115,9 +126,10 @@ void SimNode::make_process() {
 void SimNode::listen() {
   broker::BrokerServer& server = *process_->server;
   const Status clients =
-      server.listen(std::string(kClientListener), {host_name(plan_.id), kClientPort}, *host_);
+      plan_.is_broker ? server.listen(std::string(kClientListener), {plan_.host, plan_.client_port}, *host_)
+                      : Status();
   const Status nodes =
-      server.listen_internal(std::string(kInternalListener), {host_name(plan_.id), kInternalPort}, *host_);
+      server.listen_internal(std::string(kInternalListener), {plan_.host, plan_.internal_port}, *host_);
   ASSERT(clients.ok() && nodes.ok());
 }
 

@@ -22,9 +22,17 @@
 
 namespace millrace::sim {
 
-/// The constant properties of a node.
+/// The machine of a node, and the settings of its process.
 struct NodePlan {
   BrokerId id;
+  std::string host{};             // empty: SimNode::host_name()
+  std::string advertised_host{};  // empty: `host`
+  uint16_t client_port = 9092;
+  uint16_t internal_port = 9093;
+  std::vector<std::string> log_dirs{};  // empty: one for each device
+  bool is_broker = true;
+  bool is_controller = true;
+  std::vector<io::Endpoint> bootstrap{};
   size_t data_loops = 1;
   size_t directories = 1;
   std::optional<std::string> rack{};
@@ -70,7 +78,8 @@ class SimNode final : private io::Host {
     return state_ == State::starting || state_ == State::serving || state_ == State::leaving;
   }
   BrokerId id() const { return plan_.id; }
-  const NodePlan& plan() const { return plan_; }
+  /// Changes take effect at the next start.
+  NodePlan& plan() { return plan_; }
   /// Call these two only while the process runs.
   broker::Broker& broker() { return process_->server->broker(); }
   const broker::View& view() { return *broker().loop_state(0).view; }
@@ -92,7 +101,7 @@ class SimNode final : private io::Host {
     std::unique_ptr<broker::BrokerServer> server;
   };
   // io::Host
-  std::string hostname() const override { return host_name(plan_.id); }
+  std::string hostname() const override { return plan_.host; }
   unsigned cores() const override { return static_cast<unsigned>(plan_.data_loops); }
   int64_t process_id() const override { return static_cast<int64_t>(life_); }
   uint64_t descriptor_limit() const override { return 20'000; }
@@ -108,7 +117,7 @@ class SimNode final : private io::Host {
   std::vector<NodeLoop*> all_loops();
 
   Scheduler& scheduler_;
-  const NodePlan plan_;
+  NodePlan plan_;
   /// One per process, the newest last. Old ones are kept because requests can outlive a killed process: a
   /// waiting request and its partition refer to each other, so neither is freed.
   std::vector<std::unique_ptr<link::RequestMemory>> request_memories_;

@@ -35,6 +35,10 @@ inline constexpr RareState kRareStates[] = {
     {"two-leaders", "a node still acts as leader while another leads in a newer epoch"},
     {"leader-by-shutdown", "a broker in its controlled shutdown gave a partition to another one"},
     {"preferred-asked", "an administrator had the preferred replica elected"},
+    // mistakes of the operator
+    {"empty-voter-needed", "the metadata quorum had a majority only with a voter whose disk was not mounted"},
+    {"old-copy", "a node was started from an old copy of its disks"},
+    {"empty-among-clusters", "a node with empty disks got answers from two clusters"},
     // brokers and the controller
     {"fenced-for-silence", "the controller fenced a broker whose session timed out"},
     {"fenced-as-refusing", "the controller fenced a broker that refused connections"},

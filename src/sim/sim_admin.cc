@@ -304,14 +304,14 @@ void SimAdmin::delete_records() {
 void SimAdmin::reassign() {
   std::string topic;
   int32_t partition = 0;
-  if (world_.knobs.nodes == 1 || !pick_partition(world_, dice_, topic, partition)) return next();
+  if (world_.knobs.brokers() == 1 || !pick_partition(world_, dice_, topic, partition)) return next();
   std::vector<int32_t> nodes;
-  for (int32_t i = 1; i <= world_.knobs.nodes; ++i) nodes.push_back(i);
+  for (int32_t i = world_.knobs.first_broker; i <= world_.knobs.nodes; ++i) nodes.push_back(i);
   for (size_t i = nodes.size(); i > 1; --i) std::swap(nodes[i - 1], nodes[dice_.index(i)]);
   // Mostly as many replicas as before, sometimes fewer or more. Never fewer than writes may need, and never
   // only one if it may be damaged.
   int64_t count = world_.knobs.replication_factor;
-  if (dice_.percent(30)) count = dice_.between(world_.knobs.min_insync, world_.knobs.nodes);
+  if (dice_.percent(30)) count = dice_.between(world_.knobs.min_insync, world_.knobs.brokers());
   if (world_.knobs.faults.rot) count = std::max<int64_t>(count, 2);
   nodes.resize(static_cast<size_t>(count));
   wire::AlterPartitionReassignmentsRequest request;

@@ -57,6 +57,7 @@ void SimOperator::look() {
 }
 
 void SimOperator::judge(const wire::DescribeQuorumResponse::PartitionData& quorum) {
+  if (world_.operator_waits) return next();
   const int64_t now_ms = clock_.now().mono_ms;
   const auto voter = [&](int32_t node) {
     return std::find_if(quorum.current_voters.begin(), quorum.current_voters.end(),
@@ -76,13 +77,13 @@ void SimOperator::judge(const wire::DescribeQuorumResponse::PartitionData& quoru
     world_.votes_in_doubt_until_us = std::max(world_.votes_in_doubt_until_us, world_.scheduler.now_us() + 1);
     return next();
   }
-  if (resting_ || !world_.losses.emptied.empty()) return next();
+  if (resting_ || !world_.losses.emptied.empty() || world_.losses.in_accident) return next();
   if (world_.knobs.workload.voter_changes && world_.knobs.voters > 2 && dice_.percent(15)) {
     const auto& chosen = quorum.current_voters[dice_.index(quorum.current_voters.size())];
     without_vote_until_ms_[chosen.replica_id] = now_ms + dice_.skewed(200, 10'000);
     return remove(chosen.replica_id, chosen.replica_directory_id);
   }
-  if (world_.knobs.workload.drains && world_.knobs.nodes > world_.knobs.replication_factor &&
+  if (world_.knobs.workload.drains && world_.knobs.brokers() > world_.knobs.replication_factor &&
       dice_.percent(10))
     return drain();
   next();
@@ -115,7 +116,7 @@ void SimOperator::add(int32_t node, const Uuid& directory) {
 }
 
 void SimOperator::drain() {
-  const auto node = static_cast<int32_t>(dice_.between(1, world_.knobs.nodes));
+  const auto node = static_cast<int32_t>(dice_.between(world_.knobs.first_broker, world_.knobs.nodes));
   wire::AlterPartitionReassignmentsRequest request;
   request.timeout_ms = kOperatorTimeoutMs;
   for (const auto& [name, partitions] : world_.topics) {
@@ -125,7 +126,7 @@ void SimOperator::drain() {
       const client::PartitionInfo* p = topic->partition(i);
       if (p == nullptr || !contains(p->replicas, node)) continue;
       std::vector<int32_t> others;
-      for (int32_t n = 1; n <= world_.knobs.nodes; ++n) {
+      for (int32_t n = world_.knobs.first_broker; n <= world_.knobs.nodes; ++n) {
         if (n != node && !contains(p->replicas, n)) others.push_back(n);
       }
       if (others.empty()) continue;
