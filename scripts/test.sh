@@ -189,6 +189,7 @@ if [ -n "$release" ]; then
   run tls tests/e2e/tls.py
   run http_listeners tests/e2e/http_listeners.py
   run cluster tests/e2e/cluster.py
+  run accidents tests/e2e/accidents.py
   run secure-cluster tests/e2e/secure_cluster.py
   run groups tests/e2e/groups.py
   run authentication tests/e2e/authentication.py

@@ -1,0 +1,554 @@
+#!/usr/bin/env python3
+"""The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its own.
+
+    tests/e2e/accidents.py [WORD...]      only the sections whose heading has one of the words
+"""
+
+import concurrent.futures
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+
+import harness
+from cluster_under_test import Cluster, Loopback, Node
+from harness import BINARY, OWN_ENVIRONMENT, Checks, batch, eventually, free_ports
+
+PATIENCE = 90  # seconds; several clusters share the machine
+REFUSED = 3
+SETTINGS = ["loops=1", "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300"]
+SECTIONS = {}
+checks = Checks()
+
+
+def section(heading):
+    def register(function):
+        SECTIONS[heading] = function
+        return function
+    return register
+
+
+class Site(Cluster):
+    """A cluster, and the records that it has acknowledged."""
+
+    def __init__(self, folder, name, brokers=3):
+        folder.mkdir()
+        super().__init__(folder, Loopback(), brokers, SETTINGS)
+        self.name, self.written, self.all = name, {}, list(self.nodes.values())
+
+    def that(self, what, holds, detail=""):
+        return checks.that(f"{self.name}: {what}", holds, detail)
+
+    def extra(self, number, name, roles="broker,controller", settings=()):
+        """A further process, on its own ports and directory."""
+        node = Node(self, number, roles, settings)
+        node.directory, node.log_path = self.folder / f"{name}-data", self.folder / f"{name}.log"
+        self.all.append(node)
+        return node
+
+    def up(self, *nodes):
+        """Starts those that do not run, and waits until all of them serve."""
+        nodes = nodes or self.nodes.values()
+        for node in nodes:
+            if not node.runs:
+                node.spawn()
+        for node in nodes:
+            if not eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1) or not node.runs:
+                raise RuntimeError(f"node {node.number} does not serve: {reason(node)}\n{node.log()[-1500:]}")
+
+    def down(self, *nodes):
+        for node in nodes or self.nodes.values():
+            if node.runs:
+                node.terminate(PATIENCE)
+
+    def serving(self):
+        return [n for n in self.nodes.values() if n.runs and "broker" in n.roles and n.healthy()]
+
+    def command(self, *arguments):
+        return [BINARY, *arguments, "-b", ",".join(n.address for n in self.serving())]
+
+    def voters_now(self):
+        """(leader, voters), as soon as a node says."""
+        def ask():
+            answers = [n.tries(n.quorum) for n in self.serving()]
+            return next(((a[1], sorted(a[2])) for a in answers if a and a[0] == 0), None)
+        return eventually(ask, PATIENCE, 0.1)
+
+    def roles(self):
+        """The leader of the metadata log, then the other nodes."""
+        leader = self.voters_now()[0]
+        return sorted(self.nodes.values(), key=lambda n: n.number != leader)
+
+    def at_leader(self, topic, action):
+        """Repeats `action(connection)` at the leader of partition 0 until it gives something."""
+        def attempt():
+            for asked in self.serving():
+                leader = self.nodes.get(asked.leaders(topic).get(0))
+                try:
+                    with leader.connect(10) as c:
+                        if result := action(c):
+                            return result
+                except (AttributeError, OSError, EOFError, RuntimeError):
+                    pass
+            return None
+        return eventually(attempt, PATIENCE, 0.1)
+
+    def write(self, topic="t", count=20, replicas=3):
+        if topic not in self.written:
+            if not eventually(lambda: any(n.tries(lambda: n.create(topic, 1, replicas)) in (0, 36) for n in self.serving()), PATIENCE, 0.1):
+                raise RuntimeError(f"{topic} is not created")
+        known = self.written.setdefault(topic, [])
+        values = [f"{topic}-{len(known) + i}".encode() for i in range(count)]
+        if not self.at_leader(topic, lambda c: c.produce(topic, batch(values))[0] == 0):
+            raise RuntimeError(f"{topic} takes no records")
+        known += values
+
+    def has_all(self, when):
+        for topic, values in self.written.items():
+            def complete(c):
+                return set(values) <= {value for _, value in c.read_values(topic)}
+            self.that(f"{when}, {topic} has its {len(values)} acknowledged records", self.at_leader(topic, complete))
+
+    def in_sync(self, topic="t"):
+        def full():
+            views = [n.tries(lambda: n.metadata([topic])["topics"][topic][1]) for n in self.serving()]
+            return all(view and len(view[0][4]) == len(view[0][3]) for view in views)
+        return eventually(full, PATIENCE, 0.1)
+
+    def replace(self, node):
+        code, said, complaint = self.tool("cluster", "replace", str(node.number))
+        self.that(f"cluster replace {node.number}", code == 0 and "new directory" in said, said + complaint)
+
+    def survives_loss_of(self, node):
+        """The other two voters form a majority."""
+        self.in_sync()
+        node.kill()
+        self.write(f"without-{node.number}", replicas=2)
+        self.has_all(f"without node {node.number}")
+
+    def says(self, node, text):
+        self.that(f"/health of node {node.number} says '{text}'", eventually(lambda: text in reason(node), PATIENCE, 0.1), reason(node))
+
+    def refuses(self, node, text, code=REFUSED):
+        before = len(node.log())
+        node.spawn()
+        eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1)
+        said = node.log()[before:]
+        self.that(f"node {node.number} refuses to start: '{text}'", node.process.poll() == code and text in said,
+                  f"exit code {node.process.poll()}: {said[-600:]}")
+        node.kill()
+
+    def stop(self):
+        for node in self.all:
+            node.kill()
+
+
+def reason(node):
+    answer = node.tries(lambda: node.get("/health"))
+    return json.loads(answer[1]).get("reason", "") if answer else ""
+
+
+def internal(node):
+    return f"{node.host}:{node.internal}"
+
+
+def offline(*arguments):
+    done = subprocess.run([BINARY, *map(str, arguments)], env=OWN_ENVIRONMENT, capture_output=True, text=True, stdin=subprocess.DEVNULL)
+    return done.returncode, done.stdout + done.stderr
+
+
+def files_of(*directories):
+    return {p: p.read_bytes() for d in directories for p in pathlib.Path(d).rglob("*") if p.is_file()}
+
+
+def put_aside(node):
+    """Returns the function that puts the directory back."""
+    aside = node.directory.rename(node.folder / "aside")
+
+    def back():
+        shutil.rmtree(node.directory, ignore_errors=True)
+        aside.rename(node.directory)
+    return back
+
+
+def generation_passed_on(site, node):
+    """Waits until `node` has stored a new generation, and all other nodes have stored something after that."""
+    for watched in ([node], [n for n in site.nodes.values() if n is not node]):
+        before = [files_of(n.directory).get(n.directory / "generation") for n in watched]
+        for n, content in zip(watched, before):
+            path = n.directory / "generation"
+            eventually(lambda: path.exists() and path.read_bytes() != content, 25, 0.1)
+
+
+@section("A disk was not mounted")
+def not_mounted(site):
+    site.up()
+    site.write()
+    leader, empty, other = site.roles()
+    site.down(empty)
+    mount = put_aside(empty)
+    site.up(empty)
+    site.in_sync()
+    other.kill()
+    created = leader.tries(lambda: leader.create("late", 1, 2))
+    site.that("the leader and the empty directory commit no metadata", created != 0, created)
+    if created == 0:
+        site.written["late"] = []
+        site.write("late")
+    leader.kill()
+    empty.kill()
+    mount()
+    site.up(empty, other)
+    site.up()
+    site.has_all("with the disk back")
+    site.survives_loss_of(other)
+
+
+@section("One voter lost its disk")
+def lost_disk(site):
+    site.up()
+    site.write()
+    site.nodes[2].lose_disk()
+    site.up()
+    site.replace(site.nodes[2])
+    site.survives_loss_of(site.nodes[1])
+
+
+@section("The metadata log of one node is damaged")
+def damaged_metadata(site):
+    site.up()
+    site.write()
+    node = site.nodes[3]
+    site.down(node)
+    log = node.directory / "__cluster_metadata-0"
+    (log / "quorum-state").write_text("damaged")
+    site.refuses(node, f"rename {log}", code=1)
+    log.rename(node.folder / "damaged")
+    site.up()
+    site.replace(node)
+    site.survives_loss_of(site.nodes[1])
+
+
+@section("Most voters lost their disks")
+def lost_majority(site):
+    one, two, three = site.nodes.values()
+    broker = site.nodes[4] = site.extra(4, "broker", "broker")
+    site.up(one, two, three)
+    site.write()
+    site.up(broker)
+    site.in_sync()
+    site.that("a running node is not recovered", "stop the node first" in offline("disk", "recover-quorum", one.directory, "--yes")[1])
+    for node in two, three, one:
+        node.kill()
+    two.lose_disk()
+    disk_of_three_returns = put_aside(three)
+    for node in one, two, three:
+        node.spawn()
+    site.says(one, "millrace disk recover-quorum")
+    site.that("node 1 logs it, too", eventually(lambda: "has lost its directory" in one.log(), PATIENCE, 0.1))
+    site.down(one, two, three)
+    site.that("a node that lost its disk is not recovered", offline("disk", "recover-quorum", two.directory, "--yes")[0] != 0)
+    before = files_of(one.directory)
+    code, said = offline("disk", "recover-quorum", one.directory)
+    site.that("without --yes the command says what may be lost, and changes nothing",
+              code == 0 and "what may be lost" in said and files_of(one.directory) == before, said)
+    code, said = offline("disk", "recover-quorum", one.directory, "--yes")
+    site.that("with --yes node 1 becomes the only voter", code == 0 and "only voter" in said, said)
+    site.up(one)
+    disk_of_three_returns()
+    site.up()
+    site.that("a former voter whose disk is back does not vote", site.voters_now() == (1, [1]), site.voters_now())
+    site.has_all("after the recovery")
+    site.replace(two)
+    site.replace(three)
+    site.write("on-all-four", replicas=4)
+    site.that("the broker that kept running takes part", site.in_sync("on-all-four"))
+    site.survives_loss_of(one)
+
+    # Now node 1 is behind, and is the wrong choice.
+    site.down()
+    offline("disk", "recover-quorum", one.directory, "--yes")
+    site.up(one)
+    site.refuses(two, "to give up the later metadata")
+    (two.directory / "__cluster_metadata-0").rename(two.folder / "later")
+    site.up(two)
+
+
+def with_two_directories(node):
+    first, second = node.folder / "a", node.folder / "b"
+    node.own = [f"log.dirs={first},{second}"]
+    return first, second
+
+
+@section("The order of log.dirs changed")
+def reordered(site):
+    directories = {node: with_two_directories(node) for node in site.nodes.values()}
+    site.up()
+    site.write("t")
+    site.write("u")  # in the second directories
+    site.down()
+    before = files_of(*sum(directories.values(), ()))
+    for node, (first, second) in directories.items():
+        for order in f"{second},{first}", f"{node.folder / 'new'},{first},{second}":
+            node.own = [f"log.dirs={order}"]
+            site.refuses(node, f"put {first} first")
+    site.that("the refused starts changed nothing", files_of(*sum(directories.values(), ())) == before)
+
+    for node, (_, second) in directories.items():
+        node.own = [f"log.dirs={second}"]
+        node.spawn()
+    site.says(site.nodes[1], "no new cluster is created over them")
+    site.down()
+    for node in directories:
+        with_two_directories(node)
+    site.up()
+    site.has_all("with the old order")
+
+
+@section("The only metadata log is lost")
+def lost_metadata(site):
+    node = site.nodes[1]
+    site.nodes, site.voters = {1: node}, f"1@{internal(node)}"
+    first, second = with_two_directories(node)
+    site.up()
+    site.write("t", replicas=1)
+    site.write("u", replicas=1)
+    site.down()
+    kept = next(second.glob("[tu]-0"))
+    topic = kept.name[0]
+    shutil.rmtree(first)
+    site.refuses(node, f"{second} holds partitions")
+    site.that("the refused start created nothing", not first.exists())
+    kept = kept.rename(node.folder / kept.name)
+    shutil.rmtree(second)
+    site.written = {topic: site.written[topic]}
+    site.up()
+    node.create(topic, 1, 1)
+    topic_id = re.search(r"[\w-]{22}", site.tool("topic", "describe", topic)[1]).group()
+    site.down()
+    for directory in first, second:
+        shutil.rmtree(directory / kept.name, ignore_errors=True)
+    code, said = offline("disk", "adopt", kept.rename(first / kept.name), f"--topic-id={topic_id}", "--yes")
+    site.that("disk adopt", code == 0, said)
+    site.up()
+    site.has_all("in the new cluster")
+
+
+@section("A node was started from an old copy")
+def old_copy(site):
+    node, witness, other = site.nodes.values()
+    second = node.folder / "second"
+    node.own = [f"log.dirs={node.directory},{second}"]
+    site.up()
+    site.write()
+    eventually((second / "generation").exists, 25, 0.1)
+    site.down(node)
+    copies = {d: shutil.copytree(d, node.folder / f"copy-of-{d.name}") for d in (node.directory, second)}
+    site.up()
+    generation_passed_on(site, node)
+    site.in_sync()
+    witness.kill()
+    site.write("late", replicas=2)  # only `node` and `other` have it
+    node.kill()
+    other.kill()
+    witness.spawn()
+    node.own = [f"log.dirs={copies[node.directory]},{copies[second]}"]
+    site.says(witness, "does not answer")
+    site.refuses(node, "is an old copy")
+    node.own = [f"log.dirs={node.directory},{copies[second]}"]
+    site.refuses(node, f"{copies[second]} is an old copy")
+    node.own = [f"log.dirs={node.directory},{second}"]
+    site.up()
+    site.has_all("with the current directories")
+
+
+@section("Restoring a backup")
+def backup(site):
+    def take(node, name):
+        shutil.copytree(node.directory, node.folder / name)
+
+    def restore(node, name):
+        shutil.rmtree(node.directory)
+        shutil.copytree(node.folder / name, node.directory)
+
+    one, two, three = site.nodes.values()
+    site.up()
+    site.write()
+    eventually((one.directory / "generation").exists, 25, 0.1)
+    site.down()
+    for node in one, two, three:
+        take(node, "backup")
+    site.up()
+    generation_passed_on(site, one)
+    site.down()
+    restore(one, "backup")
+    site.up(two, three)
+    site.refuses(one, "is an old copy")
+    site.down()
+    for node in one, two, three:
+        (node.directory / "generation").unlink(missing_ok=True)
+    site.up()
+    site.has_all("with copies of different ages")
+    site.down()
+    for node in one, two, three:
+        restore(node, "backup")
+    site.up()
+    site.has_all("with the whole backup")
+
+
+@section("Two processes have the same node.id")
+def duplicate(site):
+    site.up()
+    site.write()
+    leader, voter, other = site.roles()
+
+    def serves_clients():
+        return leader.metadata()["brokers"].get(voter.number) == voter.port
+
+    for original in leader, voter:
+        twin = site.extra(original.number, f"twin-of-{original.number}").spawn()
+        site.says(twin, f"the other process with node.id {original.number}, at {internal(original)}")
+    site.all[-2].kill()
+    site.that("the voter keeps its place for longer than a session", not eventually(lambda: not serves_clients() or twin.healthy(), 7, 0.2))
+    site.that("another node logs the duplicate", any("two processes have node.id" in n.log() for n in (leader, other)))
+
+    voter.pause()
+    site.up(twin)
+    voter.resume()
+    site.that("after a pause the voter gets its place back", eventually(serves_clients, PATIENCE, 0.2))
+    twin.kill()
+    site.survives_loss_of(other)
+
+
+@section("Addresses changed")
+def moved(site):
+    site.up()
+    site.write()
+    one, two, three = site.nodes.values()
+    site.down(two, three)
+    two.port, two.internal = free_ports(2)
+    site.up(two)
+    site.write("moved", replicas=2)
+    site.up()
+    site.down()
+    for node in one, two, three:
+        node.internal, = free_ports(1)
+        node.spawn()
+    site.says(one, "controller.quorum.voters")
+    site.down()
+    site.voters = ""
+    site.settings.append(f"controller.quorum.bootstrap.servers={internal(three)}")
+    site.up()
+    site.has_all("with new addresses")
+
+
+@section("Another cluster answers")
+def foreign(site):
+    site.up()
+    site.write()
+    one, two, three = site.nodes.values()
+    cluster_id = two.metadata()["cluster"]
+    site.down(one)
+    stranger = site.extra(1, "stranger", settings=["controller.quorum.voters="])
+    stranger.internal = one.internal
+    site.up(stranger)
+    three.lose_disk()
+    three.spawn()
+    site.says(three, "the answers name different clusters")
+    site.that("node 3 has written no cluster id", "cluster.id" not in (three.directory / "meta.properties").read_text())
+    site.that("node 2 logs the other cluster", eventually(lambda: "another cluster" in two.log(), PATIENCE, 0.1))
+    site.down(three)
+    three.own = [f"cluster.id={cluster_id}"]
+    three.spawn()
+    site.says(three, "a leader of the metadata log")
+    site.down(stranger)
+    site.up()
+    site.has_all("without the other cluster")
+
+
+@section("Everything was restarted")
+def restarted(site):
+    """Only controller.quorum.bootstrap.servers is set: grown from one node, all named from the start, and a separate controller."""
+    def bootstrap(*nodes):
+        return ["controller.quorum.voters=", "controller.quorum.bootstrap.servers=" + ",".join(map(internal, nodes))]
+
+    one, two, three = site.nodes.values()
+    for node in one, two, three:
+        node.own = bootstrap(one)
+    site.up(one)
+    site.up()
+    site.replace(two)
+    site.replace(three)
+    site.write()
+    site.down()
+    two.spawn()
+    site.says(two, f"needs 2 of the 3 voters: node 1 does not answer at {internal(one)}; node 3 does not answer")
+    site.up(two, three)  # without the node that their settings name
+    site.up()
+    site.stop()
+    site.up()
+    site.has_all("grown from one node")
+
+    site.written = {}
+    for node in one, two, three:
+        node.lose_disk()
+        node.own = bootstrap(one, two, three)
+    three.own = bootstrap(one, three)
+    for node in one, two, three:
+        node.spawn()
+    site.says(one, "would create a cluster with the voters 1, 2, 3")
+    site.down(three)
+    three.own = bootstrap(one, two, three)
+    site.up()
+    site.that("three empty bootstrap servers become three voters", site.voters_now()[1] == [1, 2, 3], site.voters_now())
+
+    for node in one, two, three:
+        node.lose_disk()
+        node.own = bootstrap(one)
+    one.roles, two.roles = "controller", "broker"
+    site.up(one, two)
+    site.write(replicas=1)
+    for stopped in [two], [one, two]:
+        site.down(*stopped)
+        site.up(one, two)
+    site.has_all("with a separate controller")
+
+
+@section("The nodes refuse each other")
+def super_users(site):
+    site.settings += ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"]
+    site.refuses(site.nodes[1], "add User:ANONYMOUS to super.users", code=2)
+    alone = site.extra(1, "alone")
+    alone.own = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers=localhost:{alone.internal}"]
+    site.up(alone)
+    site.that("a single node does not refuse itself", "super.users" not in alone.log() and alone.create("t", 1, 1) == 0)
+    site.settings.append("super.users=User:ANONYMOUS")
+    site.up()
+    site.write()
+    site.has_all("with super.users")
+
+
+def run(folder, heading):
+    began = time.monotonic()
+    site = Site(folder / SECTIONS[heading].__name__, heading)
+    with checks.group(heading):
+        SECTIONS[heading](site)
+    site.stop()
+    print(f"# {heading}: {time.monotonic() - began:.0f} s", flush=True)
+
+
+def main():
+    page = (harness.ROOT / "docs/recovery.md").read_text()
+    checks.equal("every procedure of docs/recovery.md is run here", re.findall(r"^## (.*)", page, re.M), list(SECTIONS))
+    chosen = [heading for heading in SECTIONS if not sys.argv[1:] or any(word in heading for word in sys.argv[1:])]
+    with tempfile.TemporaryDirectory(prefix="millrace-accidents-") as folder, concurrent.futures.ThreadPoolExecutor(5) as pool:
+        list(pool.map(lambda heading: run(pathlib.Path(folder), heading), chosen))
+    checks.finish()
+
+
+if __name__ == "__main__":
+    main()
