@@ -45,8 +45,8 @@ void Lifecycle::adopt(BrokerEpoch epoch) {
 
 void Lifecycle::on_controller_changed(bool known, bool here) {
   controller_known_ = known;
-  // Only from now on does a controller measure how long this broker is silent.
-  if (known && !here && std::exchange(adopted_, false)) links_.on_heard(clock_.now().mono_ms);
+  // Every later controller measures how long this broker is silent, also one in this process.
+  if (!here && std::exchange(adopted_, false)) links_.on_heard(clock_.now().mono_ms);
   if (state_ == State::idle || state_ == State::left) return;
   ++attempt_;
   asking_ = false;

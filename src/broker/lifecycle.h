@@ -53,8 +53,8 @@ class Lifecycle {
 
   void begin();
   /// Starts in the serving state, with an existing registration that is already unfenced. Used for the
-  /// cluster's first broker if its node is the only member of the metadata quorum. While the controller is in
-  /// the same process, no heartbeats are needed.
+  /// cluster's first broker if its node is the only member of the metadata quorum. No heartbeats are needed
+  /// until that node loses the leadership of the metadata log.
   void adopt(BrokerEpoch epoch);
   /// Call it when the controller changes, because requests to the old one may never be answered. `known`:
   /// there is a controller now. `here`: the controller is in this process.

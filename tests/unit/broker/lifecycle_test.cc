@@ -197,6 +197,16 @@ TEST_CASE("the only broker sends heartbeats when the controller is elsewhere", "
   CHECK(rig.beats.size() == 1);
 }
 
+TEST_CASE("the first broker sends heartbeats when its own node leads a second time", "[lifecycle]") {
+  LifeRig rig;
+  rig.life.adopt(BrokerEpoch(4));
+  rig.life.on_controller_changed(true, true);
+  rig.life.on_controller_changed(false, false);
+  CHECK(rig.heard.size() == 1);
+  rig.life.on_controller_changed(true, true);
+  CHECK(rig.beats.size() == 1);
+}
+
 TEST_CASE("a broker leaves when the controller lets it", "[lifecycle]") {
   LifeRig rig;
   rig.serve();
