@@ -384,13 +384,13 @@ std::optional<Broker::NoController> Broker::no_controller() const {
   if (ready_ || !lost) return std::nullopt;
   NoController out;
   out.leads = config_.is_broker && !lease.aside();
+  const std::string obstacle = quorum_->waiting_for();
   out.reason = fmt::format(
-      "this node has had no controller for more than {} ms (broker.session.timeout.ms): {}. Check that a "
-      "majority of the voters runs, and that this node reaches their controller listeners",
-      session_ms,
-      leaderless ? "it knows no leader of the metadata log"
-                 : fmt::format("node {} has not answered its heartbeats, or the metadata are not applied yet",
-                               views_->newest().controller.v));
+      "this node has had no controller for more than {} ms (broker.session.timeout.ms): {}", session_ms,
+      !obstacle.empty()
+          ? "it waits for " + obstacle
+          : fmt::format("node {} has not answered its heartbeats, or the metadata are not applied yet",
+                        views_->newest().controller.v));
   return out;
 }
 
