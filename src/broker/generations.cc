@@ -65,7 +65,6 @@ void Generations::adopt(std::optional<ledger::GenerationFile> stored, const Uuid
     const int64_t number = std::max<int64_t>(env_.clock->now().wall_ms, 0) / kGenerationMs;
     file_.own = {config_.node_id, env_.random->uuid(), {}, number};
   }
-  number_at_start_ = file_.own.number;
 }
 
 std::vector<ledger::Generation> Generations::known() const {
@@ -78,8 +77,8 @@ Status Generations::learn(BrokerId from, std::span<const ledger::Generation> kno
   for (const ledger::Generation& g : known) {
     if (g.series != file_.own.series) {
       learn_one(g);
-    } else if (g.process != process_ && g.number > number_at_start_) {
-      return old_copy(config_.log_dirs.front(), g.number - number_at_start_, fmt::format("node {}", from.v));
+    } else if (g.process != process_ && g.number > file_.own.number) {
+      return old_copy(config_.log_dirs.front(), g.number - file_.own.number, fmt::format("node {}", from.v));
     }
   }
   return {};

@@ -4,8 +4,8 @@
 //
 // While a node has a leader of the metadata log, it increments a number, its generation, every ten seconds and
 // stores it in the file `generation` of each data directory. The nodes pass these numbers on in their hello
-// messages (broker/discovery.h) and store the highest ones. A node whose files had a lower number at its start
-// than another node knows was started from a copy. So was a directory whose number does not fit the node's
+// messages (broker/discovery.h) and store the highest ones. A node whose files have a lower number than
+// another process has stored was started from a copy. So was a directory whose number does not fit the node's
 // other directories. A copy that is younger than the last stored number is not recognised.
 //
 // Without the file a node begins a new series of numbers, which is compared with no earlier one.
@@ -56,7 +56,6 @@ class Generations {
   const DataDirectories& directories_;
   ledger::GenerationFile file_;  // of the first directory; `own` is as on disk
   Uuid process_;
-  int64_t number_at_start_ = 0;
   int64_t due_ms_ = INT64_MIN;  // of the next increment
   bool restart_seen_ = false;   // another node has restarted, and the file does not show it yet
   bool writing_ = false;

@@ -21,6 +21,10 @@ constexpr size_t kUnsentBytesMax = size_t{32} << 20;
 constexpr size_t kEarlyMax = 16;
 constexpr size_t kWaitingMax = 1'000;  // requests that wait for a connection
 
+std::string peer_key(BrokerId node, const io::Endpoint& at) {
+  return (node == kNoBroker ? "?" : "") + to_string(at);
+}
+
 }  // namespace
 
 struct Peers::Peer {
@@ -46,7 +50,7 @@ void Peers::set_address(BrokerId node, const io::Endpoint& at) {
   if (node == self_) return;
   const io::Endpoint old = std::exchange(addresses_[node], at);
   if (const auto known = peers_.find(to_string(at)); known != peers_.end()) known->second->node = node;
-  if (!ledger::same_address(old, at)) release(old);
+  if (!ledger::same_address(old, at)) close_peer(to_string(old));
 }
 
 const io::Endpoint* Peers::address_of(BrokerId node) const {
@@ -55,21 +59,19 @@ const io::Endpoint* Peers::address_of(BrokerId node) const {
 }
 
 void Peers::forget(BrokerId node) {
-  if (const auto old = addresses_.extract(node)) release(old.mapped());
+  if (const auto old = addresses_.extract(node)) close_peer(to_string(old.mapped()));
 }
 
 void Peers::release(const io::Endpoint& at) {
-  const auto found = peers_.find(to_string(at));
-  if (found == peers_.end()) return;
-  const std::shared_ptr<Peer> peer = found->second;
-  peer->node = kNoBroker;
-  for (const auto& [node, address] : addresses_) {
-    if (ledger::same_address(address, at)) peer->node = node;
-  }
-  if (peer->node != kNoBroker) return;
-  peers_.erase(found);
-  peer->link->close();
-  for (Peer::Question& q : std::exchange(peer->waiting, {}))
+  close_peer(peer_key(kNoBroker, at));
+}
+
+void Peers::close_peer(const std::string& key) {
+  const auto found = peers_.extract(key);
+  if (!found) return;
+  Peer& peer = *found.mapped();
+  peer.link->close();
+  for (Peer::Question& q : std::exchange(peer.waiting, {}))
     q.done(Error(ErrorCode::closed, "the node has another address"));
 }
 
@@ -80,16 +82,18 @@ std::vector<ledger::NodeAddress> Peers::addresses() const {
 }
 
 const std::shared_ptr<Peers::Peer>& Peers::peer_at(BrokerId node, const io::Endpoint& at) {
-  std::shared_ptr<Peer>& peer = peers_[to_string(at)];
+  std::shared_ptr<Peer>& peer = peers_[peer_key(node, at)];
   if (!peer) {
     peer = std::make_shared<Peer>();
     link::BrokerLink::Options o;
     o.client_id = fmt::format("node-{}", self_.v);
     o.connect_timeout_ms = kConnectTimeoutMs;
     o.frame_bytes_max = kResponseBytesMax;
-    o.backoff_ms = kBackoffMs;
-    o.backoff_max_ms = kBackoffMaxMs;
-    o.reconnects = true;
+    if (node != kNoBroker) {
+      o.backoff_ms = kBackoffMs;
+      o.backoff_max_ms = kBackoffMaxMs;
+      o.reconnects = true;
+    }
     o.login = env_.login;
     o.private_apis = true;
     peer->link = std::make_shared<link::BrokerLink>(*env_.loop, *env_.network, *env_.clock, at, std::move(o));

@@ -45,7 +45,7 @@ class Peers {
   std::vector<ledger::NodeAddress> addresses() const;
   /// From now on nothing is sent to `node`, until it gets an address again.
   void forget(BrokerId node);
-  /// Closes the connection to `at`, unless that is the address of a node.
+  /// Closes the connection that ask_address() uses for `at`.
   void release(const io::Endpoint& at);
 
   /// Sets the quorum id that all Raft messages carry from now on.
@@ -55,7 +55,8 @@ class Peers {
   /// Sends one request of a private API. `done` is called once: with the body of the response (a view that is
   /// valid during the call), or with closed (refused or lost), timed_out or not_found (no address known).
   void ask(BrokerId node, wire::ApiKey api, Bytes body, int64_t timeout_ms, Answer done);
-  /// Like ask(), for an address whose node id is not known.
+  /// Like ask(), for an address whose node id is not known. It has a connection of its own, without a pause
+  /// after a failure: a timeout ends a connection, and responses wait for those before them.
   void ask_address(const io::Endpoint& at, wire::ApiKey api, Bytes body, int64_t timeout_ms, Answer done);
 
   /// Bytes that are queued for `node` and not sent yet.
@@ -69,6 +70,7 @@ class Peers {
  private:
   struct Peer;
   const std::shared_ptr<Peer>& peer_at(BrokerId node, const io::Endpoint& at);
+  void close_peer(const std::string& key);
   void ask_peer(const std::shared_ptr<Peer>& peer, wire::ApiKey api, Bytes body, int64_t timeout_ms,
                 Answer done);
   void await_connection(const std::shared_ptr<Peer>& peer);

@@ -19,6 +19,7 @@ ledger::GenerationFile generation_file(int64_t number, uint8_t directory, const 
 
 struct GenerationsRig {
   test::ManualClock clock;
+  test::ManualLoop loop{clock};
   test::MemoryDisk disk;
   test::SeededRandom random;
   BrokerEnvironment env;
@@ -67,6 +68,21 @@ TEST_CASE("generations: only a later number of another process shows an old copy
   CHECK(rig.learn({BrokerId(1), kSeries, kThisProcess, 11}).ok());
   CHECK(rig.learn({BrokerId(1), Uuid{{9}}, kEarlierProcess, 11}).ok());
   CHECK(rig.learn({BrokerId(1), kSeries, kEarlierProcess, 11}).code() == ErrorCode::inconsistent_cluster_id);
+}
+
+TEST_CASE("generations: a clone that is behind does not end the original") {
+  GenerationsRig rig;
+  rig.env.disk = &rig.disk;
+  rig.env.control_loop = &rig.loop;
+  REQUIRE(rig.directories.open({rig.config.log_dirs, "", BrokerId(1), {}}).ok());
+  rig.generations.adopt(generation_file(10, 1), kThisProcess);
+  for (int i = 0; i < 3; ++i) {
+    rig.loop.in_tick([&] { rig.generations.step(true, true, [] {}); });
+    rig.loop.settle();
+    rig.clock.advance(10'000);
+  }
+  CHECK(rig.learn({BrokerId(1), kSeries, kEarlierProcess, 13}).ok());
+  CHECK_FALSE(rig.learn({BrokerId(1), kSeries, kEarlierProcess, 14}).ok());
 }
 
 TEST_CASE("generations: of each node the series with the highest numbers are kept") {

@@ -104,7 +104,7 @@ TEST_CASE("a node that is not reached in time may be alive", "[peers]") {
   CHECK(r.told().empty());
 }
 
-TEST_CASE("of an address there is news when it is known whose it is", "[peers]") {
+TEST_CASE("a request to an address does not use the connection to the node there", "[peers]") {
   PeersRig r;
   std::optional<ErrorCode> answer;
   r.loop.in_tick([&] {
@@ -115,10 +115,14 @@ TEST_CASE("of an address there is news when it is known whose it is", "[peers]")
   CHECK(r.told().empty());
   r.peers.set_address(BrokerId(2), r.at(7000));
   CHECK(r.peers.knows(BrokerId(2)));
+  const std::optional<ErrorCode>& of_node = r.ask();
+  const auto node = r.accept();
+  CHECK(r.told() == of_two(PeerNews::reached));
   r.loop.in_tick([&] { peer->hang_up(); });
   r.loop.settle();
   CHECK(answer == ErrorCode::closed);
-  CHECK(r.told() == of_two(PeerNews::lost));
+  CHECK_FALSE(of_node);
+  CHECK(r.told().empty());
   // Its own address is nobody's to connect to.
   r.peers.set_address(BrokerId(1), r.at(7001));
   CHECK_FALSE(r.peers.knows(BrokerId(1)));
