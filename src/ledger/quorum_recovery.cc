@@ -1,8 +1,10 @@
 #include "ledger/quorum_recovery.h"
 
-#include <vector>
+#include <optional>
+#include <utility>
 
 #include "ledger/raft_store.h"
+#include "raft/entry_log.h"
 
 namespace millrace::ledger {
 namespace {
@@ -28,13 +30,28 @@ Status recover_quorum(io::Disk& disk, const io::Clock& clock, const std::string&
   const std::string path = io::join_path(data_directory, kMetadataLogDirectory);
   RaftStore store(disk, clock, Trace());
   TRY(store.open(path, true));
-  Recovery from{old.founding.quorum_id()};
-  if (const auto snapshot = store.take_snapshot())
-    from = {from.replaced_quorum, snapshot->meta.index, snapshot->meta.term};
-  if (const auto entries = store.take_entries(); !entries.empty())
-    from = {from.replaced_quorum, entries.back().index, entries.back().term};
-  if (from.index == LogIndex(0)) return Error(ErrorCode::not_found, path + " has no entries");
+  const std::optional<raft::Snapshot> snapshot = store.take_snapshot();
+  raft::EntryLog log(snapshot ? snapshot->meta
+                              : raft::SnapshotMeta{LogIndex(0), Term(0), old.founding.membership()});
+  for (raft::Entry& e : store.take_entries()) {
+    if (e.index <= log.base_index()) continue;
+    const bool decodes =
+        e.kind != raft::EntryKind::membership || raft::decode_membership(e.payload.view()).ok();
+    if (e.index != log.last_index() + 1 || e.term < log.last_term() || !decodes)
+      return Error(ErrorCode::corrupt, path + ": entry " + std::to_string(e.index.v) + " is damaged");
+    log.append(std::move(e));
+  }
+  if (log.last_index() == LogIndex(0)) return Error(ErrorCode::not_found, path + " has no entries");
+  // A second recovery would not name the quorum that the other nodes are still in.
+  if (old.founding.recovery && log.membership().directories == old.founding.membership().directories &&
+      log.membership().is_voter(node))
+    return store.close();
+  // Only an interrupted recovery leaves a term that begins with a membership.
+  const LogIndex last = log.last_index();
+  if (last > log.base_index() && log.membership_index() == last && log.term_at(last - 1) != log.last_term())
+    log.truncate_from(last);
 
+  const Recovery from{old.founding.quorum_id(), log.last_index(), log.last_term()};
   const Founding founding{old.founding.cluster_id, {{node, voter_directory}}, true, from};
   const Term term = std::max(store.hard_state().term, from.term) + kSkippedTerms;
   TRY(store.write_hard_state({term, kNoBroker}));

@@ -258,6 +258,7 @@ def lost_majority(site):
               code == 0 and "what may be lost" in said and files_of(one.directory) == before, said)
     code, said = offline("disk", "recover-quorum", one.directory, "--yes")
     site.that("with --yes node 1 becomes the only voter", code == 0 and "only voter" in said, said)
+    site.that("the command can be repeated", offline("disk", "recover-quorum", one.directory, "--yes")[0] == 0)
     site.up(one)
     disk_of_three_returns()
     site.up()
