@@ -89,6 +89,13 @@ Status Seat::load(Stored& stored) {
 Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
   const std::string path = host_.data_directories().metadata_path();
   const bool alone = seat && seat->votes_alone(config_.node_id);
+  // Before the log is opened, which would create it.
+  if (alone && seat->begun && !env_.disk->exists(io::join_path(path, ledger::kHardStateFile))) {
+    return Error(ErrorCode::corrupt,
+                 path +
+                     ": the metadata log is missing; without it the partitions in the data "
+                     "directories belong to no topic");
+  }
   Status opened = ledger_.open(path, alone);
   if (opened.code() != ErrorCode::corrupt || !seat || alone) return opened;
   // Not done automatically: without this node's vote the quorum may lose its majority.
@@ -108,7 +115,7 @@ void Seat::adopt(Stored stored) {
 }
 
 Status Seat::prepare() {
-  TRY(leave_lost_seat());
+  leave_lost_seat();
   for (const ledger::NodeAddress& a : stored_addresses_) peers_.set_address(a.node, a.endpoint);
   for (const ledger::NodeAddress& v : config_.voters) peers_.set_address(v.node, v.endpoint);
   QuorumFounding::Params params;
@@ -132,22 +139,16 @@ Status Seat::prepare() {
 
 // The metadata log records the votes that this node gave. Without the log it must not vote again as the same
 // voter: it follows with a new directory id, and gets a vote again when the old one was removed.
-Status Seat::leave_lost_seat() {
-  if (!seat_ || !seat_->begun || !ledger_.runner().is_blank()) return {};
-  if (seat_->votes_alone(config_.node_id)) {
-    return Error(ErrorCode::corrupt, host_.data_directories().metadata_path() +
-                                         ": the metadata log is missing; without it the partitions in "
-                                         "the data directories belong to no topic");
-  }
+void Seat::leave_lost_seat() {
+  if (!seat_ || !seat_->begun || !ledger_.runner().is_blank()) return;
   trace_.warn(
       "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
       "been replaced (millrace cluster replace {})",
       host_.data_directories().metadata_path(), config_.node_id.v);
-  if (planted(Plant::vote_after_lost_log)) return {};
+  if (planted(Plant::vote_after_lost_log)) return;
   seat_->founding.may_vote = false;
   seat_->directory = env_.random->uuid();
   seat_->begun = false;
-  return {};
 }
 
 Uuid Seat::directory() const {

@@ -39,12 +39,12 @@ class Seat {
   /// Refuses a log.dirs whose metadata log is not in the first directory, or that has partitions over which
   /// this node would found a new cluster. Blocking; changes nothing on disk. Error: inconsistent_cluster_id.
   Status check(Stored& stored) const;
-  /// Fills in the rest of `stored` and opens the metadata log. Blocking. Errors: corrupt, those of the disk.
+  /// Fills in the rest of `stored` and opens the metadata log. Blocking. Errors: corrupt (also if the only copy of the metadata is lost), those of the disk.
   Status load(Stored& stored);
   /// Stores the result of load() in this object. Call it even if load() failed.
   void adopt(Stored stored);
   /// Prepares the search for the quorum. If this node has lost its metadata log, the node stops voting.
-  /// Errors: corrupt (the only copy of the metadata is lost), invalid_config.
+  /// Error: invalid_config.
   Status prepare();
   /// Calls `done` when the quorum is known, at once if the seat file names the quorum. Errors: corrupt,
   /// invalid_config, inconsistent_cluster_id.
@@ -85,7 +85,7 @@ class Seat {
   /// Writes `seat` to disk, and then makes it the current one.
   void rewrite(const ledger::QuorumSeat& seat);
   Status open_metadata_log(const std::optional<ledger::QuorumSeat>& seat);
-  Status leave_lost_seat();
+  void leave_lost_seat();
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
