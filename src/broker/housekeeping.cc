@@ -124,7 +124,7 @@ void Housekeeping::checkpoint_from(size_t first, const std::shared_ptr<std::vect
                                    bool changed) {
   size_t end = first;
   for (size_t open = 0; end < all->size() && open < kCheckpointGroup; ++end)
-    open += (*all)[end]->needs_opening() ? 0 : 1;
+    open += (*all)[end]->needs_opening() ? 0u : 1u;
   const bool last = end == all->size();
   const bool write = last && changed;
   // Not `all`: partitions may have come and gone since the first group.
