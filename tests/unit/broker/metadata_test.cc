@@ -12,6 +12,7 @@ using test_rig::BrokerRig;
 constexpr int16_t kMetadataVersion = 12;
 
 struct MetadataRig : BrokerRig {
+  MetadataRig() { context.lease().hold_until(kNoDeadline, 3'000); }
   auto metadata() {
     wire::MetadataRequest request;
     request.topics.emplace();
@@ -137,6 +138,15 @@ TEST_CASE("a controller that does not answer is not named to clients", "[metadat
   CHECK((*answer)->controller_id == 1);
 }
 
+TEST_CASE("a broker whose session has ended names no controller", "[metadata]") {
+  MetadataRig rig;
+  rig.show(rig.view());
+  rig.context.lease().hold_until(rig.clock.now().mono_ms - 1, 3'000);
+  const auto answer = rig.everything();
+  REQUIRE(*answer);
+  CHECK((*answer)->controller_id == -1);
+}
+
 TEST_CASE("a leader that is cut off names neither its partitions' leader nor itself", "[metadata]") {
   MetadataRig rig;
   rig.add_partition(1);
@@ -167,6 +177,7 @@ TEST_CASE("a leader that is cut off names neither its partitions' leader nor its
   CHECK(rig.partition(**doubted).error_code == static_cast<int16_t>(ErrorCode::leader_not_available));
   CHECK((*doubted)->brokers.size() == 3);
 
+  rig.context.lease().hold_until(rig.clock.now().mono_ms - 1, 3'000);
   rig.context.lease().set_aside(true);
   const auto aside = rig.everything();
   REQUIRE(*aside);

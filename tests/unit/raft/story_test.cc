@@ -385,8 +385,10 @@ TEST_CASE("story: the answers of a voter's id with another directory count for n
   s.isolate(2);
   const LogIndex committed = s[1].commit_index();
   const int64_t led_until_ms = s[1].led_until_mono_ms();
-  s.pass(500);
   s.propose(1, "a");
+  s.settle();
+  s.pass(500);
+  s.tick(1);  // the leader has forgotten where node 3 stands, and learns it from a heartbeat
   s.settle();
   REQUIRE(s[3].log().last_index() == s[1].log().last_index());
   CHECK(s[1].commit_index() == committed);
