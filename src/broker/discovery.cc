@@ -229,12 +229,14 @@ const ledger::HelloReply* Discovery::reply_of(BrokerId node, const io::Endpoint&
                                                                                         : &*p->reply;
 }
 
-// Also one that waits itself: of two that start together, neither is known to be the right one.
+// Also one that waits itself: of two that start together, neither is known to be the right one. A node that
+// has taken part before gives way only to its own clone: between two directories the other nodes decide.
 const Discovery::Probe* Discovery::twin() const {
   const int64_t now_ms = env_.clock->now().mono_ms;
   for (const auto& [address, p] : probes_) {
     if (!p.reply || p.reply->node != config_.node_id || now_ms - p.ended_ms > kRegularGapMs) continue;
-    if (is_member(*p.reply) && p.reply->process != seat_.process()) return &p;
+    if (!is_member(*p.reply) || p.reply->process == seat_.process()) continue;
+    if (p.reply->directory == seat_.directory() || seat_.stored_addresses().empty()) return &p;
   }
   return nullptr;
 }

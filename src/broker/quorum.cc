@@ -257,7 +257,9 @@ void Quorum::on_raft_message(raft::Message message) {
   } else if (!message.directory.is_zero() && ledger_.runner().membership().contains(message.from)) {
     joined_directories_[message.from] = message.directory;
   }
-  if (message.from == leader_) leader_heard_ms_ = env_.clock->now().mono_ms;
+  // A leader that has stepped down still asks for votes.
+  if (message.from == leader_ && !std::holds_alternative<raft::VoteRequest>(message.body))
+    leader_heard_ms_ = env_.clock->now().mono_ms;
   ledger_.runner().step(std::move(message));
 }
 
