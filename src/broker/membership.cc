@@ -146,7 +146,17 @@ Lifecycle::Links Membership::lifecycle_links() {
   links.heartbeat = [this](control::BrokerHeartbeat request, auto done) {
     controller_.heartbeat(std::move(request), std::move(done));
   };
-  links.registration = [this] { return registration(); };
+  // The survivor of a recovered quorum may have the only copies that are left. If it counted as stopped
+  // uncleanly, its partitions with durability=replicated would wait for the lost disks.
+  const std::optional<ledger::Recovery>& recovery = seat_.founding().recovery;
+  const bool survivor = recovery && ledger_.leading() &&
+                        ledger_.runner().core()->log().membership_index() == recovery->index + 1;
+  links.registration = [this, survivor] {
+    control::RegisterBroker request = registration();
+    const meta::Broker* before = views_.image().broker(config_.node_id);
+    if (survivor && before != nullptr) request.clean_epoch = before->epoch;
+    return request;
+  };
   links.published = [this] { return ledger_.published(); };
   links.offline_log_dirs = [this] {
     std::vector<Uuid> offline;

@@ -491,7 +491,9 @@ std::string text_of_recovery(const ledger::MetadataVerdict& metadata, BrokerId n
       "node {} has the metadata up to entry {} of term {}: {} topics, {} brokers\n"
       "what may be lost:\n"
       "  - changes of the metadata after that entry: topics, partitions, settings, ACLs, users, and leader\n"
-      "    changes, together with the records that this node did not get after them\n",
+      "    changes, together with the records that this node did not get after them\n"
+      "  - with durability=replicated, the newest records, if this node's machine has crashed or lost "
+      "power\n",
       node.v, metadata.index.v, metadata.term.v, metadata.image.topics().size(),
       metadata.image.brokers().size());
   const std::vector<std::string> elsewhere = complete_only_elsewhere(metadata.image, node);

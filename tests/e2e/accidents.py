@@ -193,18 +193,35 @@ def not_mounted(site):
     mount = put_aside(empty)
     site.up(empty)
     site.in_sync()
+    leader.create("single", 3, 1)
+    eventually(lambda: empty.number in empty.leaders("single").values(), PATIENCE, 0.1)
+    single = next(n for n, node in empty.leaders("single").items() if node == empty.number)
+    with empty.connect() as c:
+        eventually(lambda: c.produce("single", batch([b"only here"]), single)[0] == 0, PATIENCE, 0.1)
     other.kill()
+    site.says(leader, f"node {empty.number} at {internal(empty)} has lost its directory")
+    site.says(empty, "(this one) has lost its directory")
     created = leader.tries(lambda: leader.create("late", 1, 2))
     site.that("the leader and the empty directory commit no metadata", created != 0, created)
     if created == 0:
         site.written["late"] = []
         site.write("late")
     leader.kill()
-    empty.kill()
+    site.down(empty)
+    rescued = empty.folder / "rescued"
+    rescued.mkdir()
+    for name in "meta.properties", f"single-{single}":
+        (empty.directory / name).rename(rescued / name)
     mount()
     site.up(empty, other)
     site.up()
     site.has_all("with the disk back")
+    site.down(empty)
+    empty.own = [f"log.dirs={empty.directory},{rescued}"]
+    site.up()
+    with empty.connect() as c:
+        eventually(lambda: c.fetch("single", 0, single)["records"], PATIENCE, 0.1)
+        site.that("the partition from below the mount point is back", c.read_values("single", 0, single) == [(0, b"only here")])
     site.survives_loss_of(other)
 
 
@@ -239,8 +256,12 @@ def lost_majority(site):
     broker = site.nodes[4] = site.extra(4, "broker", "broker")
     site.up(one, two, three)
     site.write()
+    with one.connect(PATIENCE) as c:
+        c.create_topic("replicated", 1, 3, {"durability": "replicated"})
+    site.write("replicated")
     site.up(broker)
     site.in_sync()
+    site.in_sync("replicated")
     site.that("a running node is not recovered", "stop the node first" in offline("disk", "recover-quorum", one.directory, "--yes")[1])
     for node in two, three, one:
         node.kill()
@@ -421,6 +442,10 @@ def duplicate(site):
     site.up(twin)
     voter.resume()
     site.that("after a pause the voter gets its place back", eventually(serves_clients, PATIENCE, 0.2))
+    voter.kill()
+    site.that("without the voter the other process takes over", eventually(lambda: leader.metadata()["brokers"].get(voter.number) == twin.port, PATIENCE, 0.2))
+    site.up(voter)
+    site.that("after a restart the voter gets its place back", eventually(serves_clients, PATIENCE, 0.2))
     twin.kill()
     site.survives_loss_of(other)
 
