@@ -16,20 +16,31 @@ Status MovedPartitions::follow(const std::vector<log::DirectoryListing>& listing
   }
   for (size_t i = 0; i < listings.size() && listings.size() > 1; ++i) {
     for (const log::PartitionDirectory& d : listings[i].partitions) {
-      const log::TopicPartition key{d.topic, d.partition};
       if (!d.topic_id || directories_.files(i) == nullptr) continue;
-      const std::optional<size_t> from = recorded_.recorded_elsewhere(i, key, *d.topic_id);
-      if (!from || places_of(listings, key, *d.topic_id).size() != 1) continue;
-      trace_.info("{} was moved here from {}", d.path, directories_.state(*from).path());
-      if (const Status copied = recorded_.copy_offsets(*from, i, key, *d.topic_id); !copied.ok()) {
-        TRY(directories_.give_up(i, copied.error()));
-        continue;
-      }
-      // Also caps the recovery point there: the partition may be moved back before the next checkpoint.
-      const Status left = directories_.recorder(*from)->lower({*d.topic_id, d.partition}, Offset(0));
-      directories_.recorder(*from)->forget({*d.topic_id, d.partition});
-      if (!left.ok()) TRY(directories_.give_up(*from, left.error()));
+      if (places_of(listings, {d.topic, d.partition}, *d.topic_id).size() == 1) TRY(move_offsets(i, d));
     }
+  }
+  return {};
+}
+
+Status MovedPartitions::move_offsets(size_t to, const log::PartitionDirectory& partition) {
+  const log::TopicPartition name{partition.topic, partition.partition};
+  const log::CommitKey key{*partition.topic_id, partition.partition};
+  const std::optional<size_t> from = recorded_.recorded_elsewhere(to, name, key.topic_id);
+  if (from) {
+    trace_.info("{} was moved here from {}", partition.path, directories_.state(*from).path());
+    const Status copied = recorded_.copy_offsets(*from, to, name, key.topic_id);
+    if (!copied.ok()) return directories_.give_up(to, copied.error());
+  }
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (i == to || directories_.recorder(i) == nullptr) continue;
+    // A durable end elsewhere is left by a start that ended between the copy above and this step.
+    const auto known = directories_.recorder(i)->known(key);
+    if (i != from && (!known || known->durable_end == Offset(0))) continue;
+    // Also caps the recovery point there: the partition may be moved back before the next checkpoint.
+    const Status left = directories_.recorder(i)->lower(key, Offset(0));
+    directories_.recorder(i)->forget(key);
+    if (!left.ok()) TRY(directories_.give_up(i, left.error()));
   }
   return {};
 }

@@ -41,6 +41,8 @@ class MovedPartitions {
   /// The data directories that are online and have a directory of this partition.
   std::vector<Place> places_of(const std::vector<log::DirectoryListing>& listings,
                                const log::TopicPartition& key, const Uuid& topic_id) const;
+  /// Makes `to`, the only data directory that has the partition, the only one with offsets recorded for it.
+  Status move_offsets(size_t to, const log::PartitionDirectory& partition);
   Status restore(const std::vector<log::DirectoryListing>& listings, size_t from, const std::string& path);
   Status remove_file(const std::string& path) const;
 

@@ -204,7 +204,7 @@ Status JournalFile::add(std::string_view partition, const Uuid& topic_id, const 
   const Result<size_t> got = records.file->read_at(records.from, next_.view().subspan(place + kPlace));
   if (!got.ok() || *got != length) {
     next_.resize(at);
-    return got.ok() ? Error(ErrorCode::io_error, records.file->path() + ": shorter than what was written")
+    return got.ok() ? Error(ErrorCode::corrupt, records.file->path() + ": shorter than what was written")
                     : got.error();
   }
   end_frame(at);

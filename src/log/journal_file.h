@@ -60,7 +60,7 @@ class JournalFile {
                                                      size_t number, uint64_t life);
 
   /// Copies records from their segment (for a busy log, from the tail buffer) and adds them as a frame for the
-  /// next commit(). Errors: those of reading.
+  /// next commit(). Errors: those of reading; corrupt, if the segment ends before the records do.
   Status add(std::string_view partition, const Uuid& topic_id, const Stretch& records);
   void add_left(std::string_view partition);
   /// Writes and syncs the added frames. After no_space these frames are discarded, and new ones may be added.

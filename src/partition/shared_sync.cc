@@ -107,10 +107,15 @@ Status SharedSync::write(Round& round) {
     const std::lock_guard lock(mutex_);
     for (const Request& r : round.requests) file.partitions.try_emplace(r.partition, r.settle);
   }
-  for (const Request& r : round.requests) {
+  for (Request& r : round.requests) {
     const Status added = file.journal->add(r.partition, r.topic_id, r.records);
-    if (added.code() != ErrorCode::not_found)
+    if (added.code() == ErrorCode::corrupt) {
+      // Damage of one partition: its request fails, whatever becomes of the round.
+      r.alone = [done = std::move(r.done), added] { done(added); };
+      r.done = [fail = r.alone](const Status&) { fail(); };
+    } else if (added.code() != ErrorCode::not_found) {
       TRY(judge(added));  // not_found: a segment removed meanwhile; its records were durable
+    }
   }
   return judge(file.journal->commit());
 }
