@@ -402,8 +402,11 @@ Status LogOpener::check_ends() {
 // the first sync after the open covers it.
 Status LogOpener::rewrite_unsynced() {
   if (params_.clean_shutdown || planted(Plant::trust_page_cache_after_fail)) return {};
-  // The page cache may also show a file size that is too small.
-  TRY(segments_.active().file()->truncate(segments_.active().size_bytes()));
+  // The page cache may also show a file size that is too small: the padding may still be on disk.
+  for (const auto& segment : segments_) {
+    if (segment->dirty || segment.get() == &segments_.active())
+      TRY(segment->file()->truncate(segment->size_bytes()));
+  }
   const Offset from = std::max(sync_.durable_end(), segments_.front().base_offset());
   for (size_t i = segments_.index_of(from); i < segments_.size(); ++i) {
     const Segment& segment = segments_[i];
