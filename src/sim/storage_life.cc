@@ -393,7 +393,8 @@ void StorageSim::open_slot(Slot& slot) {
       opened = host_->open(*plan);
     }
     if (!opened.ok()) {
-      if (!slot.moved_from.is_zero() && faults_.may_fail(earlier_path)) {
+      if (!slot.moved_from.is_zero() && earlier_path != plan->path &&
+          host_->data_directories().state_of(earlier_path)->failed()) {
         slot.path = earlier_path;  // it was moved to a directory that is offline now
         return;
       }
