@@ -31,8 +31,11 @@ Status LeaderRole::lead(const Leadership& leadership) {
   }
   Notices notices;
   Status outcome;
+  // Clients wait for all partitions of a broker that stops or fails. With other replicas only the records are
+  // synced here: indexes and leader epochs wait for the next checkpoint, as they do on a follower.
+  const bool replicated = leadership.replicas > 1;
   if (!planted(Plant::lead_without_sync)) {
-    outcome = commit_.sync_held(log::SyncScope::everything, notices);
+    outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
     // With a full disk the partition can still serve: the small files are written at the next checkpoint.
     if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
   }
@@ -48,7 +51,7 @@ Status LeaderRole::lead(const Leadership& leadership) {
     }
   }
   local_.notify(std::move(notices));
-  if (!outcome.ok() || planted(Plant::lead_without_sync)) return outcome;
+  if (!outcome.ok() || replicated || planted(Plant::lead_without_sync)) return outcome;
   // The partition already serves. Once the new epoch is on disk, the recovery point can advance with the
   // records.
   Notices later;

@@ -115,7 +115,7 @@ void LocalReplica::lead_locked(const Leadership& leadership, Notices& notices) {
   if (follower_) known_high_watermark_ = std::max(known_high_watermark_, follower_->high_watermark());
   follower_.reset();
   replicas_ = leadership.replicas;
-  if (log_) log_->begin_epoch(leadership.epoch);
+  if (log_) log_->begin_epoch(leadership.epoch, /*lazily=*/leadership.replicas > 1);
   const replica::LeaderSettings settings{min_insync_locked(), leadership.lag_time_max_ms};
   const bool synced = log_.config()->fsync && !planted(Plant::lead_without_sync);
   // A single replica commits its durable records; otherwise replica::Leader waits for the rest of the ISR.
