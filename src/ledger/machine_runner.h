@@ -101,10 +101,17 @@ class MachineRunner final : public RunnerBase {
     // read-only request could get an outdated answer.
     if (partition().in_doubt(env_.clock->now())) return done(ErrorCode::not_coordinator);
     if (waiting_.size() + opening_ >= kOutstandingMax) return done(ErrorCode::coordinator_not_available);
+    // `done` is always moved: a copy that is destroyed here might be the last owner of another loop's request.
+    if (until_loaded_ && until_loaded_->size() < kOutstandingMax && !active()) {
+      until_loaded_->push_back([this, request, context, done = std::move(done)]() mutable {
+        submit(request, context, std::move(done));
+      });
+      return;
+    }
     if (!must_open()) return accept(request, context, std::move(done));
-    when_open([this, request, context, done](ErrorCode error) {
+    when_open([this, request, context, done = std::move(done)](ErrorCode error) mutable {
       if (error != ErrorCode::none) return done(error);
-      accept(request, context, done);
+      accept(request, context, std::move(done));
     });
   }
 

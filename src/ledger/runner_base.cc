@@ -14,6 +14,23 @@ RunnerBase::RunnerBase(Environment environment, std::shared_ptr<partition::Parti
 // --- loading and stopping ---
 
 void RunnerBase::start() {
+  ASSERT(!until_loaded_);
+  until_loaded_.emplace();
+  load_wait_ = env_.loop->call_after(kLoadWaitMs, [self = shared_from_this()] {
+    self->load_wait_ = 0;
+    self->end_load_wait();
+  });
+  begin_life();
+}
+
+void RunnerBase::end_load_wait() {
+  if (load_wait_ != 0) env_.loop->cancel(std::exchange(load_wait_, 0));
+  if (!until_loaded_) return;
+  const auto requests = *std::exchange(until_loaded_, std::nullopt);
+  for (const std::function<void()>& submit : requests) submit();
+}
+
+void RunnerBase::begin_life() {
   state_ = State::loading;
   ++life_;
   stored_.clear();
@@ -65,6 +82,7 @@ void RunnerBase::on_load_end(const Status& status, uint64_t records, int64_t beg
   state_ = State::active;
   on_loaded();
   arm_tick();
+  end_load_wait();
 }
 
 void RunnerBase::stop(ErrorCode why) {
@@ -72,6 +90,7 @@ void RunnerBase::stop(ErrorCode why) {
   ++life_;
   if (timer_ != 0) env_.loop->cancel(std::exchange(timer_, 0));
   discard(why);
+  end_load_wait();
 }
 
 void RunnerBase::fail(ErrorCode why) {
@@ -94,7 +113,7 @@ void RunnerBase::restart_later() {
   state_ = State::loading;
   loads_at_ = kNoOffset;
   env_.loop->call_after(kRestartMs, [self = shared_from_this(), life = ++life_] {
-    if (life == self->life_) self->start();
+    if (life == self->life_) self->begin_life();
   });
 }
 
@@ -105,10 +124,11 @@ ErrorCode RunnerBase::inactive_code() const {
 // --- appending ---
 
 void RunnerBase::when_open(std::function<void(ErrorCode)> then) {
-  const auto opened = [self = shared_from_this(), next = std::move(then)](const Status& open) {
+  const auto next = std::make_shared<std::function<void(ErrorCode)>>(std::move(then));
+  const auto opened = [self = shared_from_this(), next](const Status& open) {
     --self->opening_;
-    if (!self->active()) return next(self->inactive_code());
-    next(open.ok() ? ErrorCode::none : coordinator_code(open.code()));
+    if (!self->active()) return (*next)(self->inactive_code());
+    (*next)(open.ok() ? ErrorCode::none : coordinator_code(open.code()));
   };
   ++opening_;
   if (partition_->gate().wake(*env_.loop, opened)) opened({});
@@ -204,7 +224,7 @@ ErrorCode RunnerBase::coordinator_code(ErrorCode code) {
 
 void RunnerBase::on_commit(uint64_t tag, ErrorCode outcome) {
   const Offset at(static_cast<int64_t>(tag));
-  if (state_ == State::loading && outcome == ErrorCode::none && loads_at_ == at) start();
+  if (state_ == State::loading && outcome == ErrorCode::none && loads_at_ == at) begin_life();
   if (!active()) return;
   if (outcome != ErrorCode::none) return fail(outcome);
   committed_ = std::max(committed_, at);

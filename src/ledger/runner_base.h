@@ -8,6 +8,7 @@
 #include <list>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/trace.h"
 #include "io/clock.h"
@@ -28,12 +29,14 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   };
   static constexpr size_t kOutstandingMax = 100'000;
   static constexpr int64_t kRestartMs = 1'000;
+  static constexpr int64_t kLoadWaitMs = 2'000;
 
   io::Loop& loop() override { return *env_.loop; }
   partition::Partition& partition() const { return *partition_; }
   bool active() const { return state_ == State::active; }
 
-  /// Starts to load the machine. Requests fail with coordinator_load_in_progress until it is loaded.
+  /// Starts to load the machine. Requests wait for that, because librdkafka repeats a commit only twice.
+  /// After kLoadWaitMs they fail with coordinator_load_in_progress until it is loaded.
   void start();
   /// Stops permanently (the partition moves or is deleted). Unanswered requests fail: see abandon().
   void stop(ErrorCode why);
@@ -117,6 +120,8 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   std::optional<record::BatchBuilder> batch_;
   Offset seen_{0};      // after the last record that the machine has seen, or kUnwritten
   size_t opening_ = 0;  // calls that wait until the log is open
+  /// Requests that wait for the first load. No value: requests do not wait.
+  std::optional<std::vector<std::function<void()>>> until_loaded_;
   StoredBytes stored_;
   size_t bytes_max_ = SIZE_MAX / 2;
 
@@ -127,6 +132,8 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
     std::function<void()> then;
   };
 
+  void begin_life();
+  void end_load_wait();
   void load();
   void on_load_end(const Status& status, uint64_t records, int64_t begun_ns);
   void restart_later();
@@ -142,6 +149,7 @@ class RunnerBase : public partition::CommitWaiter, public std::enable_shared_fro
   Offset awaited_{0};            // lowest offset whose commit is awaited
   uint64_t leadership_id_ = 0;   // of this machine's first append
   std::list<Deferred> deferred_;
+  io::TimerId load_wait_ = 0;
   io::TimerId timer_ = 0;
   int64_t timer_at_ = kNoDeadline;
   int64_t no_tick_before_ms_ = 0;

@@ -398,19 +398,33 @@ TEST_CASE("a user gets a share of the bytes, also from the next coordinator", "[
   CHECK(r.runner->used_bytes() == (commit ? 11 : 10) * one);
 }
 
-TEST_CASE("requests before the end of loading are told to come again", "[ledger]") {
+TEST_CASE("requests wait for the end of loading, but not for long", "[ledger]") {
   MachineRig r;
   r.lead();
   r.make();
   r.ask("never started", Look{"a"});
+  Errors expected{{"never started", ErrorCode::coordinator_load_in_progress}};
   (void)r.append();
   r.run_all();
   r.loop.in_tick([&] { r.runner->start(); });
   r.ask("loading", Look{"a"});
-  CHECK(r.errors == Errors{{"never started", ErrorCode::coordinator_load_in_progress},
-                           {"loading", ErrorCode::coordinator_load_in_progress}});
-  r.run_all();
-  CHECK(r.runner->active());
+  CHECK(r.errors == expected);
+  SECTION("loaded") {
+    r.run_all();
+    CHECK(r.runner->active());
+    CHECK(r.answers.size() == 1);
+  }
+  SECTION("stopped") {
+    r.loop.in_tick([&] { r.runner->stop(ErrorCode::not_coordinator); });
+    expected.emplace_back("loading", ErrorCode::not_coordinator);
+  }
+  SECTION("the disk is slow") {
+    r.loop.advance(Runner::kLoadWaitMs);
+    r.ask("late", Look{"a"});
+    expected.emplace_back("loading", ErrorCode::coordinator_load_in_progress);
+    expected.emplace_back("late", ErrorCode::coordinator_load_in_progress);
+  }
+  CHECK(r.errors == expected);
 }
 
 TEST_CASE("a machine is loaded from its log", "[ledger]") {
