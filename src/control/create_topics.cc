@@ -165,12 +165,13 @@ Decision<CreateTopicsReply> Controller::handle(const CreateTopics& request, cons
 
       const Uuid id = uuids();
       draft.add(meta::TopicRecord{t.name, id});
-      for (size_t p = 0; p < places.size(); ++p) {
-        draft.add(meta::PartitionRecord{id, PartitionId(static_cast<int32_t>(p)),
-                                        new_partition(draft.image(), std::move(places[p]))});
-      }
       for (const NamedValue& c : t.configs) {
         draft.add(meta::ConfigRecord{{meta::ResourceType::topic, t.name}, c.name, c.value});
+      }
+      const size_t min_insync = TopicRules(view(draft.image())).of(*draft.image().topic(id)).min_insync;
+      for (size_t p = 0; p < places.size(); ++p) {
+        draft.add(meta::PartitionRecord{id, PartitionId(static_cast<int32_t>(p)),
+                                        new_partition(draft.image(), std::move(places[p]), min_insync)});
       }
       created += places.size();
       if (!request.validate_only) out.id = id;

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/contains.h"
+#include "meta/min_insync.h"
 
 namespace millrace::control {
 namespace {
@@ -78,12 +79,16 @@ bool directory_is_online(const meta::Partition& p, const meta::Broker& broker) {
   return directory.is_zero() || contains(broker.log_dirs, directory);
 }
 
-meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> replicas) {
+meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> replicas, size_t min_insync) {
   meta::Partition p;
   std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(p.isr),
                [&image](BrokerId b) { return is_usable(image, b); });
   ASSERT(!p.isr.empty());
   p.leader = p.isr.front();
+  if (p.isr.size() < meta::min_insync_replicas(min_insync, replicas.size())) {
+    std::copy_if(replicas.begin(), replicas.end(), std::back_inserter(p.elr),
+                 [&p](BrokerId b) { return !contains(p.isr, b); });
+  }
   for (const BrokerId b : replicas) p.directories.push_back(sole_directory(image, b));
   if (std::all_of(p.directories.begin(), p.directories.end(), [](const Uuid& d) { return d.is_zero(); })) {
     p.directories.clear();

@@ -19,8 +19,9 @@ Uuid sole_directory(const meta::Image& image, BrokerId broker);
 bool directory_is_online(const meta::Partition& p, const meta::Broker& broker);
 
 /// The state of a new partition on `replicas`: the usable brokers are in the ISR, and the first of them
-/// leads.
-meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> replicas);
+/// leads. If they are fewer than `min_insync` (as configured) asks for, nothing can be committed without one of
+/// the others, so those are eligible (KIP-966).
+meta::Partition new_partition(const meta::Image& image, std::vector<BrokerId> replicas, size_t min_insync);
 
 /// Chooses replicas for `partitions` new partitions. Consecutive partitions start on consecutive brokers. The
 /// first replica and as many others as possible are on usable brokers. A rack gets a second replica only

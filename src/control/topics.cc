@@ -130,10 +130,11 @@ Decision<CreatePartitionsReply> Controller::handle(const CreatePartitions& reque
         if (!placed.ok()) return {placed.code(), placed.error().message};
         places = std::move(placed).value();
       }
+      const size_t min_insync = TopicRules(view(draft.image())).of(*topic).min_insync;
       const Uuid id = topic->id;  // the first record makes `topic` invalid
       for (size_t i = 0; i < added; ++i) {
         draft.add(meta::PartitionRecord{id, PartitionId(static_cast<int32_t>(have + i)),
-                                        new_partition(draft.image(), std::move(places[i]))});
+                                        new_partition(draft.image(), std::move(places[i]), min_insync)});
       }
       created += added;
       return {};

@@ -157,6 +157,19 @@ TEST_CASE("a manual assignment is taken as it is, in any order") {
   CHECK(t.partitions[1].leader == BrokerId(2));  // 3 is fenced
 }
 
+TEST_CASE("the absent replicas of a new partition are eligible if nothing can be committed without them") {
+  Fixture f(3);
+  f.fence(2);
+  f.fence(3);
+  NewTopic t = manual_topic({{0, broker_ids({1, 2, 3})}});
+  REQUIRE(f.create(t).outcome.ok());
+  CHECK(f.image().topic("manual")->partitions[0].elr == broker_ids({2, 3}));
+  t.name = "one-is-enough";
+  t.configs = {{"min.insync.replicas", "1"}};
+  REQUIRE(f.create(t).outcome.ok());
+  CHECK(f.image().topic(t.name)->partitions[0].elr.empty());
+}
+
 TEST_CASE("topics of one request see each other, and fail one by one") {
   Fixture f(1);
   const auto reply = f.run(CreateTopics{{sized("twice", 1, 1), sized("a.b", 1, 1), sized("a_b", 1, 1),
