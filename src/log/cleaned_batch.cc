@@ -15,10 +15,7 @@ namespace {
 bool is_last_of_producer(const CleaningRules& rules, const record::BatchView& batch) {
   if (!batch.has_producer()) return false;
   const auto it = rules.producers->find(batch.producer_id());
-  if (it == rules.producers->end()) return false;
-  const LastOfProducer& last = it->second;
-  if (last.data_offset != kNoOffset) return batch.last_offset() >= last.data_offset;
-  return batch.is_control() && batch.producer_epoch() == last.epoch;
+  return it != rules.producers->end() && batch.last_offset() >= it->second.data_offset;
 }
 
 /// Whether a record is kept: it must be the last of its key, and no tombstone past its delete horizon.

@@ -58,8 +58,8 @@ class PassingTransactions {
 
 /// The last batch of a producer in the log.
 struct LastOfProducer {
-  Offset data_offset = kNoOffset;  // last offset of its last data batch
-  ProducerEpoch epoch = kNoProducerEpoch;
+  Offset data_offset = kNoOffset;          // its batches from this offset on are kept
+  ProducerEpoch epoch = kNoProducerEpoch;  // set if this epoch has only markers
 };
 
 struct CleaningRules {

@@ -140,9 +140,9 @@ Status Compaction::map_some(uint64_t& budget) {
 // Returns false if the map is full. The map then covers everything below map_end_.
 Result<bool> Compaction::map_batch(const record::BatchView& batch) {
   TRY_ASSIGN(const bool needless, transactions_.needless(batch));
-  if (batch.has_producer() && !batch.is_control()) {
+  if (batch.has_producer()) {
     const auto it = plan_.producers.find(batch.producer_id());
-    if (it != plan_.producers.end() && it->second.data_offset != kNoOffset)
+    if (it != plan_.producers.end() && (!batch.is_control() || batch.producer_epoch() == it->second.epoch))
       it->second.data_offset = std::max(it->second.data_offset, batch.last_offset());
   }
   if (!needless && !batch.is_control() && batch.record_count() > 0) {

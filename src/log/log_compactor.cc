@@ -121,17 +121,17 @@ Status LogCompactor::add_producers(CompactionPlan& plan) const {
   const Offset end = plan.end();
   plan.snapshots = producers_.snapshots();
   producers_.state().for_each([&](const ProducerEntry& p) {
-    if (p.batch_count == 0) plan.producers[p.id] = {kNoOffset, p.epoch};
     // The last batch inside the plan: later ones may still be truncated, and then this one is the producer's
     // last.
     for (size_t i = p.batch_count; i-- > 0;) {
       if (p.batches[i].last_offset >= end) continue;
-      plan.producers[p.id] = {p.batches[i].last_offset, p.epoch};
+      plan.producers[p.id] = {p.batches[i].last_offset};
       return;
     }
     // All remembered batches lie after the plan. If the producer has older ones in the dirty part, the run
     // finds the last of them while it reads. If not, offset 0 keeps its batches in the clean part.
-    if (p.batch_count > 0) plan.producers[p.id] = {Offset(0), p.epoch};
+    // So it is if a marker has begun a new epoch: that marker may lie after the plan, too.
+    plan.producers[p.id] = {Offset(0), p.batch_count == 0 ? p.epoch : kNoProducerEpoch};
   });
   return {};
 }

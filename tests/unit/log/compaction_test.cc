@@ -429,6 +429,23 @@ TEST_CASE("a producer is known after a cut, though all that was remembered of it
   CHECK(std::none_of(left.begin(), left.end(), [](const BatchFound& b) { return b.base == Offset(1); }));
 }
 
+TEST_CASE("a producer is known after a cut that takes away the marker of its new epoch") {
+  CompactionFixture f;
+  f.open();
+  const KeyedSpec first{.producer = ProducerId(5), .epoch = ProducerEpoch(0), .sequence = 0};
+  f.append_keyed({{"a", "0"}}, first);
+  f.append_keyed({{"a", "1"}});
+  f.settle();
+  f.append(end_marker(ProducerId(5), false, ProducerEpoch(1)));
+  f.compact();
+  for (const std::string& p : f.disk.paths()) {
+    if (p.ends_with(".snapshot")) f.disk.erase(p);
+  }
+  REQUIRE(f.log->truncate_to(Offset(2), at_ms(0)).ok());
+  f.reopen_unclean(Offset(0));
+  CHECK(f.append(keyed_batch({{"a", "0"}}, first)).base_offset == Offset(0));
+}
+
 TEST_CASE("consumers are not given batches without records alone, also before the run is over") {
   CompactionFixture f;
   f.open();
