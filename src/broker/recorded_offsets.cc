@@ -50,7 +50,9 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
     for (const log::PartitionDirectory& d : listing.partitions) {
       if (d.topic_id) ids[{d.topic, d.partition}] = *d.topic_id;
     }
-    TRY(directory.write_topic_ids(ids));
+    // A full directory is served for reading. Its next checkpoint writes this file.
+    if (const Status written = directory.write_topic_ids(ids); written.code() != ErrorCode::no_space)
+      TRY(written);
   }
   manifests_[index] = std::move(manifest);
   return listing;
@@ -145,7 +147,12 @@ std::optional<size_t> RecordedOffsets::recorded_elsewhere(size_t directory, cons
   const auto here = directories_.recorder(directory)->known(commit_key);
   if (here && here->durable_end > Offset(0)) return std::nullopt;
   if (const auto ended = lost(commit_key)) return ended->first;
-  const Offset start = here ? here->log_start.value_or(Offset(0)) : Offset(0);
+  Offset start = here ? here->log_start.value_or(Offset(0)) : Offset(0);
+  // The commit file may have lost its end: see fill_in_found().
+  const Checkpoints& own = checkpoints_[directory];
+  if (const auto listed = own.log_starts.find(key);
+      listed != own.log_starts.end() && own.is_of(key, topic_id) && !(here && here->recovery_cap))
+    start = std::max(start, listed->second);
   for (size_t i = 0; i < directories_.size(); ++i) {
     if (i == directory || directories_.recorder(i) == nullptr) continue;
     // With a durable end of 0 the log was never synced there, or has left: only its log start counts.
@@ -206,7 +213,9 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
     plan.durable_end = known->durable_end;
     if (known->recovery_cap) plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
     if (known->log_start) {
-      plan.log_start = *known->log_start;
+      // Without a cap the log start has not gone back since the checkpoint: a lower one is from a commit file
+      // that has lost its end.
+      plan.log_start = known->recovery_cap ? *known->log_start : std::max(plan.log_start, *known->log_start);
       // A log start alone may be what is left of a commit file that has lost its end. The log may be far
       // beyond it, and must not go back. A follower that is about to go back has recorded a cap first.
       plan.log_start_exact =

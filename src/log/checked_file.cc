@@ -45,6 +45,11 @@ Result<Bytes> read_checked_file(io::Disk& disk, const std::string& path) {
                                                content.ok() ? "does not match" : "is lost, but not", path));
 }
 
+Result<bool> has_checksum(io::Disk& disk, const std::string& path) {
+  TRY_ASSIGN(const std::string line, read_checksum_line(disk, path));
+  return !line.empty();
+}
+
 Status replace_checked_file(io::Disk& disk, const std::string& path, ByteView content) {
   const Result<Bytes> old = read_checked_file(disk, path);
   if (old.code() == ErrorCode::io_error) return old.error();

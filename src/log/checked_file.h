@@ -20,6 +20,8 @@ namespace millrace::log {
 
 /// Errors: corrupt (the file does not match its checksum, or is lost), those of Disk::read_file.
 Result<Bytes> read_checked_file(io::Disk& disk, const std::string& path);
+/// Whether this program was the last to write the file. Errors: those of Disk::read_file.
+Result<bool> has_checksum(io::Disk& disk, const std::string& path);
 /// As Disk::replace_file, with the checksum.
 Status replace_checked_file(io::Disk& disk, const std::string& path, ByteView content);
 

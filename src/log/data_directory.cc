@@ -279,7 +279,12 @@ Status DataDirectory::write_checkpoint(std::string_view name, const OffsetCheckp
 Result<std::optional<TopicIdCheckpoint>> DataDirectory::read_topic_ids() {
   const std::string path = io::join_path(path_, kTopicIdCheckpoint);
   Result<Bytes> content = read_checked_file(disk_, path);
-  if (!content && content.code() == ErrorCode::not_found) return std::optional<TopicIdCheckpoint>();
+  if (content.code() == ErrorCode::not_found) {
+    // This program writes the topic ids before its first recovery points. Kafka writes none.
+    TRY_ASSIGN(const bool ours, has_checksum(disk_, io::join_path(path_, kRecoveryPointCheckpoint)));
+    if (!ours) return std::optional<TopicIdCheckpoint>();
+    content = Error(ErrorCode::corrupt, "is lost");
+  }
   if (!content && content.code() != ErrorCode::corrupt) return std::move(content).error();
   Result<TopicIdCheckpoint> parsed = content ? parse_topic_ids(as_text(*content)) : content.error();
   if (!parsed) {

@@ -42,6 +42,14 @@ TEST_CASE("without topic ids the checkpoints are of the topics of these names, w
   ids = directory.read_topic_ids();
   REQUIRE((ids.ok() && ids->has_value()));
   CHECK((*ids)->empty());
+
+  // Lost together with its checksum: the recovery points may be those of an older topic of the same name.
+  REQUIRE(directory.write_checkpoint(kRecoveryPointCheckpoint, {}).ok());
+  REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint").ok());
+  REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint.tmp").ok());
+  ids = directory.read_topic_ids();
+  REQUIRE((ids.ok() && ids->has_value()));
+  CHECK((*ids)->empty());
 }
 
 }  // namespace
