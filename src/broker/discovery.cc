@@ -302,7 +302,7 @@ std::string Discovery::waiting_for() const {
   }
   if (faults.empty()) return text;
   return fmt::format("{}. A node with a new address is found through {}{}", text, quorum_key(config_),
-                     config_.authorizer.enabled ? "; a node answers only principals of its super.users" : "");
+                     authorizer_hint(config_));
 }
 
 // --- the file ---

@@ -42,6 +42,10 @@ std::string_view quorum_key(const BrokerConfig& config) {
   return config.voters.empty() ? "controller.quorum.bootstrap.servers" : "controller.quorum.voters";
 }
 
+std::string_view authorizer_hint(const BrokerConfig& config) {
+  return config.authorizer.enabled ? "; a node answers only principals of its super.users" : "";
+}
+
 std::string refusal_to_found(const BrokerConfig& config, const std::string& data) {
   return fmt::format(
       "{} holds partitions, but there is no metadata log in {}, the first of log.dirs, and no new cluster is "
@@ -133,7 +137,7 @@ std::vector<BrokerId> QuorumFounding::founders() const {
 
 std::string QuorumFounding::no_answers() const {
   return fmt::format("no answer from {} ({}){}", fmt::join(silent_, ", "), quorum_key(config_),
-                     config_.authorizer.enabled ? "; a node answers only principals of its super.users" : "");
+                     authorizer_hint(config_));
 }
 
 std::string QuorumFounding::decide() {

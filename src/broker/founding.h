@@ -31,6 +31,8 @@ namespace millrace::broker {
 std::vector<io::Endpoint> addresses_to_ask(const BrokerConfig& config);
 /// The setting that names the other nodes.
 std::string_view quorum_key(const BrokerConfig& config);
+/// The end of a message about nodes that do not answer: with an authorizer, one more possible reason.
+std::string_view authorizer_hint(const BrokerConfig& config);
 /// Why a node does not found a quorum if the directory `data` holds partitions.
 std::string refusal_to_found(const BrokerConfig& config, const std::string& data);
 

@@ -28,7 +28,6 @@ namespace {
 
 constexpr size_t kVerifyThreadsMax = 8;
 constexpr size_t kPropertiesMax = 4 << 20;
-constexpr std::string_view kMetadataDirectory = ledger::kMetadataLogDirectory;
 constexpr size_t kPartitionsNamed = 20;
 constexpr uint64_t kProgressBytes = 64 << 20;  // between two lines of progress
 
@@ -156,7 +155,7 @@ class DiskVerification {
     findings_.append(verdict.findings);
     for (const log::PartitionDirectory& p : verdict.partitions) {
       Job job{p.path, {p.topic, p.partition, false}, p.topic_id, log::check_of(verdict, p)};
-      if (last_name(p.path) == kMetadataDirectory) {
+      if (last_name(p.path) == ledger::kMetadataLogDirectory) {
         job.check.clean = false;  // no checkpoint has the end of the metadata log
         TRY_ASSIGN(ledger::MetadataVerdict metadata, ledger::verify_metadata_log(disk_, p.path));
         findings_.append(metadata.findings);
@@ -198,7 +197,7 @@ class DiskVerification {
   void find_twins() {
     std::vector<const Job*> sorted;
     for (const Job& job : jobs_) {
-      if (last_name(job.path) != kMetadataDirectory) sorted.push_back(&job);
+      if (last_name(job.path) != ledger::kMetadataLogDirectory) sorted.push_back(&job);
     }
     const auto key = [](const Job* j) { return std::pair(j->name.topic, j->name.partition); };
     std::sort(sorted.begin(), sorted.end(), [&](const Job* a, const Job* b) { return key(a) < key(b); });
@@ -255,7 +254,7 @@ class DiskVerification {
 
   /// Adds what the metadata say about the partition.
   void ask_metadata(Job& job) {
-    if (last_name(job.path) == kMetadataDirectory) return;
+    if (last_name(job.path) == ledger::kMetadataLogDirectory) return;
     const meta::Topic* topic = metadata_->image.topic(job.name.topic);
     if (topic == nullptr || static_cast<size_t>(job.name.partition.v) >= topic->partitions.size()) {
       add(log::Severity::note, job.path, "the partition is not in the cluster's metadata");
@@ -520,7 +519,7 @@ std::string text_of_recovery(const ledger::MetadataVerdict& metadata, BrokerId n
 Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options, Output output,
                                 std::string& out) {
   const std::string path = without_slash(options.path);
-  const std::string log = io::join_path(path, kMetadataDirectory);
+  const std::string log = io::join_path(path, ledger::kMetadataLogDirectory);
   if (!disk.exists(io::join_path(path, ledger::kFoundingFile)) || !disk.exists(log))
     return Error(ErrorCode::not_found, path + " has no metadata log: name the first directory of log.dirs");
   TRY_ASSIGN(const auto lock, lock_against_broker(disk, path, "stop the node first"));
