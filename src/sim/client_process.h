@@ -34,8 +34,8 @@ struct KnownOffsets {
 /// Nodes that lost stored data, by id.
 struct NodeLosses {
   std::set<int32_t> emptied;    // nodes that lost their disks or metadata and have not recovered yet
-  std::set<int32_t> forgetful;  // nodes that ever lost a disk, and so records they had acknowledged
-  std::set<int32_t> voteless;   // nodes that ever lost their metadata log, and with it their votes
+  std::set<int32_t> forgetful;  // those of them that lost a disk, and so records they had acknowledged
+  std::set<int32_t> voteless;   // nodes that lost their votes, until the first election after they recovered
   bool in_accident = false;     // a mistake of sim/accidents.h lasts: nothing else may be lost meanwhile
 };
 

@@ -507,7 +507,17 @@ void Nemesis::note_cured() {
         if (contains(p.replicas, node.id()) && !contains(p.isr, node.id())) whole = false;
       }
     });
-    return whole;
+    if (!whole) return false;
+    world_.losses.forgetful.erase(id);
+    cured_in_term_[id] = core->term().v;
+    return true;
+  });
+  // The vote that elected the leader of that term may have been on the lost disk.
+  std::erase_if(world_.losses.voteless, [&](int32_t id) {
+    SimNode& node = *nodes_[static_cast<size_t>(id - 1)];
+    if (world_.losses.emptied.contains(id) || !cured_in_term_.contains(id) || !node.runs()) return false;
+    const raft::Raft* core = node.broker().ledger().runner().core();
+    return core != nullptr && core->term().v > cured_in_term_.at(id) && core->leader() != kNoBroker;
   });
 }
 

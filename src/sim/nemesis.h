@@ -92,6 +92,7 @@ class Nemesis {
   bool hunting_ = false;
   std::map<uint64_t, std::vector<HostPair>> hunted_;  // leaders that are isolated, the oldest first
   uint64_t last_prey_ = 0;
+  std::map<int32_t, int64_t> cured_in_term_;  // by node: when it last recovered from a loss
   bool over_ = false;
   uint64_t faults_ = 0;
   BlockedLinks links_{world_};

@@ -101,7 +101,10 @@ void SimEpochMember::reconcile(int32_t epoch) {
     const int64_t now_ms = clock_.now().mono_ms;
     if (!revoke_at_ms_)
       revoke_at_ms_ = now_ms + (world_.healed ? 0 : dice_.skewed(0, 2 * kRevocationTimeoutMs));
-    if (now_ms < *revoke_at_ms_) return own({epoch, owned_.partitions});
+    // After a lost response, a new epoch and a revocation come together. The member owns the partitions in
+    // that epoch until it reports that it has given them up.
+    own({epoch, owned_.partitions});
+    if (now_ms < *revoke_at_ms_) return;
     earlier_ = owned_;
     world_.meet(rare("partitions-revoked"));
   }

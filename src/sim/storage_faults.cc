@@ -134,7 +134,7 @@ bool StorageFaults::excused(const Slot& slot, const Error& error, const std::vec
 bool StorageFaults::may_damage(const std::string& file) const {
   if (!file.ends_with(log::kPartitionMetadataName)) return !file.ends_with("meta.properties");
   const Slot* slot = slot_of(file);
-  return slot != nullptr && recorded_end(*slot) > 0;
+  return slot != nullptr && recorded_end(*slot, device_of(slot->path).root) > 0;
 }
 
 // Checkpoints, manifest, clean-shutdown marker, partition.metadata, offset indexes and producer snapshots cost
@@ -315,10 +315,19 @@ void StorageFaults::damage(Slot& slot) {
   const std::optional<FoundBatch> victim =
       find_batch_below(disk_, slot.path, std::max<int64_t>(slot.model.log_start, 0), it->second.v, dice_);
   if (!victim) return;
-  slot.model.damaged = true;
+  const std::vector<std::string> files = disk_.files_under(slot.path);
+  const bool active = std::none_of(files.begin(), files.end(), [&](const std::string& f) {
+    return f.ends_with(log::kLogSuffix) && f > victim->path;
+  });
   const uint64_t roll = dice_.below(12);
+  const uint64_t at = roll < 6 ? victim->position + 16 + dice_.below(victim->size - 16) : 0;
+  // To append to a page that a direct write has dropped from the cache, the system reads it, and nothing verifies
+  // that read: docs/known-limits.md.
+  if (roll < 6 && active &&
+      at / FileContent::kPage == disk_.content(victim->path)->size() / FileContent::kPage)
+    return;
+  slot.model.damaged = true;
   if (roll < 6) {
-    const uint64_t at = victim->position + 16 + dice_.below(victim->size - 16);
     disk_.flip_bit(victim->path, at, static_cast<uint32_t>(dice_.below(8)));
     report_.say("{}: a bit flips in {} at {}", slot.name(), victim->path, at);
     report_.saw("bit flipped");
@@ -339,10 +348,6 @@ void StorageFaults::damage(Slot& slot) {
     report_.saw("file cut short");
   }
   // What the broker wrote last counts as being in the page cache: see evict().
-  const std::vector<std::string> files = disk_.files_under(slot.path);
-  const bool active = std::none_of(files.begin(), files.end(), [&](const std::string& f) {
-    return f.ends_with(log::kLogSuffix) && f > victim->path;
-  });
   if (!active && dice_.percent(70)) disk_.evict(victim->path);
   if (active && !disk_.exists(victim->path)) slot.nameless_from = slot.model.end();
 }
@@ -351,9 +356,9 @@ void StorageFaults::mend_sectors() {
   for (const std::string& file : std::exchange(unreadable_, {})) disk_.mend_sectors(file);
 }
 
-// The durable end in the commit file; 0: none.
-int64_t StorageFaults::recorded_end(const Slot& slot) const {
-  const Bytes* file = disk_.durable_content(io::join_path(device_of(slot.path).root, log::kCommitFileName));
+// The durable end in the commit file of a data directory; 0: none.
+int64_t StorageFaults::recorded_end(const Slot& slot, const std::string& root) const {
+  const Bytes* file = disk_.durable_content(io::join_path(root, log::kCommitFileName));
   if (file == nullptr) return 0;
   const log::CommitFile::Replayed known = log::CommitFile::replay(*file);
   const auto it = known.ends.find({slot.id, PartitionId(slot.number)});
@@ -404,9 +409,10 @@ void StorageFaults::damage_small_file() {
 void StorageFaults::damage_tail(Slot& slot) {
   if (slot.path.empty() || slot.model.damaged) return;
   // Records that the follower truncated for its leader are no longer promised, but their durable end stays
-  // recorded until the truncation is finished.
-  const std::optional<FoundBatch> victim =
-      find_batch_below(disk_, slot.path, std::max(slot.model.promised, recorded_end(slot)), INT64_MAX, dice_);
+  // recorded until the truncation is finished; after a move by hand, in another directory.
+  int64_t durable_end = slot.model.promised;
+  for (const std::string& root : roots_) durable_end = std::max(durable_end, recorded_end(slot, root));
+  const std::optional<FoundBatch> victim = find_batch_below(disk_, slot.path, durable_end, INT64_MAX, dice_);
   if (!victim) return;
   const auto bit = static_cast<uint32_t>(dice_.below(8));
   disk_.flip_bit(victim->path, victim->position + 16 + dice_.below(victim->size - 16), bit);

@@ -63,7 +63,7 @@ class StorageFaults {
   void charge_commit_file(ByteView before, ByteView after);
   bool may_damage(const std::string& file) const;
   Slot* slot_of(const std::string& file) const;
-  int64_t recorded_end(const Slot& slot) const;
+  int64_t recorded_end(const Slot& slot, const std::string& root) const;
 
   SimDisk& disk_;
   Dice& dice_;
