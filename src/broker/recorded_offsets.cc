@@ -6,6 +6,18 @@
 #include "broker/open_plan.h"
 
 namespace millrace::broker {
+namespace {
+
+// Whether the checkpoints are newer than the commit file, which has then lost its end: durable ends are written
+// before recovery points.
+bool is_ahead(const RecordedOffsets::Checkpoints& c, const log::TopicPartition& key, const Uuid& topic_id,
+              const std::optional<partition::CommitRecorder::Known>& known) {
+  if (!c.is_of(key, topic_id) || !c.recovery_points.contains(key) || !c.log_starts.contains(key))
+    return false;
+  return !known || (!known->recovery_cap && c.recovery_points.at(key) > known->durable_end);
+}
+
+}  // namespace
 
 Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
   checkpoints_.resize(directories_.size());
@@ -51,8 +63,12 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
       if (d.topic_id) ids[{d.topic, d.partition}] = *d.topic_id;
     }
     // A full directory is served for reading. Its next checkpoint writes this file.
-    if (const Status written = directory.write_topic_ids(ids); written.code() != ErrorCode::no_space)
+    const Status written = directory.write_topic_ids(ids);
+    if (written.code() == ErrorCode::no_space) {
+      checkpoints.topic_ids = std::move(ids);
+    } else {
       TRY(written);
+    }
   }
   manifests_[index] = std::move(manifest);
   return listing;
@@ -91,6 +107,10 @@ Status RecordedOffsets::write_checkpoints(const std::vector<PartitionRef>& parti
     if (directories_.state(i).failed()) continue;
     // A failure in one directory must not keep the others from being written.
     const auto write = [&]() -> Status {
+      // See read(). Otherwise the next start would take the topic ids for lost.
+      if (known[i].topic_ids &&
+          !disk_.exists(io::join_path(directories_.state(i).path(), log::kTopicIdCheckpoint)))
+        TRY(directories_.files(i)->write_topic_ids(*known[i].topic_ids));
       TRY(directories_.files(i)->write_checkpoint(log::kRecoveryPointCheckpoint, sheets[i].recovery_points));
       TRY(directories_.files(i)->write_checkpoint(log::kLogStartCheckpoint, sheets[i].log_starts));
       TRY(directories_.files(i)->write_checkpoint(log::kHighWatermarkCheckpoint, sheets[i].high_watermarks));
@@ -123,8 +143,9 @@ void RecordedOffsets::keep_absent(size_t directory, const Checkpoints& known, Ch
     if (topic == known.topic_ids->end() || !directories_.recorder(directory)) continue;
     // The checkpoint that is written now replaces the cap in the commit file.
     const auto noted = directories_.recorder(directory)->known({topic->second, key.partition});
-    if (noted && noted->recovery_cap)
-      sheet.recovery_points[key] = std::min(recovery_point, *noted->recovery_cap);
+    if (!noted || !noted->recovery_cap) continue;
+    sheet.recovery_points[key] = std::min(recovery_point, *noted->recovery_cap);
+    if (noted->log_start) sheet.log_starts[key] = *noted->log_start;
   }
 }
 
@@ -148,11 +169,8 @@ std::optional<size_t> RecordedOffsets::recorded_elsewhere(size_t directory, cons
   if (here && here->durable_end > Offset(0)) return std::nullopt;
   if (const auto ended = lost(commit_key)) return ended->first;
   Offset start = here ? here->log_start.value_or(Offset(0)) : Offset(0);
-  // The commit file may have lost its end: see fill_in_found().
-  const Checkpoints& own = checkpoints_[directory];
-  if (const auto listed = own.log_starts.find(key);
-      listed != own.log_starts.end() && own.is_of(key, topic_id) && !(here && here->recovery_cap))
-    start = std::max(start, listed->second);
+  if (const Checkpoints& own = checkpoints_[directory]; is_ahead(own, key, topic_id, here))
+    start = std::max(start, own.log_starts.at(key));
   for (size_t i = 0; i < directories_.size(); ++i) {
     if (i == directory || directories_.recorder(i) == nullptr) continue;
     // With a durable end of 0 the log was never synced there, or has left: only its log start counts.
@@ -213,9 +231,8 @@ void RecordedOffsets::fill_in_found(OpenPlan& plan) const {
     plan.durable_end = known->durable_end;
     if (known->recovery_cap) plan.recovery_point = std::min(plan.recovery_point, *known->recovery_cap);
     if (known->log_start) {
-      // Without a cap the log start has not gone back since the checkpoint: a lower one is from a commit file
-      // that has lost its end.
-      plan.log_start = known->recovery_cap ? *known->log_start : std::max(plan.log_start, *known->log_start);
+      plan.log_start = is_ahead(c, key, spec.topic_id, known) ? std::max(plan.log_start, *known->log_start)
+                                                              : *known->log_start;
       // A log start alone may be what is left of a commit file that has lost its end. The log may be far
       // beyond it, and must not go back. A follower that is about to go back has recorded a cap first.
       plan.log_start_exact =

@@ -280,8 +280,8 @@ Result<std::optional<TopicIdCheckpoint>> DataDirectory::read_topic_ids() {
   const std::string path = io::join_path(path_, kTopicIdCheckpoint);
   Result<Bytes> content = read_checked_file(disk_, path);
   if (content.code() == ErrorCode::not_found) {
-    // This program writes the topic ids before its first recovery points. Kafka writes none.
-    TRY_ASSIGN(const bool ours, has_checksum(disk_, io::join_path(path_, kRecoveryPointCheckpoint)));
+    // This program writes the topic ids before its first high watermarks. Kafka writes none.
+    TRY_ASSIGN(const bool ours, has_checksum(disk_, io::join_path(path_, kHighWatermarkCheckpoint)));
     if (!ours) return std::optional<TopicIdCheckpoint>();
     content = Error(ErrorCode::corrupt, "is lost");
   }
