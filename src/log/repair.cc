@@ -273,7 +273,10 @@ Status record_end(io::Disk& disk, const std::string& data_directory, const Parti
       if (it == checkpoint->end() || it->second <= *end) continue;
       it->second = *end;
     }
-    TRY(replace_checked_file(disk, path, as_bytes(encode_checkpoint(*checkpoint))));
+    // A directory of Kafka gets no checksums before its topic ids: see DataDirectory::read_topic_ids().
+    const std::string text = encode_checkpoint(*checkpoint);
+    TRY_ASSIGN(const bool checked, has_checksum(disk, path));
+    TRY(checked ? replace_checked_file(disk, path, as_bytes(text)) : disk.replace_file(path, as_bytes(text)));
   }
   return known ? disk.replace_file(commit_path, CommitFile::encode_all(*known)) : Status();
 }
