@@ -45,7 +45,7 @@ std::string VoteMemory::look(const std::vector<QuorumVoter>& nodes) {
     if (!n.core->leads()) continue;
     // If this leader has changed the membership itself, the voters that elected it are not known here.
     const raft::EntryLog& log = n.core->log();
-    const bool as_elected = log.term_at(log.membership_index()) != n.core->term();
+    const bool as_elected = log.term_at(std::max(log.membership_index(), log.base_index())) != n.core->term();
     leaderships_.try_emplace(n.core->term(),
                              Leadership{n.id, as_elected ? n.core->membership() : raft::Membership(), {}});
   }

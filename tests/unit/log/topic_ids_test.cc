@@ -46,7 +46,7 @@ TEST_CASE("without topic ids the checkpoints are of the topics of these names, w
   // Lost together with its checksum: the recovery points may be those of an older topic of the same name.
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint").ok());
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint.tmp").ok());
-  REQUIRE(directory.write_checkpoint(kRecoveryPointCheckpoint, {}).ok());  // of Kafka
+  REQUIRE(directory.write_checkpoint(kRecoveryPointCheckpoint, {}).ok());  // these alone prove nothing
   CHECK_FALSE(directory.read_topic_ids()->has_value());
   REQUIRE(directory.write_checkpoint(kHighWatermarkCheckpoint, {}).ok());
   ids = directory.read_topic_ids();
