@@ -157,7 +157,8 @@ Result<std::vector<FetchedPartition>> Consumer::take_fetched(const Partitions& w
     p.awaited = p.ready.empty();
     out.push_back({{std::move_iterator(p.ready.begin()), std::move_iterator(p.ready.end())},
                    p.fetch_offset,
-                   p.end_offset});
+                   p.end_offset,
+                   std::exchange(p.reset_to, -1)});
     if (p.awaited) continue;
     active_ms_ = client_.now_ms();
     // The partition was not fetched while these records waited, at most since the previous ones were taken.

@@ -49,6 +49,7 @@ struct FetchedPartition {
   std::vector<FetchedBatch> batches{};
   int64_t next_offset = -1;  // after the batches and any gap that follows them
   int64_t end_offset = -1;   // of the readable records, at the last fetch; -1: unknown or outdated
+  int64_t reset_to = -1;     // the position was out of range, and reading has continued here
 };
 
 /// Reports changes of a group's assignment. Every function is optional, and gets at least one partition.
@@ -135,8 +136,9 @@ class Consumer {
     bool busy = false;               // a fetch or a lookup is in flight
     bool paused = false;
     bool revoked = false;
-    bool awaited = false;  // take_fetched() has found no records
-    int64_t taken_ms = 0;  // when it last found some
+    int64_t reset_to = -1;  // for take_fetched()
+    bool awaited = false;   // take_fetched() has found no records
+    int64_t taken_ms = 0;   // when it last found some
     int64_t end_offset = -1;
     int32_t fetched_from = -1;
     int32_t bytes_max = 0;

@@ -175,6 +175,7 @@ void Consumer::look_up_offsets(const Partitions& asked) {
       Partition& p = partitions_[where];
       const ErrorCode code = found.ok() ? (*found)[where].error : found.code();
       if (code == ErrorCode::none) {
+        if (p.fetch_offset >= 0) p.reset_to = (*found)[where].offset;
         p.begun_at = p.fetch_offset = (*found)[where].offset;
         if (std::exchange(p.commit_start, false)) p.done_with = p.fetch_offset;
       } else if (p.fetch_offset < 0) {
