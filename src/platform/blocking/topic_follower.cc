@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "platform/blocking/consumer.h"
+#include "platform/blocking/without_exceptions.h"
 
 namespace millrace::blocking {
 
@@ -42,12 +43,13 @@ void TopicFollower::stop() {
 
 void TopicFollower::run() {
   while (true) {
-    const Status ended = follow();
+    const Status ended = without_exceptions([this] { return follow(); });
     if (session_->cancelled()) return;
     if (ended.ok()) continue;
     if (std::exchange(reported_, ended.code()) != ended.code() && events_.on_error)
       events_.on_error(ended.error());
-    if (ended.code() == ErrorCode::offset_out_of_range) reset();
+    // After an exception, a batch may be applied in part.
+    if (ended.code() == ErrorCode::offset_out_of_range || ended.code() == ErrorCode::internal) reset();
     if (!session_->pause(kFollowRetryMs).ok()) return;
   }
 }
