@@ -119,6 +119,8 @@ struct Aggregator {
   Step add{};
   Step undo{};                                                        ///< needed for tables
   std::function<Value(Value first, Value second, Context&)> merge{};  ///< needed for session windows
+  bool needs_value =
+      false;  ///< false: as in Kafka Streams, `add` gets records without a value in most windows
 };
 
 }  // namespace millrace::streams

@@ -170,6 +170,8 @@ class GraphTask final : public Task, private OperatorContext {
 
   void send(const OutputRecord& output) override {
     if (failed()) return;
+    if (const Status admitted = output_.admit(output); !admitted)
+      return reject(ProblemKind::serialization, "Sink", admitted.error());
     ++counts.produced;
     output_.send(output);
   }
@@ -180,7 +182,10 @@ class GraphTask final : public Task, private OperatorContext {
 
   void reject(ProblemKind kind, std::string_view step, const Error& error) override {
     if (error.code == ErrorCode::invalid_record) return pass_on(kind, step, error);
-    if (status_) status_ = error;
+    if (!status_) return;
+    status_ = !current_ ? error
+                        : Error(error.code, fmt::format("at offset {} of {}-{}: {}", current_->front().offset,
+                                                        current_->topic, partition_, error.message));
   }
 
   void pass_on(ProblemKind kind, std::string_view step, const Error& error) {

@@ -48,6 +48,8 @@ class TaskOutput {
  public:
   virtual ~TaskOutput() = default;
   virtual void send(const OutputRecord& output) = 0;
+  /// Called before send(). The error INVALID_RECORD skips the record; any other fails the task.
+  virtual Status admit(const OutputRecord& /*output*/) { return {}; }
   /// An error fails the task.
   virtual Status report(const Problem& problem) = 0;
 };

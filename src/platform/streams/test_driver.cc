@@ -168,6 +168,16 @@ Status TestDriver::restart(TopologyPtr upgraded) {
   return {};
 }
 
+void TestDriver::append_to_changelog(const TestRecord& change) {
+  for (const auto& slot : slots_) {
+    const std::vector<size_t>& changelogs = topology_->sub_topologies[slot->sub_topology].changelogs;
+    for (size_t store = 0; store < changelogs.size(); ++store) {
+      if (change.key && topology_->topics[changelogs[store]].name == change.topic)
+        slot->changelog.emplace_back(store, change);
+    }
+  }
+}
+
 Status TestDriver::drain() {
   Backlog backlog;
   for (size_t delivered = 0; delivered < kDriverDeliveriesMax; ++delivered) {

@@ -37,6 +37,9 @@ class TestDriver : private TaskOutput {
   /// They run `upgraded` if it is given, which must have the same topics and stores.
   Status restart(TopologyPtr upgraded = nullptr);
 
+  /// Appends a record to a changelog, as another program could. The next restart() restores it.
+  void append_to_changelog(const TestRecord& change);
+
   /// What was written to topics of this role since the last call, in order.
   std::vector<TestRecord> take_output(TopicRole role = TopicRole::external);
   /// The message of each Problem since the last call.

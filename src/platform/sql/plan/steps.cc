@@ -257,7 +257,7 @@ streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t righ
 
 streams::Aggregator make_aggregator(const PlanGrouping& grouping) {
   const size_t count = grouping.aggregates.size();
-  streams::Aggregator aggregator;
+  streams::Aggregator aggregator{.needs_value = true};
   aggregator.initial = [count](streams::Context& task) { return Value::record(task.arena().values(count)); };
   aggregator.add = make_aggregate_step(grouping.aggregates, &Aggregate::add);
   aggregator.undo = make_aggregate_step(grouping.aggregates, &Aggregate::undo);

@@ -67,6 +67,21 @@ Status Caller::check(security::Operation operation, const std::string& topic) {
   return {};
 }
 
+Status Caller::check_any() {
+  if (!restricted_) return {};
+  wire::MetadataRequest request;
+  request.topics.reset();
+  request.include_topic_authorized_operations = true;
+  TRY_ASSIGN(const auto response, session_->call(client::Target::any(), std::move(request)));
+  const int32_t wanted =
+      security::bit_of(security::Operation::read) | security::bit_of(security::Operation::write);
+  for (const auto& topic : response.topics) {
+    if ((topic.topic_authorized_operations & wanted) != 0) return {};
+  }
+  return Error(ErrorCode::topic_authorization_failed,
+               "Authorization denied: this needs Read or Write on at least one topic.");
+}
+
 Result<Catalog> Caller::visible(Catalog catalog) {
   if (!restricted_) return catalog;
   std::set<std::string> topics;

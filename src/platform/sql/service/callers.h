@@ -27,6 +27,8 @@ class Caller {
   /// Asks a broker for the caller's operations on a topic (KIP-430). A granted right is remembered for
   /// 10 seconds. Errors: topic_authorization_failed, and those of the request.
   Status check(security::Operation operation, const std::string& topic);
+  /// The least right for a command that concerns no topic: Read or Write on any topic. Errors: as check().
+  Status check_any();
   /// Without the streams and tables whose topics the caller may not describe, and the queries that write them.
   Result<Catalog> visible(Catalog catalog);
 

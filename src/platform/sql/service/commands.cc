@@ -79,6 +79,22 @@ Result<std::set<std::string>> listed_topics(const Json& patterns, const Catalog&
   return topics;
 }
 
+/// Also checks the properties of `added` together; so far each was checked alone.
+Status check_caches(const ClientCall& call, const Catalog& catalog, const PersistentQuery& added) {
+  const ServiceConfig& config = call.engine.config;
+  int64_t sum = 0;
+  for (const auto& [id, query] : catalog.queries) {
+    const auto options = runtime_options(config.with(id == added.id ? call.overrides : query->overrides), {});
+    if (id == added.id) TRY(options);
+    if (options.ok()) sum += options->state_cache_bytes();
+  }
+  if (sum <= config.persistent_cache_bytes_max) return {};
+  return bad_statement(
+      "The caches of the persistent queries would be too large "
+      "(ksql.query.persistent.max.bytes.buffering.total). "
+      "Terminate one, or set a smaller cache.max.bytes.buffering.");
+}
+
 }  // namespace
 
 // Rights follow from what changes, so that no kind of statement can be forgotten.
@@ -109,8 +125,9 @@ Status check_command(const ClientCall& call, const ServiceState& base, const Pre
   for (const auto& [name, owner] : base.type_owners) {
     if (!after.types.contains(name) && owner != call.user()) TRY(call.check_administrator());
   }
-  // Each property was checked alone.
-  if (prepared.change.query) TRY(runtime_options(call.engine.config.with(call.overrides), {}));
+  if (prepared.topics_read.empty() && prepared.topics_written.empty() && !prepared.create_topic)
+    TRY(call.caller->check_any());
+  if (prepared.change.query) TRY(check_caches(call, after, *prepared.change.query));
   if (after.queries.size() > before.queries.size() &&
       std::ssize(after.queries) > call.engine.config.persistent_queries_max)
     return bad_statement(

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 #include "io/posix_random.h"
+#include "platform/blocking/without_exceptions.h"
 #include "platform/service/peers.h"
 #include "platform/sql/service/topics.h"
 #include "platform/sql/syntax/parser.h"
@@ -29,7 +30,10 @@ Engine::Engine(const ServiceConfig& settings, const FunctionRegistry& known_func
       runner(config, callers.server(), directory, log, url, trace),
       peers(peer_client(config, 5'000)),
       scanning_peers(peer_client(config, 600'000)),
-      jobs(config.requests_max, config.push_queries_max) {
+      jobs({.requests = config.requests_max,
+            .queries = config.push_queries_max,
+            .cache_bytes = config.push_cache_bytes_max,
+            .shared_by_users = config.server.needs_login()}) {
   if (config.headless) {
     headless_ = std::thread([this] { run_headless(); });
   } else {
@@ -117,7 +121,7 @@ Environment Engine::environment(const Catalog& catalog, Caller& caller, const Sq
 void Engine::run_headless() {
   std::string reported;
   do {
-    const Status loaded = load_queries_file();
+    const Status loaded = blocking::without_exceptions([this] { return load_queries_file(); });
     if (loaded.ok() || loaded.code() == ErrorCode::cancelled) return;
     if (std::exchange(reported, loaded.error().message) != loaded.error().message)
       trace.error("ksql.queries.file: {} (retrying)", reported);

@@ -5,6 +5,17 @@
 
 namespace millrace::sql {
 
+namespace {
+
+constexpr int64_t kSpareJobs = 4;
+
+}  // namespace
+
+Error too_many_requests() {
+  return refusal(Refusal::overloaded,
+                 "Too many requests are running, in all or of this user (ksql.max.concurrent.requests).");
+}
+
 void Job::stop(Status reason) {
   const std::lock_guard lock(signals_->mutex);
   if (!stopped_.exchange(true)) reason_ = std::move(reason);
@@ -46,7 +57,18 @@ bool Job::read(std::string& out) {
   return !std::exchange(signals_->piece, std::nullopt)->second;
 }
 
-void Jobs::start(const http::ExchangePtr& exchange, std::function<void(Job&)> work) {
+bool Jobs::has_room_locked(const std::string& user, int64_t wanted, int64_t limit,
+                           int64_t (*held)(const Entry&)) const {
+  int64_t free = limit;
+  int64_t own = 0;
+  for (const Entry& entry : entries_) {
+    free -= held(entry);
+    if (entry.user == user) own += held(entry);
+  }
+  return wanted == 0 || (wanted <= free && (!limits_.shared_by_users || own < free));
+}
+
+void Jobs::start(const http::ExchangePtr& exchange, std::function<void(Job&)> work, bool urgent) {
   const auto refuse = [&](const Error& error) { exchange->respond(failure_response(error_entity(error))); };
   const std::lock_guard lock(mutex_);
   if (stopping_) return refuse(Error(ErrorCode::cancelled, "The server is stopping."));
@@ -54,10 +76,13 @@ void Jobs::start(const http::ExchangePtr& exchange, std::function<void(Job&)> wo
     if (!old.job) old.thread.join();
     return !old.job;
   });
-  if (std::ssize(entries_) >= jobs_max_)
-    return refuse(
-        refusal(Refusal::overloaded, "Too many requests are running (ksql.max.concurrent.requests)."));
-  Entry& entry = entries_.emplace_back(Entry{std::make_shared<Job>(exchange)});
+  const std::string& user = exchange->request().principal.text;
+  const bool spare =
+      !has_room_locked(user, 1, limits_.requests, [](const Entry& e) -> int64_t { return !e.job->spare(); });
+  if (spare && !(urgent && has_room_locked(user, 1, kSpareJobs,
+                                           [](const Entry& e) -> int64_t { return e.job->spare(); })))
+    return refuse(too_many_requests());
+  Entry& entry = entries_.emplace_back(Entry{std::make_shared<Job>(exchange, spare), user});
   exchange->on_close([job = entry.job] { job->stop(Error(ErrorCode::cancelled, "The client has left.")); });
   try {
     entry.thread = std::thread([this, &entry, run = std::move(work)] {
@@ -74,10 +99,16 @@ void Jobs::start(const http::ExchangePtr& exchange, std::function<void(Job&)> wo
 
 Status Jobs::declare(const Job& job, TransientQuery query) {
   const std::lock_guard lock(mutex_);
-  if (std::ranges::count_if(entries_, [](const Entry& e) { return e.query && !e.job->stopped(); }) >=
-      queries_max_)
+  if (!has_room_locked(query.user, 1, limits_.queries,
+                       [](const Entry& e) -> int64_t { return e.runs_query(); }))
     return refusal(Refusal::too_many_push_queries,
-                   "Too many push queries are running (ksql.max.push.queries).");
+                   "Too many push queries are running, in all or of this user (ksql.max.push.queries).");
+  if (!has_room_locked(query.user, query.cache_bytes, limits_.cache_bytes,
+                       [](const Entry& e) { return e.runs_query() ? e.query->cache_bytes : 0; }))
+    return refusal(Refusal::too_many_push_queries,
+                   "The caches of push queries, in all or of this user, would be too large "
+                   "(ksql.query.transient.max.bytes.buffering.total). End one, or set a smaller "
+                   "cache.max.bytes.buffering.");
   std::ranges::find_if(entries_, [&](const Entry& e) { return e.job.get() == &job; })->query =
       std::move(query);
   return {};
@@ -87,7 +118,7 @@ std::vector<TransientQuery> Jobs::queries() const {
   const std::lock_guard lock(mutex_);
   std::vector<TransientQuery> all;
   for (const Entry& entry : entries_) {
-    if (entry.query && !entry.job->stopped()) all.push_back(*entry.query);
+    if (entry.runs_query()) all.push_back(*entry.query);
   }
   return all;
 }

@@ -15,9 +15,11 @@ namespace millrace::sql {
 /// Thread-safe.
 class Job {
  public:
-  explicit Job(http::ExchangePtr served) : exchange_(std::move(served)) {}
+  Job(http::ExchangePtr served, bool spare) : exchange_(std::move(served)), spare_(spare) {}
 
   http::Exchange& exchange() const { return *exchange_; }
+  /// It has one of the places beyond the limits, which are for administrators.
+  bool spare() const { return spare_; }
   /// Asks the job to end. The first reason counts.
   void stop(Status reason = {});
   const std::atomic<bool>& stopped() const { return stopped_; }
@@ -39,6 +41,7 @@ class Job {
   };
 
   const http::ExchangePtr exchange_;
+  const bool spare_;
   const std::shared_ptr<Signals> signals_ = std::make_shared<Signals>();
   std::atomic<bool> stopped_{false};
   Status reason_;  // guarded by the mutex of `signals_`
@@ -49,16 +52,29 @@ struct TransientQuery {
   std::string id{};
   std::string statement{};
   std::string user{};
+  int64_t cache_bytes = 0;
 };
+
+struct JobLimits {
+  int64_t requests = 0;
+  int64_t queries = 0;
+  int64_t cache_bytes = 0;  ///< of all queries
+  /// A user gets more of each only while holding less than is free. So one user can have half.
+  bool shared_by_users = false;
+};
+
+/// The error for a request that finds no room.
+Error too_many_requests();
 
 /// Thread-safe.
 class Jobs {
  public:
-  Jobs(int64_t jobs_max, int64_t queries_max) : jobs_max_(jobs_max), queries_max_(queries_max) {}
+  explicit Jobs(const JobLimits& limits) : limits_(limits) {}
   ~Jobs() { join(); }
 
   /// Runs `work`, or responds that there is no room. The job is stopped when the exchange closes.
-  void start(const http::ExchangePtr& exchange, std::function<void(Job&)> work);
+  /// `urgent`: the request can list or end queries, and may take a spare place.
+  void start(const http::ExchangePtr& exchange, std::function<void(Job&)> work, bool urgent = false);
   /// Lists the job as a query until it ends. Error: too many push queries.
   Status declare(const Job& job, TransientQuery query);
   std::vector<TransientQuery> queries() const;
@@ -71,12 +87,18 @@ class Jobs {
  private:
   struct Entry {
     std::shared_ptr<Job> job;  // null once it has ended
+    std::string user{};
     std::optional<TransientQuery> query{};
     std::thread thread{};
+
+    bool runs_query() const { return query && !job->stopped(); }
   };
 
-  const int64_t jobs_max_;
-  const int64_t queries_max_;
+  /// `held` gives what an entry has of the limit.
+  bool has_room_locked(const std::string& user, int64_t wanted, int64_t limit,
+                       int64_t (*held)(const Entry&)) const;
+
+  const JobLimits limits_;
   mutable std::mutex mutex_;
   std::list<Entry> entries_;
   bool stopping_ = false;

@@ -17,7 +17,8 @@ std::string new_query_id(std::string_view kind) {
   return fmt::format("{}_{}", kind, io::PosixRandom().next_u64() >> 1);
 }
 
-Status run_push_query(ClientCall& call, const std::string& id, const Selection& selection, RowWriter& out) {
+Status run_push_query(ClientCall& call, const std::string& id, const ast::Statement& statement,
+                      const Selection& selection, RowWriter& out) {
   Engine& engine = call.engine;
   const SqlSettings properties = engine.config.with(call.overrides);
   TRY_ASSIGN(streams::ApplicationOptions options, runtime_options(properties, selection.sources));
@@ -27,6 +28,11 @@ Status run_push_query(ClientCall& call, const std::string& id, const Selection& 
   const auto on_row = [&out](std::span<const Value> row, bool tombstone) { out.row(row, tombstone); };
   TRY_ASSIGN(auto topology,
              build_topology(selection.plan, engine.config.prefix() + id, call.caller->schemas(), on_row));
+  const int64_t cache_bytes =
+      std::ranges::any_of(topology->sub_topologies, [](const auto& sub) { return !sub.stores.empty(); })
+          ? options.state_cache_bytes()
+          : 0;
+  TRY(engine.jobs.declare(call.job, {id, statement.text, call.user(), cache_bytes}));
   // The header tells the client that records which it writes from now on will be seen.
   const auto application = streams::Application::start(
       call.caller->session(), engine.directory, std::move(topology), std::move(options),
@@ -55,8 +61,7 @@ Status run_select(ClientCall& call, const Json& body, const ast::Statement& stat
   out.set_limit(selection.limit);
   if (selection.kind == Selection::Kind::table_pull)
     return run_pull_query(call, *state, statement, selection, out);
-  TRY(call.engine.jobs.declare(call.job, {id, statement.text, call.user()}));
-  return run_push_query(call, id, selection, out);
+  return run_push_query(call, id, statement, selection, out);
 }
 
 Status run_streamed(ClientCall& call, std::string_view request, RowWriter& out) {

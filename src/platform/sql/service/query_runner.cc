@@ -1,7 +1,9 @@
 #include "platform/sql/service/query_runner.h"
 
 #include "base/contains.h"
+#include "base/crc32c.h"
 #include "base/text.h"
+#include "platform/blocking/without_exceptions.h"
 #include "platform/sql/analysis/queries.h"
 #include "platform/streams/state/state_directory.h"
 
@@ -93,12 +95,17 @@ void QueryRunner::run() {
     if (stopping_) return;
     state = wanted_;
     lock.unlock();
-    const auto failed = [](const auto& entry) { return !entry.second->application_; };
-    if (changes || std::ranges::any_of(all(), failed)) reconcile(state ? *state : ServiceState());
-    // Without any command, the broker that was asked may just not know the command topic yet.
-    if (state && state->sequence > 0 && (changes || cleaned_.size() < state->ended.size())) clean_up(*state);
-    report_failures();
-    for (const auto& [id, running] : all()) running->sample_output(server_.session().mono_ms());
+    const Status done = blocking::without_exceptions([&] {
+      const auto failed = [](const auto& entry) { return !entry.second->application_; };
+      if (changes || std::ranges::any_of(all(), failed)) reconcile(state ? *state : ServiceState());
+      // Without any command, the broker that was asked may just not know the command topic yet.
+      if (state && state->sequence > 0 && (changes || cleaned_.size() < state->ended.size()))
+        clean_up(*state);
+      report_failures();
+      for (const auto& [id, running] : all()) running->sample_output(server_.session().mono_ms());
+      return Status();
+    });
+    if (!done.ok()) trace_.error("the queries could not be updated: {}", done.error().message);
     lock.lock();
     reached_sequence_ = state ? state->sequence : 0;
     changed_.notify_all();
@@ -153,6 +160,11 @@ Status QueryRunner::start(const PersistentQuery& query, const ServiceState& stat
   TRY_ASSIGN(streams::ApplicationOptions options, runtime_options(properties, sources));
   options.endpoint = url_;
   options.paused = query.paused;
+  if (config_.headless) {  // no command topic makes the servers agree
+    uint32_t digest = crc32c(as_bytes(query.statement));
+    for (const SourcePtr& source : sources) digest = crc32c(as_bytes(source->statement), digest);
+    options.definition = fmt::format("{:08x}", digest);
+  }
   if (state.starts.contains(query.id)) options.start_offsets = *state.starts.at(query.id);
   // A table that is derived from only the newer rows of another would be wrong.
   options.from_beginning |= std::ranges::all_of(sources, &Source::table);

@@ -118,6 +118,7 @@ Status run_handler(Engine& engine, Job& job, RouteHandler handler, RouteAccess a
   if (access == RouteAccess::caller) {
     TRY_ASSIGN(call.caller, engine.callers.of(call.request().credentials));
   }
+  if (job.spare() && !call.check_administrator().ok()) return too_many_requests();
   try {
     return handler(call);
   } catch (const std::exception& failure) {  // as from the JSON library; it must not end the process
@@ -139,10 +140,11 @@ http::Api sql_api(const EngineSource& engine, bool headless) {
     const auto start_job = [&engine, handler, access](const http::ExchangePtr& exchange) {
       Engine* running = engine;
       if (running == nullptr) return exchange->respond(not_started());
-      running->jobs.start(exchange, [running, handler, access](Job& job) {
+      const auto work = [running, handler, access](Job& job) {
         if (const Status served = run_handler(*running, job, handler, access); !served.ok())
           job.exchange().respond(failure_response(error_entity(served.error())));
-      });
+      };
+      running->jobs.start(exchange, work, handler == serve_statements || handler == serve_close_query);
     };
     return api.routes.emplace_back(http::Route{
         .method = method, .path = path, .summary = summary, .deferred = start_job, .open = access == open});

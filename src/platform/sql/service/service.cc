@@ -45,7 +45,7 @@ class SqlService final : public service::Service {
     if (!config_.extension_directory.empty())
       TRY(load_user_functions(config_.extension_directory, functions_));
     TRY_ASSIGN(directory_, streams::StateDirectory::open(config_.state_directory, config_.service_id,
-                                                         static_cast<size_t>(config_.block_cache_bytes)));
+                                                         config_.state_limits));
     // A crash leaves the state of push queries behind.
     for (const std::string& application : directory_->applications()) {
       if (application.starts_with(config_.prefix() + "transient_"))

@@ -32,6 +32,7 @@ SqlSettings default_properties() {
               {kStandbyLagKey, std::to_string(INT64_MAX)},
               {kPullWaitKey, "5000"},
               {kFailOnBadInputKey, "false"},
+              {kFailOnLargeResultKey, "true"},
               {kSubstitutionKey, "true"},
               {"ksql.streams.auto.offset.reset", "latest"}});
   return all;
@@ -155,6 +156,26 @@ Status read_connections(const service::Settings& settings, ServiceConfig& out) {
   return choose_logins(settings, out);
 }
 
+Status read_budgets(const service::Settings& settings, ServiceConfig& out) {
+  streams::StateLimits& state = out.state_limits;
+  TRY_ASSIGN(const int64_t block_cache_bytes,
+             settings.number("ksql.plugins.rocksdb.cache.size", 16 << 20, 1 << 20, INT64_MAX));
+  state.block_cache_bytes = static_cast<size_t>(block_cache_bytes);
+  TRY_ASSIGN(state.free_bytes_min,
+             settings.number("ksql.state.free.bytes.min", state.free_bytes_min, -1, INT64_MAX));
+  TRY_ASSIGN(state.transient_bytes_max, settings.number("ksql.query.transient.max.bytes.state",
+                                                        state.transient_bytes_max, 0, INT64_MAX));
+  TRY_ASSIGN(out.push_cache_bytes_max, settings.number("ksql.query.transient.max.bytes.buffering.total",
+                                                       int64_t{2} << 30, -1, INT64_MAX));
+  TRY_ASSIGN(
+      out.persistent_cache_bytes_max,
+      settings.number("ksql.query.persistent.max.bytes.buffering.total", int64_t{4} << 30, -1, INT64_MAX));
+  for (int64_t* total : {&out.push_cache_bytes_max, &out.persistent_cache_bytes_max}) {
+    if (*total < 0) *total = INT64_MAX;
+  }
+  return {};
+}
+
 Status read_service_config(const service::Settings& settings, ServiceConfig& out) {
   out.service_id = settings.text("ksql.service.id", "default_");
   if (out.service_id.empty() || out.service_id.size() > 64 ||
@@ -170,8 +191,7 @@ Status read_service_config(const service::Settings& settings, ServiceConfig& out
   out.state_directory = settings.text("ksql.streams.state.dir",
                                       fmt::format("/tmp/millrace-sql-{}-{}-{}", getuid(), out.service_id,
                                                   out.server.listeners.front().endpoint.port));
-  TRY_ASSIGN(out.block_cache_bytes,
-             settings.number("ksql.plugins.rocksdb.cache.size", 16 << 20, 1 << 20, INT64_MAX));
+  TRY(read_budgets(settings, out));
   out.extension_directory = settings.text("ksql.extension.dir");
   TRY_ASSIGN(out.command_replicas, settings.number("ksql.internal.topic.replicas", 3, 1, INT16_MAX));
   TRY_ASSIGN(out.push_queries_max, settings.number("ksql.max.push.queries", 100, 0, 5'000));
@@ -234,6 +254,8 @@ Result<streams::ApplicationOptions> runtime_options(const SqlSettings& propertie
     if (key.starts_with(kRuntimePrefix)) values.emplace(key.substr(kRuntimePrefix.size()), value);
   }
   TRY_ASSIGN(streams::ApplicationOptions options, streams::ApplicationOptions::read(values));
+  const auto fails = properties.find(kFailOnLargeResultKey);
+  options.skip_large_results = fails != properties.end() && fails->second == "false";
   for (const SourcePtr& source : sources) {
     if (source->table && sources.size() > 1) options.whole_topics.insert(source->topic);
   }

@@ -5,6 +5,7 @@
 #include "platform/service/settings.h"
 #include "platform/sql/analysis/catalog.h"
 #include "platform/streams/runtime/application_options.h"
+#include "platform/streams/state/state_directory.h"
 
 namespace millrace::sql {
 
@@ -12,6 +13,7 @@ inline constexpr char kStandbyReadsKey[] = "ksql.query.pull.enable.standby.reads
 inline constexpr char kStandbyLagKey[] = "ksql.query.pull.max.allowed.offset.lag";
 inline constexpr char kPullWaitKey[] = "ksql.query.pull.wait.ms";
 inline constexpr char kFailOnBadInputKey[] = "ksql.fail.on.deserialization.error";
+inline constexpr char kFailOnLargeResultKey[] = "ksql.fail.on.production.error";
 inline constexpr char kSubstitutionKey[] = "ksql.variable.substitution.enable";
 
 struct ProcessingLogConfig {
@@ -34,7 +36,7 @@ struct ServiceConfig {
   std::string connect_url{};
   http::ClientConfig connect{};
   std::string state_directory{};
-  int64_t block_cache_bytes = 0;
+  streams::StateLimits state_limits{};
   std::string extension_directory{};
   std::optional<std::vector<ast::Statement>> headless{};  ///< the statements of ksql.queries.file
   ProcessingLogConfig log{};
@@ -42,6 +44,8 @@ struct ServiceConfig {
   int64_t requests_max = 0;
   int64_t push_queries_max = 0;
   int64_t persistent_queries_max = 0;
+  int64_t push_cache_bytes_max = 0;        ///< of all push queries together
+  int64_t persistent_cache_bytes_max = 0;  ///< likewise
   /// The defaults of all sessions. Those of the runtime begin with "ksql.streams.". None is secret.
   SqlSettings properties{};
 

@@ -50,7 +50,8 @@ class WindowedAggregate : public StreamAggregate {
         stream_time_ms_(context_.add_clock(-1)) {}
 
   void process(const Event& event, size_t) final {
-    if (event.value.is_null() && node_.windows.kind == WindowKind::sliding) return count_dropped();
+    if (event.value.is_null() && (aggregator_.needs_value || node_.windows.kind == WindowKind::sliding))
+      return count_dropped();
     Event keyed = event;
     if (!prepare(keyed)) return;
     if (!std::exchange(started_, true)) find_expired();

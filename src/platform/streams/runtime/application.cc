@@ -108,6 +108,9 @@ class ThreadedApplication final : public Application {
     if (task->state == nullptr || (task->role != TaskRole::active && (lag < 0 || lag > lag_max)))
       return Error(ErrorCode::replica_not_available,
                    fmt::format("the state of task {} is not up to date", id.name()));
+    if (!task->has_lease())
+      return Error(ErrorCode::not_leader_or_follower,
+                   fmt::format("task {} may have moved to another server", id.name()));
     reader(*task->state);
     if (task->state->full()) {  // reads fill the cache, too
       for (StreamThread& thread : threads_) thread.wake();

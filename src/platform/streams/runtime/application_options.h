@@ -14,11 +14,14 @@ namespace millrace::streams {
 
 struct ApplicationOptions {
   using Values = std::map<std::string, std::string, std::less<>>;
+  static constexpr int64_t kCacheBytes = 16 << 20;
 
   /// Ignores unknown keys. A key may begin with "consumer." or "producer.". Error: invalid_config.
   static Result<ApplicationOptions> read(const Values& values);
   /// Whether read() uses the key.
   static bool knows(std::string_view key);
+  /// The bytes that the caches of a topology with stores may take. Without coalescing they hold uncommitted state.
+  int64_t state_cache_bytes() const { return cache_bytes > 0 ? cache_bytes : kCacheBytes; }
   /// Has the id, because offsets mean nothing in a topic that was created again.
   static std::string start_key(const std::string& topic, const Uuid& id);
 
@@ -27,7 +30,7 @@ struct ApplicationOptions {
   int64_t threads = 1;                        ///< num.stream.threads
   int64_t standbys = 0;                       ///< num.standby.replicas
   int64_t commit_interval_ms = 2'000;         ///< commit.interval.ms; 100 by default with exactly_once
-  int64_t cache_bytes = 16 << 20;             ///< statestore.cache.max.bytes, cache.max.bytes.buffering
+  int64_t cache_bytes = kCacheBytes;          ///< statestore.cache.max.bytes, cache.max.bytes.buffering
   int64_t task_idle_ms = 0;                   ///< max.task.idle.ms
   int64_t replication_factor = -1;            ///< replication.factor
   int64_t session_timeout_ms = 10'000;        ///< session.timeout.ms
@@ -48,6 +51,10 @@ struct ApplicationOptions {
   /// By start_key() and partition: where to start without `from_beginning` or a committed offset; 0 for those
   /// not listed. If it is empty, each instance takes the end offsets that it finds, so a later one skips more.
   std::map<std::string, std::vector<int64_t>> start_offsets{};
+  /// Instances whose texts differ cannot be in the group at the same time.
+  std::string definition{};
+  /// A result that exceeds its topic's max.message.bytes is reported and skipped. False: the task fails.
+  bool skip_large_results = false;
   bool paused = false;
   /// Runs all tasks on one thread, without a group, commits or internal topics. The first error ends the
   /// application, and its state is deleted when it ends.

@@ -26,6 +26,7 @@ class SharedTask {
   void unlock() { mutex_.unlock(); }
 
   TaskState* state = nullptr;
+  std::function<bool()> has_lease;  ///< call it only while there is a `state`
   std::atomic<TaskRole> role{TaskRole::restoring};
   std::atomic<int64_t> lag{-1};
 

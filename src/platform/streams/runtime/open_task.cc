@@ -1,12 +1,28 @@
 #include "platform/streams/runtime/open_task.h"
 
+#include <charconv>
+
 #include "base/contains.h"
+#include "base/crc32c.h"
 #include "platform/streams/state/state_directory.h"
 
 namespace millrace::streams {
 namespace {
 
 constexpr size_t kRecordsPerLock = 256;
+
+int64_t checksum_of(ByteView key, OptionalBytes value, int64_t timestamp_ms) {
+  return crc32c(value.value_or(ByteView()), crc32c(key, static_cast<uint32_t>(timestamp_ms)));
+}
+
+/// How long a compacted changelog keeps a tombstone at least.
+int64_t tombstone_lifetime_ms(const ApplicationOptions& options) {
+  int64_t ms = 24 * 3600 * 1000;
+  if (const auto given = options.topic_configs.find("delete.retention.ms");
+      given != options.topic_configs.end())
+    (void)std::from_chars(given->second.data(), given->second.data() + given->second.size(), ms);
+  return ms;
+}
 
 }  // namespace
 
@@ -36,7 +52,7 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
       task->inputs_.push_back(
           {{topic.name, id.partition}, layout.ids[sub.inputs[i]], i, topic.role == TopicRole::repartition});
   }
-  StateOptions options{.coalesce = instance.options.cache_bytes > 0};
+  StateOptions options{.coalesce = instance.options.cache_bytes > 0, .transient = instance.options.transient};
   if (instance.options.transient) options.origin = instance.id;
   for (size_t i = 0; i < sub.changelogs.size() && !instance.options.transient; ++i) {
     task->changelogs_.push_back(
@@ -45,7 +61,15 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
   }
   TRY_ASSIGN(task->state_,
              instance.directory.open_task(topology.application_id, id.name(), sub.stores, options));
+  // The last record is read again: offsets repeat after a broker was restored or has lost records.
+  for (TaskFeed& log : task->changelogs_) {
+    log.unverified = task->state_->mark(log.index).offset >= 0;
+    log.next = std::max<int64_t>(task->state_->mark(log.index).offset, 0);
+  }
+  task->committed_state_ = {layout.changelog_checksum(sub),
+                            std::vector<ChangelogRetention>(task->changelogs_.size())};
   const std::lock_guard lock(*shared);
+  shared->has_lease = [&outbox] { return outbox.has_lease(); };
   shared->state = task->state_.get();
   return task;
 }
@@ -61,27 +85,33 @@ OpenTask::~OpenTask() {
   instance_.tasks.erase(id_);
 }
 
-Status OpenTask::follow_changelogs(const Offsets& ends, TaskRole role) {
+Status OpenTask::follow_changelogs(const Offsets& ends, TaskRole role, int64_t wall_ms) {
   const std::lock_guard lock(*shared_);
   shared_->role = role;
-  for (const TaskFeed& log : changelogs_) {
-    if (state_->position(log.index) <= ends.at(log.where)) continue;
-    TRY(state_->wipe());
-    return Error(ErrorCode::offset_out_of_range,
-                 fmt::format("{} has lost records; the state of task {} is restored from its beginning",
-                             client::to_string(log.where), id_.name()));
-  }
   for (TaskFeed& log : changelogs_) {
-    log.next = state_->position(log.index);
     log.end = ends.at(log.where);
+    const int64_t position = state_->position(log.index);
+    if (position > log.end) return discard_state(log, "has lost records");
+    if (log.unverified &&
+        position < log.end - (instance_.options.exactly_once ? 1 : 0) &&  // a marker follows
+        state_->mark(log.index).complete_ms < wall_ms - tombstone_lifetime_ms(instance_.options))
+      return discard_state(log, "may have forgotten deletions since the state was saved");
   }
   return {};
 }
 
-void OpenTask::promote(const client::GroupOffsets& committed, const Offsets& ends) {
+Status OpenTask::discard_state(const TaskFeed& changelog, std::string_view why) {
+  TRY(state_->wipe());
+  shared_->state = nullptr;
+  return Error(ErrorCode::offset_out_of_range,
+               fmt::format("{} {}; the state of task {} is restored from its beginning",
+                           client::to_string(changelog.where), why, id_.name()));
+}
+
+Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& starts, const Offsets& ends) {
   const ApplicationOptions& options = instance_.options;
   promoted_ = true;
-  for (TaskFeed& log : changelogs_) log.stop = ends.at(log.where);
+  std::vector<ChangelogRetention> known;
   for (TaskFeed& input : inputs_) {
     // Internal topics, and partitions that were created since the start, are read from their beginning.
     const auto first_end = instance_.first_ends->find(input.where);
@@ -90,11 +120,14 @@ void OpenTask::promote(const client::GroupOffsets& committed, const Offsets& end
       if (!options.from_beginning && !options.whole_topics.contains(input.where.topic))
         input.next = first_end->second;
     }
+    if (starts.contains(input.where)) input.next = std::max(input.next, starts.at(input.where));
     input.committed = options.transient ? input.next : -1;
     if (const auto found = committed.find(input.where);
         found != committed.end() && found->second.offset >= 0) {
       input.next = input.committed = found->second.offset;
-      input.clocks = found->second.metadata;
+      input.metadata = found->second.metadata;
+      const auto state = CommittedState::decode(input.metadata);
+      if (state && state->changelogs.size() == changelogs_.size()) known = state->changelogs;
     }
     input.first = input.next;
     for (const SubTopology& writer : instance_.topology->sub_topologies) {
@@ -104,6 +137,18 @@ void OpenTask::promote(const client::GroupOffsets& committed, const Offsets& end
         input.awaited = INT64_MAX;
     }
   }
+  for (TaskFeed& log : changelogs_) {
+    log.stop = ends.at(log.where);
+    const int64_t start = starts.at(log.where);
+    ChangelogRetention& retention = committed_state_.changelogs[log.index];
+    retention = known.empty() ? ChangelogRetention{.needed_from = start} : known[log.index];
+    if (std::max(log.next, retention.needed_from) >= start) continue;
+    return Error(ErrorCode::offset_out_of_range,
+                 fmt::format("the state needs {} from offset {} on, but its records before {} were deleted: "
+                             "terminate the query and create it again",
+                             client::to_string(log.where), retention.needed_from, start));
+  }
+  return {};
 }
 
 void OpenTask::activate() {
@@ -115,6 +160,7 @@ void OpenTask::activate() {
   if (!changelogs_.empty()) {
     state_->set_changelog([this](size_t store, ByteView key, OptionalBytes value, int64_t timestamp) {
       if (task_->failed()) return;
+      changelogs_[store].last_checksum = checksum_of(key, value, timestamp);
       outbox_.send({.topic = sub_topology_.changelogs[store],
                     .partition = id_.partition,
                     .key = key,
@@ -123,12 +169,29 @@ void OpenTask::activate() {
     });
   }
   task_ = Task::make(instance_.topology, id_.sub_topology, id_.partition, *state_, outbox_);
-  for (const TaskFeed& input : inputs_) task_->restore_clocks(input.clocks);
+  for (const TaskFeed& input : inputs_) task_->restore_clocks(input.metadata);
   shared_->lag = -1;
   shared_->role = TaskRole::active;
 }
 
-void OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
+Status OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
+  if (fetched.reset_to >= 0 && fetched.reset_to <= input.next)
+    return Error(
+        ErrorCode::offset_out_of_range,
+        fmt::format("{} ends before offset {}, up to which the query has read, so records could count twice: "
+                    "terminate the query and create it again, or stop the servers and choose where it "
+                    "continues with `millrace group reset-offsets {} --topic {}`",
+                    client::to_string(input.where), input.next, instance_.topology->application_id,
+                    input.where.topic));
+  if (fetched.reset_to >= 0 && (input.next > 0 || !instance_.options.transient)) {
+    const std::string message = fmt::format("offsets {} to {} were deleted before the query read them",
+                                            input.next, fetched.reset_to - 1);
+    TRY(outbox_.report({.step = "Source",
+                        .message = message,
+                        .topic = input.where.topic,
+                        .partition = input.where.partition,
+                        .offset = input.next}));
+  }
   input.next = fetched.next_offset;
   if (fetched.end_offset >= 0) input.end = fetched.end_offset;
   input.exhausted = fetched.batches.empty() && fetched.end_offset >= 0 && input.next >= input.end;
@@ -136,20 +199,39 @@ void OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
   for (client::FetchedBatch& batch : fetched.batches) {
     if (batch.records.front().offset < input.stop) task_->add(input.index, std::move(batch));
   }
+  return {};
 }
 
-Status OpenTask::restore(TaskFeed& changelog, const client::FetchedPartition& fetched) {
+Status OpenTask::restore(TaskFeed& changelog, const client::FetchedPartition& fetched, int64_t wall_ms) {
   if (fetched.end_offset >= 0) changelog.end = fetched.end_offset;
-  if (fetched.next_offset == changelog.next) return {};
+  if (fetched.next_offset == changelog.next && fetched.reset_to < 0) return {};
+  const std::lock_guard lock(*shared_);
+  if (fetched.reset_to >= 0 && fetched.reset_to <= changelog.next)
+    return discard_state(changelog, "has lost records");
+  ChangelogMark& mark = state_->mark(changelog.index);
+  const auto mark_of = [&](const client::FetchedRecord& r) {
+    return ChangelogMark{r.offset, checksum_of(r.key.value_or(ByteView()), r.value, r.timestamp_ms),
+                         mark.complete_ms};
+  };
+  if (std::exchange(changelog.unverified, false)) {
+    const ChangelogMark first =
+        fetched.batches.empty() ? ChangelogMark() : mark_of(fetched.batches[0].records[0]);
+    if (first.offset != mark.offset || first.checksum != mark.checksum)
+      return discard_state(changelog, "does not have the last record of the saved state any more");
+  }
   changelog.next = fetched.next_offset;
   unsaved_ = true;
-  const std::lock_guard lock(*shared_);
+  int64_t restored = 0;
   for (const client::FetchedBatch& batch : fetched.batches) {
     for (const client::FetchedRecord& r : batch.records) {
+      if (r.offset <= mark.offset) continue;
       if (r.key) state_->restore(changelog.index, *r.key, r.value, r.timestamp_ms);
+      ++restored;
     }
-    instance_.count(&ApplicationStatus::restored, std::ssize(batch.records));
+    mark = mark_of(batch.records.back());
   }
+  instance_.count(&ApplicationStatus::restored, restored);
+  if (mark.complete_ms == 0 || changelog.next >= changelog.end) mark.complete_ms = wall_ms;
   state_->set_position(changelog.index, changelog.next);
   return state_->checkpoint(Checkpoint::if_due);
 }
@@ -207,19 +289,26 @@ bool OpenTask::uncommitted() const {
          });
 }
 
-void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) const {
+void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) {
+  for (const TaskFeed& log : changelogs_) {
+    if (!active()) break;
+    committed_state_.changelogs[log.index].advance(log.next, state_->latest_time(log.index),
+                                                   sub_topology_.stores[log.index].retention_ms);
+  }
   for (const TaskFeed& input : inputs_) {
     offsets[input.where] = position(input);
-    metadata[input.where] = active() ? task_->clocks() : input.clocks;
+    metadata[input.where] = active() ? task_->clocks() + committed_state_.encode() : input.metadata;
   }
 }
 
-Status OpenTask::committed(Checkpoint when) {
+Status OpenTask::committed(Checkpoint when, int64_t wall_ms) {
   for (TaskFeed& input : inputs_) input.committed = position(input);
   const std::lock_guard lock(*shared_);
   for (TaskFeed& log : changelogs_) {
     const int64_t end = outbox_.delivered_end(sub_topology_.changelogs[log.index], id_.partition);
     if (!processed_ || end <= log.next) continue;
+    log.committed = committed_state_.changelogs[log.index].needed_from;
+    state_->mark(log.index) = {end - 1, log.last_checksum, wall_ms};
     state_->set_position(log.index, log.next = end);
     unsaved_ = true;
   }
@@ -237,7 +326,7 @@ void OpenTask::publish(int64_t wall_ms) {
   int64_t behind = 0;
   bool known = true;
   for (const TaskFeed& feed : active() ? inputs_ : changelogs_) {
-    known = known && (feed.end >= 0 || !feed.fetched);
+    known = known && (feed.end >= 0 || !feed.fetched) && !feed.unverified;
     behind += std::max<int64_t>(0, feed.end - (active() ? position(feed) : feed.next));
   }
   shared_->lag = known ? behind : -1;

@@ -5,6 +5,7 @@
 
 #include "client/admin/group_description.h"
 #include "client/consumer.h"
+#include "platform/streams/runtime/committed_state.h"
 #include "platform/streams/runtime/outbox.h"
 #include "platform/streams/state/task_state.h"
 
@@ -25,9 +26,11 @@ struct TaskFeed {
   /// A join waits for the records before this offset, even if they are not in the log yet.
   /// INT64_MAX: see TaskSet::await_tables().
   int64_t awaited = 0;
-  int64_t committed = 0;
+  int64_t committed = 0;  ///< of a changelog: the committed ChangelogRetention::needed_from
   int64_t purged = 0;
-  std::string clocks{};  ///< committed by the previous owner
+  std::string metadata{};   ///< committed by the previous owner
+  bool unverified = false;  ///< the first record of the changelog must match the saved state's ChangelogMark
+  int64_t last_checksum = 0;  ///< of the last record that was sent to the changelog
 };
 
 /// Whether the only input of `sub` is one of ApplicationOptions::whole_topics.
@@ -41,11 +44,14 @@ class OpenTask {
   /// Drops the state since the last checkpoint.
   ~OpenTask();
 
-  /// `ends` has the high watermarks of the changelogs. Can be repeated.
-  Status follow_changelogs(const Offsets& ends, TaskRole role);
+  /// `ends` has the high watermarks of the changelogs. Can be repeated. Error: offset_out_of_range, after saved
+  /// state was deleted that does not fit them.
+  Status follow_changelogs(const Offsets& ends, TaskRole role, int64_t wall_ms);
   /// `committed` has the inputs' stable offsets. The `ends` must have been read after them: they then include all
-  /// that the previous owner has committed.
-  void promote(const client::GroupOffsets& committed, const Offsets& ends);
+  /// that the previous owner has committed. `starts` has the log start offsets of the changelogs,
+  /// and of the inputs without a committed offset.
+  /// Error: offset_out_of_range (a changelog has lost records that are needed).
+  Status promote(const client::GroupOffsets& committed, const Offsets& starts, const Offsets& ends);
   /// Does so if the task is promoted and its restoration is complete.
   void activate();
   bool promoted() const { return promoted_; }
@@ -57,9 +63,11 @@ class OpenTask {
   std::vector<TaskFeed>& changelogs() { return changelogs_; }
   /// The bytes that wait in an input.
   size_t queued_bytes(const TaskFeed& input) const { return active() ? task_->queued_bytes(input.index) : 0; }
-  /// Queues records of an input.
-  void add(TaskFeed& input, client::FetchedPartition fetched);
-  Status restore(TaskFeed& changelog, const client::FetchedPartition& fetched);
+  /// Queues records of an input, and reports those that were deleted unread. Error: offset_out_of_range (the input
+  /// ends before the task's position).
+  Status add(TaskFeed& input, client::FetchedPartition fetched);
+  /// Errors: as follow_changelogs(), and those of TaskState::checkpoint().
+  Status restore(TaskFeed& changelog, const client::FetchedPartition& fetched, int64_t wall_ms);
   /// Processes a few hundred records at most. False if there were none that could be processed.
   Result<bool> process(int64_t now_ms);
   /// When process() stops waiting for an empty input (max.task.idle.ms); INT64_MAX if it does not wait.
@@ -70,9 +78,9 @@ class OpenTask {
   Status flush();
   /// Whether a position has moved since the last commit.
   bool uncommitted() const;
-  void add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) const;
+  void add_offsets(Offsets& offsets, client::OffsetMetadata& metadata);
   /// Call it when the output and the offsets are committed.
-  Status committed(Checkpoint when);
+  Status committed(Checkpoint when, int64_t wall_ms);
   void set_cache_bytes(size_t bytes);
   /// Updates the lag and the counters that other threads see.
   void publish(int64_t wall_ms);
@@ -81,6 +89,7 @@ class OpenTask {
   OpenTask(Instance& instance, Outbox& outbox, TaskId id, std::shared_ptr<SharedTask> shared);
   int64_t position(const TaskFeed& input) const;
   void expect_inputs(int64_t now_ms);
+  Status discard_state(const TaskFeed& changelog, std::string_view why);
 
   Instance& instance_;
   Outbox& outbox_;
@@ -91,6 +100,7 @@ class OpenTask {
   std::unique_ptr<Task> task_;
   std::vector<TaskFeed> inputs_;
   std::vector<TaskFeed> changelogs_;
+  CommittedState committed_state_;
   TaskCounters published_;
   int64_t idle_until_ms_ = INT64_MAX;
   bool idle_over_ = false;

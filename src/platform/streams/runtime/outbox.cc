@@ -1,5 +1,8 @@
 #include "platform/streams/runtime/outbox.h"
 
+#include <charconv>
+
+#include "client/admin/configs.h"
 #include "client/producer.h"
 #include "platform/blocking/session.h"
 
@@ -12,6 +15,12 @@ constexpr size_t kHeldBytesMax = 1 << 20;
 constexpr size_t kRecordFramingMax = 48;
 constexpr int64_t kAbortWaitMs = 1'000;
 
+/// At least the bytes that the record adds to a batch.
+size_t framed_size(const OutputRecord& output) {
+  return (output.key ? output.key->size() : 0) + (output.value ? output.value->size() : 0) +
+         output.headers.encoded().size() + kRecordFramingMax;
+}
+
 }  // namespace
 
 Outbox::Outbox(blocking::Session& session, const Instance& instance, const TopicLayout& layout,
@@ -19,7 +28,8 @@ Outbox::Outbox(blocking::Session& session, const Instance& instance, const Topic
     : session_(session),
       instance_(instance),
       wakeup_(wakeup),
-      transactional_(instance.options.exactly_once && !instance.options.transient) {
+      transactional_(instance.options.exactly_once && !instance.options.transient),
+      batch_bytes_max_(instance.topology->topics.size(), SIZE_MAX) {
   for (const Topic& topic : instance.topology->topics) {
     const auto partitions = static_cast<size_t>(layout.partitions[lanes_.size()]);
     int32_t partition = 0;
@@ -39,7 +49,7 @@ Outbox::Outbox(blocking::Session& session, const Instance& instance, const Topic
 }
 
 Outbox::~Outbox() {
-  if (opened_) {
+  if (transactional_ && opened_) {
     const auto ended = std::make_shared<Wakeup>();
     session_.on_loop([&] { producer_->abort_transaction([ended](const Status&) { ended->notify(); }); });
     ended->wait(kAbortWaitMs);
@@ -48,9 +58,39 @@ Outbox::~Outbox() {
 }
 
 Status Outbox::open() {
-  if (!transactional_ || std::exchange(opened_, true)) return {};
+  if (instance_.options.transient || std::exchange(opened_, true)) return {};
+  for (const SubTopology& sub : instance_.topology->sub_topologies) {
+    for (const size_t topic : sub.outputs) {
+      // Without the right to describe it, the broker decides.
+      const auto described = client::describe_configs(
+          session_, {.topic = instance_.topology->topics[topic].name}, {"max.message.bytes"});
+      if (client::is_temporary(described.code())) return described.error();
+      if (!described.ok() || described->configs.size() != 1) continue;
+      const std::string text = described->configs[0].value.value_or("");
+      (void)std::from_chars(text.data(), text.data() + text.size(), batch_bytes_max_[topic]);
+    }
+  }
+  if (!transactional_) return {};
   return session_.wait<void>(
       [this](client::Done<void> done) { producer_->init_transactions(std::move(done)); });
+}
+
+// The size of a compressed batch is not known in advance.
+Status Outbox::admit(const OutputRecord& output) {
+  const size_t bytes_max = batch_bytes_max_[output.topic];
+  if (record::kBatchHeaderSize + framed_size(output) <= bytes_max ||
+      instance_.options.codec != record::Codec::none)
+    return {};
+  record::BatchBuilder alone;
+  alone.append_copy({.key = output.key, .value = output.value, .headers = output.headers, .encoded = {}}, 0,
+                    0);
+  if (alone.size() <= bytes_max) return {};
+  const std::string what =
+      fmt::format("a record of {} bytes cannot be written to {}, whose max.message.bytes is {}", alone.size(),
+                  instance_.topology->topics[output.topic].name, bytes_max);
+  if (instance_.options.skip_large_results) return Error(ErrorCode::invalid_record, what);
+  return Error(ErrorCode::message_too_large,
+               what + ": raise that limit, or skip such records with ksql.fail.on.production.error=false");
 }
 
 void Outbox::send(const OutputRecord& output) {
@@ -66,9 +106,9 @@ void Outbox::send(const OutputRecord& output) {
                       fmt::format("topic {} has no partition {}", lanes[0].where.topic, partition)));
   Lane& lane = lanes[partition];
   if (lane.follows_results && held_bytes_ > kHeldBytesMax) release_held();
-  const size_t size = (output.key ? output.key->size() : 0) + (output.value ? output.value->size() : 0) +
-                      output.headers.encoded().size() + kRecordFramingMax;
-  if (lane.batch.size() + size > static_cast<size_t>(instance_.options.batch_bytes) && !lane.batch.empty()) {
+  const size_t bytes_max =
+      std::min(static_cast<size_t>(instance_.options.batch_bytes), batch_bytes_max_[output.topic]);
+  if (lane.batch.size() + framed_size(output) > bytes_max && !lane.batch.empty()) {
     hand_over(lane);
     transmit();
   }
@@ -116,7 +156,7 @@ void Outbox::hand_over_gathered(bool all) {
 
 void Outbox::transmit() {
   if (handed_over_.empty()) return;
-  if (!transactional_ && has_lease_ && !has_lease_())
+  if (!transactional_ && !has_lease())
     note(Error(ErrorCode::illegal_generation, "no heartbeat has succeeded for session.timeout.ms"));
   if (!status().ok()) return handed_over_.clear();
   ++keyless_turn_;

@@ -27,11 +27,15 @@ class Outbox final : public TaskOutput {
   /// Tries briefly to abort an open transaction, which would block readers until its timeout.
   ~Outbox() override;
 
-  /// With exactly-once, fences the previous producer of this name and ends its transaction. Only the first call acts.
+  /// Reads the limits of the result topics. With exactly-once, also fences the previous producer of this name and
+  /// ends its transaction. Only the first call acts.
   Status open();
   /// Without transactions, brokers accept the records of a member that has lost its tasks, and old values would
   /// replace newer ones. So sending fails when `has_lease` returns false.
   void require_lease(std::function<bool()> has_lease) { has_lease_ = std::move(has_lease); }
+  /// Thread-safe. False if the tasks may have moved to another member.
+  bool has_lease() const { return !has_lease_ || has_lease_(); }
+  Status admit(const OutputRecord& output) override;
   /// Waits while too many bytes are in flight. After an error records are dropped, and the calls below fail.
   void send(const OutputRecord& output) override;
   Status report(const Problem& problem) override;
@@ -74,6 +78,7 @@ class Outbox final : public TaskOutput {
   const bool transactional_;
   std::function<bool()> has_lease_;
   bool opened_ = false;
+  std::vector<size_t> batch_bytes_max_;  // by topic: max.message.bytes, if it is known
   std::deque<std::vector<Lane>> lanes_;  // by topic and partition
   size_t keyless_turn_ = 0;              // chooses the partition of records without a key
   size_t gathered_bytes_ = 0;

@@ -4,6 +4,7 @@
 
 #include "base/contains.h"
 #include "platform/blocking/session.h"
+#include "platform/blocking/without_exceptions.h"
 #include "platform/streams/runtime/task_group.h"
 #include "platform/streams/runtime/task_set.h"
 #include "platform/streams/state/state_directory.h"
@@ -48,7 +49,7 @@ void StreamThread::run() {
   (void)::pthread_setname_np(::pthread_self(), "stream");  // only for diagnosis
   Status outcome;
   while (!instance_.stopping) {
-    outcome = attempt();
+    outcome = blocking::without_exceptions([this] { return attempt(); });
     if (instance_.stopping) outcome = {};
     if (!outcome.ok()) record_failure(outcome.error());
     if (instance_.options.transient || instance_.stopping) break;
@@ -78,6 +79,8 @@ Status StreamThread::attempt() {
   if (instance_.options.transient) return run_alone(tasks, layout);
   // Before joining, because offsets can only be reset in a group without members.
   TRY(layout.check_offsets_not_lost(*session_, *instance_.topology));
+  // Before a task is opened, which would delete its files: they may be the last copy.
+  TRY(layout.check_changelogs_not_replaced(*session_, *instance_.topology));
   group = std::make_unique<TaskGroup>(*session_, instance_, layout, wakeup_, name_, tasks.holdings());
   tasks.outbox().require_lease([&group] { return group->has_lease(); });
   const Status outcome = run_in_group(tasks, *group, layout);

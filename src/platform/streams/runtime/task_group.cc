@@ -73,7 +73,11 @@ TaskGroup::~TaskGroup() {
 client::GroupProtocol TaskGroup::protocol() {
   client::GroupProtocol p;
   p.type = client::kConsumerProtocolType;
-  p.offers = [this] { return client::GroupProtocol::Offers{{kTaskProtocol, subscription()}}; };
+  // The coordinator refuses a member that has no protocol in common with the others.
+  const std::string& definition = instance_.options.definition;
+  p.offers = [this, name = kTaskProtocol + (definition.empty() ? "" : "-" + definition)] {
+    return client::GroupProtocol::Offers{{name, subscription()}};
+  };
   p.assign = [this](const std::string&, const auto& members, const auto& done) { done(assign(members)); };
   p.on_assigned = [this](const client::Generation& generation) {
     if (const Status taken = assigned(generation); !taken.ok()) fail(taken.error());
@@ -92,7 +96,11 @@ client::GroupProtocol TaskGroup::protocol() {
     const int64_t previous = std::exchange(heartbeat_ms_, now);
     confirmed_ms_ = has_lease() ? now : previous;
   };
-  p.on_failed = [this](Error why) { fail(std::move(why)); };
+  p.on_failed = [this](Error why) {
+    if (why.code == ErrorCode::inconsistent_group_protocol)
+      why.message = "another server runs other statements for this query; give all servers the same file";
+    fail(std::move(why));
+  };
   return p;
 }
 

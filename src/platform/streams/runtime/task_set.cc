@@ -53,7 +53,7 @@ Status TaskSet::assign(const client::GroupIdentity& member, const MemberTasks& t
       ++at;
       continue;
     }
-    TRY(task.committed(Checkpoint::now));
+    TRY(task.committed(Checkpoint::now, session_.wall_ms()));
     for (const auto* feeds : {&task.inputs(), &task.changelogs()}) {
       for (const TaskFeed& feed : *feeds) closed_feeds_.push_back(feed.where);
     }
@@ -69,10 +69,8 @@ Status TaskSet::start_tasks() {
   const int64_t stateful = std::count_if(all.begin(), all.end(), [this](TaskId id) {
     return !instance_.topology->sub_topologies[id.sub_topology].stores.empty();
   });
-  // Without coalescing, the cache still holds the uncommitted state.
-  const int64_t cache_bytes =
-      options_.cache_bytes > 0 ? options_.cache_bytes : ApplicationOptions().cache_bytes;
-  const auto share = static_cast<size_t>(cache_bytes / options_.threads / std::max<int64_t>(1, stateful));
+  const auto share =
+      static_cast<size_t>(options_.state_cache_bytes() / options_.threads / std::max<int64_t>(1, stateful));
   std::set<client::TopicPartition> inputs;
   client::Partitions changelogs;
   for (const TaskId id : all) {
@@ -88,21 +86,31 @@ Status TaskSet::start_tasks() {
     if (!assigned_.active.contains(id)) continue;
     for (const TaskFeed& input : task.inputs()) inputs.insert(input.where);
   }
+  // Before the offsets: a task commits that records have expired, and then deletes them.
+  TRY_ASSIGN(Offsets starts, start_offsets(session_, changelogs));
   TRY_ASSIGN(const client::GroupOffsets committed, stable_offsets(inputs));
-  const bool first_start =
-      std::ranges::any_of(committed, [](const auto& entry) { return entry.second.offset < 0; });
-  if (first_start) TRY(layout_.check_offsets_not_lost(session_, *instance_.topology));
+  client::Partitions unread;
+  for (const auto& [where, at] : committed) {
+    if (at.offset < 0) unread.push_back(where);
+  }
+  const bool first_start = !unread.empty();
+  if (first_start) {
+    TRY(layout_.check_offsets_not_lost(session_, *instance_.topology));
+    TRY_ASSIGN(Offsets of_inputs, start_offsets(session_, unread));
+    starts.merge(of_inputs);
+  }
   TRY_ASSIGN(const Offsets ends, end_offsets(session_, changelogs, false));
   bool complete = tasks_.size() == all.size();
   for (const auto& [id, task] : tasks_) {
     if (task->promoted()) continue;
     const bool active = assigned_.active.contains(id);
-    TRY(task->follow_changelogs(ends, active ? TaskRole::restoring : TaskRole::standby));
+    TRY(task->follow_changelogs(ends, active ? TaskRole::restoring : TaskRole::standby, session_.wall_ms()));
     if (!active) continue;
     const auto stable = [&](const TaskFeed& input) {
       return options_.transient || committed.contains(input.where);
     };
-    if (std::all_of(task->inputs().begin(), task->inputs().end(), stable)) task->promote(committed, ends);
+    if (std::all_of(task->inputs().begin(), task->inputs().end(), stable))
+      TRY(task->promote(committed, starts, ends));
     complete = complete && task->promoted();
   }
   if (first_start) {
@@ -226,9 +234,9 @@ Status TaskSet::take_fetched() {
     const auto [task, feed] = feeds[i];
     if (fetched[i].next_offset != feed->next) wakeup_.notify();  // the next step may activate the task
     if (task->active()) {
-      task->add(*feed, std::move(fetched[i]));
+      TRY(task->add(*feed, std::move(fetched[i])));
     } else {
-      TRY(task->restore(*feed, fetched[i]));
+      TRY(task->restore(*feed, fetched[i], session_.wall_ms()));
     }
   }
   return {};
@@ -279,7 +287,7 @@ Status TaskSet::dispatch() {
       if (reader == tasks_.end()) continue;
       for (TaskFeed& input : reader->second->inputs()) {
         if (input.where == batch.where)
-          reader->second->add(input, {{batch}, batch.next_offset(), batch.next_offset()});
+          TRY(reader->second->add(input, {{batch}, batch.next_offset(), batch.next_offset()}));
       }
     }
     wakeup_.notify();
@@ -335,7 +343,7 @@ Status TaskSet::commit(Checkpoint when) {
     TRY(outbox_.commit(member_, offsets, metadata));
     instance_.count(&ApplicationStatus::commits);
   }
-  for (const auto& [id, task] : tasks_) TRY(task->committed(when));
+  for (const auto& [id, task] : tasks_) TRY(task->committed(when, session_.wall_ms()));
   if (std::exchange(processed_, false)) has_committed_records_ = true;
   commit_due_ms_ = session_.mono_ms() + options_.commit_interval_ms;
   return {};
@@ -343,19 +351,23 @@ Status TaskSet::commit(Checkpoint when) {
 
 // Failures are ignored: the next purge of the partition covers the same records.
 void TaskSet::purge() {
+  const auto purge = [this](TaskFeed& feed) {
+    if (feed.committed <= feed.purged) return;
+    wire::DeleteRecordsRequest request;
+    request.topics.emplace_back().name = feed.where.topic;
+    auto& p = request.topics[0].partitions.emplace_back();
+    p.partition_index = feed.where.partition;
+    p.offset = feed.purged = feed.committed;
+    const client::Target leader = client::Target::leader(feed.where.topic, feed.where.partition);
+    request.timeout_ms = 1'000;  // Produce requests wait behind it
+    session_.on_loop([&] {
+      session_.client().call(leader, std::move(request), {.once = true}, nullptr, [](const auto&) {});
+    });
+  };
   for (const auto& [id, task] : tasks_) {
+    for (TaskFeed& log : task->changelogs()) purge(log);
     for (TaskFeed& input : task->inputs()) {
-      if (!input.repartition || input.committed <= input.purged) continue;
-      wire::DeleteRecordsRequest request;
-      request.topics.emplace_back().name = input.where.topic;
-      auto& p = request.topics[0].partitions.emplace_back();
-      p.partition_index = input.where.partition;
-      p.offset = input.purged = input.committed;
-      const client::Target leader = client::Target::leader(input.where.topic, input.where.partition);
-      request.timeout_ms = 1'000;  // Produce requests wait behind it
-      session_.on_loop([&] {
-        session_.client().call(leader, std::move(request), {.once = true}, nullptr, [](const auto&) {});
-      });
+      if (input.repartition) purge(input);
     }
   }
 }

@@ -18,7 +18,7 @@ class TaskSet {
   /// Gives each task a turn, and commits if that is due. Returns the monotonic time of the next call.
   Result<int64_t> step();
   Status commit(Checkpoint when = Checkpoint::if_due);
-  /// Starts to delete the committed records of repartition topics.
+  /// Starts to delete the committed records of repartition topics, and the expired ones of changelogs.
   void purge();
 
   Outbox& outbox() { return outbox_; }

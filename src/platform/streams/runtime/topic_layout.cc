@@ -1,9 +1,11 @@
 #include "platform/streams/runtime/topic_layout.h"
 
+#include "base/crc32c.h"
 #include "client/admin/group_description.h"
 #include "client/admin/topics.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/runtime/application.h"
+#include "platform/streams/runtime/committed_state.h"
 #include "wire/messages/delete_groups.h"
 #include "wire/messages/leave_group.h"
 
@@ -16,28 +18,41 @@ Status create_internal_topic(client::Session& session, const Topic& topic, int32
                           topic.configs};
   // The topology's own keys win, because another retention or cleanup policy would lose state.
   wanted.configs.insert(options.topic_configs.begin(), options.topic_configs.end());
+  if (topic.role == TopicRole::changelog && topic.configs.contains("retention.ms"))
+    wanted.configs["retention.ms"] = wanted.configs["retention.bytes"] = "-1";  // see ChangelogRetention
   const Status created = client::create_topic(session, wanted);
   if (created.ok() || created.code() == ErrorCode::topic_already_exists) return {};
   return Error(created.code(),
                fmt::format("topic {} cannot be created: {}", topic.name, created.error().message));
 }
 
-Result<std::set<client::TopicPartition>> partitions_with_offsets(client::Session& session,
-                                                                 const Topology& topology) {
-  std::set<client::TopicPartition> found;
-  const Result<client::GroupOffsets> committed = client::committed_of(session, topology.application_id);
-  if (committed.code() == ErrorCode::group_id_not_found) return found;
-  TRY(committed);
-  for (const auto& [where, at] : *committed) {
-    if (at.offset >= 0) found.insert(where);
+Result<client::GroupOffsets> committed_offsets(client::Session& session, const Topology& topology) {
+  Result<client::GroupOffsets> committed = client::committed_of(session, topology.application_id);
+  if (committed.code() == ErrorCode::group_id_not_found) return client::GroupOffsets();
+  if (committed.ok()) std::erase_if(*committed, [](const auto& entry) { return entry.second.offset < 0; });
+  return committed;
+}
+
+Result<Offsets> listed_offsets(client::Session& session, const client::Partitions& partitions, int64_t which,
+                               bool read_committed) {
+  Offsets out;
+  for (const client::TopicPartition& where : partitions) out[where] = which;
+  TRY_ASSIGN(client::PartitionOffsets found, client::offsets_at(session, out, read_committed));
+  for (auto& [where, offset] : out) {
+    const client::OffsetAt& at = found[where];
+    offset = at.offset;
+    if (at.error == ErrorCode::none && offset >= 0) continue;
+    return Error(at.error == ErrorCode::none ? ErrorCode::offset_not_available : at.error,
+                 fmt::format("the {} of {} is not known", which == client::kLatest ? "end" : "start",
+                             client::to_string(where)));
   }
-  return found;
+  return out;
 }
 
 // With a new changelog, the tasks would continue from their committed offsets with empty state.
 Status check_state_not_lost(client::Session& session, const Topology& topology, const Topic& missing) {
   if (missing.role != TopicRole::changelog) return {};
-  TRY_ASSIGN(const auto committed, partitions_with_offsets(session, topology));
+  TRY_ASSIGN(const auto committed, committed_offsets(session, topology));
   if (committed.empty()) return {};
   const Result<client::TopicInfo> again =
       session.topic(missing.name);  // another instance may have been faster
@@ -122,7 +137,7 @@ Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topol
   TRY_ASSIGN(Offsets written, end_offsets(session, internal, false));
   std::erase_if(written, [](const auto& end) { return end.second == 0; });
   if (written.empty()) return {};
-  TRY_ASSIGN(const auto committed, partitions_with_offsets(session, topology));
+  TRY_ASSIGN(const auto committed, committed_offsets(session, topology));
 
   const auto lost = [&](const client::TopicPartition& input) {
     return Error(ErrorCode::offset_out_of_range,
@@ -134,7 +149,7 @@ Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topol
   std::set<std::string> written_topics;
   std::set<std::string> committed_topics;
   for (const auto& [where, end] : written) written_topics.insert(where.topic);
-  for (const client::TopicPartition& where : committed) committed_topics.insert(where.topic);
+  for (const auto& [where, at] : committed) committed_topics.insert(where.topic);
   for (const TaskId task : tasks) {
     const SubTopology& sub = topology.sub_topologies[task.sub_topology];
     const bool has_state = std::ranges::any_of(sub.changelogs, [&](size_t topic) {
@@ -155,19 +170,39 @@ Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topol
   return {};
 }
 
+int64_t TopicLayout::changelog_checksum(const SubTopology& sub) const {
+  uint32_t checksum = 0;
+  for (const size_t topic : sub.changelogs) checksum = crc32c(as_bytes(ids[topic].to_string()), checksum);
+  return checksum;
+}
+
+Status TopicLayout::check_changelogs_not_replaced(client::Session& session, const Topology& topology) const {
+  TRY_ASSIGN(const client::GroupOffsets committed, committed_offsets(session, topology));
+  for (const TaskId task : tasks) {
+    const SubTopology& sub = topology.sub_topologies[task.sub_topology];
+    for (const client::TopicPartition& input : inputs(topology, task)) {
+      const auto state = committed.contains(input) && !sub.changelogs.empty()
+                             ? CommittedState::decode(committed.at(input).metadata)
+                             : std::nullopt;
+      if (!state || state->topics == changelog_checksum(sub)) continue;
+      return Error(
+          ErrorCode::unknown_topic_id,
+          fmt::format(
+              "{} {} was created again, and the state is lost: terminate the query and create it again",
+              sub.changelogs.size() == 1 ? "topic" : "a changelog like",
+              topology.topics[sub.changelogs[0]].name));
+    }
+  }
+  return {};
+}
+
 Result<Offsets> end_offsets(client::Session& session, const client::Partitions& partitions,
                             bool read_committed) {
-  Offsets out;
-  for (const client::TopicPartition& where : partitions) out[where] = client::kLatest;
-  TRY_ASSIGN(client::PartitionOffsets found, client::offsets_at(session, out, read_committed));
-  for (auto& [where, offset] : out) {
-    const client::OffsetAt& at = found[where];
-    offset = at.offset;
-    if (at.error == ErrorCode::none && offset >= 0) continue;
-    return Error(at.error == ErrorCode::none ? ErrorCode::offset_not_available : at.error,
-                 fmt::format("the end of {} is not known", client::to_string(where)));
-  }
-  return out;
+  return listed_offsets(session, partitions, client::kLatest, read_committed);
+}
+
+Result<Offsets> start_offsets(client::Session& session, const client::Partitions& partitions) {
+  return listed_offsets(session, partitions, client::kEarliest, false);
 }
 
 Status delete_from_cluster(blocking::Session& session, const Topology& topology) {

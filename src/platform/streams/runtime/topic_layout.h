@@ -29,6 +29,10 @@ struct TopicLayout {
   /// A task commits its start offsets before it writes. So records in an internal topic, without offsets of the
   /// task that wrote them, show that these were lost. Errors: offset_out_of_range, and those of the requests.
   Status check_offsets_not_lost(client::Session& session, const Topology& topology) const;
+  /// Of the topic ids of the sub-topology's changelogs.
+  int64_t changelog_checksum(const SubTopology& sub) const;
+  /// The committed offsets must belong to these changelogs. Errors: unknown_topic_id, and those of the requests.
+  Status check_changelogs_not_replaced(client::Session& session, const Topology& topology) const;
 };
 
 using Offsets = std::map<client::TopicPartition, int64_t>;
@@ -36,5 +40,7 @@ using Offsets = std::map<client::TopicPartition, int64_t>;
 /// The last stable offsets if `read_committed`, else the high watermarks. Fails if any partition does.
 Result<Offsets> end_offsets(client::Session& session, const client::Partitions& partitions,
                             bool read_committed);
+/// The log start offsets. Fails if any partition does.
+Result<Offsets> start_offsets(client::Session& session, const client::Partitions& partitions);
 
 }  // namespace millrace::streams

@@ -1,6 +1,8 @@
 // What the three kinds of stores have in common, and what TaskState needs of them.
 #pragma once
 
+#include <array>
+
 #include "platform/streams/state/cached_map.h"
 #include "platform/streams/state/task_state.h"
 
@@ -11,6 +13,11 @@ struct StoreProgress {
   int64_t position = 0;
   int64_t latest_time = -1;  // the greatest window start or session end
   int64_t sequence = 0;      // of the last entry, if the store retains duplicates
+  ChangelogMark mark;
+
+  auto fields() {
+    return std::array{&position, &latest_time, &sequence, &mark.offset, &mark.checksum, &mark.complete_ms};
+  }
 };
 
 /// All references are to parts of the TaskState.

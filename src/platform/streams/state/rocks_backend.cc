@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <rocksdb/c.h>
+#include <rocksdb/env.h>
 #include <rocksdb/version.h>
 
 #include <filesystem>
@@ -13,8 +14,31 @@
 #define MILLRACE_DOTTED(major, minor) MILLRACE_DOTTED_(major, minor)
 #define MILLRACE_ROCKSDB_VERSION MILLRACE_DOTTED(ROCKSDB_MAJOR, ROCKSDB_MINOR)
 
+// RocksDB 7.8 asserts that its own log file can be written, and its C interface cannot make another logger. So
+// this is a logger that writes nothing. The library is not linked, and calls these functions only through the
+// table of the object that it is given.
+rocksdb::Logger::~Logger() = default;
+rocksdb::Status rocksdb::Logger::Close() {
+  return {};
+}
+rocksdb::Status rocksdb::Logger::CloseImpl() {
+  return {};
+}
+void rocksdb::Logger::Logv(const InfoLogLevel, const char*, va_list) {}
+
+/// As the library defines it.
+struct rocksdb_logger_t {
+  std::shared_ptr<rocksdb::Logger> rep;
+};
+
 namespace millrace::streams {
 namespace {
+
+class SilentRocksLogger final : public rocksdb::Logger {
+ public:
+  using Logger::Logv;
+  void Logv(const char*, va_list) override {}
+};
 
 /// Ingestion is not slowed down when compaction falls behind. At this many files a commit compacts by itself.
 constexpr int kLevel0FilesMax = 24;
@@ -22,7 +46,7 @@ constexpr int kLevel0FilesMax = 24;
 // Indexes and filters are partitioned and charged to the block cache, so memory does not grow with the state.
 constexpr const char* kRocksOptions =
     "create_if_missing=true;max_open_files=128;max_file_opening_threads=1;table_cache_numshardbits=0;"
-    "info_log_level=WARN_LEVEL;keep_log_file_num=2;max_log_file_size=1048576;max_manifest_file_size=4194304;"
+    "max_manifest_file_size=4194304;"
     "stats_dump_period_sec=0;stats_persist_period_sec=0;allow_fallocate=false;"
     "level_compaction_dynamic_level_bytes=true;compression=kNoCompression;"
     "block_based_table_factory={block_size=2048;checksum=kXXH3;filter_policy=bloomfilter:10;"
@@ -36,6 +60,7 @@ struct RocksApi {
   MILLRACE_IMPORT(rocksdb_, options_create);
   MILLRACE_IMPORT(rocksdb_, options_destroy);
   MILLRACE_IMPORT(rocksdb_, get_options_from_string);
+  MILLRACE_IMPORT(rocksdb_, options_set_info_log);
   MILLRACE_IMPORT(rocksdb_, open);
   MILLRACE_IMPORT(rocksdb_, close);
   MILLRACE_IMPORT(rocksdb_, property_value);
@@ -157,8 +182,11 @@ class RocksCursor final : public BackendCursor {
 
 class RocksBackend final : public StateBackend {
  public:
-  RocksBackend(std::shared_ptr<RocksSettings> settings, std::string path)
-      : settings_(std::move(settings)), path_(std::move(path)), batch_path_(path_ + "/batch") {
+  RocksBackend(std::shared_ptr<RocksSettings> settings, std::string path, std::function<Status()> has_room)
+      : settings_(std::move(settings)),
+        path_(std::move(path)),
+        batch_path_(path_ + "/batch"),
+        has_room_(std::move(has_room)) {
     std::error_code error;
     if (std::filesystem::exists(path_ + "/CURRENT", error))
       open_database();
@@ -200,7 +228,8 @@ class RocksBackend final : public StateBackend {
     value_.reset();
     if (status_.ok()) rocks().sstfilewriter_finish(batch_.get(), RocksError(status_));
     batch_.reset();
-    if (!status_.ok()) return;
+    if (status_.ok()) status_ = has_room_();
+    if (!status_.ok()) return remove(batch_path_);
     const char* file = batch_path_.c_str();
     rocks().ingest_external_file(database_.get(), &file, 1, settings_->ingest.get(), RocksError(status_));
     char* files = rocks().property_value(database_.get(), "rocksdb.num-files-at-level0");
@@ -227,6 +256,7 @@ class RocksBackend final : public StateBackend {
 
   bool open_batch() {
     if (batch_ || !status_.ok()) return status_.ok();
+    if (status_ = has_room_(); !status_.ok()) return false;
     if (!database_) {
       std::error_code error;
       std::filesystem::create_directories(path_, error);
@@ -253,6 +283,7 @@ class RocksBackend final : public StateBackend {
   std::shared_ptr<RocksSettings> settings_;
   std::string path_;
   std::string batch_path_;
+  std::function<Status()> has_room_;
   RocksHandle<rocksdb_t> database_{nullptr, rocks().close};
   RocksHandle<rocksdb_sstfilewriter_t> batch_{nullptr, rocks().sstfilewriter_destroy};
   RocksHandle<rocksdb_pinnableslice_t> value_{nullptr, rocks().pinnableslice_destroy};
@@ -270,11 +301,14 @@ Result<std::shared_ptr<RocksSettings>> load_rocksdb(size_t block_cache_bytes) {
   rocks().get_options_from_string(defaults.get(), options.c_str(), settings->database.get(),
                                   RocksError(parsed));
   TRY(parsed);
+  rocksdb_logger_t logger{std::make_shared<SilentRocksLogger>()};
+  rocks().options_set_info_log(settings->database.get(), &logger);
   return settings;
 }
 
-std::unique_ptr<StateBackend> open_rocks_backend(std::shared_ptr<RocksSettings> settings, std::string path) {
-  return std::make_unique<RocksBackend>(std::move(settings), std::move(path));
+std::unique_ptr<StateBackend> open_rocks_backend(std::shared_ptr<RocksSettings> settings, std::string path,
+                                                 std::function<Status()> has_room) {
+  return std::make_unique<RocksBackend>(std::move(settings), std::move(path), std::move(has_room));
 }
 
 }  // namespace millrace::streams

@@ -13,7 +13,9 @@ class RocksSettings;
 Result<std::shared_ptr<RocksSettings>> load_rocksdb(size_t block_cache_bytes);
 
 /// The directory is created by the first batch. If a call finds damage, status() is `corrupt` and the
-/// destructor deletes the directory. Errors of opening are in status(), too.
-std::unique_ptr<StateBackend> open_rocks_backend(std::shared_ptr<RocksSettings> settings, std::string path);
+/// destructor deletes the directory. Errors of opening are in status(), too. `has_room` is asked before
+/// each batch is begun, and before it is applied.
+std::unique_ptr<StateBackend> open_rocks_backend(std::shared_ptr<RocksSettings> settings, std::string path,
+                                                 std::function<Status()> has_room);
 
 }  // namespace millrace::streams

@@ -38,12 +38,22 @@ Result<std::string> state_path_below(std::string_view parent, std::string_view n
   return fmt::format("{}/{}", parent, name);
 }
 
+/// Files that disappear meanwhile count as empty.
+uintmax_t bytes_below(const std::filesystem::path& path) {
+  uintmax_t sum = 0;
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator at(path, error), end; !error && at != end;
+       at.increment(error)) {
+    std::error_code no_file;
+    if (const uintmax_t size = at->file_size(no_file); !no_file) sum += size;
+  }
+  return sum;
+}
+
 class LockedStateDirectory final : public StateDirectory {
  public:
-  LockedStateDirectory(std::string path, size_t block_cache_bytes)
-      : path_(std::move(path)),
-        file_(fmt::format("{}/{}", path_, kStateFile)),
-        block_cache_bytes_(block_cache_bytes) {}
+  LockedStateDirectory(std::string path, const StateLimits& limits)
+      : path_(std::move(path)), file_(fmt::format("{}/{}", path_, kStateFile)), limits_(limits) {}
   ~LockedStateDirectory() override {
     ASSERT(in_use_.empty());
     if (descriptor_ >= 0) ::close(descriptor_);
@@ -133,14 +143,35 @@ class LockedStateDirectory final : public StateDirectory {
 
   Result<std::unique_ptr<TaskState>> open_at(const std::string& path, const std::vector<StoreSpec>& specs,
                                              const StateOptions& options) {
-    std::call_once(rocks_loaded_, [&] { rocks_ = load_rocksdb(block_cache_bytes_); });
+    std::call_once(rocks_loaded_, [&] { rocks_ = load_rocksdb(limits_.block_cache_bytes); });
     if (!rocks_) return rocks_.error();
     TRY(reserve(path));
     const auto close_backend = [this, path](StateBackend* backend) {
       delete backend;
       release(path);
     };
-    return TaskState::open({open_rocks_backend(*rocks_, path).release(), close_backend}, specs, options);
+    const auto has_room = [this, path, transient = options.transient] { return check_room(path, transient); };
+    return TaskState::open({open_rocks_backend(*rocks_, path, has_room).release(), close_backend}, specs,
+                           options);
+  }
+
+  Status check_room(const std::filesystem::path& task, bool transient) const {
+    std::error_code error;
+    const std::filesystem::space_info space = std::filesystem::space(path_, error);
+    if (error) return io::posix_error(error.value(), "read the free space of", path_);
+    const uintmax_t reserve = limits_.free_bytes_min >= 0 ? static_cast<uintmax_t>(limits_.free_bytes_min)
+                                                          : std::min(uintmax_t{2} << 30, space.capacity / 10);
+    if (space.available / (transient ? 2 : 1) < reserve)
+      return Error(
+          ErrorCode::no_space,
+          fmt::format("the disk of the state directory has only {} bytes free (ksql.state.free.bytes.min)",
+                      space.available));
+    if (!transient || bytes_below(task.parent_path()) <= static_cast<uintmax_t>(limits_.transient_bytes_max))
+      return {};
+    return Error(ErrorCode::no_space,
+                 fmt::format("the query's state exceeds {} bytes (ksql.query.transient.max.bytes.state): "
+                             "create a table instead",
+                             limits_.transient_bytes_max));
   }
 
   Status remove(const std::string& path) {
@@ -169,7 +200,7 @@ class LockedStateDirectory final : public StateDirectory {
 
   const std::string path_;
   const std::string file_;
-  const size_t block_cache_bytes_;
+  const StateLimits limits_;
   int descriptor_ = -1;
   std::once_flag rocks_loaded_;
   Result<std::shared_ptr<RocksSettings>> rocks_ = ErrorCode::not_found;
@@ -181,8 +212,8 @@ class LockedStateDirectory final : public StateDirectory {
 
 Result<std::unique_ptr<StateDirectory>> StateDirectory::open(const std::string& path,
                                                              std::string_view service_id,
-                                                             size_t block_cache_bytes) {
-  auto directory = std::make_unique<LockedStateDirectory>(path, block_cache_bytes);
+                                                             const StateLimits& limits) {
+  auto directory = std::make_unique<LockedStateDirectory>(path, limits);
   TRY(directory->lock());
   TRY(directory->check_or_write_identity(service_id));
   return std::unique_ptr<StateDirectory>(std::move(directory));

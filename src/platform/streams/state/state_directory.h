@@ -12,13 +12,23 @@
 
 namespace millrace::streams {
 
+/// A checkpoint that would pass a limit fails with no_space.
+struct StateLimits {
+  /// Of the one cache for data, indexes and filters that all databases share.
+  size_t block_cache_bytes = 16 << 20;
+  /// Bytes of the file system that stay free; transient applications leave twice as much. -1: the smaller of
+  /// 2 GiB and 10 %, which is twice the default reserve of a broker on the same disk.
+  int64_t free_bytes_min = -1;
+  /// Of the files of one transient application.
+  int64_t transient_bytes_max = 64 << 20;
+};
+
 class StateDirectory {
  public:
-  /// Creates and locks the directory. All its databases share one cache of `block_cache_bytes` for data,
-  /// indexes and filters. Errors say what to do: already_exists (in use by another process), invalid_argument
+  /// Creates and locks the directory. Errors say what to do: already_exists (in use by another process), invalid_argument
   /// (of another service or version), permission_denied (of another user), io_error.
   static Result<std::unique_ptr<StateDirectory>> open(const std::string& path, std::string_view service_id,
-                                                      size_t block_cache_bytes = 16 << 20);
+                                                      const StateLimits& limits = {});
   /// Every TaskState of the directory must be destroyed first.
   virtual ~StateDirectory() = default;
 

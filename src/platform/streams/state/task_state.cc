@@ -1,11 +1,10 @@
 // The last key of each checkpoint is ff ff. Its value is a text that describes the origin and the stores,
-// followed by the three numbers (int64) of the StoreProgress of each store.
+// followed by the numbers (int64) of the StoreProgress of each store.
 #include "platform/streams/state/task_state.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "base/endian.h"
 #include "platform/streams/state/logged_store.h"
@@ -16,8 +15,6 @@ namespace {
 constexpr uint8_t kCheckpointKey[] = {0xff, 0xff};
 constexpr size_t kTaskStoresMax = 10'000;
 constexpr size_t kTaskCacheBytesMax = size_t{4} << 30;
-constexpr std::array kProgressFields = {&StoreProgress::position, &StoreProgress::latest_time,
-                                        &StoreProgress::sequence};
 
 class CachedTaskState final : public TaskState {
  public:
@@ -43,8 +40,8 @@ class CachedTaskState final : public TaskState {
       return wipe();
     const uint8_t* at = saved->data() + description_.size();
     for (const auto& store : stores_)
-      for (const auto field : kProgressFields)
-        store->progress().*field = load_be<int64_t>(std::exchange(at, at + sizeof(int64_t)));
+      for (int64_t* field : store->progress().fields())
+        *field = load_be<int64_t>(std::exchange(at, at + sizeof(int64_t)));
     stored_ = true;
     drop_caches();
     return {};
@@ -79,6 +76,9 @@ class CachedTaskState final : public TaskState {
     advance_ += std::abs(offset - position(store));
     stores_[store]->progress().position = offset;
   }
+
+  ChangelogMark& mark(size_t store) override { return stores_[store]->progress().mark; }
+  int64_t latest_time(size_t store) const override { return stores_[store]->progress().latest_time; }
 
   Status checkpoint(Checkpoint when) override {
     TRY(status());
@@ -126,11 +126,11 @@ class CachedTaskState final : public TaskState {
 
   Bytes checkpoint_value() const {
     Bytes value = to_bytes(description_);
-    value.resize(value.size() + stores_.size() * kProgressFields.size() * sizeof(int64_t));
+    value.resize(value.size() + stores_.size() * StoreProgress().fields().size() * sizeof(int64_t));
     uint8_t* at = value.data() + description_.size();
     for (const auto& store : stores_)
-      for (const auto field : kProgressFields)
-        store_be(std::exchange(at, at + sizeof(int64_t)), store->progress().*field);
+      for (const int64_t* field : store->progress().fields())
+        store_be(std::exchange(at, at + sizeof(int64_t)), *field);
     return value;
   }
 

@@ -28,6 +28,15 @@ struct StateOptions {
   int64_t checkpoint_records = 500'000;
   /// Identifies the changelogs, for example by their topic ids. State of another origin is discarded.
   std::string origin = {};
+  /// Of an application that is not worth the last free bytes: see StateLimits.
+  bool transient = false;
+};
+
+/// Lets saved state prove that it belongs to the changelog as it is now.
+struct ChangelogMark {
+  int64_t offset = -1;      ///< of the last record that the store contains
+  int64_t checksum = 0;     ///< of that record
+  int64_t complete_ms = 0;  ///< wall clock: when the store last had all records, or began to be restored
 };
 
 /// Takes a changelog record of the store with this index. The views are valid during the call.
@@ -64,6 +73,10 @@ class TaskState {
   /// The offset of the first changelog record that the store does not contain; 0 for a new store.
   virtual int64_t position(size_t store) const = 0;
   virtual void set_position(size_t store, int64_t offset) = 0;
+  /// Saved with the position.
+  virtual ChangelogMark& mark(size_t store) = 0;
+  /// The greatest window start or session end in the store, or -1. Entries expire StoreSpec::retention_ms before it.
+  virtual int64_t latest_time(size_t store) const = 0;
   /// Makes state and positions durable, and empties a full cache. Blocks. Every write so far must be flushed
   /// and committed. A checkpoint is due if full(), or after StateOptions::checkpoint_records.
   virtual Status checkpoint(Checkpoint when) = 0;

@@ -1,0 +1,37 @@
+// What a task commits about its changelogs, in the metadata of its offsets after Task::clocks(). It ties the offsets
+// to these topics, and says which of their records the state still needs:
+//
+//   clocks=...;state=CHECKSUM OF THE TOPIC IDS/NEEDED FROM:MARK OFFSET:MARK TIME/...
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace millrace::streams {
+
+/// Windows expire by stream time, which a broker does not know. So their changelog has no retention by time, and
+/// the task deletes its beginning.
+struct ChangelogRetention {
+  int64_t needed_from = 0;  ///< the records before this offset have expired
+  int64_t mark_offset = 0;  ///< no record before this offset is of a window later than `mark_time_ms`
+  int64_t mark_time_ms = -1;
+
+  /// Call it before a commit. `end`: an offset up to which the changelog is committed.
+  /// `latest_time_ms`: as TaskState::latest_time().
+  void advance(int64_t end, int64_t latest_time_ms, int64_t retention_ms);
+};
+
+struct CommittedState {
+  int64_t topics = 0;  ///< TopicLayout::changelog_checksum()
+  std::vector<ChangelogRetention> changelogs{};
+
+  /// Empty without changelogs.
+  std::string encode() const;
+  /// Nothing if the offset was committed by a tool or an earlier release.
+  static std::optional<CommittedState> decode(std::string_view metadata);
+};
+
+}  // namespace millrace::streams
