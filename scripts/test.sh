@@ -202,6 +202,7 @@ if [ -n "$release" ]; then
   run sql-cli tests/e2e/sql_cli.py
   run sql-tutorial tests/e2e/sql_tutorial.py
   run sql-failover tests/e2e/sql_failover.py
+  run sql-accidents tests/e2e/sql_accidents.py
   run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py

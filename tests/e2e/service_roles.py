@@ -15,7 +15,7 @@ import types
 from harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, eventually, free_ports
 from registry_clients import SOURCE, Proxy
 from services import Http, Service, millrace, start_platform, with_services
-from sql_client import Sql
+from sql_client import Sql, SqlError
 
 checks = Checks()
 PAYMENT = '{"id":"p","amount":1.5}'
@@ -140,13 +140,29 @@ def sql_rights(admin, ann, grant):
     guesses = [("SELECT amont FROM paid;", "/query"), ("CREATE STREAM x AS SELECT amont FROM paid;", "/ksql"),
                ("CREATE TYPE x AS INT; ALTER STREAM paid ADD COLUMN amount INT;", "/ksql")]
     checks.equal("no error tells her the columns", [ann.error_code(*guess) for guess in guesses], [40301] * 3)
+    # Every kind of statement that is stored in the command topic.
+    admin.run("CREATE STREAM copy AS SELECT * FROM paid; PAUSE ALL;")
+    stored = ["CREATE TYPE hers AS INT;", "DROP TYPE money;", "TERMINATE ALL;", "PAUSE ALL;", "RESUME ALL;",
+              "CREATE STREAM s WITH (KAFKA_TOPIC='paid', VALUE_FORMAT='AVRO');", "CREATE TABLE t AS SELECT * FROM totals;",
+              "CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='new', VALUE_FORMAT='JSON', PARTITIONS=1);",
+              "INSERT INTO copy SELECT * FROM paid;", "ALTER STREAM paid ADD COLUMN n INT;", "DROP STREAM copy;"]
+    checks.equal("without an ACL she can store no statement", {text: ann.error_code(text) for text in stored}, dict.fromkeys(stored, 40301))
+    admin.run("RESUME ALL;")
     grant("--topic mine --operation all")
     grant("--topic TOTALS --operation read")
     checks.becomes("Read allows pull queries", lambda: ann.error_code("SELECT * FROM totals;", "/query"), 0, 60)
     for text in ("INSERT INTO totals VALUES ('x', 1);", "DROP TABLE totals;", "PAUSE ALL;", "DROP TYPE money;",
                  "CREATE STREAM stolen WITH (KAFKA_TOPIC='mine', PARTITIONS=1) AS SELECT * FROM paid;"):
         checks.equal(f"she cannot {text}", ann.error_code(text), 40301)
-    checks.equal("nor terminate the service", ann.error_code("", "/ksql/terminate"), 40301)
+    checks.becomes("with a right she can create and drop a type", lambda: ann.error_code("CREATE TYPE hers AS INT; DROP TYPE hers;"), 0, 60)
+    with contextlib.ExitStack() as running:
+        def start():
+            try:
+                return running.enter_context(ann.query("SELECT * FROM totals EMIT CHANGES;"))
+            except SqlError:
+                return None
+        checks.equal("she gets half of the push queries", sum(1 for _ in range(100) if start()), 50)
+    checks.equal("she cannot terminate the service", ann.error_code("", "/ksql/terminate"), 40301)
     checks.becomes("she can drop her own stream",
                    lambda: ann.error_code("CREATE OR REPLACE STREAM hers WITH (KAFKA_TOPIC='TOTALS', VALUE_FORMAT='AVRO'); DROP STREAM hers;"), 0)
 

@@ -53,8 +53,8 @@ class Deployment:
             if failure or checks.failed:
                 print(server.log()[-3000:])
 
-    def add(self, *streams_settings):
-        settings = [f"ksql.service.id={self.name}", f"ksql.internal.topic.replicas={self.replicas}",
+    def add(self, *streams_settings, more=()):
+        settings = [*more, f"ksql.service.id={self.name}", f"ksql.internal.topic.replicas={self.replicas}",
                     *(f"ksql.streams.{s}" for s in (f"replication.factor={self.replicas}", *streams_settings))]
         self.servers.append(SqlServer(self.folder, self.bootstrap, settings, f"{self.name}{len(self.servers)}"))
         return self.servers[-1].start()
