@@ -136,6 +136,8 @@ def records(rest):
                                         "offset": 0, "timestamp": "2023-11-14T22:13:20.000Z",
                   "key": {"type": "STRING", "size": 3},
                                         "value": {"type": "BINARY", "size": 1}})
+    checks.equal("a value without data is no tombstone",
+                 rest.post(path, {"key": {"type": "STRING", "data": "k"}, "value": {"type": "JSON"}})[1]["error_code"], 400)
     checks.equal("stored", [(m.key(), m.value(), m.headers(), m.timestamp()[1]) for m in rest.stored("events")],
                  [('é"'.encode(), b"\xff", [("h", b"v"), ("h", None)], 1_700_000_000_000)])
     checks.equal("refusals", [rest.post(path, b"")[0], rest.post(path, [])[0],

@@ -93,8 +93,9 @@ simdjson::error_code compact(lazy::value& value, size_t depth, std::string& out)
 
 using MemberVisitor = std::function<Status(std::string_view name, lazy::value& value)>;
 
-/// Skips members that are null. `visit` must read each value completely, or fail.
-Status each_member(simdjson::simdjson_result<lazy::object> object, const MemberVisitor& visit) {
+/// Skips members that are null, except for `nullable`. `visit` must read each other value completely, or fail.
+Status each_member(simdjson::simdjson_result<lazy::object> object, const MemberVisitor& visit,
+                   std::optional<std::string_view> nullable = {}) {
   if (object.error()) return malformed_json(object.error());
   for (auto next : object) {
     lazy::field field;
@@ -102,7 +103,8 @@ Status each_member(simdjson::simdjson_result<lazy::object> object, const MemberV
     lazy::json_type type{};
     if (std::move(next).get(field) || field.unescaped_key().get(name) || field.value().type().get(type))
       return malformed_json();
-    if (type != lazy::json_type::null || token_of(field.value()) != "null") TRY(visit(name, field.value()));
+    if (type != lazy::json_type::null || token_of(field.value()) != "null" || name == nullable)
+      TRY(visit(name, field.value()));
   }
   return {};
 }
@@ -228,9 +230,17 @@ class JsonReader::Parser {
   static constexpr size_t kHeadersMax = 10'000;
 
   Status read_part(lazy::value& object, Encoding& encoding, std::optional<Bytes>& data) {
-    return each_member(object.get_object(), [&](std::string_view name, lazy::value& value) {
-      return name == "data" ? read_data(value, data) : read_encoding_member(name, value, encoding);
-    });
+    bool has_data = false;
+    const auto visit = [&](std::string_view name, lazy::value& value) {
+      if (name != "data") return read_encoding_member(name, value, encoding);
+      has_data = true;
+      return token_of(value) == "null" ? Status() : read_data(value, data);
+    };
+    TRY(each_member(object.get_object(), visit, "data"));
+    // JavaScript leaves out a member that is undefined. As null, it would delete the key from a compacted topic.
+    if (!has_data)
+      return problem(Problem::bad_request, R"(a key or value needs data; for null, write "data": null)");
+    return {};
   }
 
   Status read_data(lazy::value& value, std::optional<Bytes>& out) {

@@ -65,6 +65,18 @@ TEST_CASE("requests have limits and known members") {
   CHECK(rest_code(reader.batch(R"({"entries":[{"id":"a"},{"id":"a"}]})")) == 42208);
 }
 
+TEST_CASE("a key or value of v3 is null only if the request says so") {
+  JsonReader reader;
+  for (const std::string part : {R"("value":{"type":"JSON"})", R"("key":{"schema_id":1})", R"("value":{})"}) {
+    CHECK(rest_code(reader.entry("{" + part + "}")) == 400);
+    CHECK(rest_code(reader.batch(R"({"entries":[{"id":"a",)" + part + "}]}")) == 400);
+  }
+  for (const char* text : {R"({"value":{"data":null ,"type":"JSON"}})", R"({"value":null})", "{}"}) {
+    const Result<Entry> entry = reader.entry(text);
+    CHECK((entry.ok() && !entry->record.value));
+  }
+}
+
 TEST_CASE("a stream gives the same objects wherever it is cut") {
   const std::vector<std::string> objects = {R"({"a":"}\"{\\"})", "{}", R"({"b":{"c":[{}]}})"};
   const std::string stream = " " + objects[0] + objects[1] + "\r\n" + objects[2] + "\n";
