@@ -97,6 +97,19 @@ CREATE STREAM out AS SELECT * FROM orders PARTITION BY UCASE(id);
 --@produce: orders | a | null
 ASSERT NULL VALUES out (ksql_col_0) KEY ('A');
 
+--@test: a failure makes only its part NULL, and is logged
+SELECT COALESCE(PARSE_DATE(item, 'yyyy-MM-dd'), PARSE_DATE(item, 'd/M/yyyy')), STRUCT(text := item, n := CAST(item AS INT))
+  FROM orders WHERE CAST(id AS INT) IS NULL EMIT CHANGES;
+INSERT INTO orders (id, item) VALUES ('a', '3/1/1970');
+--@rows: [2,{"TEXT":"3/1/1970","N":null}]
+--@logged: PARSE_DATE:
+SELECT id, SUM(IFNULL(CAST(item AS INT), 10)) FROM orders GROUP BY id EMIT CHANGES;
+INSERT INTO orders (id, item) VALUES ('a', 'many');
+--@rows: ["a",10]
+--@logged: not a valid INTEGER
+INSERT INTO orders (tags) VALUES (ARRAY['a', CAST(1 / 0 AS STRING)]);
+--@refused: division by zero
+
 --@test: PARTITION BY several expressions
 CREATE STREAM out AS SELECT * FROM orders PARTITION BY item, units;
 --@refused: The key format KAFKA only supports a single column. Use another format, for example WITH (KEY_FORMAT='JSON')

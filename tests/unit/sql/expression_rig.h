@@ -43,13 +43,18 @@ class ExpressionRig {
     return row.back();
   }
 
-  /// "TYPE: value", "fails: message" or "refused: message".
+  /// "TYPE: value", "TYPE: value, but message", "fails: message" or "refused: message".
   std::string outcome(const Result<Expression>& compiled, size_t cost_max = kRowCostMax) {
     if (!compiled) return "refused: " + compiled.error().message;
     Expression copy = *compiled;
     Arena scratch;
     Context context(row, scratch, cost_max);
-    return outcome(copy.type(), copy.evaluate(context));
+    context.confines_failures = true;
+    const Result<Value> value = copy.evaluate(context);
+    if (!value || !context.has_confined_failure()) return outcome(copy.type(), value);
+    const Error failure = context.take_confined_failure();
+    if (value->is_null()) return outcome(copy.type(), failure);
+    return fmt::format("{}, but {}", outcome(copy.type(), value), failure.message);
   }
 
   std::string outcome(const SqlType& type, const Result<Value>& value) {

@@ -98,7 +98,7 @@ TEST_CASE("expressions of one row share a bounded cost") {
                              "REDUCE(a, 'a', (t, x) => t + t)", "REPLACE(s, 'a', s)", "ARRAY_JOIN(a, s)",
                              "REGEXP_REPLACE(s, '.', s)", "REGEXP_EXTRACT_ALL('(?=(a+))', s)",
                              "s LIKE '%' + LPAD('b', 1000, 'a')", "FILTER(a, x => s = s)",
-                             "INSTR(s, LPAD('', 1000, 'a'), 1, 1000)");
+                             "TRANSFORM(a, x => ARRAY[x / 0])", "INSTR(s, LPAD('', 1000, 'a'), 1, 1000)");
   INFO(text);
   CHECK(rig.outcome(compile(rig.parse(text), rig.scope), 100'000) ==
         "fails: the expressions need too much time or memory for this row");

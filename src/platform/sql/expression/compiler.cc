@@ -205,7 +205,7 @@ Status Compiler::build_subscript(const ast::Expression& syntax, Node& node) {
 
 Status Compiler::build_cast(const ast::Expression& syntax, Node& node) {
   TRY_ASSIGN(node.type, resolve_type(*syntax.type, scope_.custom_types));
-  node.evaluator = evaluators::cast;
+  node.evaluator = evaluators::cast_as_part;
   const SqlType& from = node.operands[0].type;
   if (can_cast(from, node.type)) return {};
   std::string_view hint;

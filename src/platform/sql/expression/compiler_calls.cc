@@ -174,6 +174,8 @@ Status Compiler::bind(const ast::Expression& syntax, const Candidate& chosen, No
   binding->data = chosen.overload->data;
   for (size_t i = 0; i < node.operands.size(); ++i) {
     Node& operand = node.operands[i];
+    if (operand.evaluator == evaluators::call) operand.evaluator = evaluators::call_as_part;
+    if (operand.evaluator == evaluators::field) operand.evaluator = evaluators::field_as_part;
     if (!is_lambda(syntax.operands[i]))
       TRY(coerce(operand, chosen.types.substitute(*chosen.patterns[i], operand.type),
                  syntax.operands[i].position));

@@ -7,6 +7,19 @@ Value Context::fail(std::string_view message) {
   return {};
 }
 
+void Context::confine_failure() {
+  constexpr size_t kFailureCost = 512;  // for its message; a lambda can fail for each item
+  if (!confines_failures || exhausted_) return;
+  auto message = std::move(error_);
+  if (!confined_) confined_ = std::move(message);
+  charge(kFailureCost);
+}
+
+Error Context::take_confined_failure() {
+  const auto message = std::move(confined_);
+  return {ErrorCode::invalid_record, std::move(*message)};
+}
+
 bool Context::charge_for(Value value) {
   constexpr size_t kWideDecimalByteCost = 64;  // its arithmetic and its text are quadratic
   switch (value.kind()) {
@@ -26,11 +39,13 @@ bool Context::charge_for(Value value) {
 }
 
 Error Context::take_error() {
+  exhausted_ = false;
   const auto message = std::move(error_);
   return {ErrorCode::invalid_record, std::move(*message)};
 }
 
 bool Context::exhaust() {
+  if (!std::exchange(exhausted_, true)) error_.reset();  // that failure might have been confined
   fail("the expressions need too much time or memory for this row");
   return false;
 }

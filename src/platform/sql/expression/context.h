@@ -24,6 +24,13 @@ class Context {
     return value;
   }
 
+  /// Ends the failure of a part of an expression, so that only this part is NULL. The failure stays unless
+  /// `confines_failures` is set, and also if the row has exceeded its limit.
+  void confine_failure();
+  bool has_confined_failure() const { return confined_ != nullptr; }
+  /// The first confined failure as INVALID_RECORD. All of them are then forgotten.
+  Error take_confined_failure();
+
   /// False, and the expression fails, if the row has exceeded its limit.
   bool charge(size_t cost) {
     if (cost > cost_left_) return exhaust();
@@ -40,13 +47,17 @@ class Context {
   int64_t offset = 0;
   /// The arguments of the lambdas that are running.
   std::span<Value> variables;
+  /// For a caller that logs take_confined_failure() after each expression.
+  bool confines_failures = false;
 
  private:
   Error take_error();
   bool exhaust();
 
+  bool exhausted_ = false;  // the limit is a cause of the current failure
   size_t cost_left_;
   std::unique_ptr<std::string> error_;
+  std::unique_ptr<std::string> confined_;
 };
 
 }  // namespace millrace::sql

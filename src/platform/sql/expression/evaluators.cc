@@ -21,6 +21,16 @@ Value charged_operand(Node& node, size_t i, Context& context) {
   return context.charge_for(value) ? value : Value();
 }
 
+/// Computes a part of an expression that is NULL if it fails, while the rest continues.
+template <class Compute>
+Value part(Context& context, const Compute& compute) {
+  if (context.failed()) return {};  // an earlier failure does not belong to this part
+  const Value value = compute();
+  if (!context.failed()) return value;
+  context.confine_failure();
+  return {};
+}
+
 template <class T>
 size_t outcome_of_numbers(T a, T b) {
   return a < b ? kLess : a > b ? kGreater : a == b ? kEqual : kUnordered;
@@ -112,13 +122,26 @@ Value subscript(Node& node, Context& context) {
 
 Value construct(Node& node, Context& context) {
   const auto items = context.arena.values(node.operands.size());
-  for (size_t i = 0; i < items.size(); ++i) items[i] = charged_operand(node, i, context);
+  for (size_t i = 0; i < items.size(); ++i)
+    items[i] = part(context, [&] { return charged_operand(node, i, context); });
   if (node.type.id() == TypeId::map) return make_map(items, context.arena);
   return node.type.id() == TypeId::array ? Value::array(items) : Value::record(items);
 }
 
 Value cast(Node& node, Context& context) {
   return cast_value(charged_operand(node, 0, context), node.operands[0].type, node.type, context);
+}
+
+Value call_as_part(Node& node, Context& context) {
+  return part(context, [&] { return call(node, context); });
+}
+
+Value field_as_part(Node& node, Context& context) {
+  return part(context, [&] { return field(node, context); });
+}
+
+Value cast_as_part(Node& node, Context& context) {
+  return part(context, [&] { return cast(node, context); });
 }
 
 Value searched_case(Node& node, Context& context) {

@@ -17,8 +17,13 @@ bool load_arguments(Node& node, Context& context);
 
 Value field(Node& node, Context& context);  ///< index: of the field
 Value subscript(Node& node, Context& context);
-Value construct(Node& node, Context& context);  ///< an ARRAY, MAP or STRUCT
+Value construct(Node& node, Context& context);  ///< an ARRAY, MAP or STRUCT; each item is a part
 Value cast(Node& node, Context& context);
+// A failure inside a part makes only that part NULL (Context::confine_failure()). The parts are those of ksqlDB.
+Value call_as_part(Node& node, Context& context);   ///< an argument of a function
+Value field_as_part(Node& node, Context& context);  ///< likewise
+Value cast_as_part(Node& node, Context& context);   ///< a CAST that the statement has written
+
 Value searched_case(Node& node, Context& context);
 Value simple_case(Node& node, Context& context);
 

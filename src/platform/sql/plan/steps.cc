@@ -19,11 +19,18 @@ Value value_or_report(const Result<Value>& result, std::string_view step, stream
   return fallback;
 }
 
+void report_formula(const Formula& formula, std::string_view step, const Error& error,
+                    streams::Context& task) {
+  task.report(step, {error.code, fmt::format("Error computing expression {}: {}", bounded_text(formula.sql),
+                                             error.message)});
+}
+
 Value compute_formula(Formula& formula, std::string_view step, Context& row, streams::Context& task) {
+  row.confines_failures = true;
   const Result<Value> result = formula.expression.evaluate(row);
+  if (row.has_confined_failure()) report_formula(formula, step, row.take_confined_failure(), task);
   if (result) return *result;
-  task.report(step, {result.code(), fmt::format("Error computing expression {}: {}",
-                                                bounded_text(formula.sql), result.error().message)});
+  report_formula(formula, step, result.error(), task);
   return {};
 }
 
@@ -99,9 +106,12 @@ streams::Aggregator::Step make_aggregate_step(std::vector<Aggregate> aggregates,
   return [aggregates, update](const streams::Record& in, Value state, streams::Context& task) mutable {
     Context row(in.value.items(), task.arena());
     row.offset = in.offset;
+    row.confines_failures = true;
     const std::span<Value> next = task.arena().values(aggregates.size());
-    for (size_t i = 0; i < next.size(); ++i)
+    for (size_t i = 0; i < next.size(); ++i) {
       next[i] = value_or_report((aggregates[i].*update)(state[i], row), "Aggregate", task, state[i]);
+      if (row.has_confined_failure()) task.report("Aggregate", row.take_confined_failure());
+    }
     return Value::record(next);
   };
 }

@@ -1,5 +1,5 @@
 // The functions that run the steps of a QueryPlan for each record. Each result is for one task.
-// An expression that fails is reported to the task and counts as NULL.
+// An expression, or a part of one, that fails is reported to the task and counts as NULL.
 #pragma once
 
 #include "platform/sql/analysis/queries.h"
