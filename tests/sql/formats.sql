@@ -43,6 +43,32 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"t":x"y"}
 --@rows: [1,2.0,""], [2,0.1,"\n"], [-2147483648,null,"x"]
 
+--@test: a JSON number loses its fraction in an integer column
+CREATE STREAM s (i INT, l BIGINT, a ARRAY<TIMESTAMP>) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | null | {"i":7.9,"l":-0.5}
+--@produce: s | null | {"i":-2147483648.9,"l":9007199254740993.5}
+--@produce: s | null | {"i":1.25e1,"l":5e-3,"a":[1000.75]}
+--@logged:
+--@produce: s | null | {"i":2147483648.5}
+--@logged: expected int32
+--@produce: s | null | {"i":"7.9"}
+--@logged: expected int32
+--@rows: [7,0,null], [-2147483648,9007199254740993,null], [12,0,[1000]]
+
+--@test: JSON with a byte order mark, a terminator or half of a character
+CREATE STREAM s (k INT KEY, t STRING) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | \xef\xbb\xbf1 | \xef\xbb\xbf{"t":"a"}
+--@produce: s | 2\x00 | {"t":"b"}\x0a\x00\x00
+--@produce: s | 3 | {"\udc00":0,"t":"\ude00\ud83d\ud83d\ude00 \x5c\x5cud83d \uD83D"}
+--@logged:
+--@produce: s | 4 | {"t":"c"}\x00{"t":"d"}
+--@logged: invalid JSON
+--@produce: s | 5 | {"t":"\ud83d\ud8
+--@logged: invalid JSON
+--@rows: [1,"a"], [2,"b"], [3,"��😀 \\ud83d �"]
+
 --@test: equal JSON keys are one group, however they are spelled
 CREATE STREAM s (a INT KEY, b INT KEY, n INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
 SELECT a, b, COUNT(*) FROM s GROUP BY a, b EMIT CHANGES;
@@ -101,17 +127,28 @@ CREATE STREAM o AS SELECT rowval FROM s;
 --@test: Avro types that SQL lacks
 --@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"e","type":{"type":"enum","name":"E","symbols":["X","Y"]}},{"name":"u","type":["null","int","string"]},{"name":"ts","type":{"type":"long","logicalType":"timestamp-micros"}},{"name":"next","type":["null","R"]}]}
 CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
-ASSERT STREAM s (e STRING, u STRUCT<`INT` INT, `STRING` STRING>, ts TIMESTAMP);
-INSERT INTO s VALUES ('Y', STRUCT(`STRING` := 'a'), FROM_UNIXTIME(1));
+ASSERT STREAM s (e STRING, u STRUCT<`INT` INT, `STRING` STRING>, ts BIGINT);
+INSERT INTO s VALUES ('Y', STRUCT(`STRING` := 'a'), 1000);
 --@consume: s | null | \x00\x00\x00\x00\x01\x02\x04\x02a\xd0\x0f\x00
 SELECT * FROM s;
---@rows: ["Y",{"INT":null,"STRING":"a"},1]
+--@rows: ["Y",{"INT":null,"STRING":"a"},1000]
 --@schema: s-value | AVRO | {"type":"record","name":"R","fields":[]}
 CREATE STREAM declared (e ARRAY<INT>, u STRING, ts BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
 SELECT u, ts FROM declared;
 --@rows: ["a",1000]
 SELECT e FROM declared;
 --@logged: field E: cannot convert
+
+--@test: inference keeps all digits of Avro's times, and ROWTIME has milliseconds
+--@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"us","type":["null",{"type":"long","logicalType":"timestamp-micros"}]},{"name":"ns","type":{"type":"long","logicalType":"timestamp-nanos"}},{"name":"wall","type":{"type":"long","logicalType":"local-timestamp-millis"}},{"name":"t","type":{"type":"array","items":{"type":"long","logicalType":"time-micros"}}},{"name":"ms","type":{"type":"long","logicalType":"timestamp-millis"}}]}
+CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', TIMESTAMP='us');
+ASSERT STREAM s (us BIGINT, ns BIGINT, wall BIGINT, t ARRAY<BIGINT>, ms TIMESTAMP);
+CREATE STREAM o WITH (VALUE_FORMAT='JSON') AS SELECT * FROM s;
+INSERT INTO s VALUES (5000678, 9, 8, ARRAY[7], FROM_UNIXTIME(6));
+--@consume: O | null | {"US":5000678,"NS":9,"WALL":8,"T":[7],"MS":6} | 5000
+CREATE STREAM declared (us TIMESTAMP) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO', TIMESTAMP='us');
+SELECT us, ROWTIME FROM declared;
+--@rows: [5000,5000]
 
 --@test: a schema id keeps the case of names, and selects the schema to write with
 --@schema: shared | PROTOBUF | syntax="proto3"; package p; message A { bool b = 1; } message B { map<string, int32> counts = 3; }
@@ -191,6 +228,31 @@ CREATE STREAM s (n STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
 CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT n FROM s;
 --@refused: no matching field
 CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT LEN(n) AS n FROM s;
+
+--@test: a query must fill the required fields of its schema
+--@schema: o-value | AVRO | {"type":"record","name":"R","fields":[{"name":"n","type":"int"},{"name":"unit","type":"string"},{"name":"d","type":"int","default":1},{"name":"a","type":["null",{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"x","type":"int"},{"name":"y","type":"int"}]}}]}]}
+--@schema: p | PROTOBUF | syntax="proto2"; message M { optional int32 n = 1; required string unit = 2; }
+--@schema: j | JSON | {"type":"object","properties":{"n":{"type":"integer"},"unit":{"type":"string"},"more":{"type":"string"}},"required":["unit"]}
+CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT * FROM s;
+--@refused: requires the field `unit`, but no value column of `O`
+CREATE STREAM o WITH (VALUE_FORMAT='PROTOBUF', VALUE_SCHEMA_ID=2) AS SELECT * FROM s;
+--@refused: requires the field `unit`
+CREATE STREAM o WITH (VALUE_FORMAT='JSON_SR', VALUE_SCHEMA_ID=3) AS SELECT * FROM s;
+--@refused: requires the field `unit`
+CREATE STREAM o WITH (KEY_FORMAT='PROTOBUF', KEY_SCHEMA_ID=2) AS SELECT n, 'm' AS unit FROM s PARTITION BY n;
+--@refused: no key column
+CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT n, 'm' AS unit, ARRAY[STRUCT(x := n)] AS a FROM s;
+--@refused: requires the field `A.y`
+CREATE STREAM narrow (n INT) WITH (KAFKA_TOPIC='o', VALUE_FORMAT='AVRO');
+INSERT INTO narrow SELECT * FROM s;
+--@refused: requires the field `unit`
+CREATE STREAM a WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT n, 'm' AS unit FROM s;
+CREATE STREAM j WITH (VALUE_FORMAT='JSON_SR', VALUE_SCHEMA_ID=3) AS SELECT 'm' AS unit FROM s;
+INSERT INTO s VALUES (4);
+--@logged:
+ASSERT VALUES a VALUES (4, 'm');
+ASSERT VALUES j VALUES ('m');
 
 --@test: declared types that cannot read the subject are refused
 --@schema: s-value | AVRO | {"type":"record","name":"R","fields":[{"name":"n","type":"int"},{"name":"a","type":{"type":"array","items":"double"}}]}

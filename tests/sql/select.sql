@@ -97,6 +97,27 @@ CREATE STREAM out AS SELECT * FROM orders PARTITION BY UCASE(id);
 --@produce: orders | a | null
 ASSERT NULL VALUES out (ksql_col_0) KEY ('A');
 
+--@test: a record without a value gets no key from value columns
+CREATE STREAM out AS SELECT * FROM orders PARTITION BY IFNULL(item, 'none');
+CREATE STREAM mixed AS SELECT * FROM orders PARTITION BY CONCAT(id, item);
+CREATE STREAM pair WITH (KEY_FORMAT='JSON') AS SELECT id, IFNULL(units, 0) AS n, item FROM orders PARTITION BY id, n;
+--@produce: orders | a | null
+--@consume: OUT | null | null
+--@consume: MIXED | null | null
+--@consume: PAIR | {"ID":"a","N":null} | null
+
+--@test: a key of several NULLs is written, read and copied
+CREATE STREAM out WITH (KEY_FORMAT='JSON') AS SELECT item, units, id FROM orders PARTITION BY item, units;
+CREATE STREAM copy WITH (KEY_FORMAT='DELIMITED') AS SELECT * FROM out;
+CREATE SOURCE TABLE last (item STRING PRIMARY KEY, units INT PRIMARY KEY, id STRING) WITH (KAFKA_TOPIC='OUT', FORMAT='JSON');
+INSERT INTO orders (id) VALUES ('a');
+INSERT INTO out (id) VALUES ('b');
+--@consume: OUT | {"ITEM":null,"UNITS":null} | {"ID":"a"}
+--@consume: OUT | {"ITEM":null,"UNITS":null} | {"ID":"b"}
+--@consume: COPY | , | {"ID":"a"}
+SELECT * FROM last;
+--@rows: [null,null,"b"]
+
 --@test: a failure makes only its part NULL, and is logged
 SELECT COALESCE(PARSE_DATE(item, 'yyyy-MM-dd'), PARSE_DATE(item, 'd/M/yyyy')), STRUCT(text := item, n := CAST(item AS INT))
   FROM orders WHERE CAST(id AS INT) IS NULL EMIT CHANGES;
@@ -109,6 +130,13 @@ INSERT INTO orders (id, item) VALUES ('a', 'many');
 --@logged: not a valid INTEGER
 INSERT INTO orders (tags) VALUES (ARRAY['a', CAST(1 / 0 AS STRING)]);
 --@refused: division by zero
+
+--@test: INSERT and ASSERT without a list of columns take the keys first
+CREATE STREAM seats (guest STRING, hall STRING KEY, meal STRING, seat STRING KEY) WITH (KAFKA_TOPIC='seats', FORMAT='JSON');
+INSERT INTO seats VALUES ('east', '4b', 'Ida', 'fish');
+INSERT INTO seats (hall, seat, guest) VALUES ('west', '1a', 'Max');
+--@consume: seats | {"HALL":"east","SEAT":"4b"} | {"GUEST":"Ida","MEAL":"fish"}
+ASSERT VALUES seats VALUES ('west', '1a', 'Max', NULL);
 
 --@test: PARTITION BY several expressions
 CREATE STREAM out AS SELECT * FROM orders PARTITION BY item, units;

@@ -14,6 +14,9 @@ namespace millrace::serde {
 struct JsonOptions {
   bool ignore_case = false;  ///< of ASCII letters in field names
   bool coerce = false;       ///< read numbers and booleans from strings, and any JSON as a string
+  /// With `coerce`: cut off the fraction of a number for an integer. Also ignore a byte order mark and zero bytes
+  /// at the end, and read the escape of half a surrogate pair as U+FFFD.
+  bool lenient = false;
 };
 
 /// Unknown members are skipped. An absent field has its default, or is null if it is nullable. A variant

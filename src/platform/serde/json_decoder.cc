@@ -32,6 +32,31 @@ std::string_view json_number_in(std::string_view token) {
   return token.find_first_not_of(" \t\r\n", end) == token.npos ? token.substr(0, end) : std::string_view();
 }
 
+/// The UTF-16 unit of the escape at the start of `text`; 0 if there is none.
+unsigned escaped_unit(std::string_view text) {
+  unsigned unit = 0;
+  if (!take_prefix(text, "\\u") || text.size() < 4) return 0;
+  return std::from_chars(text.data(), text.data() + 4, unit, 16).ptr == text.data() + 4 ? unit : 0;
+}
+
+/// Without the flaws of text that JsonOptions::lenient names.
+std::string repaired_json(std::string_view text) {
+  constexpr size_t kEscapeBytes = 6;
+  take_prefix(text, "\xef\xbb\xbf");
+  while (text.ends_with('\0')) text.remove_suffix(1);
+  std::string repaired(text);
+  for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
+    const unsigned unit = escaped_unit(text.substr(at));
+    if (unit < 0xd800 || unit > 0xdfff) continue;
+    if (unit < 0xdc00 && (escaped_unit(text.substr(at + kEscapeBytes)) & 0xfc00) == 0xdc00) {
+      at += kEscapeBytes;
+    } else {
+      repaired.replace(at, kEscapeBytes, "\\ufffd");
+    }
+  }
+  return repaired;
+}
+
 class PlainJsonDecoder final : public Decoder {
  public:
   /// nullptr stands for Type::any.
@@ -48,9 +73,12 @@ class PlainJsonDecoder final : public Decoder {
       if (Value row; read_flat(as_text(data), row)) return row;
       flat_pause_ = kFlatPause;
     }
-    budget_ = ValueBudget(data.size());
-    stack_.clear();
-    return read_document(parser_, as_text(data), *root_, 0);
+    Result<Value> value = read_root(as_text(data));
+    if (!value && options_.lenient) {
+      if (const std::string text = repaired_json(as_text(data)); text != as_text(data))
+        value = read_root(text);
+    }
+    return value;
   }
 
  private:
@@ -169,6 +197,13 @@ class PlainJsonDecoder final : public Decoder {
     const Result<Value> converted = convert(token, node, options_.coerce, 1);
     if (converted) value = *converted;
     return converted.ok();
+  }
+
+  /// The result does not refer to `text`.
+  Result<Value> read_root(std::string_view text) {
+    budget_ = ValueBudget(text.size());
+    stack_.clear();
+    return read_document(parser_, text, *root_, 0);
   }
 
   Result<Value> read_document(Parser& parser, std::string_view text, Node& node, int depth) {
@@ -370,8 +405,20 @@ class PlainJsonDecoder final : public Decoder {
     if (token.shape == Shape::null && node.nullable) return Value();
     if (schema.type == Type::variant) return convert_variant(token, node, depth + 1);
     if (schema.type == Type::any) return convert_untyped(token);
-    if (converts(token, schema.kind(), coerce)) return scalar_from_text(schema, token.text, *arena_);
+    if (converts(token, schema.kind(), coerce)) return convert_scalar(token, schema, coerce);
     return type_mismatch(schema, token.shape == Shape::string ? "a string" : token.text);
+  }
+
+  Result<Value> convert_scalar(Token token, const Schema& schema, bool coerce) {
+    Result<Value> value = scalar_from_text(schema, token.text, *arena_);
+    if (!value && coerce && options_.lenient && token.shape == Shape::number &&
+        schema.kind() == Kind::integer) {
+      if (const Result<Value> exact = decimal_from_text(token.text, *arena_)) {
+        const std::string digits = decimal_to_text(*exact);
+        value = scalar_from_text(schema, std::string_view(digits).substr(0, digits.find('.')), *arena_);
+      }
+    }
+    return value;
   }
 
   static bool converts(Token token, Kind kind, bool coerce) {

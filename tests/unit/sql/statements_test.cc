@@ -81,6 +81,27 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: a command names what it needs, 
   CHECK(sql::apply(table.command, before, functions).code() == ErrorCode::unsupported_version);
 }
 
+TEST_CASE_METHOD(SandboxWithStream,
+                 "statements: a stored command keeps the types that were inferred for it") {
+  REQUIRE(sandbox.environment()
+              .schemas
+              ->add({.subject = "m-value", .text = R"({"type":"record","name":"M","fields":[
+      {"name":"at","type":{"type":"long","logicalType":"timestamp-micros"}}]})"})
+              .ok());
+  Command command =
+      prepared("CREATE STREAM m WITH (KAFKA_TOPIC='m', PARTITIONS=1, VALUE_FORMAT='AVRO', TIMESTAMP='at');")
+          .command;
+  // As stored before microseconds were inferred as BIGINT.
+  command.facts.at("value.columns") = "STRUCT<`AT` TIMESTAMP>";
+  CHECK(command.facts.erase("timestamp.units") == 1);
+  const SourcePtr source = sql::apply(command, {}, functions)->catalog.sources.at("M");
+  CHECK(source->timestamp_units == 1);
+  Arena arena;
+  const Bytes data = {0, 0, 0, 0, 1, 0xd2, 0x0f};  // 1,001 microseconds
+  CHECK((*make_codec(source->value, sandbox.environment().schemas)->decode(data, arena))[0] ==
+        Value::integer(1));
+}
+
 TEST_CASE_METHOD(SandboxWithStream, "statements: a pull query reads only the windows that can match") {
   REQUIRE(run("CREATE TABLE t AS SELECT k, COUNT(*) FROM s WINDOW SESSION (1 HOUR) GROUP BY k;").ok());
   const auto select =
@@ -104,7 +125,8 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: rows are inserted from JSON obj
   CHECK(as_text(inserted.key.value()) == "a");
   CHECK(as_text(inserted.value.value()) == R"({"N":1})");
   CHECK(inserted.timestamp_ms.value() == 5);
-  for (const char* wrong : {"null", "[]", R"({"n": "x"})"}) CHECK(!inserter.from_json(wrong).ok());
+  for (const char* wrong : {"null", "[]", R"({"n": "x"})", R"({"n": 1.5})"})
+    CHECK(!inserter.from_json(wrong).ok());
 }
 
 TEST_CASE("statements: an unreachable registry does not make a record invalid") {

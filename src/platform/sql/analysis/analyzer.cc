@@ -173,7 +173,15 @@ class QueryAnalyzer {
     const bool drops_key = clause.size() == 1 && clause[0].kind == ast::ExpressionKind::null_literal;
     TRY(read_new_key(drops_key ? std::vector<ast::Expression>() : clause));
     TRY_ASSIGN(plan_.partition_by, compile_new_key(result_scope_));
+    for (const ast::Expression& value : new_key_) plan_.partition_from_key.push_back(reads_only_key(value));
     return {};
+  }
+
+  bool reads_only_key(const ast::Expression& part) const {
+    if (part.kind == ast::ExpressionKind::column)
+      return std::ranges::any_of(from_.key(), [&](const KeyAliases& key) { return contains(key, part); });
+    return std::ranges::all_of(part.operands,
+                               [&](const ast::Expression& operand) { return reads_only_key(operand); });
   }
 
   Status group() {

@@ -44,6 +44,7 @@ struct Source {
   streams::Windows windows{};      ///< of the key
   std::string timestamp_column{};  ///< empty: the timestamp of the record
   std::string timestamp_format{};
+  int64_t timestamp_units = 1;  ///< of the column, in a millisecond
   std::string statement{};
 
   bool windowed() const { return windows.kind != streams::WindowKind::none; }

@@ -29,7 +29,8 @@ std::string_view source_upgrade_obstacle(const Source& before, const Source& aft
     return "The formats cannot change";
   if (before.windows.kind != after.windows.kind || before.windows.size_ms != after.windows.size_ms)
     return "The windows cannot change";
-  if (before.timestamp_column != after.timestamp_column || before.timestamp_format != after.timestamp_format)
+  if (before.timestamp_column != after.timestamp_column ||
+      before.timestamp_format != after.timestamp_format || before.timestamp_units != after.timestamp_units)
     return "The TIMESTAMP cannot change";
   return "";
 }
@@ -233,6 +234,7 @@ class CommandRun {
     if (const SourcePtr& sink = query.plan->sink) {
       if (contains(prepared_.topics_read, sink->topic))
         return refusal(name_.position, "The query would read its own output, the topic '{}'.", sink->topic);
+      TRY(definition().check_sink(*sink));
       prepared_.topics_written = {sink->topic};
       if (environment_.describe_topic)
         TRY(check_runnable(query.plan, statement_.query.position, environment_));

@@ -72,6 +72,7 @@ Result<Source> Definition::declare() {
   TRY(read_timestamp());
   TRY(complete_encoding(source_.key));
   TRY(complete_encoding(source_.value));
+  TRY(read_timestamp_unit());
   return source_;
 }
 

@@ -18,6 +18,8 @@ class Definition {
   Result<Source> derive(const QueryPlan& plan);
   /// ALTER ... ADD COLUMN.
   Result<Source> alter(const Source& before);
+  /// Refuses a query if the given schemas of its sink need a field that no column fills.
+  Status check_sink(const Source& sink) const;
 
  private:
   bool replaying() const { return !environment_.describe_topic; }
@@ -44,6 +46,7 @@ class Definition {
   Status infer_columns(const Encoding& encoding);
   Status complete_encoding(Encoding& encoding);
   Status choose_schema(Encoding& encoding);
+  Status read_timestamp_unit();
 
   const ast::Statement& statement_;
   const Environment& environment_;

@@ -264,4 +264,37 @@ Status Definition::choose_schema(Encoding& encoding) {
   return {};
 }
 
+Status Definition::check_sink(const Source& sink) const {
+  for (const Encoding* encoding : {&sink.key, &sink.value}) {
+    if (replaying() || !encoding->schema_id || encoding->columns.empty()) continue;
+    TRY_ASSIGN(const std::optional<KnownSchema> known, registered_schema(*encoding));
+    TRY_ASSIGN(const serde::Schema* model, model_for(*encoding, *known, statement_.position));
+    if (const std::string field = SchemaMapping(encoding->type(), *model).unfilled_field(); !field.empty()) {
+      return refusal(statement_.position,
+                     "The schema {} requires the field `{}`, but no {} column of `{}` fills it. Add such a "
+                     "column, or give the field a default.",
+                     known->id, field, serde::part_name(encoding->part), sink.name);
+    }
+  }
+  return {};
+}
+
+// A BIGINT has the unit of its field in the schema, but ROWTIME has milliseconds.
+Status Definition::read_timestamp_unit() {
+  const std::optional<size_t> index = source_.find(source_.timestamp_column);
+  if (!index || source_.columns[*index].type.id() != TypeId::bigint) return {};
+  const Encoding& encoding = source_.columns[*index].is_key() ? source_.key : source_.value;
+  if (!encoding.registry_format()) return {};
+  std::string& fact = prepared_.command.facts["timestamp.units"];
+  if (!replaying()) {
+    TRY_ASSIGN(const std::optional<KnownSchema> known, registered_schema(encoding));
+    if (!known) return {};
+    TRY_ASSIGN(const serde::Schema* model, model_for(encoding, *known, statement_.position));
+    fact = std::to_string(SchemaMapping(encoding.type(), *model).time_units(source_.timestamp_column));
+  }
+  if (const Result<int64_t> units = integer_property({.value = fact}, 1, INT32_MAX))
+    source_.timestamp_units = *units;
+  return {};
+}
+
 }  // namespace millrace::sql

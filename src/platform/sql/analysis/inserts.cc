@@ -1,5 +1,7 @@
 #include "platform/sql/analysis/inserts.h"
 
+#include <algorithm>
+
 #include "base/contains.h"
 #include "platform/sql/analysis/messages.h"
 #include "platform/sql/analysis/settings.h"
@@ -13,11 +15,12 @@ namespace {
 Result<std::vector<size_t>> listed_slots(const ast::Statement& statement, const Source& source) {
   std::vector<size_t> slots;
   std::vector<std::string> names;
-  for (const Column& column : source.columns) {
-    const bool implied =
-        statement.kind == ast::StatementKind::assert_tombstone ? column.is_key() : !column.is_header();
-    if (statement.column_names.empty() && implied) slots.push_back(kFirstColumnSlot + names.size());
-    names.push_back(column.name);
+  for (const Column& column : source.columns) names.push_back(column.name);
+  if (statement.column_names.empty()) {
+    // The order of SELECT *, wherever the key was declared.
+    slots = slots_of(source, serde::RecordPart::key);
+    if (statement.kind != ast::StatementKind::assert_tombstone)
+      std::ranges::copy(slots_of(source, serde::RecordPart::value), std::back_inserter(slots));
   }
   for (const ast::Name& name : statement.column_names) {
     const std::optional<size_t> slot = find_slot(source, name.text);
@@ -76,7 +79,7 @@ Result<InsertedRecord> Inserter::from_values(const ast::Statement& statement,
 }
 
 Result<InsertedRecord> Inserter::from_json(std::string_view object) {
-  if (!json_) json_ = make_json_codec(SqlType::structure(row_layout(*target_)), {});
+  if (!json_) json_ = make_strict_json_codec(SqlType::structure(row_layout(*target_)));
   arena_.reset();
   const Result<Value> row = json_->decode(as_bytes(object), arena_);
   if (!row || row->is_null()) return error_at({}, row ? "A row must be a JSON object." : row.error().message);

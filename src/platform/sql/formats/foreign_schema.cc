@@ -129,7 +129,12 @@ class TypeInference {
     if (schema.type == serde::Type::record ||
         (schema.type == serde::Type::variant && format_ != serde::Format::json_schema))
       return struct_of(schema);
-    return infer_scalar_type(schema);
+    // TIME and TIMESTAMP would lose digits, or give a local time a zone. ksqlDB has BIGINT, too.
+    const SqlType type = infer_scalar_type(schema);
+    const bool exact = schema.logical == serde::Logical::date ||
+                       schema.logical == serde::Logical::time_millis ||
+                       schema.logical == serde::Logical::timestamp_millis;
+    return format_ == serde::Format::avro && type.is_temporal() && !exact ? SqlType(TypeId::bigint) : type;
   }
 
   Result<SqlType> map_of(const serde::Schema& keys, const serde::Schema& values) {
@@ -213,6 +218,22 @@ bool SchemaMapping::complete() const {
   return parts_.size() == type_.fields().size() && std::ranges::all_of(parts_, &SchemaMapping::complete);
 }
 
+std::string SchemaMapping::unfilled_field() const {
+  const bool is_struct = type_.id() == TypeId::structure;
+  std::vector<bool> filled(schema_->fields.size());
+  for (const SchemaMapping& part : parts_) {
+    if (const std::string inner = part.unfilled_field(); !inner.empty())
+      return is_struct ? fmt::format("{}.{}", type_.fields()[part.sql_index_].name, inner) : inner;
+    if (is_struct) filled[part.schema_index_] = true;
+  }
+  for (size_t i = 0; schema_->type == serde::Type::record && i < filled.size(); ++i) {
+    const serde::Field& field = schema_->fields[i];
+    if (!filled[i] && !field.schema->nullable() && field.default_value.value_or(Value()).is_null())
+      return field.name;
+  }
+  return "";
+}
+
 Status SchemaMapping::check_types(Use use) const {
   const bool is_struct = type_.id() == TypeId::structure;
   for (const SchemaMapping& part : parts_) {
@@ -227,6 +248,14 @@ Status SchemaMapping::check_types(Use use) const {
                     : use == Use::read ? gives_scalars_of(type_, *schema_)
                                        : takes_scalars_of(type_, *schema_);
   return fits ? Status() : mismatch();
+}
+
+int64_t SchemaMapping::time_units(std::string_view field_name) const {
+  for (const SchemaMapping& part : parts_) {
+    if (type_.fields()[part.sql_index_].name == field_name)
+      return units_per_millisecond(part.schema_->logical);
+  }
+  return units_per_millisecond(schema_->logical);
 }
 
 serde::Projection SchemaMapping::projection(const std::vector<bool>& wanted) const {

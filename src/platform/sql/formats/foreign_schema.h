@@ -9,7 +9,8 @@ namespace millrace::sql {
 /// The message indexes of a Protobuf message; empty for other formats and for an empty name.
 Result<std::vector<int32_t>> message_path(const serde::ParsedSchema& schema, const std::string& name);
 
-/// Schema inference. Fields that contain their own record are left out. Errors: INVALID_ARGUMENT.
+/// Schema inference. Fields that contain their own record are left out. Avro's local times, and those that are
+/// finer than milliseconds, are BIGINT. Errors: INVALID_ARGUMENT.
 Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bool keep_case);
 
 /// Converts values between a SQL type and a schema, which must outlive it. Fields match by name, in any case;
@@ -23,9 +24,13 @@ class SchemaMapping {
 
   /// Whether the schema has a place for each field of the type, at all levels.
   bool complete() const;
+  /// The path of a field that needs a value, has no default, and matches no field of the type. Can be empty.
+  std::string unfilled_field() const;
   enum class Use : uint8_t { read, write };
   /// Names the first field that both have, but with types between which no value converts.
   Status check_types(Use use) const;
+  /// How many units of the schema are a millisecond, in this field of the STRUCT, or else in the value itself.
+  int64_t time_units(std::string_view field_name) const;
   /// The fields of a record that hold these fields of the STRUCT.
   serde::Projection projection(const std::vector<bool>& wanted) const;
 

@@ -71,11 +71,11 @@ class FlatCodec final : public RowCodec {
 
 class JsonRowCodec final : public RowCodec {
  public:
-  JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted)
+  JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted, bool lenient)
       : schema_(*type.to_schema(pool_)),
         fields_(schema_.non_null().fields),
         decoder_(serde::json_decoder(schema_, SchemaMapping(type, schema_).projection(wanted),
-                                     {.ignore_case = true, .coerce = true})) {
+                                     {.ignore_case = true, .coerce = true, .lenient = lenient})) {
     for (const serde::Field& field : fields_) {
       std::string prefix = prefixes_.empty() ? "{" : ",";
       serde::append_json_string(field.name, prefix);
@@ -155,11 +155,15 @@ std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr&
 }
 
 std::unique_ptr<RowCodec> make_json_codec(const SqlType& type, const std::vector<bool>& wanted) {
-  return std::make_unique<JsonRowCodec>(type, wanted);
+  return std::make_unique<JsonRowCodec>(type, wanted, true);
+}
+
+std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type) {
+  return std::make_unique<JsonRowCodec>(type, std::vector<bool>(), false);
 }
 
 bool is_null_row(const Encoding& encoding, std::span<const Value> row) {
-  return (!encoding.wrapped || encoding.part == serde::RecordPart::key) &&
+  return row.size() <= 1 && (!encoding.wrapped || encoding.part == serde::RecordPart::key) &&
          std::ranges::all_of(row, &Value::is_null);
 }
 

@@ -21,7 +21,10 @@ class RowCodec : public streams::Serde {
 std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr& schemas,
                                      const std::vector<bool>& wanted = {});
 
-/// Whether `row` is written as Kafka's null: an unwrapped NULL, or a key whose columns are all NULL.
+/// For JSON from a client, which can correct a mistake: it reads without serde::JsonOptions::lenient.
+std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type);
+
+/// Whether `row` is written as Kafka's null: an unwrapped NULL, or a key whose only column is NULL.
 bool is_null_row(const Encoding& encoding, std::span<const Value> row);
 
 /// Many columns can share one large value, so the size of the input does not bound that of a row.

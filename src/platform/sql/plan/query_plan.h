@@ -77,6 +77,7 @@ struct QueryPlan {
   std::optional<Formula> where{};
   std::vector<Formula> table_functions{};
   std::optional<std::vector<Formula>> partition_by{};  ///< empty for PARTITION BY NULL
+  std::vector<bool> partition_from_key{};              ///< for each of these: it reads only key columns
   std::optional<PlanGrouping> grouping{};
   std::vector<Formula> projection{};  ///< one for each of `columns` that is not a key
 

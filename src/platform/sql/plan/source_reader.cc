@@ -12,13 +12,16 @@ namespace {
 /// The properties TIMESTAMP and TIMESTAMP_FORMAT, which analysis has checked.
 class TimestampColumn {
  public:
-  explicit TimestampColumn(const Source& source) : name_(source.timestamp_column) {
+  explicit TimestampColumn(const Source& source)
+      : name_(source.timestamp_column), units_(source.timestamp_units) {
     if (!source.timestamp_format.empty()) pattern_ = *TimePattern::compile(source.timestamp_format);
   }
 
   Result<int64_t> read(Value column) const {
     if (column.is_null()) return failure("it is NULL");
-    if (!pattern_) return column.as_integer();
+    // A negative time stays negative, and so invalid.
+    if (!pattern_)
+      return units_ == 1 || column.as_integer() < 0 ? column.as_integer() : column.as_integer() / units_;
     const Result<int64_t> parsed = pattern_->parse_timestamp(column.as_string());
     return parsed ? parsed : failure(parsed.error().message);
   }
@@ -30,6 +33,7 @@ class TimestampColumn {
   }
 
   std::string name_;
+  int64_t units_;
   std::optional<TimePattern> pattern_;
 };
 

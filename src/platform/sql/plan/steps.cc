@@ -49,7 +49,7 @@ class KeyBytes {
       : codec_(make_codec(encoding, nullptr)), primitive_(encoding.format == DataFormat::kafka) {}
 
   Value write(std::span<const Value> columns, streams::Context& task) {
-    if (std::ranges::all_of(columns, &Value::is_null)) return {};
+    if (columns.empty() || (columns.size() == 1 && columns[0].is_null())) return {};
     if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
     buffer_.clear();
     const Status written = codec_->encode(Value::record(columns), buffer_);
@@ -227,16 +227,20 @@ streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding)
 }
 
 streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before) {
-  return [columns = *plan.partition_by, old_key = KeyBytes(before), new_key = KeyBytes(plan.key),
-          key_slots = slots_of(*plan.inputs[0].source, serde::RecordPart::key),
+  return [columns = *plan.partition_by, from_key = plan.partition_from_key, old_key = KeyBytes(before),
+          new_key = KeyBytes(plan.key), key_slots = slots_of(*plan.inputs[0].source, serde::RecordPart::key),
           width = plan.row.size()](const streams::Record& in, streams::Context& task) mutable {
-    Value input = in.value;
-    if (input.is_null()) {  // never after a join or a table function
-      const std::span<Value> row = timed_row(in, width, task);
-      scatter_columns(old_key.read(in.key, task), key_slots, row);
-      input = Value::record(row);
+    if (!in.value.is_null())
+      return new_key.write(compute_formulas(columns, "PartitionBy", in.value, task), task);
+    // Never after a join or a table function.
+    const std::span<Value> slots = task.arena().values(width);
+    scatter_columns(old_key.read(in.key, task), key_slots, slots);
+    Context row(slots, task.arena());
+    const std::span<Value> values = task.arena().values(columns.size());
+    for (size_t i = 0; i < values.size(); ++i) {
+      if (from_key[i]) values[i] = compute_formula(columns[i], "PartitionBy", row, task);
     }
-    return new_key.write(compute_formulas(columns, "PartitionBy", input, task), task);
+    return new_key.write(values, task);
   };
 }
 

@@ -21,7 +21,8 @@ streams::FlatMapper make_table_functions(const QueryPlan& plan);
 
 /// Gives the encoded key, or null if one of its columns is NULL.
 streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding);
-/// `before` is the encoding of the old key. A record without a value gets its new key from the old key alone.
+/// `before` is the encoding of the old key. For a record without a value, an expression that needs more than
+/// the old key is NULL.
 streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before);
 /// Gives the record's key in another encoding.
 streams::Mapper make_key_converter(const Encoding& from, const Encoding& to);
