@@ -1,7 +1,9 @@
 # millrace_unoptimized(TARGET)
 # For code that takes longer to optimize than it ever runs: tests and build tools.
 function(millrace_unoptimized target)
-  target_compile_options(${target} PRIVATE -O0 -U_FORTIFY_SOURCE)
+  if(NOT MILLRACE_FUZZ)  # a fuzzer runs for much longer than it compiles
+    target_compile_options(${target} PRIVATE -O0 -U_FORTIFY_SOURCE)
+  endif()
 endfunction()
 
 # millrace_cold(TARGET)

@@ -119,6 +119,21 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: aliases cannot multiply a query
   CHECK(run(text + ") EMIT CHANGES;").error().message.ends_with("too large."));
 }
 
+TEST_CASE_METHOD(SandboxWithStream, "statements: a copy of a sandbox continues by itself") {
+  REQUIRE(run("CREATE TABLE t AS SELECT k, SUM(n) FROM s GROUP BY k;").ok());
+  REQUIRE(run("INSERT INTO s VALUES ('a', 1);").ok());
+  const auto rows = [](Sandbox& of) {
+    REQUIRE(of.execute(*parse_statement("SELECT * FROM t;")).ok());
+    return of.take_rows();
+  };
+  Sandbox copy(sandbox);
+  REQUIRE(copy.execute(*parse_statement("INSERT INTO s VALUES ('a', 2);")).ok());
+  CHECK(rows(copy) == std::vector<std::string>{R"(["a",3])"});
+  CHECK((copy.consume("T") && copy.consume("T") && !copy.consume("T")));
+  Sandbox later(sandbox);
+  CHECK(rows(later) == std::vector<std::string>{R"(["a",1])"});
+}
+
 TEST_CASE_METHOD(SandboxWithStream, "statements: rows are inserted from JSON objects") {
   Inserter inserter(*insert_target({"S"}, sandbox.environment().catalog), nullptr);
   const InsertedRecord inserted = *inserter.from_json(R"({"n": 1, "k": "a", "ROWTIME": 5})");

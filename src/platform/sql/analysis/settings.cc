@@ -21,8 +21,11 @@ SqlSettings default_plan_settings() {
 }
 
 std::string plan_setting(const Environment& environment, const std::string& key) {
-  const auto found = environment.settings.find(key);
-  return found != environment.settings.end() ? found->second : default_plan_settings()[key];
+  static const SqlSettings kDefaults = default_plan_settings();
+  for (const SqlSettings* settings : {&environment.settings, &kDefaults}) {
+    if (const auto found = settings->find(key); found != settings->end()) return found->second;
+  }
+  return "";
 }
 
 bool plan_flag(const Environment& environment, const std::string& key) {

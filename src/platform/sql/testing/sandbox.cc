@@ -31,6 +31,19 @@ Sandbox::Sandbox(const FunctionRegistry& functions)
   };
 }
 
+Sandbox::Sandbox(const Sandbox& other) : Sandbox(other.environment_.functions) {
+  catalog_ = other.catalog_;
+  *schemas_ = *other.schemas_;
+  environment_.settings = other.environment_.settings;
+  options_ = other.options_;
+  topics_ = other.topics_;
+  log_ = other.log_;
+  time_ms_ = other.time_ms_;
+  for (const auto& [id, query] : other.running_) {
+    if (id != kSandboxSelectId) running_[id] = {query.plan, nullptr, query.starts, query.next, query.paused};
+  }
+}
+
 Status Sandbox::execute(const ast::Statement& statement) {
   answer_.clear();
   if (is_command(statement.kind)) return run_command(statement);
@@ -84,6 +97,8 @@ Status Sandbox::start(const std::string& id, const std::shared_ptr<const QueryPl
                       bool from_beginning, const RowCallback& on_row) {
   TRY_ASSIGN(const streams::TopologyPtr topology, build_topology(plan, id, environment_.schemas, on_row));
   Running& query = running_[id];
+  if (query.plan) TRY(wake(id, query));
+  query.plan = plan;
   if (query.driver) return query.driver->restart(topology);
   query.driver = std::make_unique<streams::TestDriver>(topology, options_);
   for (const char* key : {"auto.offset.reset", "ksql.streams.auto.offset.reset"})
@@ -95,14 +110,32 @@ Status Sandbox::start(const std::string& id, const std::shared_ptr<const QueryPl
   return {};
 }
 
+bool Sandbox::Running::reads(const streams::TestRecord& input, size_t index) const {
+  const auto start = starts.find(input.topic);
+  return start != starts.end() && index >= start->second;
+}
+
+Status Sandbox::wake(const std::string& id, Running& query) {
+  if (query.driver) return {};
+  TRY_ASSIGN(const streams::TopologyPtr topology, build_topology(query.plan, id, environment_.schemas));
+  query.driver = std::make_unique<streams::TestDriver>(topology, options_);
+  for (size_t index = 0; index < query.next; ++index) {
+    if (query.reads(log_[index], index)) TRY(query.driver->pipe(log_[index]));
+  }
+  query.driver->take_output();  // log_ has it already
+  query.driver->take_problems();
+  return {};
+}
+
 Status Sandbox::settle() {
   for (size_t settled = 0; settled != log_.size();) {
     settled = log_.size();
     for (auto& [id, query] : running_) {
       while (!query.paused && query.next < settled) {
+        const bool reads = query.reads(log_[query.next], query.next);
+        if (reads) TRY(wake(id, query));
         const size_t index = query.next++;
-        const auto input = query.starts.find(log_[index].topic);
-        if (input == query.starts.end() || index < input->second) continue;
+        if (!reads) continue;
         TRY(query.driver->pipe(log_[index]));
         std::ranges::move(query.driver->take_output(), std::back_inserter(log_));
         std::ranges::move(query.driver->take_problems(), std::back_inserter(problems_));
@@ -115,7 +148,9 @@ Status Sandbox::settle() {
 }
 
 Status Sandbox::restart() {
-  for (auto& entry : running_) TRY(entry.second.driver->restart());
+  for (auto& entry : running_) {
+    if (entry.second.driver) TRY(entry.second.driver->restart());
+  }
   return {};
 }
 
@@ -170,6 +205,7 @@ Status Sandbox::look_up(const TableLookup& lookup, const RowCallback& on_row) {
     if (row && !row->is_null()) on_row(row->items(), false);
     return row.ok();
   };
+  TRY(wake(lookup.query_id, running_[lookup.query_id]));
   for (const streams::TableQuery& read : lookup.reads) {
     TRY(running_[lookup.query_id].driver->read(lookup.store, read, visit));
     TRY(row);

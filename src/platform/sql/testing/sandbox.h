@@ -10,7 +10,9 @@ namespace millrace::sql {
 class Sandbox {
  public:
   explicit Sandbox(const FunctionRegistry& functions);
-  Sandbox(const Sandbox&) = delete;
+  /// Has the catalog, settings, schemas and records of `other`, but not its SELECT or its unread results. The copy
+  /// is cheap: a query computes its state again, with its current plan, when it is first needed.
+  explicit Sandbox(const Sandbox& other);
 
   const Environment& environment() const { return environment_; }
 
@@ -36,10 +38,13 @@ class Sandbox {
 
  private:
   struct Running {
-    std::unique_ptr<streams::TestDriver> driver{};
-    std::map<std::string, size_t> starts{};  // for each input topic, an index into log_
+    std::shared_ptr<const QueryPlan> plan{};
+    std::unique_ptr<streams::TestDriver> driver{};  // in a copy, null until wake()
+    std::map<std::string, size_t> starts{};         // for each input topic, an index into log_
     size_t next = 0;
     bool paused = false;
+
+    bool reads(const streams::TestRecord& input, size_t index) const;
   };
 
   Status run_command(const ast::Statement& statement);
@@ -49,6 +54,8 @@ class Sandbox {
   Status run_explain(const ast::Statement& statement);
   Status start(const std::string& id, const std::shared_ptr<const QueryPlan>& plan, bool from_beginning,
                const RowCallback& on_row = {});
+  /// Gives a query without a driver one that has read the records before Running::next.
+  Status wake(const std::string& id, Running& query);
   /// Runs the queries until they have read everything.
   Status settle();
 
