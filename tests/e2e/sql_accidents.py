@@ -171,7 +171,7 @@ def old_events(sql, _):
     fails("a query that needs deleted records of its changelog fails", sql, server, "were deleted: terminate the query")
 
 
-def woken_server(sql, _):
+def woken_server(sql, broker):
     owner = counting(sql)
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 10})
@@ -180,6 +180,7 @@ def woken_server(sql, _):
     if sql.tasks(other, "n"):
         owner, other = other, owner
     owner.process.send_signal(signal.SIGSTOP)
+    eventually(lambda: sql.tasks(other, "n"), PATIENCE)  # the owner's last fetch has ended by then
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 20})
     answers = []
@@ -187,7 +188,10 @@ def woken_server(sql, _):
     for asker in askers:
         asker.start()
     time.sleep(0.3)  # the requests wait in the socket
+    broker.process.send_signal(signal.SIGSTOP)  # so that nobody tells the server that it was replaced
     owner.process.send_signal(signal.SIGCONT)
+    time.sleep(0.3)
+    broker.process.send_signal(signal.SIGCONT)
     for asker in askers:
         asker.join()
     checks.equal("a woken server does not answer from its old state", [a for a in answers if a not in (None, [[20]])], [])
