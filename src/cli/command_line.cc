@@ -620,6 +620,7 @@ void add_schema(CommandTable& table) {
     CLI::App* c = table.broker_command(*schema, name, what, o)->callback([&o, verb] { o.verb = verb; });
     c->remove_option(c->get_option("-b"));
     table.add_registry(c);
+    if (verb == Verb::accept_loss) return c;
     c->add_option("subject", o.subject, "Subject, such as TOPIC-value")
         ->type_name("SUBJECT")
         ->check([](const std::string& given) { return std::string(given.empty() ? "it is empty" : ""); })
@@ -636,6 +637,10 @@ void add_schema(CommandTable& table) {
   CLI::App* config =
       command(Verb::config, "config", "Show or set the compatibility level of a subject or of all");
   CLI::App* mode = command(Verb::mode, "mode", "Show or set the mode of a subject or of all");
+  command(Verb::accept_loss, "accept-loss", "Allow changes again after the registry's topic has lost records")
+      ->add_option("--highest-id", o.id, "Never assign the ids up to this one; records may still have them")
+      ->type_name("ID")
+      ->check(CLI::PositiveNumber);
 
   get->add_option("--id", o.id, "The schema with this id")->type_name("ID")->check(CLI::PositiveNumber);
   for (CLI::App* c : {list, get}) c->add_flag("--deleted", o.deleted, "Include deleted versions");

@@ -82,6 +82,8 @@ class SchemaTool {
         return setting("/config", "compatibility", "compatibilityLevel");
       case SchemaCommand::Verb::mode:
         return setting("/mode", "mode", "mode");
+      case SchemaCommand::Verb::accept_loss:
+        return accept_loss();
     }
     return {};
   }
@@ -255,6 +257,15 @@ class SchemaTool {
                        serde::dump_json({{written, value}})));
     }
     return show({{written, value}}, value + "\n");
+  }
+
+  Status accept_loss() {
+    TRY_ASSIGN(const Json answer,
+               remote_.call("POST", fmt::format("/v1/history/accept?highestId={}", options_.id), "{}"));
+    const std::optional<int64_t> highest = serde::integer_member(answer, "highestId");
+    if (!highest) return unexpected_registry_answer();
+    return show(answer,
+                fmt::format("The registry accepts changes. New schemas get ids above {}.\n", *highest));
   }
 
   const SchemaCommand& options_;

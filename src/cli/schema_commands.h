@@ -11,12 +11,12 @@
 namespace millrace::cli {
 
 struct SchemaCommand {
-  enum class Verb : uint8_t { list, get, add, check, remove, config, mode };
+  enum class Verb : uint8_t { list, get, add, check, remove, config, mode, accept_loss };
 
   Verb verb = Verb::list;
   std::string subject;  // config, mode: empty for the whole registry
   int32_t version = 0;  // 0: the latest (get), all (remove), those that the level covers (check)
-  int32_t id = 0;       // get: instead of the subject
+  int32_t id = 0;       // get: instead of the subject; accept_loss: the highest that may be in use
   bool deleted = false;
   // add, check
   std::string file;

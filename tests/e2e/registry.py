@@ -6,11 +6,13 @@ usage: registry.py [--long]
 """
 
 import base64
+import contextlib
 import hashlib
 import http.server
 import json
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -18,6 +20,7 @@ import threading
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
+import messages
 from certificates import Authority
 from cluster_under_test import Questions
 from harness import (BINARY, JOIN_GROUP, LEAVE_GROUP, OWN_ENVIRONMENT, Broker, Checks, Connection, array, batch, batches_of, blob,
@@ -264,6 +267,9 @@ def interface(folder, broker):
         for part in (basics, compatibility, references, deletion, contexts_and_modes, contracts):
             with checks.group(part.__name__):
                 part(api.ok, api.no)
+        api.ok("GET /v1/history", {"loss": None})
+        api.ok("GET /v1/history/schemas", [])
+        api.ok("POST /v1/history/accept", {"loss": None})
         routes = [f"{method.upper()} {path}" for path, methods in first.http.get("/openapi.json")[1]["paths"].items()
                   for method in methods if not path.startswith(("/contexts/{context}/", "/openapi", "/metrics", "/health"))]
         checks.equal("every route has succeeded", [r for r in routes if not any(
@@ -331,6 +337,96 @@ def take_over(folder, broker):
             api.no("POST /subjects/plug-in/versions", 42205, {**INT, **taken}, "cannot read")
         heir.http.delete("/mode/plug-in")
         api.ok("POST /subjects/plug-in/versions", {"version": 2}, INT)
+
+
+def losses(folder):
+    """No id gets a second meaning when the topic loses records."""
+    def start(name, topic):
+        return running.enter_context(instance(folder, broker, name, f"kafkastore.topic={topic}", "write.timeout.ms=5000")).start()
+
+    def register(registry, name):
+        """The id, or the message of the refusal."""
+        answer = registry.http.post(f"/subjects/{name}/versions", record(name))[1]
+        return answer.get("id") or answer["message"]
+
+    def refuses(what, registry, words="accept-loss"):
+        answer = register(registry, "Refused")
+        checks.that(what, words in str(answer), answer)
+
+    def accept(registry, *more):
+        done = subprocess.run([BINARY, "schema", "accept-loss", "--schema-registry", registry.http.url, *more], text=True,
+                              capture_output=True, env=OWN_ENVIRONMENT)
+        checks.equal("the operator accepts the loss", (done.returncode, done.stderr), (0, ""))
+
+    def recorded(topic):
+        with broker.connect() as c:
+            return b"idFloor" in c.fetch(topic, 0)["records"]
+
+    def created_again():
+        first = start("again", "again")
+        checks.equal("two ids", [register(first, name) for name in "AB"], [1, 2])
+        with broker.connect() as c:
+            messages.ask(c, "DeleteTopics", 4, TopicNames=["again"], TimeoutMs=30000)
+            checks.becomes("a new topic", lambda: c.create_topic("again", configs={"cleanup.policy": "compact"}), 0)
+        checks.becomes("the loss is recorded without a request", lambda: recorded("again"), True, 20)
+        refuses("no change in a new topic", first)
+        Api(first.http).no("GET /schemas/ids/1", 50001)
+        Api(first.http).ok("GET /v1/history/schemas", [{"id": 1, **record("A")}, {"id": 2}])
+        first.stop()
+        refuses("nor after a restart", first.start())
+        accept(first)
+        checks.equal("ids continue", register(first, "C"), 3)
+        Api(first.http).no("GET /schemas/ids/1", 40403)
+        Api(first.http).ok("PUT /mode/A", {}, {"mode": "IMPORT"})
+        Api(first.http).ok("POST /subjects/A/versions", {"id": 1}, {**record("A"), "id": 1, "version": 1})
+
+    def emptied():
+        old = start("emptied", "emptied")
+        Api(old.http).ok("PUT /mode/I", {}, {"mode": "IMPORT"})
+        Api(old.http).ok("POST /subjects/I/versions", {"id": 500}, {**INT, "id": 500})
+        gone = start("unknown", "unknown")
+        checks.equal("one id", register(gone, "A"), 1)
+        gone.stop()
+        with broker.connect() as c:
+            c.alter_config("emptied", {"cleanup.policy": "delete"})
+            refuses("no change while the topic can lose it", old, "cleanup.policy")
+            for topic in ("emptied", "unknown"):
+                c.alter_config(topic, {"cleanup.policy": "delete"})
+                messages.ask(c, "DeleteRecords", 2, TimeoutMs=30000,
+                             Topics=[{"Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": -1}]}])
+                c.alter_config(topic, {"cleanup.policy": "compact"})
+        new = start("new", "emptied")
+        refuses("no change in an emptied topic", new)
+        checks.that("the log has the reason", "were deleted" in new.log(), new.log())
+        checks.becomes("a running instance adds its ids", lambda: new.http.get("/v1/history")[1].get("highestId"), 500, 20)
+        accept(new)
+        checks.equal("ids continue, although the broker knows a writer", register(new, "B"), 501)
+        checks.becomes("both instances agree", lambda: old.http.get("/subjects")[1], ["B"], 20)
+        accept(gone.start())
+        checks.equal("ids that no instance knows are skipped", register(gone, "B"), 3)
+        accept(gone, "--highest-id", "70")
+        checks.equal("and those that the operator names, in each context",
+                     gone.http.post("/contexts/.eu/subjects/s/versions", INT)[1].get("id"), 71)
+
+    def restored():
+        registry = start("restored", "restored")
+        register(registry, "A")
+        broker.stop()
+        shutil.copytree(broker.directory, f"{folder}/copy")
+        broker.start()
+        checks.becomes("an id after the copy", lambda: register(registry, "B"), 2)
+        broker.stop()
+        shutil.rmtree(broker.directory)
+        shutil.move(f"{folder}/copy", broker.directory)
+        broker.start()
+        refuses("no change in a restored topic", registry)
+        accept(registry)
+        checks.equal("ids continue", [register(registry, name) for name in "AC"], [1, 3])
+
+    with Broker(folder, "losing").start() as broker:
+        for part in (created_again, emptied, restored):
+            with checks.group(part.__name__), contextlib.ExitStack() as running:
+                part()
 
 
 def failures(folder, broker):
@@ -422,7 +518,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         with Broker(folder, settings=["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"]).start() as broker:
             run([interface, take_over, failures], folder, broker)
-        run([rights], folder)
+        run([losses, rights], folder)
         if "--long" in sys.argv:
             from kafka_exchange import Kafka
             with Kafka(folder) as kafka:

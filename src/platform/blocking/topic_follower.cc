@@ -89,7 +89,12 @@ Status TopicFollower::follow() {
 
     TRY_ASSIGN(const auto batches, consumer.poll(kFollowPollMs));
     reported_ = ErrorCode::none;
-    for (const client::FetchedBatch& batch : batches) events_.on_batch(batch);
+    for (const client::FetchedBatch& batch : batches) {
+      events_.on_batch(batch);
+      if (!std::exchange(restart_, false)) continue;
+      reset();
+      return {};
+    }
     positions = consumer.positions();
   }
 }

@@ -37,6 +37,8 @@ class TopicFollower {
   /// Waits until every record that was acknowledged (acks=all) before this call has been applied; that includes
   /// waiting for open transactions. Errors: timed_out, cancelled, and those of client::list_offsets().
   Status sync(int64_t timeout_ms);
+  /// Only inside on_batch: on_reset follows instead of the next batch.
+  void restart() { restart_ = true; }
   /// Cancels waiting calls and ends the thread. Only for the owner; the destructor calls it, too.
   void stop();
 
@@ -56,6 +58,7 @@ class TopicFollower {
   const std::string topic_;
   const Events events_;
   std::atomic<bool> caught_up_{false};
+  bool restart_ = false;
   ErrorCode reported_ = ErrorCode::none;
 
   std::mutex mutex_;  // for the next two, which only the follower's thread writes

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "platform/registry/contract.h"
+#include "platform/registry/history.h"
 
 namespace millrace::registry {
 namespace {
@@ -14,6 +15,13 @@ constexpr int64_t kForwardMs = 5'000;
 /// The subject whose rights the change needs.
 std::string changed_subject(const Endpoint& endpoint, const Call& call) {
   return endpoint.action == Action::add || endpoint.action == Action::remove ? call.subject() : call.scope();
+}
+
+Outcome run_change(const Endpoint& endpoint, const Call& call) {
+  Outcome outcome = endpoint.run(call);
+  if (outcome.ok() && !outcome->records.empty() && endpoint.run != accept_loss)
+    TRY(check_no_loss(call.store));
+  return outcome;
 }
 
 /// For the error of a request to the brokers. `may_retry` is false if the change may have been made.
@@ -67,8 +75,13 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
   const Result<StorePtr> current = topic_.current();
   const StorePtr store = current.ok() ? *current : topic_.snapshot();
   if (!store) return after_error(current.error(), true);
+  // A loss that only this instance knows of must reach the writer first, and be there to be accepted.
+  const StorePtr earlier = topic_.earlier();
+  if (current.ok() && earlier && lacks_loss(*store, *earlier)) {
+    if (const Status s = topic_.record_loss(*store); !s.ok()) return after_error(s.error(), true);
+  }
   const Call call{*store, options_.policy, request};
-  Outcome outcome = endpoint.run(call);
+  Outcome outcome = run_change(endpoint, call);
   // Producers register their schema at each start. If it exists, that needs no right, writer or broker.
   const bool unchanged = outcome.ok() && outcome->records.empty();
   if (!current.ok() && !(unchanged && endpoint.action == Action::add))
@@ -93,16 +106,18 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
 }
 
 Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Answer answer) {
-  const std::lock_guard lock(mutex_);
   if (const Status prepared = topic_.prepare_for_writes(); !prepared.ok())
     return after_error(prepared.error(), true);
-  const Result<StorePtr> base = writer_.acquire(call.store.claim().term);
+  const std::lock_guard lock(mutex_);
+  const Result<int64_t> lost_term = endpoint.run == accept_loss ? topic_.lost_term() : Result<int64_t>(-1);
+  if (!lost_term.ok()) return after_error(lost_term.error(), true);
+  const Result<StorePtr> base = writer_.acquire(call.store.claim().term, *lost_term);
   if (!base.ok()) return after_error(base.error(), true);
   if (base->get() != &call.store) {
     const Call again{**base, call.policy, call.request};
     if (changed_subject(endpoint, again) != changed_subject(endpoint, call))
       return Refusal{Code::timeout, "The subject's alias has changed."};
-    Outcome outcome = endpoint.run(again);
+    Outcome outcome = run_change(endpoint, again);
     if (!outcome.ok() || outcome->records.empty()) return response_of(std::move(outcome));
     answer = std::move(outcome).value();
   }

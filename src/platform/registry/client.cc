@@ -37,6 +37,12 @@ std::string posted_body(const SchemaContent* posted) {
   return posted != nullptr ? fmt::format("{{{}}}", content_members(*posted)) : "";
 }
 
+http::ClientConfig impatient(http::ClientConfig config) {
+  constexpr int64_t kRefreshMs = 2'000;
+  config.timeout_ms = kRefreshMs;
+  return config;
+}
+
 }  // namespace
 
 /// Answers by the path and body of their request.
@@ -44,20 +50,26 @@ class Client::Cache {
  public:
   explicit Cache(size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  std::optional<RegisteredSchema> find(const std::string& key) {
+  /// The answer and the time at which it expires.
+  std::optional<std::pair<RegisteredSchema, int64_t>> find(const std::string& key) {
     const std::lock_guard lock(mutex_);
     const auto found = index_.find(key);
-    if (found == index_.end() || found->second->expiry_ms <= clock_.now().mono_ms) return std::nullopt;
+    if (found == index_.end()) return std::nullopt;
     entries_.splice(entries_.begin(), entries_, found->second);
-    return found->second->schema;
+    return std::pair(found->second->schema, found->second->expiry_ms);
   }
 
-  void put(const std::string& key, const RegisteredSchema& schema, std::optional<int64_t> lifetime_ms) {
+  void erase(const std::string& key) {
+    const std::lock_guard lock(mutex_);
+    if (const auto old = index_.find(key); old != index_.end()) drop(old->second);
+  }
+
+  void put(const std::string& key, const RegisteredSchema& schema, int64_t expiry_ms) {
     constexpr size_t kOverheadBytes = 1024;
     const SchemaContent& content = *schema.content;
     const std::lock_guard lock(mutex_);
     if (const auto old = index_.find(key); old != index_.end()) drop(old->second);
-    entries_.push_front({key, schema, lifetime_ms ? clock_.now().mono_ms + *lifetime_ms : kNoDeadline,
+    entries_.push_front({key, schema, expiry_ms,
                          kOverheadBytes + key.size() + content.text.size() + content.metadata.size() +
                              content.rule_set.size()});
     index_[entries_.front().key] = entries_.begin();
@@ -80,7 +92,6 @@ class Client::Cache {
   }
 
   const size_t bytes_max_;
-  io::PosixClock clock_;
   std::mutex mutex_;
   std::list<Entry> entries_;  // the most recently used first
   std::map<std::string_view, std::list<Entry>::iterator> index_;
@@ -90,6 +101,7 @@ class Client::Cache {
 Client::Client(ClientConfig config)
     : config_(std::move(config)),
       http_(config_.http),
+      refresher_(impatient(config_.http)),
       cache_(std::make_unique<Cache>(config_.cache_bytes_max)) {}
 
 Client::~Client() = default;
@@ -97,29 +109,29 @@ Client::~Client() = default;
 Result<RegisteredSchema> Client::by_id(int32_t id, std::string_view subject) {
   const std::string path = fmt::format("/schemas/ids/{}{}{}", id,
                                        subject.empty() ? "" : "?subject=", http::percent_encode(subject));
-  TRY_ASSIGN(RegisteredSchema schema, fetch_parsed(path, subject, nullptr));
+  TRY_ASSIGN(RegisteredSchema schema, fetch_cached(path, subject, nullptr));
   schema.id = id;
   return schema;
 }
 
 Result<RegisteredSchema> Client::by_guid(const Uuid& guid) {
-  return fetch_parsed(fmt::format("/schemas/guids/{}", serde::tag_text(guid)), "", nullptr);
+  return fetch_cached(fmt::format("/schemas/guids/{}", serde::tag_text(guid)), "", nullptr);
 }
 
 Result<RegisteredSchema> Client::by_version(std::string_view subject, int32_t version) {
-  return fetch_parsed(version_path(subject, version), subject, nullptr);
+  return fetch_cached(version_path(subject, version), subject, nullptr);
 }
 
 Result<RegisteredSchema> Client::register_schema(std::string_view subject, const SchemaContent& content,
                                                  bool normalize) {
-  return fetch_parsed(
+  return fetch_cached(
       fmt::format("/subjects/{}/versions?normalize={}", http::percent_encode(subject), normalize), subject,
       &content);
 }
 
 Result<RegisteredSchema> Client::look_up(std::string_view subject, const SchemaContent& content,
                                          bool normalize) {
-  return fetch_parsed(fmt::format("/subjects/{}?normalize={}", http::percent_encode(subject), normalize),
+  return fetch_cached(fmt::format("/subjects/{}?normalize={}", http::percent_encode(subject), normalize),
                       subject, &content);
 }
 
@@ -128,25 +140,45 @@ Result<serde::ParsedSchemaPtr> Client::parse(const SchemaContent& content, std::
     // Old records can have a soft-deleted schema whose references are soft-deleted, too.
     const bool latest = target.version == kLatestVersion;
     const std::string path = version_path(target.subject, target.version) + (latest ? "" : "?deleted=true");
-    if (const auto cached = cache_->find(path)) return cached->content;
-    TRY_ASSIGN(const RegisteredSchema schema, fetch(path, nullptr));
-    if (!latest) cache_->put(path, schema, std::nullopt);
+    TRY_ASSIGN(const RegisteredSchema schema,
+               latest ? fetch(path, nullptr, false) : fetch_cached(path, std::nullopt, nullptr));
     return schema.content;
   });
 }
 
-Result<RegisteredSchema> Client::fetch_parsed(const std::string& path, std::string_view subject,
+Result<RegisteredSchema> Client::fetch_cached(const std::string& path,
+                                              std::optional<std::string_view> subject,
                                               const SchemaContent* posted) {
   const std::string key = path + posted_body(posted);
-  if (auto cached = cache_->find(key)) return std::move(*cached);
-  TRY_ASSIGN(RegisteredSchema schema, fetch(path, posted));
-  TRY_ASSIGN(schema.parsed, parse(*schema.content, schema.subject.empty() ? subject : schema.subject));
-  cache_->put(key, schema, path.ends_with("/latest") ? std::optional(config_.latest_cache_ms) : std::nullopt);
+  const bool latest = path.ends_with("/latest");
+  const int64_t now_ms = io::PosixClock().now().mono_ms;
+  auto cached = cache_->find(key);
+  const bool refresh = cached && !latest;
+  if (cached && (now_ms < cached->second || (refresh && now_ms < no_refresh_before_ms_)))
+    return std::move(cached->first);
+
+  Result<RegisteredSchema> fetched = fetch(path, posted, refresh);
+  if (refresh && !fetched.ok()) {
+    const ErrorCode code = fetched.code();
+    if (code == ErrorCode::io_error || code == ErrorCode::timed_out || code == ErrorCode::closed) {
+      no_refresh_before_ms_ = io::PosixClock().now().mono_ms + config_.cache_ms;
+      return std::move(cached->first);
+    }
+    cache_->erase(key);
+  }
+  TRY_ASSIGN(RegisteredSchema schema, std::move(fetched));
+  if (refresh && *schema.content == *cached->first.content && schema.content->references.empty()) {
+    schema.parsed = cached->first.parsed;
+  } else if (subject) {
+    TRY_ASSIGN(schema.parsed, parse(*schema.content, schema.subject.empty() ? *subject : schema.subject));
+  }
+  cache_->put(key, schema, now_ms + (latest ? config_.latest_cache_ms : config_.cache_ms));
   return schema;
 }
 
-Result<RegisteredSchema> Client::fetch(const std::string& path, const SchemaContent* posted) {
-  TRY_ASSIGN(const serde::Json answer, call(posted != nullptr ? "POST" : "GET", path, posted_body(posted)));
+Result<RegisteredSchema> Client::fetch(const std::string& path, const SchemaContent* posted, bool refresh) {
+  TRY_ASSIGN(const serde::Json answer,
+             send(posted != nullptr ? "POST" : "GET", path, posted_body(posted), refresh));
   Result<SchemaContent> content = content_from_json(answer);
   const auto id = serde::integer_member(answer, "id");
   // Older registries answer a registration with the id alone.
@@ -162,6 +194,11 @@ Result<RegisteredSchema> Client::fetch(const std::string& path, const SchemaCont
 }
 
 Result<serde::Json> Client::call(std::string_view method, std::string_view path, std::string body) {
+  return send(method, path, std::move(body), false);
+}
+
+Result<serde::Json> Client::send(std::string_view method, std::string_view path, std::string body,
+                                 bool refresh) {
   const std::vector<std::string_view> urls = split_list(config_.urls);
   if (urls.empty()) return Error(ErrorCode::invalid_config, "the URL of the schema registry is not set");
   http::ClientRequest request{
@@ -171,7 +208,7 @@ Result<serde::Json> Client::call(std::string_view method, std::string_view path,
     if (retry > 0) std::this_thread::sleep_for(std::chrono::milliseconds(50 << std::min(retry, 5)));
     const std::string_view url = urls[index % urls.size()];
     request.url = std::string(url.substr(0, url.find_last_not_of('/') + 1)).append(path);
-    const Result<http::Response> response = http_.send(request);
+    const Result<http::Response> response = (refresh ? refresher_ : http_).send(request);
     if (response.ok() && response->status / 100 == 2) {
       Result<serde::Json> answer = serde::parse_json(response->body.empty() ? "null" : response->body,
                                                      {.bytes_max = config_.http.body_bytes_max});
@@ -184,7 +221,7 @@ Result<serde::Json> Client::call(std::string_view method, std::string_view path,
     const bool unknown_outcome = error.code == ErrorCode::io_error || error.code == ErrorCode::timed_out;
     if (!unknown_outcome && error.code != ErrorCode::closed) return error;
     url_index_ = ++index;
-    if (retry >= config_.retries || (unknown_outcome && method == "DELETE")) return error;
+    if (retry >= (refresh ? 0 : config_.retries) || (unknown_outcome && method == "DELETE")) return error;
   }
 }
 

@@ -12,6 +12,9 @@ struct ClientConfig {
   int retries = 3;                    ///< after each URL was tried once
   size_t cache_bytes_max = 16 << 20;  ///< of schema text; the least recently used entries are dropped
   int64_t latest_cache_ms = 10'000;   ///< how long the latest version of a subject is cached
+  /// How long other answers are cached: an id can get another meaning when a registry loses its topic. While the
+  /// registry does not answer, expired answers are used, and one refresh is tried in this time.
+  int64_t cache_ms = 60'000;
 };
 
 struct RegisteredSchema {
@@ -51,14 +54,19 @@ class Client {
   class Cache;
 
   /// Sends a GET, or a POST of `posted`. Neither caches nor parses the schema.
-  Result<RegisteredSchema> fetch(const std::string& path, const SchemaContent* posted);
-  Result<RegisteredSchema> fetch_parsed(const std::string& path, std::string_view subject,
+  Result<RegisteredSchema> fetch(const std::string& path, const SchemaContent* posted, bool refresh);
+  /// Parses the schema as one of `subject`, if that is given.
+  Result<RegisteredSchema> fetch_cached(const std::string& path, std::optional<std::string_view> subject,
                                         const SchemaContent* posted);
+  /// A `refresh` tries each URL once, and briefly.
+  Result<serde::Json> send(std::string_view method, std::string_view path, std::string body, bool refresh);
 
   const ClientConfig config_;
   const http::Client http_;
+  const http::Client refresher_;
   const std::unique_ptr<Cache> cache_;
   std::atomic<size_t> url_index_{0};
+  std::atomic<int64_t> no_refresh_before_ms_{0};
 };
 
 }  // namespace millrace::registry

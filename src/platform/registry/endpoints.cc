@@ -84,6 +84,10 @@ constexpr Endpoint kEndpoints[] = {
 
     {"GET", "/contexts", Action::search, list_contexts, "List contexts", "offset,limit"},
     {"DELETE", "/contexts/{context}", Action::administer, delete_context, "Delete an empty context"},
+
+    {"GET", "/v1/history", Action::get, get_history, "Whether the topic has lost records"},
+    {"POST", "/v1/history/accept", Action::administer, accept_loss,
+     "Allow changes again after the topic has lost records", "highestId"},
 };
 
 }  // namespace

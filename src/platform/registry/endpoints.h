@@ -59,6 +59,10 @@ Outcome delete_context(const Call& call);
 /// The records that delete these versions permanently. Refused if another version refers to one of them.
 Checked<std::vector<Record>> purge_versions(const Store& store, const Store::Uses& places);
 
+// history.cc
+Outcome get_history(const Call& call);
+Outcome accept_loss(const Call& call);
+
 // subject_settings.cc
 Outcome get_config(const Call& call);
 Outcome put_config(const Call& call);

@@ -15,9 +15,10 @@ namespace {
 
 using http::json_quoted;
 
-// Other registries parse both as their own NOOP key. The blanks make them separate keys for compaction.
+// Other registries parse these as their own NOOP key. The blanks make them separate keys for compaction.
 constexpr std::string_view kClaimKey = R"({"keytype":"NOOP","magic":0 })";
 constexpr std::string_view kIdMarksKey = R"({"keytype":"NOOP","magic":0  })";
+constexpr std::string_view kHistoryKey = R"({"keytype":"NOOP","magic":0   })";
 constexpr int64_t kTermMax = int64_t{1} << 53;
 
 struct KeyEncoder {
@@ -45,6 +46,7 @@ struct KeyEncoder {
   }
   std::string operator()(const WriterClaim&) const { return std::string(kClaimKey); }
   std::string operator()(const IdMarks&) const { return std::string(kIdMarksKey); }
+  std::string operator()(const History&) const { return std::string(kHistoryKey); }
 };
 
 /// An empty result is a tombstone.
@@ -73,6 +75,10 @@ struct ValueEncoder {
                        json_quoted(r.url));
   }
   std::string operator()(const IdMarks& r) const { return serde::dump_json(serde::Json(r.highest)); }
+  std::string operator()(const History& r) const {
+    return fmt::format(R"({{"losses":{},"logStart":{},"idFloor":{},"loss":{}}})", r.losses, r.log_start,
+                       r.id_floor, json_quoted(r.loss));
+  }
 };
 
 using RecordObject = simdjson::dom::object;
@@ -149,6 +155,9 @@ Result<Record> decode_noop(std::string_view key, RecordObject value) {
     if (term < 0 || term > kTermMax) return Error(ErrorCode::corrupt, "the claim has no term");
     return Record(WriterClaim{term, text_in(value, "instance"), text_in(value, "url")});
   }
+  if (key == kHistoryKey)
+    return Record(History{std::max(number_in(value, "losses"), 0), member_or<int64_t>(value, "logStart", 0),
+                          std::max(number_in(value, "idFloor"), 0), text_in(value, "loss")});
   if (key != kIdMarksKey) return Record();
   IdMarks marks;
   for (const auto member : value) marks.highest.emplace(member.key, number_in(value, member.key));

@@ -8,7 +8,7 @@
 //   DELETE_SUBJECT   subject, magic 0            version: the versions up to this one are soft-deleted
 //   CLEAR_SUBJECT    subject, magic 0            subject: its soft-deleted versions are removed
 //   CONTEXT          tenant, context, magic 0    tenant, context
-//   NOOP             magic 0                     ignored by other registries; here a WriterClaim or IdMarks
+//   NOOP             magic 0                     ignored by other registries; here WriterClaim, IdMarks, History
 //
 // Older Karapace orders the members of a key differently. Redpanda adds `node` and `seq`, the offset at which
 // its writer expected the record; a value at another offset has lost a race and does not count.
@@ -71,9 +71,17 @@ struct IdMarks {
   std::map<std::string, int32_t, std::less<>> highest{};
 };
 
+/// What is known about records that the topic has lost. Their ids may still be in use.
+struct History {
+  int64_t losses = 0;     ///< how many have been recorded
+  int64_t log_start = 0;  ///< of the topic, at the last loss
+  int32_t id_floor = 0;   ///< the ids up to this one count as used, in every context
+  std::string loss{};     ///< what has happened; empty once an operator has accepted it
+};
+
 /// monostate: a record without effect.
 using Record = std::variant<std::monostate, SchemaRecord, SettingRecord, DeleteSubjectRecord,
-                            ClearSubjectRecord, ContextRecord, WriterClaim, IdMarks>;
+                            ClearSubjectRecord, ContextRecord, WriterClaim, IdMarks, History>;
 
 struct RawRecord {
   std::string key;

@@ -158,7 +158,8 @@ Checked<> check_admissible(const Call& call, const Proposal& p) {
   if (p.importing != (p.id > 0))
     return Refusal{Code::not_permitted, fmt::format("Subject {} is not in {} mode", p.subject,
                                                     p.importing ? "read-write" : "import")};
-  if (call.store.highest_id(parts.context) == 0 && call.store.id_marks().highest.size() >= kContextsMax)
+  if (const auto& marks = call.store.id_marks().highest;
+      !marks.contains(parts.context) && marks.size() >= kContextsMax)
     return Refusal{Code::not_permitted, "There are too many contexts."};
   for (const SchemaReference& r : p.content.references) {
     const Version* target = call.store.version(resolve_subject(r.subject, p.subject), r.version);

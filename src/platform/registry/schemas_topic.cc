@@ -3,7 +3,10 @@
 #include "client/admin/configs.h"
 #include "client/admin/group_description.h"
 #include "client/admin/topics.h"
+#include "client/offsets.h"
+#include "platform/registry/history.h"
 #include "record/builder.h"
+#include "wire/messages/describe_producers.h"
 #include "wire/messages/produce.h"
 
 namespace millrace::registry {
@@ -26,13 +29,11 @@ SchemasTopic::SchemasTopic(blocking::Session& session, TopicOptions options, Tra
 blocking::TopicFollower::Events SchemasTopic::events() {
   blocking::TopicFollower::Events out;
   out.on_batch = [this](const client::FetchedBatch& batch) { apply(batch); };
-  out.on_caught_up = [this] { publish(std::make_shared<const Store>(store_)); };
-  out.on_reset = [this] {
-    trace_.warn("topic {} was created again or truncated; reading it from the start", options_.name);
-    publish(nullptr);
-    store_ = Store();
-    has_records_ = prepared_ = false;
+  out.on_caught_up = [this] {
+    publish(std::make_shared<const Store>(store_));
+    check_history();
   };
+  out.on_reset = [this] { start_over(); };
   out.on_error = [this](const Error& error) {
     if (error.code == ErrorCode::unknown_topic_or_partition && !has_records_)
       return publish(std::make_shared<const Store>());
@@ -41,19 +42,47 @@ blocking::TopicFollower::Events SchemasTopic::events() {
   return out;
 }
 
+void SchemasTopic::start_over() {
+  trace_.warn("topic {} was created again or truncated; reading it from the start", options_.name);
+  publish(nullptr);
+  if (first_offset_) {
+    StorePtr kept = std::make_shared<const Store>(remembered(store_, earlier().get()));
+    const std::lock_guard lock(mutex_);
+    earlier_.swap(kept);
+  }
+  store_ = Store();
+  first_offset_.reset();
+  next_offset_ = 0;
+}
+
+void SchemasTopic::check_history() {
+  if (const Checked<> whole = check_no_loss(store_); !whole.ok()) trace_.error("{}", whole.error().message);
+  // The next change tries again.
+  if (const Status s = record_loss(store_); !s.ok() && s.code() != ErrorCode::offset_out_of_range)
+    trace_.warn("cannot check or record a loss in topic {}: {}", options_.name, s.error().message);
+}
+
 void SchemasTopic::apply(const client::FetchedBatch& batch) {
   has_records_ = true;
+  const bool loaded = snapshot() != nullptr;
+  if (!first_offset_) first_offset_ = batch.records.front().offset;
   for (const client::FetchedRecord& r : batch.records) {
     const std::string_view key = r.key ? as_text(*r.key) : "";
     const Result<Record> decoded =
         decoder_.decode(r.offset, key, r.value ? std::optional(as_text(*r.value)) : std::nullopt);
     if (decoded.ok()) {
+      const History* history = loaded ? std::get_if<History>(&*decoded) : nullptr;
+      // This instance must not go on serving schemas that the others cannot read.
+      if (history != nullptr && history->log_start > *first_offset_) return follower_.restart();
       store_.apply(*decoded, key);
+      if (history != nullptr && !history->loss.empty())
+        trace_.error("{}", check_no_loss(store_).error().message);
     } else if (uint64_t held_back = 0; skipped_.admit(session_.mono_ms(), held_back)) {
       trace_.warn("skipping offset {} of topic {}: {}", r.offset, options_.name, decoded.error().message);
     }
   }
-  if (snapshot()) publish(std::make_shared<const Store>(store_));
+  next_offset_ = batch.next_offset();
+  if (loaded) publish(std::make_shared<const Store>(store_));
 }
 
 void SchemasTopic::publish(StorePtr store) {
@@ -66,16 +95,27 @@ StorePtr SchemasTopic::snapshot() const {
   return published_;
 }
 
+StorePtr SchemasTopic::earlier() const {
+  const std::lock_guard lock(mutex_);
+  return earlier_;
+}
+
 Result<StorePtr> SchemasTopic::current() {
   constexpr int64_t kSyncMs = 2'000;
   const Status synced = follower_.sync(kSyncMs);
-  if (synced.code() != ErrorCode::unknown_topic_or_partition || has_records_) TRY(synced);
+  if (synced.code() != ErrorCode::unknown_topic_or_partition) {
+    TRY(synced);
+  } else if (has_records_) {
+    return Error(synced.code(),
+                 fmt::format("topic {} is gone; create it again with cleanup.policy=compact, and "
+                             "do not stop this registry, which knows the ids in use",
+                             options_.name));
+  }
   if (StorePtr store = snapshot()) return store;
   return Error(ErrorCode::timed_out, "the schemas are being loaded");
 }
 
 Status SchemasTopic::prepare_for_writes() {
-  if (prepared_) return {};
   if (session_.topic(options_.name).code() == ErrorCode::unknown_topic_or_partition) TRY(create());
   TRY_ASSIGN(const client::TopicInfo topic, session_.topic(options_.name));
   TRY_ASSIGN(const auto described,
@@ -85,9 +125,51 @@ Status SchemasTopic::prepare_for_writes() {
     return Error(ErrorCode::invalid_config,
                  fmt::format("topic {} must have one partition and cleanup.policy=compact", options_.name));
   TRY_ASSIGN(const StorePtr store, current());
-  if (has_records_ && store->claim().term < 0) TRY(check_no_peer_runs());
-  prepared_ = true;
-  return {};
+  TRY(record_loss(*store));
+  // The follower notices a shorter log only as long as nothing is appended to it.
+  const int64_t read = next_offset_;
+  TRY_ASSIGN(const int64_t end, list_offset(client::kLatest));
+  if (end < read) return Error(ErrorCode::offset_out_of_range, "topic " + options_.name + " was truncated");
+  return has_records_ && store->claim().term < 0 ? check_no_peer_runs() : Status();
+}
+
+Status SchemasTopic::record_loss(const Store& store) {
+  TRY_ASSIGN(const int64_t start, list_offset(client::kEarliest));
+  const std::vector<Record> records = loss_records(store, earlier().get(), start);
+  if (records.empty()) return {};
+  // Without a producer id: any instance may stop the changes, and the writer stays the writer.
+  TRY(produce({-1, -1, -1}, store.encode(records)));
+  return Error(ErrorCode::offset_out_of_range, "topic " + options_.name + " has lost records");
+}
+
+Result<int64_t> SchemasTopic::list_offset(int64_t which) {
+  using Found = std::map<client::TopicPartition, client::OffsetAt>;
+  const client::TopicPartition where{options_.name, 0};
+  const auto ask = [&](client::Done<Found> done) {
+    client::list_offsets(session_.client(), {{where, which}}, false, session_.timeout_ms(), std::move(done));
+  };
+  TRY_ASSIGN(Found found, session_.wait<Found>(ask));
+  const client::OffsetAt& at = found[where];
+  if (at.error != ErrorCode::none) return Error(at.error, "no offset for " + to_string(where));
+  return at.offset;
+}
+
+Result<int64_t> SchemasTopic::lost_term() {
+  wire::DescribeProducersRequest request;
+  request.topics.emplace_back().name = options_.name;
+  request.topics[0].partition_indexes = {0};
+  TRY_ASSIGN(const auto response,
+             session_.call(client::Target::leader(options_.name, 0), std::move(request)));
+  const StorePtr before = earlier();
+  int64_t term = before ? before->claim().term : -1;
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      TRY(client::status_of_result(partition));
+      for (const auto& producer : partition.active_producers)
+        term = std::max(term, term_of_producer(producer.producer_id, producer.producer_epoch));
+    }
+  }
+  return term;
 }
 
 Status SchemasTopic::create() {
@@ -113,6 +195,12 @@ Status SchemasTopic::check_no_peer_runs() {
 }
 
 Status SchemasTopic::append(const ProducerStamp& stamp, const std::vector<RawRecord>& records) {
+  TRY_ASSIGN(const int64_t offset, produce(stamp, records));
+  if (offset < 0) return follower_.sync(session_.timeout_ms());
+  return follower_.wait_for(0, offset + std::ssize(records), session_.timeout_ms());
+}
+
+Result<int64_t> SchemasTopic::produce(const ProducerStamp& stamp, const std::vector<RawRecord>& records) {
   constexpr int16_t kLastVersionByName = 12;
   record::BatchBuilder batch({.producer_id = ProducerId(stamp.id),
                               .producer_epoch = ProducerEpoch(stamp.epoch),
@@ -142,9 +230,7 @@ Status SchemasTopic::append(const ProducerStamp& stamp, const std::vector<RawRec
   TRY_ASSIGN(const wire::ProduceResponse response, std::move(sent));
   if (const ErrorCode code = produce_error(response); code != ErrorCode::none)
     return Error(code, "cannot write to topic " + options_.name);
-  const int64_t offset = response.responses[0].partition_responses[0].base_offset;
-  if (offset < 0) return follower_.sync(session_.timeout_ms());
-  return follower_.wait_for(0, offset + std::ssize(records), session_.timeout_ms());
+  return response.responses[0].partition_responses[0].base_offset;
 }
 
 }  // namespace millrace::registry

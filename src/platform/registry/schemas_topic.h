@@ -26,9 +26,16 @@ class SchemasTopic final : public SchemaLog {
   /// A snapshot with every change that any instance acknowledged before this call. Errors as
   /// TopicFollower::sync().
   Result<StorePtr> current();
-  /// Creates the topic if necessary. Errors: invalid_config (the topic could lose schemas, or another kind of
-  /// registry still writes to it), and those of the requests.
+  /// The state before the topic was last read again (history.h), or null.
+  StorePtr earlier() const;
+  /// Before each change. Creates the topic if necessary. Errors: invalid_config (the topic could lose schemas,
+  /// or another kind of registry still writes to it), and as record_loss().
   Status prepare_for_writes();
+  /// Succeeds if the topic has lost nothing that `store` does not report. Otherwise it appends the loss. Errors:
+  /// offset_out_of_range (try again with a later snapshot), and those of the requests.
+  Status record_loss(const Store& store);
+  /// For Writer::acquire(). The broker still fences with the term of a deleted claim. Errors of the request.
+  Result<int64_t> lost_term();
   /// Ends waiting calls.
   void stop() { follower_.stop(); }
 
@@ -36,19 +43,26 @@ class SchemasTopic final : public SchemaLog {
   blocking::TopicFollower::Events events();
   void apply(const client::FetchedBatch& batch);
   void publish(StorePtr store);
+  void start_over();
+  void check_history();
+  Result<int64_t> list_offset(int64_t which);
+  /// Returns the batch's offset, or -1 if the broker had it already.
+  Result<int64_t> produce(const ProducerStamp& stamp, const std::vector<RawRecord>& records);
   Status create();
   Status check_no_peer_runs();
 
   blocking::Session& session_;
   const TopicOptions options_;
   const Trace trace_;
-  std::atomic<bool> has_records_{false};
-  std::atomic<bool> prepared_{false};
-  mutable std::mutex mutex_;  // for published_
+  std::atomic<bool> has_records_{false};  // also in an earlier topic of this name
+  std::atomic<int64_t> next_offset_{0};
+  mutable std::mutex mutex_;  // for the next two
   StorePtr published_;
+  StorePtr earlier_;
 
   // Only on the follower's thread.
   Store store_;
+  std::optional<int64_t> first_offset_;  // of the records in store_
   RecordDecoder decoder_;
   TraceLimit skipped_{10};
   blocking::TopicFollower follower_;

@@ -4,6 +4,7 @@
 #include "io/posix_random.h"
 #include "platform/registry/changes.h"
 #include "platform/registry/compatibility.h"
+#include "platform/registry/history.h"
 #include "platform/service/peers.h"
 
 namespace millrace::registry {
@@ -111,6 +112,12 @@ class RegistryService final : public service::Service {
          .blocking = [this](const http::Request&) { return response_of(describe_cluster()); }});
     out.routes.push_back(
         {.method = "GET",
+         .path = "/v1/history/schemas",
+         .summary = "List the schemas that this instance had before the topic lost records",
+         .blocking = [this](const http::Request& request) { return response_of(list_earlier(request)); },
+         .query = {"subjectPrefix", "deleted", "offset", "limit"}});
+    out.routes.push_back(
+        {.method = "GET",
          .path = std::string(kInstancePath),
          .summary = "Whether this instance is the writer",
          .immediate = [this](const http::Request&) { return response_of(describe_instance()); },
@@ -140,11 +147,21 @@ class RegistryService final : public service::Service {
     Outcome outcome = endpoint.run({*store, setup_.options.policy, request});
     if (!is_miss(outcome)) return outcome;
     const Result<StorePtr> current = topic_->current();
-    if (current.ok())
-      return *current == store ? outcome : endpoint.run({**current, setup_.options.policy, request});
-    if (!endpoint.path.starts_with("/schemas/")) return outcome;
+    if (current.ok() && *current != store)
+      outcome = endpoint.run({**current, setup_.options.policy, request});
+    if (!is_miss(outcome) || !endpoint.path.starts_with("/schemas/")) return outcome;
     // Deserializers retry after a 500, but give up the record after a 404.
-    return Refusal{Code::store_error, "Cannot tell whether the schema exists: " + current.error().message};
+    if (!current.ok())
+      return Refusal{Code::store_error, "Cannot tell whether the schema exists: " + current.error().message};
+    TRY(check_no_loss(**current));
+    if (const StorePtr earlier = topic_->earlier(); earlier && lacks_loss(**current, *earlier))
+      return Refusal{Code::store_error, "Cannot tell whether the schema exists: the topic has lost records"};
+    return outcome;
+  }
+
+  Outcome list_earlier(const http::Request& request) const {
+    const StorePtr earlier = started_ ? topic_->earlier() : nullptr;
+    return earlier ? list_schemas({*earlier, setup_.options.policy, request}) : Answer{"[]"};
   }
 
   static Refusal still_loading() {

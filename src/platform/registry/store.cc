@@ -234,7 +234,7 @@ std::vector<std::string> Store::subjects_with(Setting which, std::string_view pr
 
 int32_t Store::highest_id(std::string_view context) const {
   const auto found = id_marks_.highest.find(context);
-  return found == id_marks_.highest.end() ? 0 : found->second;
+  return std::max(history_.id_floor, found == id_marks_.highest.end() ? 0 : found->second);
 }
 
 }  // namespace millrace::registry

@@ -48,9 +48,10 @@ class Store {
   /// The subjects and contexts that have this setting, selected as by subjects().
   std::vector<std::string> subjects_with(Setting which, std::string_view prefix) const;
   const std::set<std::string, std::less<>>& contexts() const { return contexts_; }
-  /// Includes the ids of deleted schemas. 0 if there was none.
+  /// Includes the ids of deleted and of lost schemas. 0 if there was none.
   int32_t highest_id(std::string_view context) const;
   const IdMarks& id_marks() const { return id_marks_; }
+  const History& history() const { return history_; }
   const WriterClaim& claim() const { return claim_; }
   /// An estimate of the memory that versions and settings take.
   size_t bytes() const { return bytes_; }
@@ -67,6 +68,7 @@ class Store {
   void fold(const ContextRecord& record);
   void fold(const WriterClaim& record) { claim_ = record; }
   void fold(const IdMarks& record);
+  void fold(const History& record) { history_ = record; }
   void remove(const SubjectVersion& place);
 
   ByName<std::vector<Version>> subjects_;
@@ -79,6 +81,7 @@ class Store {
   ByName<std::set<std::string>> spellings_;  // other registries' keys, by encode_key()
   std::set<std::string, std::less<>> contexts_{std::string(kDefaultContext)};
   IdMarks id_marks_;
+  History history_;
   WriterClaim claim_;
   size_t bytes_ = 0;
 };

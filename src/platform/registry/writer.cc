@@ -13,7 +13,13 @@ constexpr int64_t kTermsPerProducer = INT16_MAX;
 
 }  // namespace
 
-Result<StorePtr> Writer::acquire(int64_t replaced_term) {
+int64_t term_of_producer(int64_t id, int32_t epoch) {
+  constexpr int64_t kProducersMax = int64_t{1} << 32;
+  if (id < kFirstProducerId || id >= kFirstProducerId + kProducersMax) return -1;
+  return (id - kFirstProducerId) * kTermsPerProducer + epoch;
+}
+
+Result<StorePtr> Writer::acquire(int64_t replaced_term, int64_t lost_term) {
   constexpr int kRoundsMax = 4;
   for (int round = 0; round < kRoundsMax; ++round) {
     const StorePtr store = log_.snapshot();
@@ -21,10 +27,11 @@ Result<StorePtr> Writer::acquire(int64_t replaced_term) {
     const WriterClaim& claim = store->claim();
     const bool own = claim.instance == self_.instance;
     if (!own && claim.term != replaced_term) break;
-    if (own && settled_ && claim.term == self_.term && (claim.term + 1) % kTermsPerProducer != 0)
+    if (own && settled_ && claim.term == self_.term && claim.term >= lost_term &&
+        (claim.term + 1) % kTermsPerProducer != 0)
       return store;
     // A new term also fences this instance's own batch with an unknown outcome.
-    self_.term = claim.term + 1;
+    self_.term = std::max(claim.term, lost_term) + 1;
     sequence_ = 0;
     TRY(append({encode_record(self_)}));
   }

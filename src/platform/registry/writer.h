@@ -17,6 +17,9 @@ struct ProducerStamp {
   int32_t sequence;
 };
 
+/// The term in which a writer uses this producer; -1 if the producer is not a writer.
+int64_t term_of_producer(int64_t id, int32_t epoch);
+
 class SchemaLog {
  public:
   virtual ~SchemaLog() = default;
@@ -34,8 +37,9 @@ class Writer {
   Writer(SchemaLog& log, WriterClaim self) : log_(log), self_(std::move(self)) {}
 
   /// Makes this instance the writer, unless another has claimed a term after `replaced_term`. Returns the state
-  /// on which the next change must be based. Errors: producer_fenced, and those of SchemaLog::append().
-  Result<StorePtr> acquire(int64_t replaced_term);
+  /// on which the next change must be based. `lost_term` is the highest term whose claim the topic may have
+  /// lost. Errors: producer_fenced, and those of SchemaLog::append().
+  Result<StorePtr> acquire(int64_t replaced_term, int64_t lost_term = -1);
   /// Directly after acquire(), with its result. Errors as SchemaLog::append().
   Status write(const Store& base, std::span<const Record> records);
 

@@ -48,4 +48,30 @@ TEST_CASE("the registry client caches and retries") {
   }
 }
 
+TEST_CASE("cached ids expire, but outlast a registry that is down") {
+  std::atomic<int> requests{0};
+  std::atomic<int> status{200};
+  std::atomic<bool> changed{false};
+  const http::Handler handler = [&](const http::Request&) -> http::Response {
+    ++requests;
+    return {status, changed ? R"({"id":2,"schema":"\"long\""})" : R"({"id":1,"schema":"\"int\""})"};
+  };
+  const http::Api api{
+      "fake", {{"GET", "/schemas/ids/1", "", handler}, {"POST", "/subjects/s/versions", "", handler}}};
+  const auto server = http::Server::start({.listeners = {{false, {"127.0.0.1", 0}}}}, api, {}).value();
+  Client client({.urls = server->bound()[0].to_string(), .cache_ms = 0});
+  const auto meaning = [&] { return client.by_id(1).value().parsed->canonical_text(); };
+  const auto id = [&] { return client.register_schema("s", {.text = "\"int\""}).value().id; };
+
+  CHECK((meaning() == "\"int\"" && id() == 1));
+  changed = true;
+  status = 503;
+  CHECK((meaning() == "\"int\"" && id() == 1));
+  CHECK(requests == 4);  // a refresh is not repeated
+  status = 200;
+  CHECK((meaning() == "\"long\"" && id() == 2));
+  status = 404;
+  CHECK(client.by_id(1).code() == ErrorCode::not_found);
+}
+
 }  // namespace millrace::registry

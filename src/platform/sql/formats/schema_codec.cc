@@ -28,7 +28,9 @@ class SchemaRowCodec final : public RowCodec {
     }
     if (json_) return json_->decode(data, arena);
     for (Reader& reader : readers_) {
-      if (reader.tag == tag && reader.message == message_) return reader.read(data, arena);
+      if (reader.replaced || reader.tag != tag || reader.message != message_) continue;
+      reader.replaced = meaning_of(tag, *reader.schema, reader.check_at_ms) == Meaning::changed;
+      if (!reader.replaced) return reader.read(data, arena);
     }
     TRY_ASSIGN(Reader reader, make_reader(tag));
     if (readers_.size() < kReadersMax) return readers_.emplace_back(std::move(reader)).read(data, arena);
@@ -38,6 +40,8 @@ class SchemaRowCodec final : public RowCodec {
   }
 
   Status encode(Value value, Bytes& out) override {
+    if (writer_ && meaning_of(writer_->id, *writer_->schema, writer_->check_at_ms) != Meaning::same)
+      writer_.reset();
     if (!writer_) TRY(make_writer());
     scratch_.reset();
     TRY_ASSIGN(const Value converted, writer_->mapping.from_sql(value, scratch_));
@@ -46,7 +50,10 @@ class SchemaRowCodec final : public RowCodec {
   }
 
  private:
+  enum class Meaning : uint8_t { same, changed, gone };
+
   static constexpr size_t kReadersMax = 256;
+  static constexpr int64_t kCheckIntervalMs = 1'000;
 
   struct Reader {
     serde::SchemaTag tag;
@@ -54,6 +61,8 @@ class SchemaRowCodec final : public RowCodec {
     serde::ParsedSchemaPtr schema;
     SchemaMapping mapping;
     std::unique_ptr<serde::Decoder> decoder;
+    int64_t check_at_ms = 0;
+    bool replaced = false;  // it is kept, because values can refer to its schema
 
     Result<Value> read(ByteView data, Arena& arena) {
       TRY_ASSIGN(const Value value, decoder->decode(data, arena));
@@ -66,7 +75,22 @@ class SchemaRowCodec final : public RowCodec {
     serde::ParsedSchemaPtr schema;
     SchemaMapping mapping;
     std::unique_ptr<serde::Encoder> encoder;
+    int32_t id = 0;
+    int64_t check_at_ms = 0;
   };
+
+  /// Whether `tag` still names `schema`: a registry that has lost its topic can assign an id again. Most checks
+  /// are answered by the client's cache.
+  Meaning meaning_of(const serde::SchemaTag& tag, const serde::ParsedSchema& schema,
+                     int64_t& check_at_ms) const {
+    if (!encoding_.registry_format() || schemas_->mono_ms() < check_at_ms) return Meaning::same;
+    const Result<KnownSchema> known = registered(tag);
+    check_at_ms = schemas_->mono_ms() + kCheckIntervalMs;
+    if (!known) return known.code() == ErrorCode::not_found ? Meaning::gone : Meaning::same;
+    return known->parsed.get() == &schema || known->parsed->canonical_text() == schema.canonical_text()
+               ? Meaning::same
+               : Meaning::changed;
+  }
 
   Result<KnownSchema> registered(const serde::SchemaTag& tag) const {
     if (!schemas_) return no_registry();
@@ -108,8 +132,8 @@ class SchemaRowCodec final : public RowCodec {
     TRY_ASSIGN(auto encoder, known.parsed->encoder(message));
     Bytes tag;
     if (encoding_.registry_format()) serde::append_tag(known.id, known.parsed->format(), message, tag);
-    writer_ = std::make_unique<Writer>(
-        Writer{std::move(tag), known.parsed, SchemaMapping(encoding_.type(), *model), std::move(encoder)});
+    writer_ = std::make_unique<Writer>(Writer{
+        std::move(tag), known.parsed, SchemaMapping(encoding_.type(), *model), std::move(encoder), known.id});
     return {};
   }
 

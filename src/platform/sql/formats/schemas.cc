@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "io/posix_clock.h"
 #include "platform/registry/client.h"
 
 namespace millrace::sql {
@@ -31,6 +32,8 @@ class RemoteSchemas final : public Schemas {
     TRY_ASSIGN(const serde::Json added, client_->call("POST", path, fmt::format("{{{}}}", members)));
     return find(static_cast<int32_t>(serde::integer_member(added, "id").value_or(0)));
   }
+
+  int64_t mono_ms() const override { return io::PosixClock().mono_ns() / 1'000'000; }
 
  private:
   static Result<KnownSchema> known(const Result<registry::RegisteredSchema>& found) {

@@ -29,6 +29,8 @@ class Schemas {
   virtual Result<KnownSchema> latest(const std::string& subject) = 0;
   /// Registers the schema unless the subject has it.
   virtual Result<KnownSchema> add(const NewSchema& schema) = 0;
+  /// A monotonic time, by which callers repeat find(). It stands still if ids never change. Does not block.
+  virtual int64_t mono_ms() const { return 0; }
 };
 
 /// Null if no registry is configured.
@@ -38,7 +40,7 @@ using SchemasPtr = std::shared_ptr<Schemas>;
 SchemasPtr registry_schemas(std::shared_ptr<registry::Client> client);
 
 /// For tests, on one thread. It enforces BACKWARD compatibility.
-class MemorySchemas final : public Schemas {
+class MemorySchemas : public Schemas {
  public:
   Result<KnownSchema> find(const serde::SchemaTag& tag) override;
   Result<KnownSchema> latest(const std::string& subject) override;
