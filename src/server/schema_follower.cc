@@ -6,6 +6,7 @@
 
 #include "broker/broker_requests.h"
 #include "broker/loop_state.h"
+#include "client/aborted_filter.h"
 #include "record/batch_iterator.h"
 #include "wire/messages/fetch.h"
 #include "wire/messages/list_offsets.h"
@@ -22,7 +23,8 @@ class SchemaFollower::Reader {
   bool take_changed() { return std::exchange(changed_, false); }
 
   /// Reads everything that was committed before this call. The end comes from ListOffsets, because a new
-  /// leader's Fetch responses can have an outdated high watermark.
+  /// leader's Fetch responses can have an outdated high watermark. Like the registry, it waits for open
+  /// transactions and skips aborted ones.
   Status catch_up() {
     TRY_ASSIGN(const Location now, locate());
     if (std::exchange(at_, now).topic != now.topic) start_over();
@@ -35,7 +37,7 @@ class SchemaFollower::Reader {
     }
     while (*next_offset_ < end) {
       const int64_t from = *next_offset_;
-      const Result<Bytes> batches = fetch(from);
+      Result<Fetched> batches = fetch(from);
       if (batches.code() == ErrorCode::offset_out_of_range) start_over();
       if (!batches.ok()) return batches.error();
       TRY(fold(*batches));
@@ -49,6 +51,7 @@ class SchemaFollower::Reader {
   static constexpr int64_t kEarliest = -2;
   static constexpr int16_t kListOffsetsVersion = 7;
   static constexpr int16_t kFetchVersion = 13;
+  static constexpr int8_t kReadCommitted = 1;
   static constexpr int32_t kFetchBytes = 4 << 20;
   static constexpr int32_t kTimeoutMs = 3000;
   static constexpr std::chrono::milliseconds kStopCheck{50};
@@ -56,6 +59,10 @@ class SchemaFollower::Reader {
   struct Location {
     Uuid topic{};  // zero if there is none
     BrokerId leader = kNoBroker;
+  };
+  struct Fetched {
+    Bytes batches{};
+    client::AbortedFilter filter;
   };
   template <class T>
   using Reply = std::function<void(Result<T>)>;
@@ -114,8 +121,9 @@ class SchemaFollower::Reader {
     return partition.offset;
   }
 
-  Result<Bytes> fetch(int64_t from) {
+  Result<Fetched> fetch(int64_t from) {
     wire::FetchRequest request;
+    request.isolation_level = kReadCommitted;
     request.min_bytes = 1;
     request.max_wait_ms = kTimeoutMs / 2;
     request.topics.emplace_back().topic_id = at_.topic;
@@ -125,18 +133,19 @@ class SchemaFollower::Reader {
     return ask_leader(kFetchVersion, request, batches_in);
   }
 
-  static Result<Bytes> batches_in(const wire::FetchResponse& response) {
-    if (response.responses.empty() || response.responses[0].partitions.empty()) return Bytes();
+  static Result<Fetched> batches_in(const wire::FetchResponse& response) {
+    if (response.responses.empty() || response.responses[0].partitions.empty())
+      return ErrorCode::offset_not_available;
     const auto& partition = response.responses[0].partitions[0];
     if (partition.error_code != 0) return error_from_wire(partition.error_code);
-    return to_bytes(partition.records.view);
+    return Fetched{to_bytes(partition.records.view), client::AbortedFilter(partition)};
   }
 
-  Status fold(ByteView batches) {
-    for (record::BatchIterator iterator(batches);;) {
+  Status fold(Fetched& fetched) {
+    for (record::BatchIterator iterator(fetched.batches);;) {
       TRY_ASSIGN(const std::optional<record::BatchView> batch, iterator.next());
       if (!batch) return {};
-      if (!batch->is_control()) TRY(fold_batch(*batch));
+      if (!fetched.filter.is_aborted(*batch) && !batch->is_control()) TRY(fold_batch(*batch));
       next_offset_ = batch->last_offset().v + 1;
     }
   }

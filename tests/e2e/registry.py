@@ -8,6 +8,7 @@ usage: registry.py [--long]
 import base64
 import contextlib
 import hashlib
+import hmac
 import http.server
 import json
 import pathlib
@@ -17,6 +18,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
@@ -271,7 +273,7 @@ def interface(folder, broker):
         api.ok("GET /v1/history/schemas", [])
         api.ok("POST /v1/history/accept", {"loss": None})
         routes = [f"{method.upper()} {path}" for path, methods in first.http.get("/openapi.json")[1]["paths"].items()
-                  for method in methods if not path.startswith(("/contexts/{context}/", "/openapi", "/metrics", "/health"))]
+                  for method in methods if not path.startswith(("/contexts/{context}/", "/v1/internal/", "/openapi", "/metrics", "/health"))]
         checks.equal("every route has succeeded", [r for r in routes if not any(
             re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", r), request) for request in api.succeeded)], [])
 
@@ -432,7 +434,7 @@ def losses(folder):
 def failures(folder, broker):
     class DyingWriter(http.server.BaseHTTPRequestHandler):
         def do_GET(self): self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"dying"}')
-        def do_DELETE(self): pass
+        def do_POST(self): pass
 
     with instance(folder, broker, "reader", "leader.eligibility=false", "mode.mutability=false").start() as reader:
         api = Api(reader.http)
@@ -440,7 +442,7 @@ def failures(folder, broker):
         api.no("PUT /mode", 42205, {"mode": "READONLY"})
         with http.server.HTTPServer(("127.0.0.1", 0), DyingWriter) as dying, broker.connect() as c:
             threading.Thread(target=dying.serve_forever, args=(0.02,), daemon=True).start()
-            claim = {"term": 99, "instance": "dying", "url": f"http://127.0.0.1:{dying.server_port}"}
+            claim = {"term": 99, "instance": "dying", "nonce": "n", "url": f"http://127.0.0.1:{dying.server_port}"}
             c.produce("_schemas", batch([json.dumps(claim).encode()], [b'{"keytype":"NOOP","magic":0 }']))
             checks.becomes("the writer dies during a deletion", lambda: reader.http.delete("/subjects/a")[1]["error_code"], 50003)
             dying.shutdown()
@@ -486,8 +488,42 @@ def rights(folder):
         made.settings[0] = f"listeners={made.http.url}"
         return made.start()
 
+    def tool(*words, given=None):
+        return subprocess.run([BINARY, *words], input=given, text=True, check=True, capture_output=True,
+                              env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": str(properties)}).stdout
+
+    def forge(writer, key):
+        """The status of a forwarded change that is signed with the nonce in the topic, followed by `key`."""
+        nonce = re.findall(r'"nonce":"([^"]*)"', tool("consume", "_schemas", "--from", "beginning", "--exit-at-end"))[-1]
+        path, body, now = "/v1/internal/change", b"DELETE\n%2Fconfig\n\nUser%3Aadmin\n%2Fconfig\n\n\n", int(time.time() * 1000)
+        code = base64.b64encode(hmac.digest(nonce.encode() + key, f"{now}\n{writer.http.url}{path}\n".encode() + body, "sha256"))
+        return Http(writer.http.url, None, ca.client()).post(path, body, headers={"millrace-signature": f"{now}:{code.decode()}"})[0]
+
+    def false_writer():
+        class Listener(http.server.BaseHTTPRequestHandler):
+            def do_GET(self): self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"false"}')
+
+            def do_POST(self):
+                seen.append(str(self.headers) + self.rfile.read(int(self.headers["content-length"])).decode())
+                self.wfile.write(b"HTTP/1.0 401 Unauthorized\r\n\r\n")
+
+        seen = []
+        with instance(folder, broker, "plain", *("kafkastore." + key for key in login("registry")), "authentication.method=BASIC"
+                      ).start() as plain, http.server.HTTPServer(("127.0.0.1", 0), Listener) as listener:
+            threading.Thread(target=listener.serve_forever, args=(0.02,), daemon=True).start()
+            claim = {"term": 99, "instance": "false", "nonce": "n", "url": f"http://127.0.0.1:{listener.server_port}"}
+            tool("produce", "_schemas", "--key", '{"keytype":"NOOP","magic":0 }', given=json.dumps(claim))
+            Api(Http(plain.http.url, ("shop", "pw"))).ok("POST /subjects/orders-value/versions", {"version": 2}, record(amount="double"))
+            listener.shutdown()
+        checks.that("an address in the topic gets the change, but no password",
+                    seen and not re.search("(?i)authorization|" + base64.b64encode(b"shop:pw").decode()[:8], str(seen)), seen)
+
     with broker, secured("one") as one, secured("two") as two:
         Api(one.http).ok("POST /subjects/salaries-value/versions", {"id": 1}, INT)
+        with checks.group("signatures"):
+            checks.equal("a change can be signed only with the registry's password",
+                         [forge(one, key) for key in (b"", base64.b64encode(hashlib.pbkdf2_hmac("sha256", b"pw", b"_schemas", 4096)))],
+                         [401, 200])
         shop, ci, nobody = (Api(Http(two.http.url, (user, "pw"), ca.client())) for user in ("shop", "ci", "nobody"))
         nobody.no("GET /subjects", 401)
         shop.ok("POST /subjects/orders-value/versions", {"id": 2}, LONG)
@@ -506,6 +542,7 @@ def rights(folder):
         job = Api(Http(two.http.url, None, ca.client(ca.issue("job"))))
         job.ok("POST /subjects/job/versions", {}, INT)
         job.no("DELETE /subjects/com.Order", 40301)
+        false_writer()
 
 
 def run(parts, *arguments):

@@ -15,6 +15,7 @@ from cluster import Node
 from harness import Checks, batch, eventually, free_ports, i32, record
 from records import CODECS, COMPRESS
 from services import await_services, start_platform
+from transactions import TRANSACTIONAL
 
 checks = Checks()
 INVALID_RECORD, NOT_ENOUGH_REPLICAS, INVALID_CONFIG, MESSAGE_TOO_LARGE = 87, 19, 40, 10
@@ -135,6 +136,25 @@ def subjects(node, c):
     expect(c, "the topic's context", "eu", [register(node, ":.eu:eu-value", '"string"') + b"\2x"])
 
 
+def transactions(node, c):
+    """Only committed records of the registry's topic count."""
+    c.create_topic("txn", configs={VALUES: "true"})
+    for schema_id, commit in ((9001, False), (9002, True)):
+        messages.ask(c, "FindCoordinator", 3, Key="txn", KeyType=1)
+        _, producer, epoch = c.once_loaded(lambda: c.init_producer("txn"), 30)
+        known = {"TransactionalId": "txn", "ProducerId": producer, "ProducerEpoch": epoch}
+        key, value = stored_schema("txn-value", schema_id)
+        data = batch([value.encode()], [key.encode()], attributes=TRANSACTIONAL, producer=(producer, epoch, 0))
+        messages.send(c, "Produce", 12, Acks=-1, TimeoutMs=30000, TransactionalId="txn",
+                      TopicData=[{"Name": "_schemas", "PartitionData": [{"Index": 0, "Records": data}]}])
+        checks.equal("a schema in a transaction", messages.found(messages.receive(c, "Produce", 12), "ErrorCode"), [0])
+        if not commit:
+            checks.equal("it does not count while that is open", c.produce("txn", batch([tag(schema_id)]))[0], NOT_ENOUGH_REPLICAS)
+        checks.equal("the transaction ends", messages.ask(c, "EndTxn", 5, Committed=commit, **known)["ErrorCode"], 0)
+        checks.becomes("a committed schema counts, an aborted one does not", lambda: c.produce("txn", batch([tag(schema_id)]))[0],
+                       0 if commit else INVALID_RECORD, 20)
+
+
 def order(node, c):
     """A strict topic holds the first batch of each schema. Batches with known schemas must not overtake it."""
     c.create_topic("order", configs={VALUES: "strict"})
@@ -194,7 +214,7 @@ def cluster(folder, stack):
 def main():
     with tempfile.TemporaryDirectory() as folder:
         with start_platform(folder, ("registry",)) as node:
-            for part in (ids, strict, expensive, subjects, order):
+            for part in (ids, strict, expensive, subjects, transactions, order):
                 with checks.group(part.__name__), node.connect(60) as c:
                     part(node, c)
         with checks.group("cluster"), contextlib.ExitStack() as stack:

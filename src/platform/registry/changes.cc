@@ -3,14 +3,25 @@
 #include <nlohmann/json.hpp>
 
 #include "platform/registry/contract.h"
+#include "platform/registry/forwarded.h"
 #include "platform/registry/history.h"
+#include "platform/service/signature.h"
+#include "security/crypto.h"
 
 namespace millrace::registry {
 namespace {
 
-constexpr const char* kForwardedHeader = "x-forward";
 constexpr int64_t kProbeMs = 2'000;
 constexpr int64_t kForwardMs = 5'000;
+
+/// Whoever receives a signature can test guesses of the password with it, so each guess is made slow.
+std::string password_key(const blocking::Session& session, const std::string& topic) {
+  constexpr int32_t kIterations = 4096;
+  const auto& login = session.client().options().login;
+  if (!login || login->config().password.empty()) return "";
+  return security::to_base64(
+      security::pbkdf2(security::Hash::sha256, login->config().password, as_bytes(topic), kIterations));
+}
 
 /// The subject whose rights the change needs.
 std::string changed_subject(const Endpoint& endpoint, const Call& call) {
@@ -55,23 +66,39 @@ Changes::Changes(blocking::Session& session, SchemasTopic& topic, const Registry
     : session_(session),
       topic_(topic),
       options_(options),
-      instance_(self.instance),
+      self_(self),
+      password_key_(password_key(session, options.topic.name)),
       trace_(std::move(trace)),
       prober_({.tls = options.peer_tls, .timeout_ms = kProbeMs, .body_bytes_max = 4096}),
       forwarder_({.tls = options.peer_tls, .timeout_ms = kForwardMs}),
       writer_(topic, std::move(self)) {}
 
 http::Response Changes::execute(const Endpoint& endpoint, const http::Request& request) {
+  return persist(endpoint, request, nullptr);
+}
+
+http::Response Changes::execute_forwarded(const http::Request& request) {
+  const bool trusted = !self_.nonce.empty() && service::is_signed(request, self_.nonce + password_key_,
+                                                                  session_.wall_ms(), self_.url);
+  const std::optional<Forwarded> change = trusted ? decode_forwarded(request.body) : std::nullopt;
+  if (!change)
+    return response_of(Refusal{Code::not_signed, "This route is for the instances of one registry."});
+  return persist(*change->endpoint, change->request, &change->subject);
+}
+
+http::Response Changes::persist(const Endpoint& endpoint, const http::Request& request,
+                                const std::string* permitted) {
   const int64_t deadline_ms = session_.mono_ms() + options_.write_timeout_ms;
   for (int64_t pause_ms = 2;; pause_ms = std::min<int64_t>(2 * pause_ms, 200)) {
-    Attempt result = attempt(endpoint, request);
+    Attempt result = attempt(endpoint, request, permitted);
     if (result.ok()) return std::move(result).value();
     if (session_.mono_ms() >= deadline_ms || !session_.pause(pause_ms).ok())
       return response_of(result.error());
   }
 }
 
-Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request& request) {
+Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request& request,
+                                  const std::string* permitted) {
   const Result<StorePtr> current = topic_.current();
   const StorePtr store = current.ok() ? *current : topic_.snapshot();
   if (!store) return after_error(current.error(), true);
@@ -88,16 +115,22 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
     return after_error(current.error(), true);
   if (!outcome.ok() || unchanged) return response_of(std::move(outcome));
 
+  const WriterClaim& claim = store->claim();
+  if (permitted != nullptr) {
+    if (claim.instance != self_.instance || *permitted != changed_subject(endpoint, call))
+      return response_of(Refusal{Code::not_the_writer, "The writer or the subject's alias has changed."});
+    return commit(endpoint, call, std::move(outcome).value());
+  }
   const Status allowed = check_access(session_, options_.topic.name, options_.grants, request,
                                       endpoint.action, changed_subject(endpoint, call));
   if (allowed.code() == ErrorCode::permission_denied)
     return response_of(Refusal{Code::forbidden, allowed.error().message});
   if (!allowed.ok()) return after_error(allowed.error(), true);
 
-  if (const WriterClaim& claim = store->claim(); claim.instance != instance_) {
-    if (request.header(kForwardedHeader) == instance_)
-      return response_of(Refusal{Code::not_the_writer, "This instance is no longer the writer."});
-    if (can_forward(claim, request)) return forward(claim, endpoint, request);
+  if (claim.instance != self_.instance) {
+    if (can_forward(claim, request)) {
+      if (std::optional<Attempt> forwarded = forward(claim, endpoint, call)) return std::move(*forwarded);
+    }
     if (!options_.may_lead)
       return response_of(
           Refusal{Code::no_writer, "No writer answers, and this instance has leader.eligibility=false."});
@@ -130,10 +163,8 @@ Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Ans
 }
 
 bool Changes::can_forward(const WriterClaim& claim, const http::Request& request) const {
-  // A client certificate cannot be passed on, and what arrived encrypted must stay so.
-  if (claim.url.empty() || request.credentials.kind == http::Credentials::Kind::certificate ||
-      (request.tls && !claim.url.starts_with("https://")))
-    return false;
+  // What arrived encrypted must stay so.
+  if (claim.nonce.empty() || (request.tls && !claim.url.starts_with("https://"))) return false;
   // The process may be paused, or its address may now belong to the registry of another cluster.
   const Result<http::Response> probed =
       prober_.send({.url = claim.url + std::string(kInstancePath), .cancelled = &cancelled_});
@@ -143,15 +174,15 @@ bool Changes::can_forward(const WriterClaim& claim, const http::Request& request
   return false;
 }
 
-Changes::Attempt Changes::forward(const WriterClaim& claim, const Endpoint& endpoint,
-                                  const http::Request& request) {
-  http::ClientRequest copy{.method = request.method,
-                           .url = claim.url + request.target,
-                           .body = request.body,
+std::optional<Changes::Attempt> Changes::forward(const WriterClaim& claim, const Endpoint& endpoint,
+                                                 const Call& call) {
+  http::ClientRequest copy{.method = "POST",
+                           .url = claim.url + std::string(kForwardedPath),
+                           .body = encode_forwarded(endpoint, changed_subject(endpoint, call), call.request),
+                           .content_type = "application/octet-stream",
                            .cancelled = &cancelled_};
-  copy.headers.emplace_back(kForwardedHeader, claim.instance);
-  if (request.credentials.kind != http::Credentials::Kind::none)
-    copy.headers.emplace_back("authorization", request.header("authorization"));
+  copy.headers = {
+      service::signature_header(claim.nonce + password_key_, session_.wall_ms(), copy.url, copy.body)};
   Result<http::Response> response = forwarder_.send(copy);
   if (!response.ok()) {
     const Refusal failed{
@@ -159,6 +190,11 @@ Changes::Attempt Changes::forward(const WriterClaim& claim, const Endpoint& endp
         "The writer did not confirm the change, but it may take effect: " + response.error().message};
     if (endpoint.repeatable() || response.code() == ErrorCode::closed) return failed;
     return response_of(failed);
+  }
+  if (response->status == static_cast<int>(Code::not_signed)) {
+    trace_.warn("the writer at {} refuses the signature: its password at the brokers or its clock differs",
+                claim.url);
+    return std::nullopt;
   }
   if (response->status == static_cast<int>(Code::not_the_writer))
     return Refusal{Code::no_writer, "The writer keeps changing."};

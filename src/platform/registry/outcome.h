@@ -8,6 +8,7 @@ namespace millrace::registry {
 /// The error_code of a response. Its first three digits are the HTTP status.
 enum class Code : int32_t {
   bad_request = 400,
+  not_signed = 401,  ///< only between instances
   not_found = 404,
   not_the_writer = 421,  ///< only between instances
   forbidden = 40301,

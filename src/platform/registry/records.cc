@@ -71,8 +71,8 @@ struct ValueEncoder {
     return r.exists ? fmt::format(R"({{"tenant":"default","context":{}}})", json_quoted(r.context)) : "";
   }
   std::string operator()(const WriterClaim& r) const {
-    return fmt::format(R"({{"term":{},"instance":{},"url":{}}})", r.term, json_quoted(r.instance),
-                       json_quoted(r.url));
+    return fmt::format(R"({{"term":{},"instance":{},"url":{},"nonce":{}}})", r.term, json_quoted(r.instance),
+                       json_quoted(r.url), json_quoted(r.nonce));
   }
   std::string operator()(const IdMarks& r) const { return serde::dump_json(serde::Json(r.highest)); }
   std::string operator()(const History& r) const {
@@ -153,7 +153,8 @@ Result<Record> decode_noop(std::string_view key, RecordObject value) {
   if (key == kClaimKey) {
     const int64_t term = member_or<int64_t>(value, "term", -1);
     if (term < 0 || term > kTermMax) return Error(ErrorCode::corrupt, "the claim has no term");
-    return Record(WriterClaim{term, text_in(value, "instance"), text_in(value, "url")});
+    return Record(
+        WriterClaim{term, text_in(value, "instance"), text_in(value, "url"), text_in(value, "nonce")});
   }
   if (key == kHistoryKey)
     return Record(History{std::max(number_in(value, "losses"), 0), member_or<int64_t>(value, "logStart", 0),

@@ -64,6 +64,7 @@ struct WriterClaim {
   int64_t term = -1;
   std::string instance{};  ///< random, new at each start
   std::string url{};
+  std::string nonce{};  ///< part of the key that signs forwarded changes; empty: none are accepted
 };
 
 /// The highest id of each context, so that it stays used when compaction has removed its schema.

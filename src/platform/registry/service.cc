@@ -53,6 +53,15 @@ Result<RegistrySetup> read_registry_setup(const service::Settings& settings) {
   return setup;
 }
 
+/// Without a password in the key, every reader of the topic can sign a change. That is harmless only if anyone
+/// can write to the topic, or make changes here.
+bool may_trust_signatures(const RegistrySetup& setup) {
+  const client::ClientProperties& brokers = setup.brokers;
+  if (brokers.login ? !brokers.login->password.empty() : !brokers.tls) return true;
+  return !setup.server.needs_login() && setup.server.tls.client_auth == security::ClientAuth::none &&
+         setup.options.grants.empty();
+}
+
 bool is_miss(const Outcome& outcome) {
   return !outcome.ok() && outcome.error().status() == 404;
 }
@@ -78,7 +87,8 @@ class RegistryService final : public service::Service {
     TRY_ASSIGN(server_, http::Server::start(setup_.server, api(), std::move(environment)));
     topic_ = std::make_unique<SchemasTopic>(*session_, setup_.options.topic, trace);
     const WriterClaim self{.instance = instance_,
-                           .url = service::advertised_url(server_->bound(), setup_.host_name)};
+                           .url = service::advertised_url(server_->bound(), setup_.host_name),
+                           .nonce = may_trust_signatures(setup_) ? io::PosixRandom().uuid().to_string() : ""};
     changes_ = std::make_unique<Changes>(*session_, *topic_, setup_.options, self, trace);
     started_ = true;
     return {};
@@ -122,6 +132,15 @@ class RegistryService final : public service::Service {
          .summary = "Whether this instance is the writer",
          .immediate = [this](const http::Request&) { return response_of(describe_instance()); },
          .open = true});
+    out.routes.push_back({.method = "POST",
+                          .path = std::string(kForwardedPath),
+                          .summary = "A change that another instance has signed",
+                          .blocking =
+                              [this](const http::Request& request) {
+                                return started_ ? changes_->execute_forwarded(request)
+                                                : response_of(still_loading());
+                              },
+                          .open = true});
     return out;
   }
 
