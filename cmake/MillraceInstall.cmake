@@ -3,11 +3,11 @@
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME server)
 
 install(TARGETS millrace DESTINATION bin)
-install(FILES config/millrace.service DESTINATION lib/systemd/system)
+install(FILES config/millrace.service config/millrace@.service DESTINATION lib/systemd/system)
 install(FILES config/millrace.sysusers DESTINATION lib/sysusers.d RENAME millrace.conf)
 install(FILES config/millrace.tmpfiles DESTINATION lib/tmpfiles.d RENAME millrace.conf)
 install(FILES packaging/millrace.properties DESTINATION share/millrace)
-install(DIRECTORY config/ DESTINATION share/doc/millrace/examples REGEX "/millrace\\.(service|sysusers|tmpfiles)$" EXCLUDE)
+install(DIRECTORY config/ DESTINATION share/doc/millrace/examples REGEX "/millrace@?\\.(service|sysusers|tmpfiles)$" EXCLUDE)
 install(DIRECTORY docs/ DESTINATION share/doc/millrace PATTERN benchmarks EXCLUDE)
 install(FILES include/millrace/sql_function.h DESTINATION include/millrace)
 install(FILES LICENSE DESTINATION share/doc/millrace)

@@ -1,8 +1,8 @@
 # Three brokers without logins: on the host at localhost:9092, for other containers of this project at broker-1:29092.
-# The schema registry is on port 8081, the REST proxy on 8082 and the SQL server on 8088.
+# The schema registry is on port 8081, the REST proxy on 8082 and the SQL server on 8088, each in a container of its own.
 #   docker build -f docker/Dockerfile -t millrace .
 #   docker compose -f docker/compose.three.yaml up -d
-x-broker: &broker
+x-confined: &confined
   image: millrace
   pull_policy: never
   read_only: true
@@ -10,6 +10,10 @@ x-broker: &broker
   security_opt: ["no-new-privileges:true"]
   stop_grace_period: 2m
   restart: unless-stopped
+x-service: &service
+  <<: *confined
+  mem_limit: 2g
+  depends_on: [broker-1, broker-2, broker-3]
 x-settings: &settings
   KAFKA_LISTENERS: HOST://:9092,INSIDE://:29092,CONTROLLER://:29093
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
@@ -17,47 +21,59 @@ x-settings: &settings
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@broker-1:29093,2@broker-2:29093,3@broker-3:29093
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
   MILLRACE_ADMIN_LISTENER: 0.0.0.0:9644
-  KAFKA_PROCESS_ROLES: broker,controller,registry,rest,sql
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
-  MILLRACE_REGISTRY_LISTENERS: http://0.0.0.0:8081
-  MILLRACE_REGISTRY_ALLOW_UNAUTHENTICATED: "true"
-  MILLRACE_REST_LISTENERS: http://0.0.0.0:8082
-  MILLRACE_REST_ALLOW_UNAUTHENTICATED: "true"
-  MILLRACE_SQL_LISTENERS: http://0.0.0.0:8088
-  MILLRACE_SQL_ALLOW_UNAUTHENTICATED: "true"
 
 services:
   broker-1:
-    <<: *broker
+    <<: *confined
     environment:
       <<: *settings
       KAFKA_NODE_ID: 1
-      MILLRACE_REGISTRY_HOST_NAME: broker-1
-      MILLRACE_SQL_HOST_NAME: broker-1
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INSIDE://broker-1:29092,CONTROLLER://broker-1:29093
-    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644", "127.0.0.1:8081:8081", "127.0.0.1:8082:8082", "127.0.0.1:8088:8088"]
+    ports: ["127.0.0.1:9092:9092", "127.0.0.1:9644:9644"]
     volumes: ["data-1:/var/lib/kafka/data"]
   broker-2:
-    <<: *broker
+    <<: *confined
     environment:
       <<: *settings
       KAFKA_NODE_ID: 2
-      MILLRACE_REGISTRY_HOST_NAME: broker-2
-      MILLRACE_SQL_HOST_NAME: broker-2
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9192,INSIDE://broker-2:29092,CONTROLLER://broker-2:29093
     ports: ["127.0.0.1:9192:9092", "127.0.0.1:9645:9644"]
     volumes: ["data-2:/var/lib/kafka/data"]
   broker-3:
-    <<: *broker
+    <<: *confined
     environment:
       <<: *settings
       KAFKA_NODE_ID: 3
-      MILLRACE_REGISTRY_HOST_NAME: broker-3
-      MILLRACE_SQL_HOST_NAME: broker-3
       KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9292,INSIDE://broker-3:29092,CONTROLLER://broker-3:29093
     ports: ["127.0.0.1:9292:9092", "127.0.0.1:9646:9644"]
     volumes: ["data-3:/var/lib/kafka/data"]
+  registry:
+    <<: *service
+    environment:
+      SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS: broker-1:29092,broker-2:29092,broker-3:29092
+      SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
+      SCHEMA_REGISTRY_HOST_NAME: registry
+    ports: ["127.0.0.1:8081:8081"]
+  rest:
+    <<: *service
+    environment:
+      KAFKA_REST_BOOTSTRAP_SERVERS: broker-1:29092,broker-2:29092,broker-3:29092
+      KAFKA_REST_LISTENERS: http://0.0.0.0:8082
+      KAFKA_REST_SCHEMA_REGISTRY_URL: http://registry:8081
+    ports: ["127.0.0.1:8082:8082"]
+  sql:
+    <<: *service
+    environment:
+      KSQL_BOOTSTRAP_SERVERS: broker-1:29092,broker-2:29092,broker-3:29092
+      KSQL_LISTENERS: http://0.0.0.0:8088
+      KSQL_HOST_NAME: sql
+      KSQL_KSQL_SCHEMA_REGISTRY_URL: http://registry:8081
+      KSQL_KSQL_STREAMS_STATE_DIR: /var/lib/kafka/data/sql-state
+    ports: ["127.0.0.1:8088:8088"]
+    volumes: ["sql-state-three:/var/lib/kafka/data"]
 volumes:
   data-1:
   data-2:
   data-3:
+  sql-state-three:

@@ -605,10 +605,10 @@ void add_secure_init(CommandTable& table) {
   c->add_option("--days", o.days, "Lifetime of the nodes' certificates")
       ->check(CLI::Range(1, 3650))
       ->capture_default_str();
-  c->add_flag("--services", o.services,
-              "First run only: every node also runs the schema registry, the REST proxy and the SQL server, "
-              "on 8081, 8082 and 8088 "
-              "(moved by as much as PORT differs from 9092)");
+  c->add_flag(
+      "--services", o.services,
+      "First run only: also configure a schema registry, a REST proxy and a SQL server for each node, "
+      "as processes of their own, on 8081, 8082 and 8088 (moved by as much as PORT differs from 9092)");
   c->add_flag("--renew", o.renew, "Give all nodes new keys and certificates");
 }
 

@@ -52,43 +52,53 @@ allow.everyone.if.no.acl.found=false
 super.users=User:admin;User:millrace-node{service_user}
 )";
 
-constexpr std::string_view kServiceProperties = R"(
-# Callers of the services log in as users of the cluster.
-registry.listeners=https://{registry_bound}
-registry.host.name={host}
-registry.authentication.method=BASIC
-registry.ssl.keystore.location={home}/node.pem
-registry.ssl.truststore.location={home}/ca.pem
-registry.kafkastore.security.protocol=SASL_SSL
-registry.kafkastore.ssl.truststore.location={home}/ca.pem
-registry.kafkastore.sasl.mechanism=SCRAM-SHA-512
-registry.kafkastore.sasl.username=millrace-registry
-registry.kafkastore.sasl.password=${{file:{home}/registry.secret}}
+constexpr std::string_view kServiceHeading =
+    R"(# Written by `millrace secure-init` for `millrace {role} --config`. Later runs do not change this file.
+bootstrap.servers={brokers}
+# Callers log in as users of the cluster.
+authentication.method=BASIC
+ssl.keystore.location={home}/node.pem
+)";
+
+constexpr std::string_view kRegistryProperties = R"(listeners=https://{registry_bound}
+host.name={host}
+ssl.truststore.location={home}/ca.pem
+
+kafkastore.security.protocol=SASL_SSL
+kafkastore.ssl.truststore.location={home}/ca.pem
+kafkastore.sasl.mechanism=SCRAM-SHA-512
+kafkastore.sasl.username=millrace-registry
+kafkastore.sasl.password=${{file:{home}/registry.secret}}
+)";
+
+constexpr std::string_view kRestProperties = R"(listeners=https://{rest_bound}
 
 # The proxy has no login of its own: it uses that of each caller.
-rest.listeners=https://{rest_bound}
-rest.authentication.method=BASIC
-rest.ssl.keystore.location={home}/node.pem
-rest.client.security.protocol=SASL_SSL
-rest.client.ssl.truststore.location={home}/ca.pem
-rest.client.sasl.mechanism=SCRAM-SHA-512
-rest.schema.registry.url=https://{registry_address}
-rest.schema.registry.ssl.truststore.location={home}/ca.pem
+client.security.protocol=SASL_SSL
+client.ssl.truststore.location={home}/ca.pem
+client.sasl.mechanism=SCRAM-SHA-512
+schema.registry.url=https://{registry_address}
+schema.registry.ssl.truststore.location={home}/ca.pem
+)";
+
+constexpr std::string_view kSqlProperties = R"(listeners=https://{sql_bound}
+host.name={host}
+ssl.truststore.location={home}/ca.pem
+ksql.streams.state.dir={sql_state}
 
 # Persistent queries run as millrace-sql, after the ACLs of the caller who creates them were checked.
-sql.listeners=https://{sql_bound}
-sql.host.name={host}
-sql.authentication.method=BASIC
-sql.ssl.keystore.location={home}/node.pem
-sql.ssl.truststore.location={home}/ca.pem
-sql.security.protocol=SASL_SSL
-sql.sasl.mechanism=SCRAM-SHA-512
-sql.sasl.username=millrace-sql
-sql.sasl.password=${{file:{home}/sql.secret}}
-sql.ksql.schema.registry.url=https://{registry_address}
-sql.ksql.schema.registry.ssl.truststore.location={home}/ca.pem
-sql.ksql.schema.registry.basic.auth.user.info=millrace-sql:${{file:{home}/sql.secret}}
+security.protocol=SASL_SSL
+sasl.mechanism=SCRAM-SHA-512
+sasl.username=millrace-sql
+sasl.password=${{file:{home}/sql.secret}}
+ksql.schema.registry.url=https://{registry_address}
+ksql.schema.registry.ssl.truststore.location={home}/ca.pem
+ksql.schema.registry.basic.auth.user.info=millrace-sql:${{file:{home}/sql.secret}}
 )";
+
+/// Each service has a process of its own, so that it cannot end or starve the broker.
+constexpr std::pair<std::string_view, std::string_view> kServiceFiles[] = {
+    {"registry", kRegistryProperties}, {"rest", kRestProperties}, {"sql", kSqlProperties}};
 constexpr int kSqlPortOffset = 8088 - 9092;
 constexpr int kRegistryPortOffset = 8081 - 9092;  // from a node's client port; the proxy has the next port
 
@@ -205,11 +215,13 @@ Result<ClusterPlan> plan_cluster(const std::string& text, const SecureInit& opti
   return plan;
 }
 
-std::string node_properties(const ClusterPlan& plan, const PlannedNode& node, const std::string& folder) {
-  std::vector<std::string> voters;
+/// The configurations of the node and of its services.
+FileTexts node_properties(const ClusterPlan& plan, const PlannedNode& node, const std::string& folder) {
+  std::vector<std::string> voters, brokers;
   for (const auto& [id, other] : plan.nodes) {
     if (other.voter)
       voters.push_back(fmt::format("{}@{}", id, host_and_port(other.hosts[0], other.port + 1)));
+    if (other.voter || id == node.id) brokers.push_back(host_and_port(other.hosts[0], other.port));
   }
   const auto setting = [&plan](const char* key, const std::string& otherwise) {
     return plan.settings.at(key).empty() ? otherwise : plan.settings.at(key);
@@ -218,28 +230,31 @@ std::string node_properties(const ClusterPlan& plan, const PlannedNode& node, co
   const std::string home = setting("node.dir", folder);
   const std::string bound =
       setting("bind", host == "localhost" || security::canonical_address(host) ? host : "");
-  std::string roles = node.voter ? "broker,controller" : "broker";
-  std::string pattern(kNodeProperties);
-  if (plan.has_services()) {
-    roles += ",registry,rest,sql";
-    pattern += kServiceProperties;
-  }
-  const int registry_port = node.port + kRegistryPortOffset;
-  const std::string http_bound = bound.empty() ? "0.0.0.0" : bound;
-  return fmt::format(
-      fmt::runtime(pattern), fmt::arg("id", node.id), fmt::arg("home", home), fmt::arg("roles", roles),
-      fmt::arg("host", host),
+  FileTexts files;
+  files["millrace.properties"] = fmt::format(
+      fmt::runtime(kNodeProperties), fmt::arg("id", node.id), fmt::arg("home", home),
+      fmt::arg("roles", node.voter ? "broker,controller" : "broker"),
       fmt::arg("service_user", plan.has_services() ? ";User:millrace-registry;User:millrace-sql" : ""),
-      fmt::arg("registry_bound", host_and_port(http_bound, registry_port)),
-      fmt::arg("rest_bound", host_and_port(http_bound, registry_port + 1)),
-      fmt::arg("sql_bound", host_and_port(http_bound, node.port + kSqlPortOffset)),
-      fmt::arg("registry_address", host_and_port(host, registry_port)),
       fmt::arg("voters", fmt::join(voters, ",")), fmt::arg("replicas", std::min<size_t>(3, voters.size())),
       fmt::arg("data", setting("data.dir", home == folder ? folder + "/data" : "/var/lib/millrace")),
       fmt::arg("client_bound", host_and_port(bound, node.port)),
       fmt::arg("node_bound", host_and_port(bound, node.port + 1)),
       fmt::arg("client_address", host_and_port(host, node.port)),
       fmt::arg("node_address", host_and_port(host, node.port + 1)));
+  if (!plan.has_services()) return files;
+  const int registry_port = node.port + kRegistryPortOffset;
+  const std::string http_bound = bound.empty() ? "0.0.0.0" : bound;
+  for (const auto& [role, pattern] : kServiceFiles) {
+    files[fmt::format("{}.properties", role)] = fmt::format(
+        fmt::runtime(std::string(kServiceHeading).append(pattern)), fmt::arg("role", role),
+        fmt::arg("home", home), fmt::arg("host", host), fmt::arg("brokers", fmt::join(brokers, ",")),
+        fmt::arg("registry_bound", host_and_port(http_bound, registry_port)),
+        fmt::arg("rest_bound", host_and_port(http_bound, registry_port + 1)),
+        fmt::arg("sql_bound", host_and_port(http_bound, node.port + kSqlPortOffset)),
+        fmt::arg("registry_address", host_and_port(host, registry_port)),
+        fmt::arg("sql_state", home == folder ? folder + "/sql-state" : "/var/lib/millrace-sql"));
+  }
+  return files;
 }
 
 /// The files of ca/, without the plan.
@@ -297,7 +312,7 @@ Status prepare_nodes(const SecureInit& options, const std::string& root, const C
       if (plan.has_services()) {
         for (const char* secret : {"registry.secret", "sql.secret"}) files[secret] = secrets.at(secret);
       }
-      files["millrace.properties"] = node_properties(plan, node, folder);
+      files.merge(node_properties(plan, node, folder));
     }
     out.report += fmt::format("{}: {} for {}, valid for {} days\n", folder,
                               node.added ? "configuration and certificate" : "new node.pem",
@@ -321,13 +336,17 @@ Status prepare_first_run(const std::string& root, const ClusterPlan& plan, const
                            password, fmt::format("{}", fmt::join(registries, ","))};
   TRY_ASSIGN(out.folders[root + "/client"], client_files(root + "/client", admin));
   const std::string& node_dir = plan.settings.at("node.dir");
+  const std::string home = node_dir.empty() ? root + "/node-N" : node_dir;
+  std::string services;
+  for (const auto& file : kServiceFiles)
+    services += fmt::format("                  millrace {0} --config {1}/{0}.properties\n", file.first, home);
   out.report += fmt::format(
       "{0}/client: the login of admin for Java, librdkafka and Millrace\n"
       "{0}/ca: needed only to add nodes and to renew certificates; keep it in a safe place\n\n"
       "Password of admin (not shown again): {1}\n\n"
-      "Start each node:  millrace server --config {2}/millrace.properties\n"
+      "Start each node:  millrace server --config {2}/millrace.properties\n{3}"
       "Then log in:      export MILLRACE_COMMAND_CONFIG={0}/client/millrace.properties\n",
-      root, password, node_dir.empty() ? root + "/node-N" : node_dir);
+      root, password, home, plan.has_services() ? services : "");
   return {};
 }
 

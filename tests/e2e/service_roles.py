@@ -102,6 +102,21 @@ def alone(node):
             checks.becomes(f"{role}: the image's command starts it", health, 0)
 
 
+def composed(node):
+    """The services of the compose files, with the image's command and local addresses."""
+    for name in ("compose.yaml", "compose.three.yaml"):
+        compose = (ROOT / "docker" / name).read_text()
+        for role in ("registry", "rest", "sql"):
+            with Service(node.folder, role, "", name=f"{name}-{role}") as service:
+                block = re.search(rf"^  {role}:\n(    .*\n)+", compose, re.M)[0].replace("/var/lib/kafka/data", f"{node.folder}/{name}")
+                block = re.sub(r"broker\S*:29092", f"127.0.0.1:{node.port}", re.sub(r"http://0.0.0.0:\d+", service.http.url, block))
+                variables = {"MILLRACE_IMAGE": "1", **dict(re.findall(r"^      ([A-Z_]+): (.*)", block, re.M))}
+                service.command = "server"
+                service.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
+                checks.that(f"{name}: {role} serves, and all its keys have an effect",
+                            eventually(lambda: service.http.serves(role), 60) and "without effect" not in service.log(), service.log())
+
+
 def dev(folder):
     port = free_port_groups(1)[0]
     with socket.create_server(("127.0.0.1", port + REGISTRY_OFFSET)), Broker(folder, "dev") as process:
@@ -178,8 +193,12 @@ def secure(folder):
         login = user and (user[0], re.search("sasl.password=(.*)", pathlib.Path(user[1], "millrace.properties").read_text())[1])
         return client(f"https://127.0.0.1:{port + offset}", login, tls)
 
-    with Broker(folder, "one") as one, Broker(folder, "two") as two:
+    with Broker(folder, "one") as one, Broker(folder, "two") as two, contextlib.ExitStack() as running:
+        services = []
         for n, node in enumerate((one, two), 1):
+            for role in ("registry", "rest", "sql"):
+                service = running.enter_context(Service(folder, role, "", name=f"{role}-{n}"))
+                services.append(service.spawn(["--config", f"s/node-{n}/{role}.properties"]))
             node.spawn(["--config", f"s/node-{n}/millrace.properties", "--set", "admin.listener=", "--set", "group.initial.rebalance.delay.ms=0",
                         "--set", "offsets.topic.num.partitions=2"])
         for port in ports:
@@ -205,8 +224,12 @@ def secure(folder):
         expect(cli, f"{shell} {admin}", 0, "Stream Name", "SHOW STREAMS")
         expect(cli, f"{shell} {admin} --user ann --password wrong", 5, "log in with", "SHOW STREAMS")
         expect(cli, shell, 3, "certificate", "SHOW STREAMS")
-        checks.that("all keys have an effect, and no secret is logged",
-                    not re.search("without effect|" + pathlib.Path("s/ca/registry.secret").read_text(), one.log()), one.log()[-1500:])
+        secrets = "|".join(pathlib.Path(f"s/ca/{role}.secret").read_text() for role in ("registry", "sql"))
+        for process in (one, *services):
+            checks.that("all keys have an effect, and no secret is logged",
+                        not re.search("without effect|" + secrets, process.log()), process.log()[-1500:])
+        checks.equal("the services run in their own processes", [service.stop() for service in services], [0] * 6)
+        expect(cli, f"topic list {admin}", 0, "paid")
 
 
 def main():
@@ -214,7 +237,7 @@ def main():
         os.chdir(folder)
         for schema in SOURCE.glob("payment.*"):
             os.symlink(schema, schema.name)
-        for part in (schema_commands, records, refusals, alone):
+        for part in (schema_commands, records, refusals, alone, composed):
             with checks.group(part.__name__):
                 part(node)
         checks.equal("the node stops", node.stop(), 0)

@@ -64,9 +64,10 @@ def main():
             expect(f"| `{key}` |" in known, f"millrace.properties: no key is called {key}")
     for path in (ROOT / "docker").glob("compose*.yaml"):
         compose = path.read_text()
-        for variable in set(re.findall(r"^\s+KAFKA_([A-Z_]+):", compose, re.M)):
+        for variable in set(re.findall(r"^\s+KAFKA_(?!REST_)([A-Z_]+):", compose, re.M)):
             key = variable.lower().replace("_", ".")
             expect(f"| `{key}` |" in known, f"{path.name}: no key is called {key}")
+        expect(not re.search(r"PROCESS_ROLES:.*(registry|rest|sql)", compose), f"{path.name} runs a service in a broker's process")
         for ports in re.findall(r"^\s+ports:(.*)", compose, re.M):
             expect(all(p.startswith("127.0.0.1:") for p in json.loads(ports)), f"{path.name} publishes{ports} to the network")
     for fault in faults:

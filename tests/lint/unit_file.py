@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The systemd unit is well-formed, says what the operations page promises, and is tightly confined.
+"""The systemd units are well-formed, say what the manual promises, and are tightly confined.
 
 Uses `systemd-analyze` where there is one. usage: unit_file.py [source root]
 """
@@ -18,30 +18,35 @@ PROMISED = {
     "TimeoutStopSec": None, "LimitNOFILE": None, "CapabilityBoundingSet": "", "MemoryDenyWriteExecute": "yes",
     "WatchdogSec": None, "ExecReload": None,
 }
+PROMISED_OF_SERVICES = {
+    "Type": "exec", "User": "millrace", "NoNewPrivileges": "yes", "ProtectSystem": "strict", "StateDirectory": "millrace-%i",
+    "Restart": "on-failure", "RestartPreventExitStatus": "2", "MemoryMax": "2G", "InaccessiblePaths": "-/var/lib/millrace",
+}
 
 
-def main():
-    unit = (ROOT / "config" / "millrace.service").read_text()
+def check(file, instance, promised):
+    """(faults, number of checks)"""
+    unit = (ROOT / "config" / file).read_text()
     faults, checks = [], 0
     settings = {}
     for line in unit.splitlines():
         if "=" in line and not line.startswith("#"):
             key, value = line.split("=", 1)
             settings.setdefault(key, value)
-    for key, value in PROMISED.items():
+    for key, value in promised.items():
         checks += 1
         if key not in settings or (value is not None and settings[key] != value):
-            faults.append(f"millrace.service: {key}={value if value is not None else '...'} is missing")
+            faults.append(f"{file}: {key}={value if value is not None else '...'} is missing")
     analyze = shutil.which("systemd-analyze")
     if analyze:
         with tempfile.TemporaryDirectory() as name:
             # verify wants the program to exist: any will do
-            path = pathlib.Path(name) / "millrace.service"
+            path = pathlib.Path(name) / instance
             path.write_text(re.sub(r"^ExecStart=\S+", "ExecStart=/bin/true", unit, flags=re.M))
             checks += 2
             done = subprocess.run([analyze, "verify", "--man=no", str(path)], text=True, stdout=subprocess.PIPE,
                                   stderr=subprocess.STDOUT)
-            ours = [x for x in done.stdout.splitlines() if "millrace.service" in x]
+            ours = [x for x in done.stdout.splitlines() if instance in x]
             if ours:
                 faults += ours
             done = subprocess.run([analyze, "security", "--offline=yes", "--no-pager", str(path)], text=True,
@@ -50,9 +55,16 @@ def main():
             if not m:
                 faults.append(f"systemd-analyze security said nothing of use:\n{done.stdout[-500:]}")
             elif float(m.group(1)) > EXPOSURE_MAX:
-                faults.append(f"exposure {m.group(1)}, wanted at most {EXPOSURE_MAX}")
+                faults.append(f"{file}: exposure {m.group(1)}, wanted at most {EXPOSURE_MAX}")
             else:
-                print(f"exposure level {m.group(1)}")
+                print(f"{file}: exposure level {m.group(1)}")
+    return faults, checks
+
+
+def main():
+    results = [check("millrace.service", "millrace.service", PROMISED),
+               check("millrace@.service", "millrace@sql.service", PROMISED_OF_SERVICES)]
+    faults, checks = [fault for found, _ in results for fault in found], sum(count for _, count in results)
     for fault in faults:
         print(fault)
     print(f"unit_file: {checks - len(faults)} passed, {len(faults)} failed")

@@ -91,14 +91,14 @@ def check_confinement():
                      ([w for w in wanted if w not in facts], addresses), ([], {"127.0.0.1"}))
 
 
-def check_project(brokers, login=""):
-    expect_healthy(brokers)
+def check_project(brokers, login="", services=0):
+    expect_healthy(brokers + services)
     check_confinement()
     write(login)
     sh("docker compose stop")
     checks.equal("all stop cleanly", sh("podman ps -a --format '{{.ExitCode}}' | uniq"), "0")
     sh("docker compose down; docker compose up -d")
-    expect_healthy(brokers)
+    expect_healthy(brokers + services)
     expect_records("new containers have the records", login)
     if brokers > 1:
         sh("docker compose stop --timeout 0 broker-2")
@@ -117,7 +117,7 @@ def check_ours():
     for name, brokers, service in (("compose.yaml", 1, "broker"), ("compose.three.yaml", 3, "broker-1")):
         with scenario(name, f"docker/{name}"):
             sh("docker compose up -d")
-            check_project(brokers)
+            check_project(brokers, services=3)
             expect_records("another container reads them", f"-b {service}:29092", "docker run --network docker_default millrace")
     with scenario("compose.secure.yaml", "docker/compose.secure.yaml"):
         sh(step("compose-secure"))

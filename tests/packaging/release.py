@@ -31,6 +31,7 @@ def main():
         checks.equal("the SBOM has linked, loaded and compiled-in libraries",
                      list({"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}), [])
         checks.equal("an upgrade keeps the configuration", there("cat DEBIAN/conffiles"), "/etc/millrace/millrace.properties")
+        checks.equal("the package has the units", there("ls lib/systemd/system").split(), ["millrace.service", "millrace@.service"])
         checks.that("the manual has the options", r"\-\-partitions" in there("zcat usr/share/man/man1/millrace-topic.1.gz"))
         checks.equal("groff accepts the manual", there("zcat usr/share/man/man1/* | groff -man -Tutf8 -ww -z 2>&1"), "")
         checks.equal("bash completes a command", there(". usr/share/bash-completion/completions/millrace; "

@@ -134,6 +134,14 @@ def check_one_broker(machine):
     status = machine.run(f"cat /proc/{machine.show('MainPID')}/status")
     checks.that("the sandbox is in force", "NoNewPrivs:\t1" in status and "CapBnd:\t0000000000000000" in status, status)
 
+    machine.run(step("services"))
+    checks.becomes("the registry serves", lambda: machine.run("millrace schema config", check=False), "BACKWARD")
+    checks.becomes("the SQL server serves", lambda: "greetings" in machine.run("millrace sql -e 'SHOW TOPICS;'", check=False), True)
+    units = "millrace@registry millrace@rest millrace@sql"
+    checks.equal("each service runs with a limit of memory",
+                 sorted(machine.run(f"systemctl show --value -p MemoryMax,SubState {units}").split()), [str(2 << 30)] * 3 + ["running"] * 3)
+    machine.run(f"sudo systemctl disable --now {units}")
+
     machine.run(f"""sudo install -d -o millrace /srv/millrace; echo log.dirs=/srv/millrace | sudo tee -a {CONFIG}
                     sudo systemctl restart millrace || sudo systemctl stop millrace""")
     checks.equal("other directories are read-only", machine.run("sudo ls -A /srv/millrace"), "")
