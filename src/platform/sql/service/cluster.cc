@@ -2,22 +2,11 @@
 
 #include <nlohmann/json.hpp>
 #include "base/text.h"
-#include "platform/http/syntax.h"
+#include "platform/service/signature.h"
 #include "platform/sql/service/handlers.h"
-#include "security/crypto.h"
 
 namespace millrace::sql {
 namespace {
-
-constexpr char kSignatureHeader[] = "millrace-signature";
-constexpr int64_t kSignatureMs = 300'000;
-
-std::string peer_signature(const ServiceState& state, int64_t wall_ms, const std::string& url,
-                           const std::string& body) {
-  const Bytes code = security::hmac(security::Hash::sha256, as_bytes(state.secret),
-                                    as_bytes(fmt::format("{}\n{}\n{}", wall_ms, url, body)));
-  return fmt::format("{}:{}", wall_ms, security::to_base64(code));
-}
 
 Json own_report(const Engine& engine) {
   Json report = Json::object();
@@ -83,26 +72,18 @@ std::string_view task_role_name(streams::TaskRole role) {
 
 http::ClientRequest peer_request(const ClientCall& call, const ServiceState& state, const std::string& url,
                                  std::string body) {
-  const std::string signature = peer_signature(state, call.engine.session.wall_ms(), url, body);
+  auto signature = service::signature_header(state.secret, call.engine.session.wall_ms(), url, body);
   return {.method = "POST",
           .url = url,
           .body = std::move(body),
-          .headers = {{kSignatureHeader, signature}},
+          .headers = {std::move(signature)},
           .cancelled = &call.job.stopped()};
 }
 
 Status check_peer_signature(const ClientCall& call) {
   const Result<StatePtr> state = call.engine.state();
-  const http::Request& request = call.request();
-  const std::string_view given = request.header(kSignatureHeader);
-  const auto signed_ms =
-      static_cast<int64_t>(http::parse_unsigned(given.substr(0, given.find(':'))).value_or(0));
-  const int64_t now_ms = call.engine.session.wall_ms();
-  if (state.ok() && !(*state)->secret.empty() && signed_ms > now_ms - kSignatureMs &&
-      signed_ms < now_ms + kSignatureMs &&
-      security::equal_secrets(
-          as_bytes(given),
-          as_bytes(peer_signature(**state, signed_ms, call.engine.url + request.target, request.body))))
+  if (state.ok() &&
+      service::is_signed(call.request(), (*state)->secret, call.engine.session.wall_ms(), call.engine.url))
     return {};
   return refusal(
       Refusal::internal_only,
