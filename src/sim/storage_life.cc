@@ -348,7 +348,8 @@ void StorageSim::open_slot(Slot& slot) {
     plan = plan_it(false);
   if (!plan.ok()) {
     // A partition that is not found, or was moved, may have its records in any directory that cannot be read.
-    const bool at_home = disk_.exists(slot.path) && slot.moved_from.is_zero() && slot.model.promised > 0;
+    const bool at_home =
+        disk_.exists(slot.path) && slot.moved_from.is_zero() && slot.model.promised > slot.model.log_start;
     report_.say("  {}: {}", slot.name(), plan.error().message);
     if (!faults_.excused(slot, plan.error(), at_home ? std::vector{slot.path} : roots_))
       report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
