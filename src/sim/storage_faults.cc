@@ -411,7 +411,10 @@ void StorageFaults::damage_tail(Slot& slot) {
   // Records that the follower truncated for its leader are no longer promised, but their durable end stays
   // recorded until the truncation is finished; after a move by hand, in another directory.
   int64_t durable_end = slot.model.promised;
-  for (const std::string& root : roots_) durable_end = std::max(durable_end, recorded_end(slot, root));
+  for (const std::string& root : roots_) {
+    if (!slot.moved_from.is_zero() || root == device_of(slot.path).root)
+      durable_end = std::max(durable_end, recorded_end(slot, root));
+  }
   const std::optional<FoundBatch> victim = find_batch_below(disk_, slot.path, durable_end, INT64_MAX, dice_);
   if (!victim) return;
   const auto bit = static_cast<uint32_t>(dice_.below(8));

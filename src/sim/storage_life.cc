@@ -1,5 +1,6 @@
 // Starts, stops and crashes.
 #include "log/file_names.h"
+#include "log/partition_metadata.h"
 #include "log/tail_index.h"
 #include "log/verify.h"
 #include "sim/storage_run.h"
@@ -348,8 +349,10 @@ void StorageSim::open_slot(Slot& slot) {
     plan = plan_it(false);
   if (!plan.ok()) {
     // A partition that is not found, or was moved, may have its records in any directory that cannot be read.
-    const bool at_home =
-        disk_.exists(slot.path) && slot.moved_from.is_zero() && slot.model.promised > slot.model.log_start;
+    // So may an empty log whose partition.metadata does not name its topic.
+    const auto named = log::read_partition_metadata(disk_, slot.path);
+    const bool at_home = disk_.exists(slot.path) && slot.moved_from.is_zero() && slot.model.promised > 0 &&
+                         (slot.model.promised > slot.model.log_start || (named.ok() && named->has_value()));
     report_.say("  {}: {}", slot.name(), plan.error().message);
     if (!faults_.excused(slot, plan.error(), at_home ? std::vector{slot.path} : roots_))
       report_.fail("{}: no plan: {}", slot.name(), plan.error().message);
