@@ -144,7 +144,7 @@ def free_port_groups(count):
 
 
 def sql_rights(admin, ann, grant):
-    """The two clients use different nodes."""
+    """The two clients use different nodes. sql_rights.py has every kind of statement."""
     admin.run("""CREATE STREAM paid WITH (KAFKA_TOPIC='paid', VALUE_FORMAT='AVRO'); CREATE TYPE money AS DOUBLE;
                  CREATE TABLE totals AS SELECT id, SUM(amount) FROM paid GROUP BY id;""")
     checks.becomes("a query runs in a secure cluster", lambda: admin.table("SELECT * FROM totals;"), [["p", 1.5]], 60)
@@ -155,14 +155,6 @@ def sql_rights(admin, ann, grant):
     guesses = [("SELECT amont FROM paid;", "/query"), ("CREATE STREAM x AS SELECT amont FROM paid;", "/ksql"),
                ("CREATE TYPE x AS INT; ALTER STREAM paid ADD COLUMN amount INT;", "/ksql")]
     checks.equal("no error tells her the columns", [ann.error_code(*guess) for guess in guesses], [40301] * 3)
-    # Every kind of statement that is stored in the command topic.
-    admin.run("CREATE STREAM copy AS SELECT * FROM paid; PAUSE ALL;")
-    stored = ["CREATE TYPE hers AS INT;", "DROP TYPE money;", "TERMINATE ALL;", "PAUSE ALL;", "RESUME ALL;",
-              "CREATE STREAM s WITH (KAFKA_TOPIC='paid', VALUE_FORMAT='AVRO');", "CREATE TABLE t AS SELECT * FROM totals;",
-              "CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='new', VALUE_FORMAT='JSON', PARTITIONS=1);",
-              "INSERT INTO copy SELECT * FROM paid;", "ALTER STREAM paid ADD COLUMN n INT;", "DROP STREAM copy;"]
-    checks.equal("without an ACL she can store no statement", {text: ann.error_code(text) for text in stored}, dict.fromkeys(stored, 40301))
-    admin.run("RESUME ALL;")
     grant("--topic mine --operation all")
     grant("--topic TOTALS --operation read")
     checks.becomes("Read allows pull queries", lambda: ann.error_code("SELECT * FROM totals;", "/query"), 0, 60)
@@ -203,8 +195,10 @@ def secure(folder):
                         "--set", "offsets.topic.num.partitions=2"])
         for port in ports:
             registry = http(port, ("admin", "s/client"))
-            checks.that("a secure node serves", eventually(lambda: http(port + 1).serves("rest") and registry.get("/subjects")[0] == 200, 60),
-                        one.log()[-1500:])
+            clients = {"registry": registry, "rest": http(port + 1), "sql": http(port, ("admin", "s/client"), offset=SQL_OFFSET)}
+            for role, client in clients.items():  # processes of their own, which come up in any order
+                checks.that(f"{role} of a secure node serves", eventually(lambda: client.serves(role), 60), one.log()[-1500:])
+            checks.becomes("the registry accepts the administrator", lambda: registry.get("/subjects")[0], 200, 60)
             checks.equal("but no anonymous caller", [http(port).get("/subjects")[0], http(port + 1).get("/topics")[0]], [401, 401])
             expect(cli, f"schema register at-{port} payment.avsc {admin} --schema-registry {registry.url}", 0, "version 1, id 1")
         expect(cli, f"topic create paid {admin}")
