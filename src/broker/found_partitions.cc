@@ -110,11 +110,11 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, c
   };
   const auto sort = [&](const Found& f) {
     // True for the directory of an older topic of that name. A directory without a topic id counts as that of
-    // the topic that was served there last.
-    const auto& served = recorded_.checkpoints()[f.directory].topic_ids;
-    const auto last = served ? served->find(key) : log::TopicIdCheckpoint::const_iterator();
-    const bool other =
-        f.topic_id ? *f.topic_id != topic_id : served && last != served->end() && last->second != topic_id;
+    // the topic that was served there last, or of an unknown one if that record is damaged.
+    const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
+    const bool served_another =
+        recorded.topic_ids && recorded.topic_ids->contains(key) && !recorded.is_of(key, topic_id);
+    const bool other = f.topic_id ? *f.topic_id != topic_id : served_another || recorded.topic_ids_damaged;
     // The first sync writes partition.metadata. If that file is torn, no record was acknowledged as synced,
     // and the topic is unknown. If records of this topic were synced here all the same, the partition is
     // damaged: opening it reports that, and nothing is moved away.

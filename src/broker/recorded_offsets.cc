@@ -39,7 +39,14 @@ Result<log::DirectoryListing> RecordedOffsets::read(size_t index) {
   };
   TRY(read_or_forget(log::kRecoveryPointCheckpoint, checkpoints.recovery_points));
   TRY(read_or_forget(log::kLogStartCheckpoint, checkpoints.log_starts));
-  TRY_ASSIGN(checkpoints.topic_ids, directory.read_topic_ids());
+  Result<std::optional<log::TopicIdCheckpoint>> topic_ids = directory.read_topic_ids();
+  checkpoints.topic_ids_damaged = topic_ids.code() == ErrorCode::corrupt;
+  if (checkpoints.topic_ids_damaged) {
+    trace_.warn("{}; the checkpoints count for nothing", topic_ids.error().message);
+    checkpoints.topic_ids.emplace();
+  } else {
+    TRY_ASSIGN(checkpoints.topic_ids, std::move(topic_ids));
+  }
   // Without this checkpoint a high watermark starts at the log start and is determined again.
   Result<log::OffsetCheckpoint> marks = directory.read_checkpoint(log::kHighWatermarkCheckpoint);
   if (marks.ok()) {

@@ -26,6 +26,7 @@ class RecordedOffsets {
     log::OffsetCheckpoint recovery_points;
     log::OffsetCheckpoint log_starts;
     std::optional<log::TopicIdCheckpoint> topic_ids;  // to which topic the entries belong; nullopt: unknown
+    bool topic_ids_damaged = false;                   // `topic_ids` is then empty
     bool is_of(const log::TopicPartition& key, const Uuid& topic_id) const {
       if (!topic_ids) return true;
       const auto it = topic_ids->find(key);

@@ -287,10 +287,7 @@ Result<std::optional<TopicIdCheckpoint>> DataDirectory::read_topic_ids() {
   }
   if (!content && content.code() != ErrorCode::corrupt) return std::move(content).error();
   Result<TopicIdCheckpoint> parsed = content ? parse_topic_ids(as_text(*content)) : content.error();
-  if (!parsed) {
-    trace_.warn("{}: {}, the checkpoints count for nothing", path, parsed.error().message);
-    return std::optional<TopicIdCheckpoint>(TopicIdCheckpoint());
-  }
+  if (!parsed) return Error(ErrorCode::corrupt, fmt::format("{}: {}", path, parsed.error().message));
   return std::optional<TopicIdCheckpoint>(std::move(*parsed));
 }
 

@@ -107,10 +107,10 @@ class DataDirectory {
   Result<OffsetCheckpoint> read_checkpoint(std::string_view name);
   Status write_checkpoint(std::string_view name, const OffsetCheckpoint& checkpoint);
   /// The ids of the topics that the checkpointed offsets belong to. nullopt: there is no such file, and the
-  /// offsets belong to the topics with these names. A damaged file gives an empty map, because the offsets
-  /// may belong to older topics with the same names. The file is written after the other checkpoints. After a
+  /// offsets belong to the topics with these names. The file is written after the other checkpoints. After a
   /// crash between these writes, the file may still have the id of an older topic, which only makes recovery
-  /// slower.
+  /// slower. Errors: corrupt if the file is damaged or lost (the offsets may then belong to older topics with
+  /// the same names), io_error.
   Result<std::optional<TopicIdCheckpoint>> read_topic_ids();
   Status write_topic_ids(const TopicIdCheckpoint& ids);
 

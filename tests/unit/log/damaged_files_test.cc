@@ -48,7 +48,7 @@ TEST_CASE("a lookup by time does not answer from a damaged batch, nor pass over 
   Fixture f;
   f.config.index_interval_bytes = 1;
   f.open();
-  for (int64_t i = 0; i < 4; ++i) f.append({.timestamp = kT0 + 1'000 * i});
+  for (int64_t i = 0; i < 4; ++i) f.append(BatchSpec{.timestamp = kT0 + 1'000 * i});
   const size_t third = 2 * batch({}).size();
   const std::string segment = f.path(Offset(0), FileKind::log);
   SECTION("a later timestamp") {
@@ -87,7 +87,7 @@ TEST_CASE("a truncation does not trust a damaged index entry") {
   Fixture f;
   f.config.index_interval_bytes = 1;
   f.open();
-  for (int64_t i = 0; i < 6; ++i) f.append({.timestamp = kT0 + 1'000 * i});
+  for (int64_t i = 0; i < 6; ++i) f.append(BatchSpec{.timestamp = kT0 + 1'000 * i});
   REQUIRE(f.log->sync().flush().ok());
   f.disk.flip_bit(f.path(Offset(0), FileKind::offset_index), 2 * OffsetIndex::kEntrySize - 1,
                   0);  // of offset 2

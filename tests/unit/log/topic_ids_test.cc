@@ -39,9 +39,7 @@ TEST_CASE("without topic ids the checkpoints are of the topics of these names, w
   REQUIRE((ids.ok() && ids->has_value()));
   CHECK(**ids == some);
   REQUIRE(disk.replace_file("/data/topic-id-checkpoint", as_bytes("nonsense")).ok());
-  ids = directory.read_topic_ids();
-  REQUIRE((ids.ok() && ids->has_value()));
-  CHECK((*ids)->empty());
+  CHECK(directory.read_topic_ids().code() == ErrorCode::corrupt);
 
   // Lost together with its checksum: the recovery points may be those of an older topic of the same name.
   REQUIRE(disk.remove_if_exists("/data/topic-id-checkpoint").ok());
@@ -49,9 +47,7 @@ TEST_CASE("without topic ids the checkpoints are of the topics of these names, w
   REQUIRE(directory.write_checkpoint(kRecoveryPointCheckpoint, {}).ok());  // these alone prove nothing
   CHECK_FALSE(directory.read_topic_ids()->has_value());
   REQUIRE(directory.write_checkpoint(kHighWatermarkCheckpoint, {}).ok());
-  ids = directory.read_topic_ids();
-  REQUIRE((ids.ok() && ids->has_value()));
-  CHECK((*ids)->empty());
+  CHECK(directory.read_topic_ids().code() == ErrorCode::corrupt);
 }
 
 }  // namespace
