@@ -1,6 +1,8 @@
 #include "partition/verified_reads.h"
 
 #include <algorithm>
+#include <optional>
+#include <tuple>
 #include <utility>
 
 #include "base/plants.h"
@@ -167,6 +169,8 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
   size_t healthy = 0;
   std::string damage;
   Offset expected = read.base_offset;
+  std::optional<std::pair<size_t, Offset>>
+      before_gap;  // `healthy` and `expected`, if the last batch follows a gap
   if (bytes.ok()) {
     record::BatchIterator batches(*bytes);
     while (damage.empty()) {
@@ -179,7 +183,12 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
       } else if ((*next)->base_offset() < expected || (*next)->next_offset() > read.next_offset ||
                  (healthy == 0 && (*next)->base_offset() != expected)) {
         damage = "offset out of order";  // the checksum does not cover the offset
+        // The wrong offset may be that of the batch before, which then only seems to follow a gap.
+        if (before_gap) std::tie(healthy, expected) = *before_gap;
       } else {
+        before_gap = (*next)->base_offset() > (healthy == 0 ? from : expected)
+                         ? std::optional(std::pair(healthy, expected))
+                         : std::nullopt;
         healthy = batches.position();
         expected = (*next)->next_offset();
       }
