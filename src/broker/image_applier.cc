@@ -433,6 +433,7 @@ void ImageApplier::finish_change(const std::shared_ptr<Change>& change) {
   // Before the view is published: coordinators must know every topic in a commit.
   update_coordinators(env_, config_, views_, change->delta, membership_.is_registered(*next->image), *next);
   views_.publish(std::move(next));
+  replication_.update_addresses();
   std::vector<Uuid> changed = change->gone;
   for (const auto& [id, row] : change->topics) changed.push_back(id);
   events_.on_applied(changed);

@@ -47,6 +47,11 @@ std::shared_ptr<partition::ReplicaFetcher> Replication::fetcher_of(BrokerId lead
   return fetcher;
 }
 
+void Replication::update_addresses() {
+  for (const auto& [leader, fetcher] : fetchers_) (void)fetcher_of(leader);
+  if (!homeless_.empty()) arm_tick();
+}
+
 void Replication::leave_fetcher(const PartitionRef& partition) {
   homeless_.erase(partition);
   const auto it = followed_.find(partition);

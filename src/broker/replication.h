@@ -49,6 +49,8 @@ class Replication {
     const auto it = followed_.find(partition);
     return it == followed_.end() ? leader == kNoBroker : it->second == leader;
   }
+  /// Call it when Environment::address may give other results. Moves the fetchers of leaders that have moved.
+  void update_addresses();
   /// From now on this broker leads the partition, which has other replicas.
   void lead(const PartitionRef& partition);
   /// The partition is neither led nor followed any more.
