@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace millrace::sim {
 
@@ -42,10 +43,13 @@ std::string forgotten_entry(const std::vector<QuorumVoter>& nodes) {
 
 std::string VoteMemory::look(const std::vector<QuorumVoter>& nodes) {
   for (const QuorumVoter& n : nodes) {
+    const std::vector<BrokerId> before = std::exchange(voters_seen_[n.id], n.core->membership().voters);
     if (!n.core->leads()) continue;
-    // If this leader has changed the membership itself, the voters that elected it are not known here.
+    // If this leader has changed the voters itself, those that elected it are not known here. Its snapshot may
+    // hide such a change.
     const raft::EntryLog& log = n.core->log();
-    const bool as_elected = log.term_at(std::max(log.membership_index(), log.base_index())) != n.core->term();
+    const bool as_elected = before == n.core->membership().voters ||
+                            log.term_at(std::max(log.membership_index(), log.base_index())) != n.core->term();
     leaderships_.try_emplace(n.core->term(),
                              Leadership{n.id, as_elected ? n.core->membership() : raft::Membership(), {}});
   }

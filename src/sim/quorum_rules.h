@@ -38,7 +38,8 @@ class VoteMemory {
     raft::Membership members;
     std::set<BrokerId> deniers;
   };
-  std::map<Term, Leadership> leaderships_;  // only the newest terms are kept
+  std::map<Term, Leadership> leaderships_;                 // only the newest terms are kept
+  std::map<BrokerId, std::vector<BrokerId>> voters_seen_;  // by each node at the last look
 };
 
 }  // namespace millrace::sim

@@ -65,7 +65,10 @@ Slot* StorageFaults::slot_of(const std::string& file) const {
 void StorageFaults::begin_start() {
   failing_ = {std::exchange(failing_at_start_, {})};
   sync_errors_at_start_ = disk_.counters.sync_errors;
-  std::erase_if(unreadable_, [this](const std::string& file) { return !disk_.exists(file); });
+  // A power cut may have given a compacted segment its earlier name, which the start changes again.
+  std::erase_if(unreadable_, [this](const std::string& file) {
+    return !disk_.exists(file) && !disk_.exists(file + std::string(log::kSwapSuffix));
+  });
   starting_ = true;
 }
 
@@ -323,7 +326,7 @@ void StorageFaults::damage(Slot& slot) {
   const uint64_t at = roll < 6 ? victim->position + 16 + dice_.below(victim->size - 16) : 0;
   // To append to a page that a direct write has dropped from the cache, the system reads it, and nothing verifies
   // that read: docs/known-limits.md.
-  if (roll < 6 && active &&
+  if (roll < 6 && active && disk_.direct_writes &&
       at / FileContent::kPage == disk_.content(victim->path)->size() / FileContent::kPage)
     return;
   slot.model.damaged = true;
@@ -353,7 +356,10 @@ void StorageFaults::damage(Slot& slot) {
 }
 
 void StorageFaults::mend_sectors() {
-  for (const std::string& file : std::exchange(unreadable_, {})) disk_.mend_sectors(file);
+  for (const std::string& file : std::exchange(unreadable_, {})) {
+    disk_.mend_sectors(file);
+    disk_.mend_sectors(file + std::string(log::kSwapSuffix));
+  }
 }
 
 // The durable end in the commit file of a data directory; 0: none.

@@ -417,8 +417,9 @@ void StorageSim::open_slot(Slot& slot) {
     report_.fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);
     return;
   }
-  if (std::exchange(slot.allowed.unrecorded_end, false)) {
-    // Records beyond the recorded durable end look like a torn tail if one of their bits flips on a read.
+  if (std::exchange(slot.allowed.unrecorded_end, false) ||
+      (slot.model.damaged && slot.allowed.forgotten_end)) {
+    // Damaged records beyond the recorded durable end look like a torn tail.
     slot.cut_unseen = true;
     slot.model.promised =
         std::min(slot.model.promised, std::max(plan->durable_end.v, plan->recovery_point.v));
@@ -436,17 +437,16 @@ void StorageSim::verify(Slot& slot, int64_t planned_start, const std::optional<F
   report_.say("  {}: {}..{} (model {}..{}, promised {})", slot.name(), start, end, model.log_start,
               model.end(), model.promised);
   const bool emptied = start == end && start == planned_start;
+  // A file that was truncated as damage and written to since has a hole, which looks like a torn tail.
+  const bool has_hole = model.damaged && model.cut_short;
   // An empty log may begin at another offset.
   const bool has_promises = model.promised > model.log_start;
   if (end < std::min(model.promised, slot.nameless_from) && has_promises &&
-      !(emptied && start >= model.promised) &&
-      !(model.damaged && (slot.allowed.forgotten_end || model.cut_short))) {
+      !(emptied && start >= model.promised) && !has_hole) {
     report_.fail("{}: ends at {}, but {} was promised", slot.name(), end, model.promised);
     return;
   }
-  // An unfinished truncation may have taken effect. A file that was truncated as damage and written to since
-  // has a hole, which looks like a torn tail.
-  const bool has_hole = model.damaged && model.cut_short;
+  // An unfinished truncation may have taken effect.
   if (!slot.cut_unseen && !has_hole && end < std::min({model.end(), slot.cutting_to, slot.nameless_from})) {
     report_.fail("{}: ends at {} after a stop that loses nothing, it reached {}", slot.name(), end,
                  model.end());

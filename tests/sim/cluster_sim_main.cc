@@ -23,10 +23,13 @@
 //   --all-rare    a rare state (sim/rare_states.h) that no seed met is a failure; so it is with --minutes 30
 //                 or more
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
+#include <sys/wait.h>
+
 #include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <iomanip>
 #include <mutex>
 #include <string>
 #include <thread>
@@ -116,6 +119,42 @@ int run_one(const Arguments& arguments) {
   return o.failure.empty() ? 0 : 1;
 }
 
+/// The parts of an outcome that run_many() uses.
+template <class Visit>
+void visit_numbers(ClusterSimOutcome& o, Visit visit) {
+  for (uint64_t* number : {&o.hash, &o.faults, &o.acknowledged, &o.operations, &o.events}) visit(*number);
+  visit(o.simulated_ms);
+  for (auto& times : o.met) visit(times);
+}
+
+/// A killed broker leaves objects behind that refer to each other, about 10 MB in a run. So each run has a process.
+ClusterSimOutcome run_apart(const ClusterSimOptions& options) {
+  std::FILE* const file = std::tmpfile();
+  ASSERT(file != nullptr);
+  const std::string path = "/proc/self/fd/" + std::to_string(::fileno(file));
+  const pid_t child = ::fork();
+  ASSERT(child >= 0);
+  if (child == 0) {
+    ClusterSimOutcome o = run_cluster_sim(options);
+    std::ofstream out(path);
+    visit_numbers(o, [&](auto number) { out << number << ' '; });
+    out << std::quoted(o.failure);
+    for (const auto& [name, count] : o.counts) out << ' ' << std::quoted(name) << ' ' << count;
+    out.close();
+    ::_exit(out ? 0 : 1);
+  }
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  ClusterSimOutcome o;
+  std::ifstream in(path);
+  visit_numbers(o, [&](auto& number) { in >> number; });
+  in >> std::quoted(o.failure);
+  for (std::string name; in >> std::quoted(name);) in >> o.counts[name];
+  std::fclose(file);
+  if (status != 0) o.failure = "the run ended with the status " + std::to_string(status);
+  return o;
+}
+
 struct Report {
   uint64_t passed = 0, failed = 0, idle = 0, faults = 0, acknowledged = 0, operations = 0, events = 0,
            twice = 0;
@@ -143,9 +182,9 @@ int run_many(const Arguments& arguments) {
       const uint64_t seed = current_seed = arguments.seeds.at(n);
       ClusterSimOptions options;
       options.seed = seed;
-      ClusterSimOutcome o = run_cluster_sim(options);
+      ClusterSimOutcome o = run_apart(options);
       const bool again = o.failure.empty() && seed % 100 < arguments.twice;
-      if (again && run_cluster_sim(options).hash != o.hash) o.failure = "the same seed gave another run";
+      if (again && run_apart(options).hash != o.hash) o.failure = "the same seed gave another run";
       const std::lock_guard lock(mutex);
       // A run in which hardly anything was written shows nothing.
       if (o.counts_as_run()) {
@@ -218,7 +257,7 @@ int run_planted(const Arguments& arguments) {
       ClusterSimOptions options;
       options.seed = seed;
       options.plant = arguments.plant->plant;
-      const ClusterSimOutcome o = run_cluster_sim(options);
+      const ClusterSimOutcome o = run_apart(options);
       const std::lock_guard lock(mutex);
       ++seeds;
       if (o.failure.empty() || (!failure.empty() && found_by < seed)) continue;
