@@ -40,7 +40,9 @@ GroupProtocol GroupMember::protocol() {
     events_.on_lost(std::move(ready));
   };
   p.on_failed = events_.on_failed;
-  p.on_heartbeat = [this] { look_for_partitions(); };
+  p.on_heartbeat = [this](bool rebalancing) {
+    if (!rebalancing) look_for_partitions();
+  };
   return p;
 }
 

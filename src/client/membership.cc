@@ -147,8 +147,9 @@ void Membership::beat() {
         if (code != ErrorCode::none && code != ErrorCode::rebalance_in_progress)
           return failed(Error(code, "group " + options_.group + ": " + std::string(error_name(code))));
         arm_heartbeat();
-        if (code == ErrorCode::rebalance_in_progress || rejoin_wanted_) return rejoin();
-        if (protocol_.on_heartbeat) protocol_.on_heartbeat();
+        const bool rebalancing = code == ErrorCode::rebalance_in_progress || rejoin_wanted_;
+        if (protocol_.on_heartbeat) protocol_.on_heartbeat(rebalancing);
+        if (rebalancing) rejoin();
       });
 }
 

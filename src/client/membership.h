@@ -56,8 +56,8 @@ struct GroupProtocol {
   std::function<void(std::function<void()> ready)> on_lost;
   /// The member has stopped because of this error and does not retry.
   std::function<void(Error)> on_failed;
-  /// Optional: a heartbeat has succeeded.
-  std::function<void()> on_heartbeat{};
+  /// Optional: the coordinator has accepted a heartbeat. `rebalancing`: the member is about to join again.
+  std::function<void(bool rebalancing)> on_heartbeat{};
 };
 
 class Membership {

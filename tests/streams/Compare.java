@@ -12,6 +12,7 @@ import java.util.*;
  *   the grace period. The comparison of a program ends before the input record that causes this.
  * - "initial state as old value": an aggregate's update names an old row that the table never had. KafkaRun's aggregates start
  *   with null, and no table filter follows sliding or session windows.
+ * - "no partner": an inner join by foreign key has one more kind of response, which the probe does not print.
  * - "expired before its emission": windows that are emitted on close get a long retention.
  */
 public class Compare {

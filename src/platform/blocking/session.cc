@@ -1,8 +1,11 @@
 #include "platform/blocking/session.h"
 
+#include <pthread.h>
+
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <thread>
 
 #include "client/addresses.h"
 #include "io/posix_clock.h"
@@ -15,31 +18,72 @@
 namespace millrace::blocking {
 namespace {
 
-constexpr std::chrono::milliseconds kCancelCheck{50};
+constexpr int64_t kCancelCheckMs = 50;
 
 std::shared_ptr<const security::ClientLogin> login_of(security::LoginConfig config) {
   return std::make_shared<security::ClientLogin>(std::move(config),
                                                  [](MutableByteView out) { io::PosixRandom().fill(out); });
 }
 
-}  // namespace
-
-struct Session::Transport {
-  explicit Transport(std::shared_ptr<net::TlsContext> context)
-      : loop({.name = "client"}), tls(std::move(context)), network(loop, {.socket = {}, .tls_client = tls}) {
-    loop.start();
-  }
-  ~Transport() { loop.stop(); }
-
-  std::unique_ptr<client::Client> new_client(client::ClientOptions options) {
-    return std::make_unique<client::Client>(loop, network, clock, std::move(options));
+class SystemWakeup final : public Wakeup {
+ public:
+  void notify() override {
+    {
+      const std::lock_guard lock(mutex_);
+      notified_ = true;
+    }
+    changed_.notify_one();
   }
 
-  io::PosixClock clock;
-  net::LoopThread loop;
-  const std::shared_ptr<net::TlsContext> tls;
-  net::TcpNetwork network;
+  void wait(int64_t timeout_ms) override {
+    std::unique_lock lock(mutex_);
+    if (timeout_ms > 0)
+      changed_.wait_for(lock, std::chrono::milliseconds(timeout_ms), [this] { return notified_; });
+    notified_ = false;
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  bool notified_ = false;
 };
+
+class SystemThread final : public Thread {
+ public:
+  SystemThread(const char* name, std::function<void()> work)
+      : thread_([name, work = std::move(work)] {
+          (void)::pthread_setname_np(::pthread_self(), name);  // only for diagnosis
+          work();
+        }) {}
+
+ private:
+  std::jthread thread_;
+};
+
+class SystemEnvironment final : public Environment {
+ public:
+  explicit SystemEnvironment(std::shared_ptr<net::TlsContext> tls)
+      : loop_({.name = "client"}), network_(loop_, {.socket = {}, .tls_client = std::move(tls)}) {
+    loop_.start();
+  }
+  ~SystemEnvironment() override { loop_.stop(); }
+
+  std::unique_ptr<client::Client> new_client(client::ClientOptions options) override {
+    return std::make_unique<client::Client>(loop_, network_, clock_, std::move(options));
+  }
+  std::unique_ptr<Wakeup> new_wakeup() override { return std::make_unique<SystemWakeup>(); }
+  std::unique_ptr<Thread> start_thread(const char* name, std::function<void()> work) override {
+    return std::make_unique<SystemThread>(name, std::move(work));
+  }
+  Uuid new_uuid() override { return io::PosixRandom().uuid(); }
+
+ private:
+  io::PosixClock clock_;
+  net::LoopThread loop_;
+  net::TcpNetwork network_;
+};
+
+}  // namespace
 
 Result<SessionSetup> SessionSetup::load(const client::ClientProperties& properties, int64_t timeout_ms) {
   SessionSetup out;
@@ -64,60 +108,55 @@ Result<std::unique_ptr<Session>> Session::open(const client::ClientProperties& p
 }
 
 Session::Session(SessionSetup setup)
-    : Session(std::make_shared<Transport>(setup.tls), std::move(setup.options)) {}
+    : Session(std::make_shared<SystemEnvironment>(setup.tls), std::move(setup.options), setup.tls) {}
 
-Session::Session(std::shared_ptr<Transport> transport, client::ClientOptions options)
-    : transport_(std::move(transport)), client_(transport_->new_client(std::move(options))) {}
+Session::Session(std::shared_ptr<Environment> environment, client::ClientOptions options,
+                 std::shared_ptr<net::TlsContext> tls_context)
+    : environment_(std::move(environment)),
+      tls_(std::move(tls_context)),
+      client_(environment_->new_client(std::move(options))) {}
 
 Session::~Session() {
   on_loop([this] { client_.reset(); });
 }
 
 std::unique_ptr<Session> Session::sibling() const {
-  return std::unique_ptr<Session>(new Session(transport_, client_->options()));
+  return std::make_unique<Session>(environment_, client_->options(), tls_);
 }
 
 std::unique_ptr<Session> Session::with_login(security::LoginConfig login) const {
   client::ClientOptions options = client_->options();
   options.login = login_of(std::move(login));
-  return std::unique_ptr<Session>(new Session(transport_, std::move(options)));
+  return std::make_unique<Session>(environment_, std::move(options), tls_);
 }
 
 std::unique_ptr<client::Client> Session::new_client() const {
-  return transport_->new_client(client_->options());
-}
-
-const std::shared_ptr<net::TlsContext>& Session::tls() const {
-  return transport_->tls;
+  return environment_->new_client(client_->options());
 }
 
 Status Session::block(const std::function<void(std::function<void()>)>& start, bool interruptible) {
-  ASSERT(!transport_->loop.is_here());
+  ASSERT(!client_->loop().is_here());
   if (interruptible && cancelled_) return Error(ErrorCode::cancelled, "interrupted");
+  constexpr int kStarted = 1, kFinished = 2, kBoth = kStarted | kFinished;
   struct Progress {
-    std::mutex mutex;
-    std::condition_variable changed;
-    bool started = false;
-    bool finished = false;
+    std::unique_ptr<Wakeup> wakeup;
+    std::atomic<int> reached{0};
 
-    void set(bool& flag) {
-      std::unique_lock guard(mutex);
-      flag = true;
-      const bool complete = started && finished;
-      guard.unlock();
-      if (complete) changed.notify_one();
+    void reach(int step) {
+      if ((reached |= step) == kBoth) wakeup->notify();
     }
   };
   const auto progress = std::make_shared<Progress>();
-  transport_->loop.post([progress, &start] {
-    start([progress] { progress->set(progress->finished); });
-    progress->set(progress->started);
+  progress->wakeup = environment_->new_wakeup();
+  client_->loop().post([progress, &start] {
+    start([progress] { progress->reach(kFinished); });
+    progress->reach(kStarted);
   });
-  std::unique_lock lock(progress->mutex);
-  while (!progress->changed.wait_for(lock, kCancelCheck,
-                                     [&] { return progress->started && progress->finished; })) {
+  for (progress->wakeup->wait(kCancelCheckMs); progress->reached != kBoth;
+       progress->wakeup->wait(kCancelCheckMs)) {
     // `start` may refer to local variables of the caller, so it must have returned.
-    if (progress->started && interruptible && cancelled()) return Error(ErrorCode::cancelled, "interrupted");
+    if (progress->reached == kStarted && interruptible && cancelled())
+      return Error(ErrorCode::cancelled, "interrupted");
   }
   return {};
 }

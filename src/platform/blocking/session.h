@@ -7,6 +7,7 @@
 
 #include "client/client_properties.h"
 #include "client/session.h"
+#include "platform/blocking/environment.h"
 
 namespace millrace::net {
 class TlsContext;
@@ -29,6 +30,9 @@ class Session : public client::Session {
   static Result<std::unique_ptr<Session>> open(const client::ClientProperties& properties,
                                                int64_t timeout_ms = 30'000);
   explicit Session(SessionSetup setup);
+  /// `tls_context` is only what tls() returns.
+  Session(std::shared_ptr<Environment> environment, client::ClientOptions options,
+          std::shared_ptr<net::TlsContext> tls_context = nullptr);
   /// No call may be waiting. Not on the loop.
   ~Session() override;
 
@@ -44,15 +48,14 @@ class Session : public client::Session {
   /// Another client of the same cluster, with its own connections. Use and destroy it on the loop.
   std::unique_ptr<client::Client> new_client() const;
   /// Null if connections are in plain text.
-  const std::shared_ptr<net::TlsContext>& tls() const;
+  const std::shared_ptr<net::TlsContext>& tls() const { return tls_; }
+  Environment& environment() const { return *environment_; }
 
  private:
-  struct Transport;
-
-  Session(std::shared_ptr<Transport> transport, client::ClientOptions options);
   Status block(const std::function<void(std::function<void()>)>& start, bool interruptible) final;
 
-  const std::shared_ptr<Transport> transport_;
+  const std::shared_ptr<Environment> environment_;
+  const std::shared_ptr<net::TlsContext> tls_;
   std::unique_ptr<client::Client> client_;
   std::atomic<bool> cancelled_{false};
 };

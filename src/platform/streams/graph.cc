@@ -7,15 +7,12 @@
 namespace millrace::streams {
 namespace {
 
-/// Kafka Streams' windowstore.changelog.additional.retention.ms: allows for clock drift.
-constexpr int64_t kChangelogExtraRetentionMs = 24 * 3600 * 1000;
-
 std::map<std::string, std::string> changelog_configs_of(const StoreSpec& spec) {
   std::map<std::string, std::string> configs{{"cleanup.policy", "compact"},
                                              {"message.timestamp.type", "CreateTime"}};
   if (spec.retention_ms != INT64_MAX) {
     configs["cleanup.policy"] = spec.retain_duplicates ? "delete" : "compact,delete";
-    configs["retention.ms"] = std::to_string(spec.retention_ms + kChangelogExtraRetentionMs);
+    configs["retention.ms"] = configs["retention.bytes"] = "-1";  // see ChangelogRetention
   }
   return configs;
 }
@@ -64,7 +61,7 @@ size_t Graph::add_round_trip(size_t parent, const std::string& name, const Forma
 void Graph::add_store(size_t node, StoreSpec spec, const Formats& formats) {
   require(!spec.name.empty(), "a store needs a name");
   require(formats.key && formats.value, fmt::format("store {} needs formats", spec.name));
-  if (!status) return;  // the retention may be out of range
+  if (!status) return;
   const size_t changelog = add_topic({.name = internal_name(spec.name + "-changelog"),
                                       .role = TopicRole::changelog,
                                       .configs = changelog_configs_of(spec)});

@@ -77,6 +77,7 @@ struct Graph {
   std::vector<Store> stores{};
   std::vector<std::set<size_t>> copartitioned{};
   std::set<size_t> lookup_topics{};  ///< the inputs of tables that are joined to streams
+  bool needs_transactions = false;   ///< see Topology
   Status status{};
 };
 

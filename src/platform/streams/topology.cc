@@ -109,6 +109,7 @@ TopologyPtr make_topology(std::unique_ptr<Graph> graph) {
   auto topology = std::make_shared<Topology>();
   topology->application_id = graph->application_id;
   topology->topics = graph->topics;
+  topology->needs_transactions = graph->needs_transactions;
   topology->sub_topologies.resize(number_sub_topologies(graph->nodes));
   for (const Node& node : graph->nodes) {
     SubTopology& sub = topology->sub_topologies[node.sub_topology];

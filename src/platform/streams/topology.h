@@ -48,6 +48,9 @@ struct Topology {
   std::vector<SubTopology> sub_topologies{};
   /// Disjoint sets of topics that are joined, and therefore need the same number of partitions.
   std::vector<std::vector<size_t>> copartitioned{};
+  /// A replay without transactions would not only repeat results, but could subtract a row twice, split a session or
+  /// send a joined record without its partner.
+  bool needs_transactions = false;
   std::shared_ptr<const Graph> graph{};
 
   /// Derives the counts of the internal topics from those of the external ones. A repartition topic gets the

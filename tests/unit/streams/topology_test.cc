@@ -32,7 +32,7 @@ TEST_CASE("topology: a new key cuts it in two, with Kafka Streams' internal topi
   CHECK(topology->describe() == expected);
   const Topic& changelog = topology->topics[topology->find_topic("app-all-changelog").value()];
   CHECK(changelog.configs.at("cleanup.policy") == "compact,delete");
-  CHECK(changelog.configs.at("retention.ms") == "86460000");
+  CHECK(changelog.configs.at("retention.ms") == "-1");
   CHECK(topology->partition_counts({{"in", 6}})->topics == std::vector{6, 6, 6});
   CHECK(topology->partition_counts({}).code() == ErrorCode::unknown_topic_or_partition);
 }

@@ -8,6 +8,10 @@
 //   subscription   right key -> version 1 | request | hash | left key | left partition i32
 //   in the store   size i32 of right key | right key | left key -> the same value
 //   response       left key -> version 0 | hash | right row, if any
+//   no partner     left key -> 0x40 | hash
+//
+// Kafka Streams sends no response for a new left row of an inner join that has no partner. If the response that would
+// have deleted the earlier result is then dropped for its hash, that result stays for ever. "No partner" deletes it.
 #include <algorithm>
 
 #include "platform/streams/operators/codecs.h"
@@ -18,6 +22,7 @@ namespace millrace::streams {
 namespace {
 
 constexpr uint8_t kWithoutRowHash = 0x80;
+constexpr uint8_t kNoPartner = 0x40;
 constexpr size_t kRowHashBytes = 16;
 
 std::array<uint8_t, 1> version_byte(uint8_t version, ByteView hash) {
@@ -144,16 +149,17 @@ class RowPublisher final : public Operator {
     }
     if (request == Request::cancel) return;
     const TableRow right = table_.lookup(event);
-    if (request == Request::respond_if_found && right.value.is_null()) return;
+    if (request == Request::respond_if_found && right.value.is_null())
+      return respond(*subscription, {}, event, kNoPartner);
     event.timestamp_ms = std::max(event.timestamp_ms, right.timestamp_ms);
     OptionalBytes row;
     if (cancels || right_rows_.encode(right.value, row)) respond(*subscription, row, event);
   }
 
-  void respond(const RowSubscription& to, OptionalBytes row, const Event& cause) {
+  void respond(const RowSubscription& to, OptionalBytes row, const Event& cause, uint8_t version = 0) {
     const Scratch scratch(*this);
-    Event response = cause.with_value(
-        Value::bytes(concatenate(context_, {version_byte(0, to.hash), to.hash, row.value_or(ByteView())})));
+    Event response = cause.with_value(Value::bytes(
+        concatenate(context_, {version_byte(version, to.hash), to.hash, row.value_or(ByteView())})));
     response.partition = to.partition;
     if (left_keys_.load(to.left_key, response)) forward(response);
   }
@@ -176,6 +182,7 @@ class ResponseJoin final : public Operator {
   ResponseJoin(const Setup& setup, const Join& how, const ForeignKeyTopics& topics)
       : Operator(setup),
         table_(setup.lookup_table()),
+        result_(setup.operators[node_.children.front().child]),
         joiner_(how.joiner()),
         left_rows_(setup, how.left.value, topics.subscriptions + "-vh"),
         right_rows_(setup, how.right.value, topics.responses),
@@ -183,10 +190,12 @@ class ResponseJoin final : public Operator {
 
   void process(const Event& event, size_t) override {
     const ByteView message = event.value.is_null() ? ByteView() : event.value.as_bytes();
-    const auto hash_size = hash_size_in(message, 0, 1);
+    const bool no_partner = !message.empty() && message[0] == kNoPartner;
+    const auto hash_size = hash_size_in(message, no_partner ? kNoPartner : 0, 1);
     if (!hash_size) return report_malformed();
     const Value left = table_.lookup(event).value;
     if (as_text(message.subspan(1, *hash_size)) != as_text(hash_of_row(left, left_rows_, context_))) return;
+    if (no_partner && result_->lookup(event).value.is_null()) return;
     Value right;
     const ByteView row = message.subspan(1 + *hash_size);
     if (!row.empty() && !right_rows_.decode(row, right)) return;
@@ -196,6 +205,7 @@ class ResponseJoin final : public Operator {
 
  private:
   Operator& table_;
+  const std::unique_ptr<Operator>& result_;  // is made after this one
   Joiner joiner_;
   ValueCodec left_rows_;
   ValueCodec right_rows_;

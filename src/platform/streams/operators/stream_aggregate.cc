@@ -332,6 +332,7 @@ Table TopologyBuilder::aggregate(Stream input, const Aggregation& aggregation) {
                     "session windows need a merge function");
     windows = completed_windows(*graph_, aggregation.windows, aggregation.emit);
     graph_->nodes[node].timed_by_end = kind == WindowKind::session;
+    graph_->needs_transactions |= kind == WindowKind::session;
   }
   graph_->add_table_store(node, aggregation.store, aggregation.emit == Emit::on_close);
   return {node};

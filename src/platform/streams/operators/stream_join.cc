@@ -184,6 +184,7 @@ Stream TopologyBuilder::join(Stream left, Stream right, const Join& how, JoinWin
   const bool inner = how.kind == JoinKind::inner;
   const bool outer = how.kind == JoinKind::outer;
   graph_->nodes[node].needs_null_keys = !inner;
+  graph_->needs_transactions |= !inner;
   const auto add_side = [&](const char* suffix, const Formats& formats) {
     graph_->add_store(node,
                       {.name = how.name + suffix,

@@ -115,6 +115,7 @@ Table TopologyBuilder::aggregate(Table input, PerTask<Rekeyer> group, const Aggr
       graph_->add("REGROUP", {input.node}, maker<Regroup>(std::move(group), aggregation.input, topic));
   graph_->nodes[regroup].windows = {};
   graph_->request_old_values(input.node);
+  graph_->needs_transactions = true;
   const size_t changes =
       graph_->add_round_trip(regroup, name, {aggregation.store.formats.key, bytes_format()});
   const size_t node = graph_->add("TABLE-AGGREGATE", {changes}, maker<TableAggregate>(aggregation, topic));

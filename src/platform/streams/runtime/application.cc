@@ -4,7 +4,6 @@
 
 #include <deque>
 
-#include "io/posix_random.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/runtime/stream_thread.h"
 #include "platform/streams/state/task_state.h"
@@ -38,13 +37,14 @@ class ThreadedApplication final : public Application {
   ThreadedApplication(const blocking::Session& session, StateDirectory& directory, TopologyPtr topology,
                       const ApplicationOptions& options, ApplicationEvents events, Trace trace)
       : session_(session),
-        instance_{std::move(topology),
-                  options,
-                  std::move(events),
-                  std::move(trace),
-                  directory,
-                  options.instance_id.empty() ? io::PosixRandom().uuid().to_string() : options.instance_id,
-                  options.paused} {}
+        instance_{
+            std::move(topology),
+            options,
+            std::move(events),
+            std::move(trace),
+            directory,
+            options.instance_id.empty() ? session.environment().new_uuid().to_string() : options.instance_id,
+            options.paused} {}
 
   bool start_threads() {
     if (!can_start_threads(instance_.options.threads + kSpareThreads)) return false;

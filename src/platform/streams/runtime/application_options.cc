@@ -44,12 +44,14 @@ service::Settings without_client_prefixes(const ApplicationOptions::Values& valu
   return service::Settings(std::move(plain));
 }
 
-Result<ApplicationOptions> read_application_options(const service::Settings& settings) {
+Result<ApplicationOptions> read_application_options(const service::Settings& settings,
+                                                    bool needs_transactions) {
   const auto invalid = [](const char* why) { return Error(ErrorCode::invalid_config, why); };
   ApplicationOptions out;
-  const std::string guarantee = lower_case(settings.text("processing.guarantee", "at_least_once"));
-  out.exactly_once = guarantee == "exactly_once_v2" || guarantee == "exactly_once";
-  if (!out.exactly_once && guarantee != "at_least_once")
+  const std::string guarantee = lower_case(settings.text("processing.guarantee"));
+  out.exactly_once =
+      guarantee.empty() ? needs_transactions : guarantee == "exactly_once_v2" || guarantee == "exactly_once";
+  if (!out.exactly_once && !guarantee.empty() && guarantee != "at_least_once")
     return invalid("processing.guarantee must be at_least_once or exactly_once_v2");
   if (out.exactly_once) out.commit_interval_ms = 100;
   const std::string reset = lower_case(settings.text("auto.offset.reset", "latest"));
@@ -64,6 +66,8 @@ Result<ApplicationOptions> read_application_options(const service::Settings& set
     TRY_ASSIGN(out.*o.field, settings.number(o.key, out.*o.field, o.least, o.most));
   }
   out.heartbeat_interval_ms = std::min(out.heartbeat_interval_ms, out.session_timeout_ms / 3);
+  if (out.exactly_once && guarantee.empty())
+    out.commit_interval_ms = std::min(out.commit_interval_ms, out.transaction_timeout_ms / 2);
   if (out.exactly_once && out.commit_interval_ms >= out.transaction_timeout_ms)
     return invalid("commit.interval.ms must be less than transaction.timeout.ms");
   out.instance_id = settings.text("group.instance.id");
@@ -76,8 +80,8 @@ Result<ApplicationOptions> read_application_options(const service::Settings& set
 
 }  // namespace
 
-Result<ApplicationOptions> ApplicationOptions::read(const Values& values) {
-  return read_application_options(without_client_prefixes(values));
+Result<ApplicationOptions> ApplicationOptions::read(const Values& values, bool needs_transactions) {
+  return read_application_options(without_client_prefixes(values), needs_transactions);
 }
 
 std::string ApplicationOptions::start_key(const std::string& topic, const Uuid& id) {
@@ -86,7 +90,7 @@ std::string ApplicationOptions::start_key(const std::string& topic, const Uuid& 
 
 bool ApplicationOptions::knows(std::string_view key) {
   const service::Settings settings = without_client_prefixes({{std::string(key), "1"}});
-  (void)read_application_options(settings);  // it can only fail after it has read the key
+  (void)read_application_options(settings, false);  // it can only fail after it has read the key
   return settings.unread().empty();
 }
 

@@ -16,8 +16,9 @@ struct ApplicationOptions {
   using Values = std::map<std::string, std::string, std::less<>>;
   static constexpr int64_t kCacheBytes = 16 << 20;
 
-  /// Ignores unknown keys. A key may begin with "consumer." or "producer.". Error: invalid_config.
-  static Result<ApplicationOptions> read(const Values& values);
+  /// Ignores unknown keys. A key may begin with "consumer." or "producer.". Without processing.guarantee, there are
+  /// transactions if the topology `needs_transactions`. Error: invalid_config.
+  static Result<ApplicationOptions> read(const Values& values, bool needs_transactions = false);
   /// Whether read() uses the key.
   static bool knows(std::string_view key);
   /// The bytes that the caches of a topology with stores may take. Without coalescing they hold uncommitted state.

@@ -26,7 +26,7 @@ void ChangelogRetention::advance(int64_t end, int64_t latest_time_ms, int64_t re
 }
 
 std::string CommittedState::encode() const {
-  if (changelogs.empty()) return {};
+  if (changelogs.empty() && topics == 0) return {};
   std::string text = fmt::format("{}{}", kStatePrefix, topics);
   for (const ChangelogRetention& c : changelogs)
     text += fmt::format("/{}:{}:{}", c.needed_from, c.mark_offset, c.mark_time_ms);

@@ -1,5 +1,5 @@
-// What a task commits about its changelogs, in the metadata of its offsets after Task::clocks(). It ties the offsets
-// to these topics, and says which of their records the state still needs:
+// What a task commits about the internal topics that it writes, in the metadata of its offsets after Task::clocks().
+// It ties the offsets to these topics, and says which records of each changelog the state still needs:
 //
 //   clocks=...;state=CHECKSUM OF THE TOPIC IDS/NEEDED FROM:MARK OFFSET:MARK TIME/...
 #pragma once
@@ -25,10 +25,10 @@ struct ChangelogRetention {
 };
 
 struct CommittedState {
-  int64_t topics = 0;  ///< TopicLayout::changelog_checksum()
+  int64_t topics = 0;  ///< TopicLayout::internal_checksum()
   std::vector<ChangelogRetention> changelogs{};
 
-  /// Empty without changelogs.
+  /// Empty without internal topics.
   std::string encode() const;
   /// Nothing if the offset was committed by a tool or an earlier release.
   static std::optional<CommittedState> decode(std::string_view metadata);

@@ -5,10 +5,13 @@
 #include <chrono>
 #include <mutex>
 
+#include "platform/blocking/environment.h"
 #include "platform/streams/runtime/application.h"
 #include "platform/streams/runtime/topic_layout.h"
 
 namespace millrace::streams {
+
+using blocking::Wakeup;
 
 /// The part of an open task that other threads see. Lock it to use `state`.
 class SharedTask {
@@ -44,6 +47,8 @@ struct Instance {
   const std::string id;  ///< group.instance.id, or a random one
   std::atomic<bool> paused{false};
   std::atomic<bool> stopping{false};
+  /// Starts at that of the options; see StreamThread::allow_for_long_transaction().
+  std::atomic<int64_t> transaction_timeout_ms{options.transaction_timeout_ms};
 
   mutable std::mutex mutex{};  ///< for the rest
   ApplicationStatus status{};  ///< without `state` and `tasks`

@@ -11,8 +11,8 @@ namespace {
 
 constexpr size_t kRecordsPerLock = 256;
 
-int64_t checksum_of(ByteView key, OptionalBytes value, int64_t timestamp_ms) {
-  return crc32c(value.value_or(ByteView()), crc32c(key, static_cast<uint32_t>(timestamp_ms)));
+int64_t checksum_of(record::HeaderRange headers, int64_t timestamp_ms) {
+  return crc32c(headers.encoded(), static_cast<uint32_t>(timestamp_ms));
 }
 
 /// How long a compacted changelog keeps a tombstone at least.
@@ -66,7 +66,7 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
     log.unverified = task->state_->mark(log.index).offset >= 0;
     log.next = std::max<int64_t>(task->state_->mark(log.index).offset, 0);
   }
-  task->committed_state_ = {layout.changelog_checksum(sub),
+  task->committed_state_ = {layout.internal_checksum(topology, sub),
                             std::vector<ChangelogRetention>(task->changelogs_.size())};
   const std::lock_guard lock(*shared);
   shared->has_lease = [&outbox] { return outbox.has_lease(); };
@@ -160,12 +160,13 @@ void OpenTask::activate() {
   if (!changelogs_.empty()) {
     state_->set_changelog([this](size_t store, ByteView key, OptionalBytes value, int64_t timestamp) {
       if (task_->failed()) return;
-      changelogs_[store].last_checksum = checksum_of(key, value, timestamp);
+      changelogs_[store].last_timestamp_ms = timestamp;
       outbox_.send({.topic = sub_topology_.changelogs[store],
                     .partition = id_.partition,
                     .key = key,
                     .value = value,
-                    .timestamp_ms = timestamp});
+                    .timestamp_ms = timestamp,
+                    .headers = outbox_.writer_tag()});
     });
   }
   task_ = Task::make(instance_.topology, id_.sub_topology, id_.partition, *state_, outbox_);
@@ -210,8 +211,7 @@ Status OpenTask::restore(TaskFeed& changelog, const client::FetchedPartition& fe
     return discard_state(changelog, "has lost records");
   ChangelogMark& mark = state_->mark(changelog.index);
   const auto mark_of = [&](const client::FetchedRecord& r) {
-    return ChangelogMark{r.offset, checksum_of(r.key.value_or(ByteView()), r.value, r.timestamp_ms),
-                         mark.complete_ms};
+    return ChangelogMark{r.offset, checksum_of(r.headers, r.timestamp_ms), mark.complete_ms};
   };
   if (std::exchange(changelog.unverified, false)) {
     const ChangelogMark first =
@@ -295,9 +295,10 @@ void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) {
     committed_state_.changelogs[log.index].advance(log.next, state_->latest_time(log.index),
                                                    sub_topology_.stores[log.index].retention_ms);
   }
+  const std::string text = active() ? task_->clocks() + committed_state_.encode() : "";
   for (const TaskFeed& input : inputs_) {
     offsets[input.where] = position(input);
-    metadata[input.where] = active() ? task_->clocks() + committed_state_.encode() : input.metadata;
+    metadata[input.where] = active() ? text : input.metadata;
   }
 }
 
@@ -308,7 +309,7 @@ Status OpenTask::committed(Checkpoint when, int64_t wall_ms) {
     const int64_t end = outbox_.delivered_end(sub_topology_.changelogs[log.index], id_.partition);
     if (!processed_ || end <= log.next) continue;
     log.committed = committed_state_.changelogs[log.index].needed_from;
-    state_->mark(log.index) = {end - 1, log.last_checksum, wall_ms};
+    state_->mark(log.index) = {end - 1, checksum_of(outbox_.writer_tag(), log.last_timestamp_ms), wall_ms};
     state_->set_position(log.index, log.next = end);
     unsaved_ = true;
   }

@@ -30,7 +30,7 @@ struct TaskFeed {
   int64_t purged = 0;
   std::string metadata{};   ///< committed by the previous owner
   bool unverified = false;  ///< the first record of the changelog must match the saved state's ChangelogMark
-  int64_t last_checksum = 0;  ///< of the last record that was sent to the changelog
+  int64_t last_timestamp_ms = 0;  ///< of the last record that was sent to the changelog
 };
 
 /// Whether the only input of `sub` is one of ApplicationOptions::whole_topics.

@@ -30,6 +30,7 @@ Outbox::Outbox(blocking::Session& session, const Instance& instance, const Topic
       wakeup_(wakeup),
       transactional_(instance.options.exactly_once && !instance.options.transient),
       batch_bytes_max_(instance.topology->topics.size(), SIZE_MAX) {
+  std::copy_n(session.environment().new_uuid().bytes.begin() + 12, 4, writer_tag_.begin() + 3);
   for (const Topic& topic : instance.topology->topics) {
     const auto partitions = static_cast<size_t>(layout.partitions[lanes_.size()]);
     int32_t partition = 0;
@@ -44,13 +45,13 @@ Outbox::Outbox(blocking::Session& session, const Instance& instance, const Topic
       .idempotent = true, .create_topics = false, .metadata_max_age_ms = INT64_MAX};
   if (transactional_)
     options.transactional_id = fmt::format("{}-{}", instance.topology->application_id, name);
-  options.transaction_timeout_ms = static_cast<int32_t>(instance.options.transaction_timeout_ms);
+  options.transaction_timeout_ms = static_cast<int32_t>(instance.transaction_timeout_ms);
   producer_ = std::make_unique<client::Producer>(session.client(), std::move(options));
 }
 
 Outbox::~Outbox() {
   if (transactional_ && opened_) {
-    const auto ended = std::make_shared<Wakeup>();
+    const std::shared_ptr<Wakeup> ended = session_.environment().new_wakeup();
     session_.on_loop([&] { producer_->abort_transaction([ended](const Status&) { ended->notify(); }); });
     ended->wait(kAbortWaitMs);
   }
@@ -160,6 +161,7 @@ void Outbox::transmit() {
     note(Error(ErrorCode::illegal_generation, "no heartbeat has succeeded for session.timeout.ms"));
   if (!status().ok()) return handed_over_.clear();
   ++keyless_turn_;
+  if (transactional_ && !transaction_began_ms_) transaction_began_ms_ = session_.mono_ms();
   session_.client().loop().post([this, batches = std::exchange(handed_over_, {})]() mutable {
     for (auto& [to, batch] : batches) {
       const auto delivered = [this, lane = to, bytes = batch.size(),
@@ -225,7 +227,13 @@ Status Outbox::commit(const client::GroupIdentity& member, const Offsets& offset
     producer_->send_offsets(member, offsets, [](const Status&) {}, metadata);  // its error fails the commit
     producer_->commit_transaction(std::move(done));
   }));
-  return status();
+  TRY(status());
+  transaction_began_ms_.reset();
+  return {};
+}
+
+int64_t Outbox::transaction_age_ms() const {
+  return transaction_began_ms_ ? session_.mono_ms() - *transaction_began_ms_ : 0;
 }
 
 int64_t Outbox::delivered_end(size_t topic, int32_t partition) const {

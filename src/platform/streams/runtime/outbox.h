@@ -5,12 +5,12 @@
 // ahead after a failure, the replay would not repeat a tombstone or an unjoined record that was never written.
 #pragma once
 
+#include <array>
 #include <deque>
 
 #include "client/fetched_batch.h"
 #include "client/offsets.h"
 #include "platform/streams/runtime/instance.h"
-#include "platform/streams/runtime/wakeup.h"
 #include "record/builder.h"
 
 namespace millrace::client {
@@ -46,6 +46,11 @@ class Outbox final : public TaskOutput {
   /// Flushes and commits the offsets; with exactly-once, both in one transaction.
   Status commit(const client::GroupIdentity& member, const Offsets& offsets,
                 const client::OffsetMetadata& metadata);
+  /// A header for changelog records, with a random value. After a broker has lost records, another writer may put an
+  /// equal record at the same offset; this tells the two apart.
+  record::HeaderRange writer_tag() const { return {writer_tag_, 1}; }
+  /// Since the first record that is not committed was sent; 0 without one, or without transactions.
+  int64_t transaction_age_ms() const;
   /// The offset after the last record that was delivered to the partition, or 0.
   int64_t delivered_end(size_t topic, int32_t partition) const;
   /// A transient application's repartition topics exist only here. Returns their dispatched batches.
@@ -77,7 +82,9 @@ class Outbox final : public TaskOutput {
   Wakeup& wakeup_;
   const bool transactional_;
   std::function<bool()> has_lease_;
+  std::array<uint8_t, 7> writer_tag_{2, 'w', 8};  // the sizes 1 and 4 as zigzag varints
   bool opened_ = false;
+  std::optional<int64_t> transaction_began_ms_;
   std::vector<size_t> batch_bytes_max_;  // by topic: max.message.bytes, if it is known
   std::deque<std::vector<Lane>> lanes_;  // by topic and partition
   size_t keyless_turn_ = 0;              // chooses the partition of records without a key

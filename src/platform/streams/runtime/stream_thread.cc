@@ -1,7 +1,5 @@
 #include "platform/streams/runtime/stream_thread.h"
 
-#include <pthread.h>
-
 #include "base/contains.h"
 #include "platform/blocking/session.h"
 #include "platform/blocking/without_exceptions.h"
@@ -17,6 +15,7 @@ constexpr int64_t kSleepMaxMs = 60'000;
 constexpr int64_t kBackOffMinMs = 100;
 constexpr int64_t kBackOffTemporaryMs = 2'000;
 constexpr int64_t kBackOffMaxMs = 60'000;
+constexpr int64_t kTransactionMaxMs = 900'000;  // the brokers' default for transaction.max.timeout.ms
 
 /// The tasks have moved or the transaction has timed out, typically after the process stood still.
 bool is_fencing(ErrorCode code) {
@@ -31,12 +30,13 @@ StreamThread::StreamThread(const blocking::Session& parent, Instance& instance, 
     : parent_(parent),
       instance_(instance),
       name_(fmt::format("{}-{}", instance.id, number)),
+      wakeup_(parent.environment().new_wakeup()),
+      ended_(parent.environment().new_wakeup()),
       session_(parent.sibling()),
-      thread_([this] { run(); }) {}
+      thread_(parent.environment().start_thread("stream", [this] { run(); })) {}
 
 StreamThread::~StreamThread() {
   cancel();
-  thread_.join();
 }
 
 void StreamThread::cancel() {
@@ -46,7 +46,6 @@ void StreamThread::cancel() {
 }
 
 void StreamThread::run() {
-  (void)::pthread_setname_np(::pthread_self(), "stream");  // only for diagnosis
   Status outcome;
   while (!instance_.stopping) {
     outcome = blocking::without_exceptions([this] { return attempt(); });
@@ -55,8 +54,9 @@ void StreamThread::run() {
     if (instance_.options.transient || instance_.stopping) break;
     instance_.count(&ApplicationStatus::restarts);
     {
+      std::unique_ptr<blocking::Session> other = parent_.sibling();  // the old one ends without the lock
       const std::lock_guard lock(session_mutex_);
-      session_ = parent_.sibling();
+      session_.swap(other);
     }
     if (!outcome.ok()) back_off(outcome.code());
   }
@@ -66,7 +66,7 @@ void StreamThread::run() {
     if (!removed.ok()) record_failure(removed.error());
     if (instance_.events.on_ended) instance_.events.on_ended(outcome);
   }
-  ended_.notify();
+  ended_->notify();
 }
 
 Status StreamThread::attempt() {
@@ -75,15 +75,16 @@ Status StreamThread::attempt() {
              TopicLayout::establish(*session_, *instance_.topology, instance_.options));
   TRY(fix_start_offsets(layout));
   std::unique_ptr<TaskGroup> group;  // is left after the tasks are closed
-  TaskSet tasks(*session_, instance_, layout, wakeup_, name_);
+  TaskSet tasks(*session_, instance_, layout, *wakeup_, name_);
   if (instance_.options.transient) return run_alone(tasks, layout);
   // Before joining, because offsets can only be reset in a group without members.
   TRY(layout.check_offsets_not_lost(*session_, *instance_.topology));
   // Before a task is opened, which would delete its files: they may be the last copy.
-  TRY(layout.check_changelogs_not_replaced(*session_, *instance_.topology));
-  group = std::make_unique<TaskGroup>(*session_, instance_, layout, wakeup_, name_, tasks.holdings());
+  TRY(layout.check_internal_topics(*session_, *instance_.topology));
+  group = std::make_unique<TaskGroup>(*session_, instance_, layout, *wakeup_, name_, tasks.holdings());
   tasks.outbox().require_lease([&group] { return group->has_lease(); });
   const Status outcome = run_in_group(tasks, *group, layout);
+  if (!outcome.ok()) allow_for_long_transaction(tasks.outbox().transaction_age_ms());
   TRY(group->status());  // the reason of a cancelled request
   return outcome;
 }
@@ -124,7 +125,7 @@ Status StreamThread::run_alone(TaskSet& tasks, const TopicLayout& layout) {
   while (!instance_.stopping) {
     TRY_ASSIGN(const int64_t due_ms, tasks.step());
     if (tasks.at_end()) return tasks.commit();
-    wakeup_.wait(std::min(due_ms - session_->mono_ms(), kSleepMaxMs));
+    wakeup_->wait(std::min(due_ms - session_->mono_ms(), kSleepMaxMs));
   }
   return {};
 }
@@ -143,7 +144,7 @@ Status StreamThread::run_in_group(TaskSet& tasks, TaskGroup& group, const TopicL
       joining = false;
     }
     if (joining) {
-      wakeup_.wait(kSleepMaxMs);
+      wakeup_->wait(kSleepMaxMs);
       continue;
     }
     TRY_ASSIGN(const int64_t step_due_ms, tasks.step());
@@ -168,7 +169,7 @@ Status StreamThread::run_in_group(TaskSet& tasks, TaskGroup& group, const TopicL
       if (current != layout) return {};
       check_due_ms = session_->mono_ms() + options.metadata_age_ms;
     }
-    wakeup_.wait(std::min({step_due_ms, purge_due_ms, check_due_ms}) - now);
+    wakeup_->wait(std::min({step_due_ms, purge_due_ms, check_due_ms}) - now);
   }
   return tasks.commit(Checkpoint::now);
 }
@@ -188,6 +189,17 @@ bool StreamThread::publish(GroupAssignment assignment, const TopicLayout& layout
   instance_.hosts = std::move(assignment.hosts);
   ++instance_.status.rebalances;
   return true;
+}
+
+// One record can cause more results than fit into a transaction, for example when it closes a million windows. A
+// single timeout proves nothing: the process may have stood still.
+void StreamThread::allow_for_long_transaction(int64_t age_ms) {
+  const int64_t timeout_ms = instance_.transaction_timeout_ms;
+  const bool before = std::exchange(transaction_expired_, age_ms >= timeout_ms);
+  if (!before || !transaction_expired_ || failures_ == 0 || timeout_ms >= kTransactionMaxMs) return;
+  instance_.transaction_timeout_ms = std::min(2 * timeout_ms, kTransactionMaxMs);
+  instance_.trace.warn("{}: a transaction has timed out again; the next ones may take {} ms",
+                       instance_.topology->application_id, instance_.transaction_timeout_ms.load());
 }
 
 void StreamThread::remove_unused_state(const TopicLayout& layout) {
@@ -224,7 +236,7 @@ void StreamThread::back_off(ErrorCode why) {
   int64_t pause_ms = std::min(kBackOffMinMs << std::min(failures_ - 1, 10), limit_ms);
   if (why == ErrorCode::fenced_instance_id) pause_ms = kBackOffMaxMs;  // two processes would fence each other
   const int64_t until_ms = session_->mono_ms() + pause_ms;
-  while (!instance_.stopping && session_->mono_ms() < until_ms) wakeup_.wait(until_ms - session_->mono_ms());
+  while (!instance_.stopping && session_->mono_ms() < until_ms) wakeup_->wait(until_ms - session_->mono_ms());
 }
 
 }  // namespace millrace::streams

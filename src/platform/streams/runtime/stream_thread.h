@@ -2,10 +2,7 @@
 // and ends at the first error. So there is one way to recover, which is also that of a restart after a crash.
 #pragma once
 
-#include <thread>
-
 #include "platform/streams/runtime/instance.h"
-#include "platform/streams/runtime/wakeup.h"
 
 namespace millrace::streams {
 
@@ -22,8 +19,8 @@ class StreamThread {
   /// Requires Instance::stopping. Cancels requests that are still waiting.
   void cancel();
   /// Call it after a change of Instance::paused or Instance::stopping.
-  void wake() { wakeup_.notify(); }
-  void await_end(int64_t timeout_ms) { ended_.wait(timeout_ms); }
+  void wake() { wakeup_->notify(); }
+  void await_end(int64_t timeout_ms) { ended_->wait(timeout_ms); }
   /// Never `paused`.
   ApplicationState state() const { return state_; }
 
@@ -36,6 +33,7 @@ class StreamThread {
   Status run_in_group(TaskSet& tasks, TaskGroup& group, const TopicLayout& layout);
   /// False if the assignment is outdated: a static member gets the one from before its restart.
   bool publish(GroupAssignment assignment, const TopicLayout& layout);
+  void allow_for_long_transaction(int64_t age_ms);
   void remove_unused_state(const TopicLayout& layout);
   void set_state(ApplicationState next);
   void record_failure(const Error& why);
@@ -44,14 +42,15 @@ class StreamThread {
   const blocking::Session& parent_;
   Instance& instance_;
   const std::string name_;
-  Wakeup wakeup_;
-  Wakeup ended_;
+  const std::unique_ptr<Wakeup> wakeup_;
+  const std::unique_ptr<Wakeup> ended_;
   std::atomic<ApplicationState> state_{ApplicationState::rebalancing};
-  int failures_ = 0;  // in a row
+  int failures_ = 0;                  // in a row
+  bool transaction_expired_ = false;  // in the last attempt
   std::map<TaskId, int64_t> unused_since_ms_;
   std::mutex session_mutex_;  // to replace session_, or to use it from another thread
   std::unique_ptr<blocking::Session> session_;
-  std::thread thread_;
+  std::unique_ptr<blocking::Thread> thread_;  // last, so that it ends first
 };
 
 }  // namespace millrace::streams

@@ -15,6 +15,7 @@ namespace millrace::streams {
 namespace {
 
 constexpr const char* kTaskProtocol = "millrace-streams";
+constexpr int32_t kRebalanceTimeoutMs = 60'000;
 
 void write_tasks(wire::Writer& out, const TaskIds& tasks) {
   out.write_count(tasks.size(), true);
@@ -56,6 +57,7 @@ TaskGroup::TaskGroup(blocking::Session& session, const Instance& instance, const
   options.group = instance.topology->application_id;
   if (!instance.options.instance_id.empty()) options.instance_id = name;
   options.session_timeout_ms = static_cast<int32_t>(instance.options.session_timeout_ms);
+  options.rebalance_timeout_ms = kRebalanceTimeoutMs;
   options.heartbeat_interval_ms = instance.options.heartbeat_interval_ms;
   options.skip_initial_delay = has_no_members(session, options.group);
   session_.on_loop([&] {
@@ -90,11 +92,15 @@ client::GroupProtocol TaskGroup::protocol() {
   p.on_lost = [this](const auto&) {
     fail(Error(ErrorCode::illegal_generation, "this member was removed from the group, or cannot reach it"));
   };
-  p.on_heartbeat = [this] {
-    // An old response may have waited while the process stood still; the next one is current.
+  p.on_heartbeat = [this](bool rebalancing) {
+    // A member that is busy with one record keeps its tasks in a rebalance, but only until the rebalance timeout.
     const int64_t now = session_.mono_ms();
+    if (rebalancing && now + 2 * instance_.options.session_timeout_ms > stable_ms_ + kRebalanceTimeoutMs)
+      return;
+    // An old response may have waited while the process stood still; the next one is current.
     const int64_t previous = std::exchange(heartbeat_ms_, now);
     confirmed_ms_ = has_lease() ? now : previous;
+    if (!rebalancing) stable_ms_ = confirmed_ms_;
   };
   p.on_failed = [this](Error why) {
     if (why.code == ErrorCode::inconsistent_group_protocol)
@@ -164,7 +170,7 @@ Result<client::GroupProtocol::Assignments> TaskGroup::assign(
 }
 
 Status TaskGroup::assigned(const client::Generation& generation) {
-  confirmed_ms_ = heartbeat_ms_ = session_.mono_ms();
+  confirmed_ms_ = stable_ms_ = heartbeat_ms_ = session_.mono_ms();
   Bytes user_data;
   TRY(client::decode_assignment(generation.assignment, &user_data));
   GroupAssignment next{.identity = membership_->identity()};

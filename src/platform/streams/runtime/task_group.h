@@ -7,7 +7,6 @@
 
 #include "client/membership.h"
 #include "platform/streams/runtime/instance.h"
-#include "platform/streams/runtime/wakeup.h"
 
 namespace millrace::streams {
 
@@ -58,6 +57,7 @@ class TaskGroup {
   std::function<void()> join_;
   int64_t joins_ = 0;
   int64_t heartbeat_ms_ = 0;
+  int64_t stable_ms_ = 0;  // no rebalance had begun then
 
   mutable std::mutex mutex_;  // for the rest
   Status status_;

@@ -100,6 +100,9 @@ Status TaskSet::start_tasks() {
     starts.merge(of_inputs);
   }
   TRY_ASSIGN(const Offsets ends, end_offsets(session_, changelogs, false));
+  // Offsets are asked for by name. Those of a new, empty changelog would complete a restoration at once.
+  if (!options_.transient && !(inputs.empty() && changelogs.empty()))
+    TRY(layout_.check_current(session_, *instance_.topology));
   bool complete = tasks_.size() == all.size();
   for (const auto& [id, task] : tasks_) {
     if (task->promoted()) continue;

@@ -18,8 +18,6 @@ Status create_internal_topic(client::Session& session, const Topic& topic, int32
                           topic.configs};
   // The topology's own keys win, because another retention or cleanup policy would lose state.
   wanted.configs.insert(options.topic_configs.begin(), options.topic_configs.end());
-  if (topic.role == TopicRole::changelog && topic.configs.contains("retention.ms"))
-    wanted.configs["retention.ms"] = wanted.configs["retention.bytes"] = "-1";  // see ChangelogRetention
   const Status created = client::create_topic(session, wanted);
   if (created.ok() || created.code() == ErrorCode::topic_already_exists) return {};
   return Error(created.code(),
@@ -47,6 +45,13 @@ Result<Offsets> listed_offsets(client::Session& session, const client::Partition
                              client::to_string(where)));
   }
   return out;
+}
+
+std::vector<size_t> internal_outputs(const Topology& topology, const SubTopology& sub) {
+  std::vector<size_t> topics = sub.changelogs;
+  std::ranges::copy_if(sub.outputs, std::back_inserter(topics),
+                       [&](size_t topic) { return topology.topics[topic].role == TopicRole::repartition; });
+  return topics;
 }
 
 // With a new changelog, the tasks would continue from their committed offsets with empty state.
@@ -170,28 +175,41 @@ Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topol
   return {};
 }
 
-int64_t TopicLayout::changelog_checksum(const SubTopology& sub) const {
+int64_t TopicLayout::internal_checksum(const Topology& topology, const SubTopology& sub) const {
   uint32_t checksum = 0;
-  for (const size_t topic : sub.changelogs) checksum = crc32c(as_bytes(ids[topic].to_string()), checksum);
+  for (const size_t topic : internal_outputs(topology, sub)) checksum = crc32c(ids[topic].bytes, checksum);
   return checksum;
 }
 
-Status TopicLayout::check_changelogs_not_replaced(client::Session& session, const Topology& topology) const {
+Status TopicLayout::check_internal_topics(client::Session& session, const Topology& topology) const {
   TRY_ASSIGN(const client::GroupOffsets committed, committed_offsets(session, topology));
   for (const TaskId task : tasks) {
     const SubTopology& sub = topology.sub_topologies[task.sub_topology];
+    const std::vector<size_t> written = internal_outputs(topology, sub);
     for (const client::TopicPartition& input : inputs(topology, task)) {
-      const auto state = committed.contains(input) && !sub.changelogs.empty()
-                             ? CommittedState::decode(committed.at(input).metadata)
-                             : std::nullopt;
-      if (!state || state->topics == changelog_checksum(sub)) continue;
+      if (written.empty() || !committed.contains(input)) continue;
+      const auto state = CommittedState::decode(committed.at(input).metadata);
+      if (!state || state->topics == internal_checksum(topology, sub)) continue;
       return Error(
           ErrorCode::unknown_topic_id,
           fmt::format(
-              "{} {} was created again, and the state is lost: terminate the query and create it again",
-              sub.changelogs.size() == 1 ? "topic" : "a changelog like",
-              topology.topics[sub.changelogs[0]].name));
+              "{} {} was created again, and its records are lost: terminate the query and create it again",
+              written.size() == 1 ? "topic" : "an internal topic like", topology.topics[written[0]].name));
     }
+  }
+  return {};
+}
+
+Status TopicLayout::check_current(client::Session& session, const Topology& topology) const {
+  std::vector<std::string> names;
+  for (const Topic& topic : topology.topics) names.push_back(topic.name);
+  TRY_ASSIGN(const client::ClusterView view, session.metadata(names));
+  for (size_t i = 0; i < names.size(); ++i) {
+    const client::TopicInfo* topic = view.topic(names[i]);
+    if (topic == nullptr)
+      return Error(ErrorCode::unknown_topic_or_partition, fmt::format("topic {} is missing", names[i]));
+    if (topic->id != ids[i])
+      return Error(ErrorCode::unknown_topic_id, fmt::format("topic {} was created again", names[i]));
   }
   return {};
 }

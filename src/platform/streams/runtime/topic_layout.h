@@ -29,10 +29,12 @@ struct TopicLayout {
   /// A task commits its start offsets before it writes. So records in an internal topic, without offsets of the
   /// task that wrote them, show that these were lost. Errors: offset_out_of_range, and those of the requests.
   Status check_offsets_not_lost(client::Session& session, const Topology& topology) const;
-  /// Of the topic ids of the sub-topology's changelogs.
-  int64_t changelog_checksum(const SubTopology& sub) const;
-  /// The committed offsets must belong to these changelogs. Errors: unknown_topic_id, and those of the requests.
-  Status check_changelogs_not_replaced(client::Session& session, const Topology& topology) const;
+  /// Of the ids of the changelogs and repartition topics that the sub-topology writes; 0 if there are none.
+  int64_t internal_checksum(const Topology& topology, const SubTopology& sub) const;
+  /// The committed offsets must belong to these internal topics. Errors: unknown_topic_id, and those of the requests.
+  Status check_internal_topics(client::Session& session, const Topology& topology) const;
+  /// Asks whether the topics still have these ids. Errors: as above, and unknown_topic_or_partition.
+  Status check_current(client::Session& session, const Topology& topology) const;
 };
 
 using Offsets = std::map<client::TopicPartition, int64_t>;

@@ -35,7 +35,7 @@ struct StateOptions {
 /// Lets saved state prove that it belongs to the changelog as it is now.
 struct ChangelogMark {
   int64_t offset = -1;      ///< of the last record that the store contains
-  int64_t checksum = 0;     ///< of that record
+  int64_t checksum = 0;     ///< of that record's timestamp and headers, which name its writer
   int64_t complete_ms = 0;  ///< wall clock: when the store last had all records, or began to be restored
 };
 
