@@ -5,6 +5,7 @@ usage: sql_accidents.py [PART...]
 """
 
 import contextlib
+import json
 import pathlib
 import shutil
 import signal
@@ -129,7 +130,7 @@ def replaced_changelog(sql, _):
     sql.cli("topic", "create", changelog, "-p", "1")
     sql.write("e", ["a:1"])
     server.start()
-    fails("a changelog that was created again is an error", sql, server, "was created again, and the state is lost")
+    fails("a changelog that was created again is an error", sql, server, "was created again, and its records are lost")
     checks.equal("the results stay", sql.counts("n"), {"a": 10, "b": 3})
     checks.that("and so do the saved files", files and all(file.exists() for file in files))
     checks.equal("RocksDB writes no log file", list(pathlib.Path(server.state).rglob("LOG*")), [])
@@ -266,9 +267,43 @@ def full_disk(sql, _):
     has_rows("with room the query continues", sql.add(*QUICK), [["a", 1]])
 
 
+def interrupted_drop(sql, _):
+    server = sql.add(*QUICK)
+    for name in ("one", "two", "three"):
+        sql.source("STREAM", name, "v BIGINT", 1)
+    ids = {name: json.loads(sql.cli("topic", "describe", name, "--json"))[0]["topic_id"] for name in ("one", "two")}
+    server.sql.run("DROP STREAM one DELETE TOPIC;")
+    server.stop(60)
+    commands = internal(sql, "command_topic")
+    last = sql.cli("consume", commands, "--from", "beginning", "--exit-at-end", "-f", r"%s\n").splitlines()[-1]
+    checks.that("a stored DROP names the topic that it deletes", ids["one"] in last, last)
+    # What a server leaves that stops right after it has stored the statement.
+    stored = json.loads(last.replace(ids["one"], ids["two"]).replace("ONE", "TWO").replace("STREAM one", "STREAM two"))
+    sql.cli("produce", commands, given=json.dumps({**stored, "sequence": stored["sequence"] + 1}) + "\n")
+    sql.cli("topic", "create", "one")
+    server.start()
+    checks.becomes("the next server deletes that topic, and no later one of the same name",
+                   lambda: sorted({"one", "two", "three"} & set(sql.cli("topic", "list").split())), ["one", "three"], PATIENCE)
+
+
+def default_guarantee(sql, _):
+    sql.add(*QUICK)
+    sql.source("TABLE", "t", "k STRING PRIMARY KEY, v BIGINT", 1)
+    select = "SELECT v, COUNT(*) AS c FROM t GROUP BY v"
+    sql.derive("TABLE", "n", select)
+    sql.derive("TABLE", "chosen", select, {"processing.guarantee": "at_least_once"})
+    sql.derive("TABLE", "plain", "SELECT * FROM t")
+    sql.write("t", ["a:1"])
+    for name in sql.queries:
+        eventually(lambda: offsets(sql, name), PATIENCE)
+    transactional = sql.cli("transaction", "list")
+    checks.equal("only the query that a replay would make wrong has transactions without being asked",
+                 [name for name, query in sql.queries.items() if query in transactional], ["n"])
+
+
 def main():
     parts = [stray_record, wrong_offsets, old_state, replaced_changelog, old_events, woken_server, different_files, large_result,
-             budgets, full_disk, lost_history]
+             budgets, full_disk, lost_history, interrupted_drop, default_guarantee]
     for part in [part for part in parts if part.__name__ in sys.argv] or parts:
         with checks.group(part.__name__), tempfile.TemporaryDirectory() as folder, \
                 millrace_brokers(folder, 1, ["log.retention.check.interval.ms=200"]) as (broker,), \

@@ -27,4 +27,12 @@ Status delete_topic(Session& session, const std::string& name) {
   return {};
 }
 
+Status delete_topic(Session& session, const Uuid& id) {
+  wire::DeleteTopicsRequest request;
+  request.timeout_ms = static_cast<int32_t>(session.timeout_ms());
+  request.topics.emplace_back().topic_id = id;
+  TRY(session.change(std::move(request), &wire::DeleteTopicsResponse::responses));
+  return {};
+}
+
 }  // namespace millrace::client

@@ -16,5 +16,7 @@ struct NewTopic {
 Status create_topic(Session& session, const NewTopic& topic);
 /// Errors: unknown_topic_or_partition, and the controller's other codes.
 Status delete_topic(Session& session, const std::string& name);
+/// Leaves a later topic of the same name alone. Errors: unknown_topic_id, and the controller's other codes.
+Status delete_topic(Session& session, const Uuid& id);
 
 }  // namespace millrace::client

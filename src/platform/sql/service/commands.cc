@@ -36,6 +36,17 @@ Json command_entity(const CommandOutcome& outcome) {
           {"commandSequenceNumber", outcome.sequence}};
 }
 
+/// Adds the topic to StoredCommand::deletes, unless it is gone or its brokers have no topic ids.
+Status note_deletion(Caller& caller, const std::string& topic, StoredCommand& stored) {
+  TRY_ASSIGN(const client::ClusterView view, caller.session().metadata(std::vector{topic}));
+  const client::TopicInfo* info = view.topic(topic);
+  if (info == nullptr || info->id.is_zero()) return {};
+  // The server's own login may finish the deletion.
+  TRY(caller.check(security::Operation::remove, topic));
+  stored.deletes.push_back(info->id);
+  return {};
+}
+
 Status delete_data(Caller& caller, const std::string& topic, const std::vector<std::string>& subjects) {
   const auto remains = [](const std::string& what, const Error& why) {
     return Error(why.code,
@@ -160,6 +171,7 @@ Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {
                    stable_end_offsets(call.caller->session(), topic));
       }
     }
+    if (prepared.delete_topic) TRY(note_deletion(*call.caller, *prepared.delete_topic, stored));
     TRY_ASSIGN(const auto outcome, call.engine.submit(*base, std::move(stored)));
     if (!outcome) continue;
     call.warnings = prepared.warnings;
@@ -180,9 +192,9 @@ Status serve_termination(ClientCall& call) {
   const auto topics = listed_topics(body["deleteTopicList"], base->catalog);
   if (!topics.ok())
     return refusal(Refusal::bad_request, fmt::format("deleteTopicList: {}", topics.error().message));
-  TRY_ASSIGN(
-      const auto outcome,
-      call.engine.submit(*base, {.id = "terminate/CLUSTER/execute", .user = call.user(), .clears = true}));
+  StoredCommand stored{.id = "terminate/CLUSTER/execute", .user = call.user(), .clears = true};
+  for (const std::string& topic : *topics) TRY(note_deletion(*call.caller, topic, stored));
+  TRY_ASSIGN(const auto outcome, call.engine.submit(*base, std::move(stored)));
   if (!outcome) return lost_race();
   call.engine.runner.await(*outcome);
   for (const auto& [name, source] : base->catalog.sources) {

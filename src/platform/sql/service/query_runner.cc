@@ -3,6 +3,7 @@
 #include "base/contains.h"
 #include "base/crc32c.h"
 #include "base/text.h"
+#include "client/admin/topics.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/sql/analysis/queries.h"
 #include "platform/streams/state/state_directory.h"
@@ -101,6 +102,7 @@ void QueryRunner::run() {
       // Without any command, the broker that was asked may just not know the command topic yet.
       if (state && state->sequence > 0 && (changes || cleaned_.size() < state->ended.size()))
         clean_up(*state);
+      if (state) finish_deletions(*state);
       report_failures();
       for (const auto& [id, running] : all()) running->sample_output(server_.session().mono_ms());
       return Status();
@@ -157,7 +159,9 @@ Status QueryRunner::start(const PersistentQuery& query, const ServiceState& stat
     TRY_ASSIGN(sources.emplace_back(), state.catalog.source({name}));
   }
   const SqlSettings properties = config_.with(query.overrides);
-  TRY_ASSIGN(streams::ApplicationOptions options, runtime_options(properties, sources));
+  TRY_ASSIGN(running.topology_, build_topology(query.plan, config_.application_id(query), server_.schemas()));
+  TRY_ASSIGN(streams::ApplicationOptions options,
+             runtime_options(properties, sources, running.topology_->needs_transactions));
   options.endpoint = url_;
   options.paused = query.paused;
   if (config_.headless) {  // no command topic makes the servers agree
@@ -168,7 +172,6 @@ Status QueryRunner::start(const PersistentQuery& query, const ServiceState& stat
   if (state.starts.contains(query.id)) options.start_offsets = *state.starts.at(query.id);
   // A table that is derived from only the newer rows of another would be wrong.
   options.from_beginning |= std::ranges::all_of(sources, &Source::table);
-  TRY_ASSIGN(running.topology_, build_topology(query.plan, config_.application_id(query), server_.schemas()));
   streams::ApplicationEvents events{.on_problem = log_.reporter(query.id, properties)};
   events.on_started = [this, &running] {
     running.started_ = true;
@@ -201,6 +204,24 @@ void QueryRunner::clean_up(const ServiceState& state) {
       trace_.warn("cannot delete the internal topics of query {}: {} ({})", query->id,
                   deleted.error().message, error_name(deleted.code()));
     cleaned_.insert(query);
+  }
+}
+
+void QueryRunner::finish_deletions(const ServiceState& state) {
+  std::erase_if(deleted_, [&](const Uuid& id) { return !contains(state.deleted_topics, id); });
+  if (std::ranges::all_of(state.deleted_topics, [this](const Uuid& id) { return deleted_.contains(id); }))
+    return;
+  const Result<client::ClusterView> view = server_.session().metadata(std::nullopt);
+  for (const Uuid& id : state.deleted_topics) {
+    if (!view.ok() || deleted_.contains(id)) continue;
+    const Status deleted =
+        view->topic(id) == nullptr ? Status() : client::delete_topic(server_.session(), id);
+    if (deleted.code() != ErrorCode::unknown_topic_id && !deleted.ok()) {
+      if (deleted.code() == ErrorCode::cancelled || client::is_temporary(deleted.code())) return;
+      // The statement's author deletes it with its own login, and gets that error if there is one.
+      trace_.debug("cannot delete the dropped topic {}: {}", id.to_string(), error_name(deleted.code()));
+    }
+    deleted_.insert(id);
   }
 }
 

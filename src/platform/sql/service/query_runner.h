@@ -65,6 +65,7 @@ class QueryRunner {
   void reconcile(const ServiceState& state);
   Status start(const PersistentQuery& query, const ServiceState& state, RunningQuery& running);
   void clean_up(const ServiceState& state);
+  void finish_deletions(const ServiceState& state);
   void report_failures();
 
   const ServiceConfig& config_;
@@ -74,6 +75,7 @@ class QueryRunner {
   const std::string url_;
   const Trace trace_;
   std::set<PersistentQueryPtr> cleaned_;  // of ServiceState::ended
+  std::set<Uuid> deleted_;                // of ServiceState::deleted_topics
 
   mutable std::mutex mutex_;  // guards the members below
   std::condition_variable changed_;

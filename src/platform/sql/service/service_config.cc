@@ -248,12 +248,14 @@ Status override_property(SqlSettings& overrides, std::string_view name,
 }
 
 Result<streams::ApplicationOptions> runtime_options(const SqlSettings& properties,
-                                                    const std::vector<SourcePtr>& sources) {
+                                                    const std::vector<SourcePtr>& sources,
+                                                    bool needs_transactions) {
   streams::ApplicationOptions::Values values;
   for (const auto& [key, value] : properties) {
     if (key.starts_with(kRuntimePrefix)) values.emplace(key.substr(kRuntimePrefix.size()), value);
   }
-  TRY_ASSIGN(streams::ApplicationOptions options, streams::ApplicationOptions::read(values));
+  TRY_ASSIGN(streams::ApplicationOptions options,
+             streams::ApplicationOptions::read(values, needs_transactions));
   const auto fails = properties.find(kFailOnLargeResultKey);
   options.skip_large_results = fails != properties.end() && fails->second == "false";
   for (const SourcePtr& source : sources) {

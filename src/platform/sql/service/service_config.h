@@ -69,6 +69,7 @@ Status override_property(SqlSettings& overrides, std::string_view name,
                          const std::optional<std::string>& value);
 /// Joined tables are read from their beginning, whatever auto.offset.reset says.
 Result<streams::ApplicationOptions> runtime_options(const SqlSettings& properties,
-                                                    const std::vector<SourcePtr>& sources);
+                                                    const std::vector<SourcePtr>& sources,
+                                                    bool needs_transactions = false);
 
 }  // namespace millrace::sql

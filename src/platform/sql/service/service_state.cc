@@ -28,13 +28,21 @@ StoredCommand decode_command(const Json& json) {
         starts[topic.key()].push_back(offset.is_number_integer() ? offset.get<int64_t>() : 0);
     }
   }
+  std::vector<Uuid> deletes;
+  if (const Json* ids = serde::find_member(json, "deletes")) {
+    for (const Json& id : *ids) {
+      if (const Result<Uuid> parsed = Uuid::parse(id.is_string() ? id.get<std::string>() : ""); parsed.ok())
+        deletes.push_back(*parsed);
+    }
+  }
   return {serde::integer_member(json, "sequence").value_or(-1),
           text("nonce"),
           text("id"),
           text("user"),
           {text("statement"), texts("facts"), texts("overrides")},
           starts,
-          serde::boolean_member(json, "clears").value_or(false)};
+          serde::boolean_member(json, "clears").value_or(false),
+          deletes};
 }
 
 void update_owners(std::map<std::string, std::string>& owners, const auto& entries, const std::string& user) {
@@ -56,6 +64,8 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
   for (const auto& [id, query] : state.catalog.queries) {
     if (!change.catalog.queries.contains(id)) append_bounded(state.ended, query, ServiceState::kEndedMax);
   }
+  for (const Uuid& topic : stored.deletes)
+    append_bounded(state.deleted_topics, topic, ServiceState::kEndedMax);
   state.set_catalog(std::move(change.catalog), stored.user);
   // The offsets and rows of the earlier query, perhaps another user's, may remain or be deleted at any time.
   if (change.query && std::ranges::count(state.ended, change.query->id, &PersistentQuery::id) > 0) {
@@ -78,6 +88,8 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
 }  // namespace
 
 std::string StoredCommand::encode() const {
+  Json ids = Json::array();
+  for (const Uuid& topic : deletes) ids.push_back(topic.to_string());
   return serde::dump_json({{kCommandMark, kCommandVersion},
                            {"sequence", sequence},
                            {"nonce", nonce},
@@ -87,7 +99,8 @@ std::string StoredCommand::encode() const {
                            {"facts", command.facts},
                            {"overrides", command.overrides},
                            {"starts", starts},
-                           {"clears", clears}});
+                           {"clears", clears},
+                           {"deletes", ids}});
 }
 
 void ServiceState::set_catalog(Catalog next, const std::string& user) {

@@ -5,6 +5,7 @@
 // against, and the servers need no leader.
 #pragma once
 
+#include "base/uuid.h"
 #include "platform/sql/analysis/command.h"
 
 namespace millrace::sql {
@@ -20,6 +21,8 @@ struct StoredCommand {
   Command command{};
   TopicOffsets starts{};  ///< what auto.offset.reset=latest means for a new query, on every server
   bool clears = false;    ///< empties the catalog instead
+  /// The topics that the author deletes next. Every server deletes them, too, because the author may stop first.
+  std::vector<Uuid> deletes{};
 
   std::string encode() const;
 };
@@ -47,6 +50,7 @@ struct ServiceState {
   std::map<std::string, std::string> type_owners{};
   std::vector<std::shared_ptr<const CommandOutcome>> outcomes{};  ///< of the latest commands
   std::vector<PersistentQueryPtr> ended{};  ///< the latest terminated queries, whose topics may still exist
+  std::vector<Uuid> deleted_topics{};       ///< the latest of StoredCommand::deletes
   /// If set, a record could not be applied, and no later one is. Says what to do.
   std::string damage{};
 
