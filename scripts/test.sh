@@ -116,7 +116,7 @@ build() {
 }
 
 # Work that needs only processor time. It takes what the other suites leave, which mostly wait for brokers and clients.
-background_suites=(build-asan ctest-asan storage-sim cluster-sim planted-bugs storage-asan same-hashes)
+background_suites=(build-asan ctest-asan storage-sim cluster-sim streams-sim planted-bugs storage-asan same-hashes)
 background() {
   local idle=(nice -n 19) failed_before=tests/sim/failed_seeds.txt
   # After a failed build the programs of an earlier run must not be tested.
@@ -127,6 +127,8 @@ background() {
     --seeds "$seed..$((seed + 2999))" --jobs "$jobs"
   execute cluster-sim "${idle[@]}" build/release/millrace-sim --listed $failed_before --seeds "$seed..$seed" \
     --counting 120 --least-seconds 6000 --least-faults 4000 --twice 2 --counters --jobs "$jobs"
+  execute streams-sim "${idle[@]}" build/release/millrace-streams-sim --listed $failed_before \
+    --seeds "$seed..$((seed + 499))" --jobs "$jobs"
   execute planted-bugs "${idle[@]}" build/release/millrace-storage-sim --plant all --seeds 1..2000 --jobs "$jobs"
   execute storage-asan "${idle[@]}" build/asan/millrace-storage-sim --seeds "$((seed + 3000))..$((seed + 3149))" --jobs "$jobs"
   execute same-hashes "${idle[@]}" scripts/same_hashes "$((seed + 3000))..$((seed + 3003))"
@@ -203,6 +205,8 @@ if [ -n "$release" ]; then
   run sql-tutorial tests/e2e/sql_tutorial.py
   run sql-failover tests/e2e/sql_failover.py
   run sql-accidents tests/e2e/sql_accidents.py
+  run sql-rights tests/e2e/sql_rights.py
+  run sql-full-disk tests/e2e/sql_full_disk.py
   run formats tests/e2e/formats.py
   run transactions tests/e2e/transactions.py
   run admin-answers tests/e2e/admin_answers.py

@@ -8,3 +8,10 @@ if(TARGET millrace_sim)
   add_executable(millrace-sim cluster_sim_main.cc)
   target_link_libraries(millrace-sim PRIVATE millrace_sim millrace_warnings)
 endif()
+
+# Not in the sanitizer build: AddressSanitizer does not follow its fibers.
+file(GLOB streams_sim_sources CONFIGURE_DEPENDS streams/*.cc)
+add_executable(millrace-streams-sim EXCLUDE_FROM_ALL ${streams_sim_sources})
+target_link_libraries(millrace-streams-sim PRIVATE millrace_sim millrace_streams millrace_warnings)
+millrace_unoptimized(millrace-streams-sim)
+add_dependencies(programs millrace-streams-sim)

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""Takes one fix at a time out of the streams runtime, and checks that the simulation then fails.
+
+usage: plants.py [NAME...]
+
+Needs build/release/millrace-streams-sim. The changed file is compiled in a temporary folder and linked before the
+libraries, so the working tree stays as it is. A plant whose text is no longer in its file is a failure.
+"""
+
+import pathlib
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+BUILD = ROOT / "build/release"
+SEEDS = "1..2500"
+
+# name: (file below src/platform/streams, text, what replaces it)
+PLANTS = {
+    "changelog-expires-by-the-clock": ("graph.cc", 'configs["retention.ms"] = configs["retention.bytes"] = "-1"',
+                                       'configs["retention.ms"] = std::to_string(spec.retention_ms + 86\'400\'000)'),
+    "replay-subtracts-twice": ("operators/table_aggregate.cc", "graph_->needs_transactions = true;", ""),
+    "replay-adds-unmatched-row": ("operators/stream_join.cc", "graph_->needs_transactions |= !inner;", ""),
+    "replay-splits-session": ("operators/stream_aggregate.cc", "graph_->needs_transactions |= kind == WindowKind::session;", ""),
+    "state-ahead-of-results": ("runtime/outbox.cc", "lane.follows_results = !transactional_ &&", "lane.follows_results = false &&"),
+    "transaction-never-fits": ("runtime/stream_thread.cc", "if (!before || ", "if (true || !before || "),
+    "large-result-blocks": ("runtime/outbox.cc", "if (alone.size() <= bytes_max) return {};", "return {};"),
+    "offset-beyond-the-end": ("runtime/open_task.cc", "if (fetched.reset_to >= 0 && fetched.reset_to <= input.next)", "if (false)"),
+    "deleted-unread-in-silence": ("runtime/open_task.cc", "if (fetched.reset_to >= 0 && (input.next > 0", "if (false && (input.next > 0"),
+    "state-of-a-lost-history": ("runtime/open_task.cc", "if (first.offset != mark.offset || first.checksum != mark.checksum)", "if (false)"),
+    "writers-look-alike": ("runtime/open_task.cc", "crc32c(headers.encoded(), ", "crc32c(ByteView(), "),
+    "state-older-than-tombstones": ("runtime/open_task.cc", "if (log.unverified &&\n", "if (false &&\n"),
+    "changelog-created-again": ("runtime/topic_layout.cc", "std::vector<size_t> topics = sub.changelogs;", "std::vector<size_t> topics;"),
+    "repartition-created-again": ("runtime/topic_layout.cc", "return topology.topics[topic].role == TopicRole::repartition;", "return false;"),
+    "created-again-during-start": ("runtime/task_set.cc", "TRY(layout_.check_current(session_, *instance_.topology));", ";"),
+    "other-statements-join": ("runtime/task_group.cc", '(definition.empty() ? "" : "-" + definition)', "std::string()"),
+    "woken-server-answers": ("runtime/application.cc", "if (!task->has_lease())", "if (false)"),
+    "lease-ends-in-rebalance": ("runtime/task_group.cc", "if (rebalancing && now", "if (rebalancing || now"),
+    "foreign-key-result-stays": ("operators/foreign_key_join.cc", "return respond(*subscription, {}, event, kNoPartner);", "return;"),
+}
+
+
+def last_command(target):
+    return subprocess.run(["ninja", "-C", BUILD, "-t", "commands", target], capture_output=True, text=True, check=True).stdout.splitlines()[-1]
+
+
+def try_plant(folder, file, text, replacement):
+    """The simulation's first complaint, or None."""
+    source = (ROOT / "src/platform/streams" / file).read_text()
+    if source.count(text) != 1:
+        sys.exit(f"FAILED {file} does not have exactly one {text!r}")
+    changed, program = folder / "changed.cc", folder / "sim"
+    changed.write_text(source.replace(text, replacement))
+    compile_runtime = last_command("src/platform/streams/CMakeFiles/millrace_streams_runtime.dir/Unity/unity_0_cxx.cxx.o")
+    flags = [flag for flag in shlex.split(compile_runtime) if re.match("-[DI]|-std|-f", flag) and "FORTIFY" not in flag]
+    subprocess.run(["c++", *flags, "-w", "-c", changed, "-o", folder / "changed.o"], check=True)
+    link = last_command("millrace-streams-sim").replace("-o millrace-streams-sim", f"-o {program}")
+    link = re.sub(r" (?=\S+\.o )", f" -Wl,--allow-multiple-definition {folder}/changed.o ", link, count=1)
+    subprocess.run(link, shell=True, cwd=BUILD, check=True)
+    run = subprocess.run([program, "--listed", ROOT / "tests/sim/failed_seeds.txt", "--seeds", SEEDS, "--first"], capture_output=True, text=True)
+    found = re.search("^FAILED (.{0,150})", run.stdout, re.M)
+    return found and found[1]
+
+
+def main():
+    outcomes = []
+    for name in sys.argv[1:] or PLANTS:
+        with tempfile.TemporaryDirectory() as folder:
+            outcomes.append(try_plant(pathlib.Path(folder), *PLANTS[name]))
+        print(f"found   {name}: {outcomes[-1]}" if outcomes[-1] else f"FAILED  {name} is not found in the seeds {SEEDS}", flush=True)
+    print(f"{len(outcomes) - outcomes.count(None)} passed, {outcomes.count(None)} failed")
+    sys.exit(None in outcomes)
+
+
+if __name__ == "__main__":
+    main()
