@@ -96,10 +96,10 @@ Result<bool> LogCopy::copy(uint64_t bytes, bool sync) {
     if (!piece.ok()) return std::move(piece).error();
     all = piece->bytes == 0;
     if (!log_) {
-      // The log start may lie within a batch, and the whole batch is copied.
+      // The log start may lie within a batch, and the whole batch is copied. After compaction it may lie before the first.
       const auto first =
           all ? Result<record::BatchView>(ErrorCode::not_found) : record::BatchView::parse(piece->verified);
-      TRY(begin(first.ok() ? first->base_offset() : from));
+      TRY(begin(first.ok() ? std::min(from, first->base_offset()) : from));
     }
     if (all) break;
     TRY(log_->append_as_follower(piece->verified, clock_.now()));

@@ -15,7 +15,7 @@ import tempfile
 import threading
 
 from cluster_under_test import Cluster, Loopback
-from harness import ROOT, Broker, Checks, array, batch, eventually, i32, text
+from harness import ROOT, Broker, Checks, array, batch, batches_of, eventually, i32, text
 
 ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS = 34, 35
 RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
@@ -83,7 +83,7 @@ def kafka_tool(name, *arguments):
 
 def run(folder):
     a, b = folder / "a", folder / "b"
-    with Broker(folder, directory=f"{a},{b}") as broker:
+    with Broker(folder, directory=f"{a},{b}", settings=["log.cleaner.backoff.ms=100"]) as broker:
         broker.start()
         with broker.connect() as c:
             checks.equal("a topic", c.create_topic("t"), 0)
@@ -132,6 +132,18 @@ def run(folder):
             checks.equal("the move goes on by itself", lies_in(broker, first, "t"), True)
             with broker.connect() as c:
                 checks.equal("with everything", [v for _, v in c.read_values("t", 40 + len(values))], found)
+
+        with broker.connect() as c:
+            c.create_topic("compacted", configs={"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"})
+
+            def first_offset():
+                c.produce("compacted", batch([b"v"], [b"k"]))
+                return batches_of(c.fetch("compacted", 0)["records"])[0]["base"]
+            checks.that("compaction removes the first batch of a topic", eventually(first_offset, 60, 0.1))
+            other = b if next(iter(replicas(broker, "compacted"))) == str(a) else a
+            move(broker, other, "compacted")
+            checks.equal("it can still be moved", lies_in(broker, other, "compacted"), True)
+            checks.equal("and keeps its log start", c.list_offset("compacted", -2)[2], 0)
 
         if shutil.which("java") and list(JARS.glob("kafka-tools-*.jar")):
             with checks.group("Kafka's tools"):
