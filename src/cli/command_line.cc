@@ -620,7 +620,7 @@ void add_schema(CommandTable& table) {
     CLI::App* c = table.broker_command(*schema, name, what, o)->callback([&o, verb] { o.verb = verb; });
     c->remove_option(c->get_option("-b"));
     table.add_registry(c);
-    if (verb == Verb::accept_loss) return c;
+    if (verb == Verb::restore || verb == Verb::accept_loss) return c;
     c->add_option("subject", o.subject, "Subject, such as TOPIC-value")
         ->type_name("SUBJECT")
         ->check([](const std::string& given) { return std::string(given.empty() ? "it is empty" : ""); })
@@ -637,6 +637,10 @@ void add_schema(CommandTable& table) {
   CLI::App* config =
       command(Verb::config, "config", "Show or set the compatibility level of a subject or of all");
   CLI::App* mode = command(Verb::mode, "mode", "Show or set the mode of a subject or of all");
+  command(Verb::restore, "restore",
+          "Register the schemas that the registry had before its topic lost records, with their ids")
+      ->add_option("file", o.file, "A saved answer of GET /schemas; default: ask the running instance")
+      ->type_name("FILE");
   command(Verb::accept_loss, "accept-loss", "Allow changes again after the registry's topic has lost records")
       ->add_option("--highest-id", o.id, "Never assign the ids up to this one; records may still have them")
       ->type_name("ID")

@@ -7,6 +7,7 @@
 #include "cli/json.h"
 #include "cli/line_diff.h"
 #include "cli/registry_access.h"
+#include "io/local_file.h"
 #include "meta/options.h"
 
 namespace millrace::cli {
@@ -82,6 +83,8 @@ class SchemaTool {
         return setting("/config", "compatibility", "compatibilityLevel");
       case SchemaCommand::Verb::mode:
         return setting("/mode", "mode", "mode");
+      case SchemaCommand::Verb::restore:
+        return restore();
       case SchemaCommand::Verb::accept_loss:
         return accept_loss();
     }
@@ -257,6 +260,61 @@ class SchemaTool {
                        serde::dump_json({{written, value}})));
     }
     return show({{written, value}}, value + "\n");
+  }
+
+  Result<Json> saved_schemas() {
+    if (options_.file.empty())
+      return remote_.call("GET", "/v1/history/schemas?subjectPrefix=:*:&deleted=true");
+    TRY_ASSIGN(const std::string text, io::read_local_file(options_.file));
+    return serde::parse_json(text);
+  }
+
+  /// Leaves the subject in the mode that it had.
+  Status import_version(const Json& saved) {
+    const auto subject = serde::string_member(saved, "subject");
+    const auto version = serde::integer_member(saved, "version");
+    if (!subject || !version || !serde::integer_member(saved, "id")) return unexpected_registry_answer();
+    const std::string name = http::percent_encode(*subject);
+    const Result<Json> own_mode = remote_.call("GET", "/mode/" + name);
+    if (own_mode.code() != ErrorCode::not_found) TRY(own_mode);
+    TRY(remote_.call("PUT", "/mode/" + name + "?force=true", R"({"mode":"IMPORT"})"));
+    Result<Json> done = remote_.call("POST", "/subjects/" + name + "/versions", serde::dump_json(saved));
+    if (done.ok() && serde::boolean_member(saved, "deleted") == true)
+      done = remote_.call("DELETE", fmt::format("/subjects/{}/versions/{}", name, *version));
+    const Result<Json> reset =
+        own_mode.ok() ? remote_.call("PUT", "/mode/" + name + "?force=true", serde::dump_json(*own_mode))
+                      : remote_.call("DELETE", "/mode/" + name);
+    if (reset.code() != ErrorCode::not_found) TRY(reset);  // the mode is deleted with the last version
+    if (done.ok()) return {};
+    return Error(done.code(),
+                 fmt::format("version {} of {}: {}", *version, printable(*subject), done.error().message));
+  }
+
+  // A version may refer to one that comes later in the list, so those that fail are tried again.
+  Status restore() {
+    TRY_ASSIGN(Json left, saved_schemas());
+    if (!left.is_array()) return unexpected_registry_answer();
+    const size_t count = left.size();
+    if (count == 0)
+      return Error(ErrorCode::not_found,
+                   "there is no schema to restore: ask an instance that ran during the accident");
+    while (!left.empty()) {
+      Json failed = Json::array();
+      Status last;
+      for (const Json& saved : left) {
+        Status imported = import_version(saved);
+        if (imported.ok()) continue;
+        failed.push_back(saved);
+        last = std::move(imported);
+      }
+      if (failed.size() == left.size())
+        return Error(last.code(), fmt::format("{} of {} versions were not restored; {}", left.size(), count,
+                                              last.error().message));
+      left = std::move(failed);
+    }
+    return show(
+        {{"restored", count}},
+        fmt::format("Restored {} versions. Run `millrace schema accept-loss` to allow changes.\n", count));
   }
 
   Status accept_loss() {

@@ -11,14 +11,14 @@
 namespace millrace::cli {
 
 struct SchemaCommand {
-  enum class Verb : uint8_t { list, get, add, check, remove, config, mode, accept_loss };
+  enum class Verb : uint8_t { list, get, add, check, remove, config, mode, restore, accept_loss };
 
   Verb verb = Verb::list;
   std::string subject;  // config, mode: empty for the whole registry
   int32_t version = 0;  // 0: the latest (get), all (remove), those that the level covers (check)
   int32_t id = 0;       // get: instead of the subject; accept_loss: the highest that may be in use
   bool deleted = false;
-  // add, check
+  // add, check; restore has only an optional file
   std::string file;
   std::optional<serde::Format> format;
   std::vector<std::string> references;  // NAME=SUBJECT[@VERSION]

@@ -355,10 +355,13 @@ def losses(folder):
         answer = register(registry, "Refused")
         checks.that(what, words in str(answer), answer)
 
-    def accept(registry, *more):
-        done = subprocess.run([BINARY, "schema", "accept-loss", "--schema-registry", registry.http.url, *more], text=True,
+    def command(registry, *words):
+        done = subprocess.run([BINARY, "schema", *words, "--schema-registry", registry.http.url], text=True,
                               capture_output=True, env=OWN_ENVIRONMENT)
-        checks.equal("the operator accepts the loss", (done.returncode, done.stderr), (0, ""))
+        checks.equal(f"the operator runs {words[0]}", (done.returncode, done.stderr), (0, ""))
+
+    def accept(registry, *more):
+        command(registry, "accept-loss", *more)
 
     def recorded(topic):
         with broker.connect() as c:
@@ -366,21 +369,30 @@ def losses(folder):
 
     def created_again():
         first = start("again", "again")
-        checks.equal("two ids", [register(first, name) for name in "AB"], [1, 2])
+        checks.equal("three ids", [register(first, name) for name in "ZBG"], [1, 2, 3])
+        user = {"schema": json.dumps({"type": "array", "items": "Z"}), "references": [{"name": "Z", "subject": "Z", "version": 1}]}
+        Api(first.http).ok("POST /subjects/A/versions", {"id": 4}, user)
+        first.http.delete("/subjects/G")
+        before = first.http.get("/schemas?deleted=true")[1]
         with broker.connect() as c:
             messages.ask(c, "DeleteTopics", 4, TopicNames=["again"], TimeoutMs=30000)
-            checks.becomes("a new topic", lambda: c.create_topic("again", configs={"cleanup.policy": "compact"}), 0)
-        checks.becomes("the loss is recorded without a request", lambda: recorded("again"), True, 20)
+        checks.becomes("the topic is created, and the loss recorded, without a request", lambda: recorded("again"), True, 20)
         refuses("no change in a new topic", first)
         Api(first.http).no("GET /schemas/ids/1", 50001)
-        Api(first.http).ok("GET /v1/history/schemas", [{"id": 1, **record("A")}, {"id": 2}])
+        saved = pathlib.Path(folder, "saved.json")
+        saved.write_text(json.dumps(first.http.get("/v1/history/schemas?deleted=true")[1]))
         first.stop()
         refuses("nor after a restart", first.start())
+        for _ in range(2):
+            command(first, "restore", saved)
+        checks.equal("the schemas are back while consumers still wait", *([{**s, "ts": 0} for s in schemas] for schemas in (
+            first.http.get("/schemas?deleted=true")[1], before)))
+        Api(first.http).no("GET /schemas/ids/9", 50001)
+        refuses("and other changes are still refused", first)
         accept(first)
-        checks.equal("ids continue", register(first, "C"), 3)
-        Api(first.http).no("GET /schemas/ids/1", 40403)
-        Api(first.http).ok("PUT /mode/A", {}, {"mode": "IMPORT"})
-        Api(first.http).ok("POST /subjects/A/versions", {"id": 1}, {**record("A"), "id": 1, "version": 1})
+        checks.equal("ids continue", register(first, "C"), 5)
+        Api(first.http).no("GET /schemas/ids/9", 40403)
+        Api(first.http).no("GET /mode/Z", 40409)
 
     def emptied():
         old = start("emptied", "emptied")

@@ -28,10 +28,16 @@ std::string changed_subject(const Endpoint& endpoint, const Call& call) {
   return endpoint.action == Action::add || endpoint.action == Action::remove ? call.subject() : call.scope();
 }
 
+/// The changes that put lost schemas back. They come before the loss is accepted, while consumers still wait.
+bool restores(const Endpoint& endpoint, const Call& call) {
+  if (endpoint.run == accept_loss || endpoint.run == put_mode || endpoint.run == delete_mode) return true;
+  return (endpoint.run == register_version || endpoint.run == delete_version) &&
+         call.mode_of(call.subject()) == Mode::importing;
+}
+
 Outcome run_change(const Endpoint& endpoint, const Call& call) {
   Outcome outcome = endpoint.run(call);
-  if (outcome.ok() && !outcome->records.empty() && endpoint.run != accept_loss)
-    TRY(check_no_loss(call.store));
+  if (outcome.ok() && !outcome->records.empty() && !restores(endpoint, call)) TRY(check_no_loss(call.store));
   return outcome;
 }
 
@@ -142,7 +148,9 @@ Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Ans
   if (const Status prepared = topic_.prepare_for_writes(); !prepared.ok())
     return after_error(prepared.error(), true);
   const std::lock_guard lock(mutex_);
-  const Result<int64_t> lost_term = endpoint.run == accept_loss ? topic_.lost_term() : Result<int64_t>(-1);
+  const Result<int64_t> lost_term = endpoint.run == accept_loss || !call.store.history().loss.empty()
+                                        ? topic_.lost_term()
+                                        : Result<int64_t>(-1);
   if (!lost_term.ok()) return after_error(lost_term.error(), true);
   const Result<StorePtr> base = writer_.acquire(call.store.claim().term, *lost_term);
   if (!base.ok()) return after_error(base.error(), true);

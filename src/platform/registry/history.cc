@@ -65,7 +65,8 @@ Checked<> check_no_loss(const Store& store) {
   return Refusal{
       Code::store_error,
       fmt::format("The registry's topic has lost records: {}. Their ids may still be in use. Changes "
-                  "are refused until an administrator runs `millrace schema accept-loss`.",
+                  "are refused until an administrator runs `millrace schema restore` and `millrace schema "
+                  "accept-loss`.",
                   store.history().loss)};
 }
 

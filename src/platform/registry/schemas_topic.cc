@@ -38,6 +38,8 @@ blocking::TopicFollower::Events SchemasTopic::events() {
     if (error.code == ErrorCode::unknown_topic_or_partition && !has_records_)
       return publish(std::make_shared<const Store>());
     trace_.warn("cannot read topic {}: {} ({})", options_.name, error.message, error_name(error.code));
+    // At once, so that the loss is recorded before an instance that knows no ids creates the topic and assigns one.
+    if (error.code == ErrorCode::unknown_topic_or_partition) (void)create();  // the next error tries again
   };
   return out;
 }
