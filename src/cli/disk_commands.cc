@@ -507,8 +507,10 @@ std::string text_of_recovery(const ledger::MetadataVerdict& metadata, BrokerId n
   }
   if (done) {
     return out + fmt::format(
-                     "node {} is now the only voter. Start it, then the other nodes; then run `millrace "
-                     "cluster replace NODE` for each former voter\n",
+                     "node {} is now the only voter. Start it, and the nodes that have their disks. Run "
+                     "`millrace partition list "
+                     "--leaderless` before you start a node with an empty directory (docs/recovery.md); then "
+                     "`millrace cluster replace NODE` for each former voter\n",
                      node.v);
   }
   return out +

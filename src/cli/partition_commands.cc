@@ -250,7 +250,7 @@ ExitCode run(const PartitionList& options, const Context& context) {
     }
   }
   if (table.size() == 0 && context.output == Output::text) {
-    complain(options.reassigning ? "no partition is being moved" : "there is no such partition");
+    complain(options.reassigning ? "no partition is being moved" : "no partition matches");
     return ExitCode::ok;
   }
   const Status printed = print(context.output == Output::json ? render_json(rows) : table.text());
