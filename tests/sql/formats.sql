@@ -290,3 +290,10 @@ DROP STREAM s DELETE TOPIC;
 CREATE STREAM s (n BOOLEAN) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
 INSERT INTO s VALUES (true);
 ASSERT VALUES s VALUES (true);
+
+--@test: a union must have a branch for its column
+--@schema: o-value | AVRO | {"type":"record","name":"R","fields":[{"name":"n","type":["null","string","boolean"]}]}
+CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT * FROM s;
+--@refused: No row of `O` can be written with the schema 1
+CREATE STREAM o WITH (VALUE_FORMAT='AVRO', VALUE_SCHEMA_ID=1) AS SELECT n > 0 AS n FROM s;

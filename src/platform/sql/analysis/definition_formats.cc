@@ -269,7 +269,11 @@ Status Definition::check_sink(const Source& sink) const {
     if (replaying() || !encoding->schema_id || encoding->columns.empty()) continue;
     TRY_ASSIGN(const std::optional<KnownSchema> known, registered_schema(*encoding));
     TRY_ASSIGN(const serde::Schema* model, model_for(*encoding, *known, statement_.position));
-    if (const std::string field = SchemaMapping(encoding->type(), *model).unfilled_field(); !field.empty()) {
+    const SchemaMapping mapping(encoding->type(), *model);
+    if (const Status fits = mapping.check_types(SchemaMapping::Use::write); !fits.ok())
+      return refusal(statement_.position, "No row of `{}` can be written with the schema {}: {}.", sink.name,
+                     known->id, fits.error().message);
+    if (const std::string field = mapping.unfilled_field(); !field.empty()) {
       return refusal(statement_.position,
                      "The schema {} requires the field `{}`, but no {} column of `{}` fills it. Add such a "
                      "column, or give the field a default.",

@@ -81,9 +81,14 @@ SqlType infer_scalar_type(const serde::Schema& schema) {
 
 /// Whether the schema takes values of this type, as far as they are in its range.
 bool takes_scalars_of(const SqlType& type, const serde::Schema& schema) {
-  if (schema.type == serde::Type::variant || schema.type == serde::Type::any) return true;
+  if (schema.type == serde::Type::any) return true;
   serde::SchemaPool pool;
   const serde::Kind kind = type.to_schema(pool)->non_null().kind();
+  if (schema.type == serde::Type::variant) {  // as serde::branch_of()
+    return std::ranges::any_of(schema.fields, [&](const serde::Field& branch) {
+      return branch.schema->kind() == kind || branch.schema->type == serde::Type::any;
+    });
+  }
   return kind == schema.kind() || (kind == serde::Kind::integer && schema.kind() == serde::Kind::real);
 }
 
@@ -214,7 +219,7 @@ void SchemaMapping::match_fields() {
 }
 
 bool SchemaMapping::complete() const {
-  if (!type_.is_nested()) return takes_scalars_of(type_, *schema_);
+  if (!type_.is_nested()) return schema_->type == serde::Type::variant || takes_scalars_of(type_, *schema_);
   return parts_.size() == type_.fields().size() && std::ranges::all_of(parts_, &SchemaMapping::complete);
 }
 
@@ -241,9 +246,8 @@ Status SchemaMapping::check_types(Use use) const {
       return is_struct ? serde::in_field(type_.fields()[part.sql_index_].name, inner.error()) : inner.error();
   }
   const serde::Type given = schema_->type;
-  if (!parts_.empty() || given == serde::Type::variant || given == serde::Type::any ||
-      given == serde::Type::null)
-    return {};
+  const bool any_branch = given == serde::Type::variant && (use == Use::read || type_.is_nested());
+  if (!parts_.empty() || any_branch || given == serde::Type::any || given == serde::Type::null) return {};
   const bool fits = type_.is_nested()  ? is_struct && given == serde::Type::record
                     : use == Use::read ? gives_scalars_of(type_, *schema_)
                                        : takes_scalars_of(type_, *schema_);
