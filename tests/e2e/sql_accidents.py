@@ -50,6 +50,15 @@ def offsets(sql, topic):
     return [int(n) for n in sql.cli("consume", topic, "--from", "beginning", "--exit-at-end", "-f", r"%o\n").split()]
 
 
+def commit(broker, group, **fields):
+    def accepted():
+        with broker.connect() as connection:
+            answer = ask(connection, "OffsetCommit", 8, GroupId=group, GenerationIdOrMemberEpoch=-1,
+                         Topics=[dict(Name="e", Partitions=[dict(PartitionIndex=0, **fields)])])
+        return answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0
+    assert eventually(accepted, PATIENCE)
+
+
 def stray_record(sql, _):
     server = counting(sql, select="SELECT v, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1000 DAYS) GROUP BY v")
     sql.write("e", ["a:1"])
@@ -72,12 +81,59 @@ def wrong_offsets(sql, broker):
     checks.that("and reports them", "offsets 10 to 11 were deleted before the query read them" in server.log())
     committed(sql, {"a": 11})
     server.stop(60)
-    with broker.connect() as connection:  # the command line would take the end instead
-        ask(connection, "OffsetCommit", 8, GroupId=group, GenerationIdOrMemberEpoch=-1,
-            Topics=[dict(Name="e", Partitions=[dict(PartitionIndex=0, CommittedOffset=20)])])
+    commit(broker, group, CommittedOffset=20)  # the command line would take the end instead
     server.start()
-    fails("an offset beyond the input's end is an error", sql, server, "e-0 ends before offset 20")
+    fails("an offset beyond the input's end is an error", sql, server, "e-0 ended before offset 20")
+    sql.write("e", ["a:1"] * 10)
+    server.stop(60)
+    server.start()
+    fails("also when the input has grown past it", sql, server, "e-0 ended before offset 20")
     checks.equal("and nothing is counted again", sql.counts("n"), {"a": 11})
+    answer = server.sql.post("/query", {"ksql": "SELECT * FROM n;", "streamsProperties": {"ksql.query.pull.wait.ms": "0"}})
+    checks.that("a pull query names the reason", "e-0 ended before" in str(answer), answer)
+    sql.cli("group", "reset-offsets", group, "--topic", "e", "--to-offset", "13", "--execute")
+    has_rows("the query continues at the offset that the operator chooses", server, [["a", 21]])
+
+
+def short_changelog(sql, broker):
+    """Only the changelog loses its end, as after an unclean election."""
+    server = counting(sql)
+    sql.write("e", ["a:1"] * 10)
+    committed(sql, {"a": 10})
+    group, log = sql.explain(server, "n")["consumerGroupId"], internal(sql, "changelog")
+    server.stop(60)
+    sql.write("e", ["a:1"] * 5)
+    broker.stop()
+    copy = shutil.copytree(broker.directory, f"{sql.folder}/copy")
+    broker.start()
+    server.start()
+    committed(sql, {"a": 15})
+    server.stop(60)
+    with broker.connect() as connection:
+        later, = ask(connection, "OffsetFetch", 5, GroupId=group, Topics=[dict(Name="e", PartitionIndexes=[0])])["Topics"][0]["Partitions"]
+    broker.stop()
+    shutil.rmtree(broker.directory)
+    shutil.move(copy, broker.directory)
+    broker.start()
+    commit(broker, group, CommittedOffset=later["CommittedOffset"], CommittedMetadata=later["Metadata"])
+    server.start()
+    fails("a changelog that ends before its committed end is an error", sql, server, f"the state needs {log}-0 up to offset")
+    checks.that("and the saved state is kept", list(pathlib.Path(server.state).rglob("*.sst")))
+    server.sql.run("DROP TABLE n DELETE TOPIC;")
+    sql.derive("TABLE", "n", COUNT)
+    has_rows("the advice of the error gives the right table", server, [["a", 15]])
+
+
+def earlier_changelog(sql, _):
+    server = counting(sql, select="SELECT k, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY k")
+    sql.write("e", ["a:1"])
+    has_rows("a windowed count runs", server, [[1]], "c")
+    log = internal(sql, "changelog")
+    server.stop(60)
+    sql.cli("topic", "alter", log, "--set", "retention.ms=90000000")
+    server.start()
+    checks.becomes("the retention that an earlier release gave its changelog is removed",
+                   lambda: "90000000" in sql.cli("topic", "describe", log), False, PATIENCE)
 
 
 def lost_history(sql, broker):
@@ -169,7 +225,7 @@ def old_events(sql, _):
     sql.cli("topic", "delete-records", changelog, "--before", str(offsets(sql, changelog)[-1] + 1), "--partition", "0")
     shutil.rmtree(server.state)
     server.start()
-    fails("a query that needs deleted records of its changelog fails", sql, server, "were deleted: terminate the query")
+    fails("a query that needs deleted records of its changelog fails", sql, server, "were deleted. Drop the query")
 
 
 def woken_server(sql, broker):
@@ -286,6 +342,24 @@ def interrupted_drop(sql, _):
                    lambda: sorted({"one", "two", "three"} & set(sql.cli("topic", "list").split())), ["one", "three"], PATIENCE)
 
 
+def refused_drop(sql, broker):
+    def restart(enabled):
+        broker.stop()
+        broker.settings.append(f"delete.topic.enable={enabled}")
+        broker.start()
+
+    restart("false")
+    server = sql.add(*QUICK)
+    sql.source("STREAM", "one", "v BIGINT", 1)
+    checks.that("the brokers refuse a deletion", server.sql.error_code("DROP STREAM one DELETE TOPIC;"))
+    server.stop(60)
+    restart("true")
+    server.start()
+    sql.source("STREAM", "two", "v BIGINT", 1)
+    server.sql.run("DROP STREAM two DELETE TOPIC;")
+    checks.equal("no server makes up for it later", sorted({"one", "two"} & set(sql.cli("topic", "list").split())), ["one"])
+
+
 def default_guarantee(sql, _):
     sql.add(*QUICK)
     sql.source("TABLE", "t", "k STRING PRIMARY KEY, v BIGINT", 1)
@@ -303,7 +377,8 @@ def default_guarantee(sql, _):
 
 def main():
     parts = [stray_record, wrong_offsets, old_state, replaced_changelog, old_events, woken_server, different_files, large_result,
-             budgets, full_disk, lost_history, interrupted_drop, default_guarantee]
+             budgets, full_disk, lost_history, short_changelog, earlier_changelog, interrupted_drop, refused_drop,
+             default_guarantee]
     for part in [part for part in parts if part.__name__ in sys.argv] or parts:
         with checks.group(part.__name__), tempfile.TemporaryDirectory() as folder, \
                 millrace_brokers(folder, 1, ["log.retention.check.interval.ms=200"]) as (broker,), \

@@ -1,10 +1,11 @@
 // Runs the simulation of the streams runtime (docs/streams-simulation.md).
 //
-// usage: millrace-streams-sim [--seed N | --seeds A..B] [--listed FILE] [--jobs N] [--first]
+// usage: millrace-streams-sim [--seed N | --seeds A..B] [--listed FILE] [--jobs N] [--query PATTERN] [--first]
 //   --seed N      one seed, told step by step
 //   --seeds A..B  both included; default 1..100
 //   --listed FILE first the seeds that FILE names (tests/sim/failed_seeds.txt)
 //   --jobs N      threads; default: the number of cores
+//   --query P     only the seeds whose query, the first line of --seed, has this regular expression
 //   --first       ends at the first seed that fails
 // One seed of a hundred runs twice, and must give the same events. Prints how often each fault occurred.
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
@@ -12,6 +13,7 @@
 
 #include <atomic>
 #include <mutex>
+#include <regex>
 #include <tuple>
 
 #include "../seed_program.h"
@@ -21,6 +23,7 @@ int main(int argc, char** argv) {
   using namespace millrace::sim;  // NOLINT(google-build-using-namespace)
   Seeds seeds;
   uint64_t jobs = std::thread::hardware_concurrency();
+  std::regex query("");
   bool only_first = false;
   std::function<void(const std::string&)> narrate;
   for (int i = 1; i < argc; ++i) {
@@ -33,6 +36,8 @@ int main(int argc, char** argv) {
       seeds.listed = read_seed_list(value_after(argc, argv, i), "streams");
     } else if (name == "--jobs") {
       jobs = to_number(value_after(argc, argv, i));
+    } else if (name == "--query") {
+      query = value_after(argc, argv, i);
     } else if (name == "--first") {
       only_first = true;
     } else {
@@ -48,6 +53,7 @@ int main(int argc, char** argv) {
   on_threads(static_cast<unsigned>(jobs), [&] {
     for (uint64_t n = next++; seeds.holds(n) && !(only_first && failed > 0); n = next++) {
       const uint64_t seed = current_seed = seeds.at(n);
+      if (!std::regex_search(query_of(seed), query)) continue;
       StreamsSimOutcome outcome = run_streams_sim(seed, narrate);
       if (seed % 100 == 0 && run_streams_sim(seed).hash != outcome.hash)
         outcome.failure = "the same seed gave another run";

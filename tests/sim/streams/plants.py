@@ -16,30 +16,33 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = ROOT / "build/release"
-SEEDS = "1..2500"
+SEEDS = "1..20000"
 
-# name: (file below src/platform/streams, text, what replaces it)
+# name: (file below src/platform/streams, text, what replaces it[, a pattern of the queries that can show it])
 PLANTS = {
     "changelog-expires-by-the-clock": ("graph.cc", 'configs["retention.ms"] = configs["retention.bytes"] = "-1"',
                                        'configs["retention.ms"] = std::to_string(spec.retention_ms + 86\'400\'000)'),
-    "replay-subtracts-twice": ("operators/table_aggregate.cc", "graph_->needs_transactions = true;", ""),
-    "replay-adds-unmatched-row": ("operators/stream_join.cc", "graph_->needs_transactions |= !inner;", ""),
-    "replay-splits-session": ("operators/stream_aggregate.cc", "graph_->needs_transactions |= kind == WindowKind::session;", ""),
-    "state-ahead-of-results": ("runtime/outbox.cc", "lane.follows_results = !transactional_ &&", "lane.follows_results = false &&"),
-    "transaction-never-fits": ("runtime/stream_thread.cc", "if (!before || ", "if (true || !before || "),
-    "large-result-blocks": ("runtime/outbox.cc", "if (alone.size() <= bytes_max) return {};", "return {};"),
-    "offset-beyond-the-end": ("runtime/open_task.cc", "if (fetched.reset_to >= 0 && fetched.reset_to <= input.next)", "if (false)"),
+    "replay-subtracts-twice": ("operators/table_aggregate.cc", "graph_->needs_transactions = true;", "", "regroup"),
+    "replay-adds-unmatched-row": ("operators/stream_join.cc", "graph_->needs_transactions |= !inner;", "",
+                                  r"^(?!.*(rekey|repartition)).*(left|outer)-join stream"),
+    "replay-splits-session": ("operators/stream_aggregate.cc", "graph_->needs_transactions |= kind == WindowKind::session;", "", "session"),
+    "state-ahead-of-results": ("runtime/outbox.cc", "lane.follows_results = !transactional_ &&", "lane.follows_results = false &&", "join"),
+    "transaction-never-fits": ("runtime/stream_thread.cc", "if (!before || ", "if (true || !before || ", "slow"),
+    "large-result-blocks": ("runtime/outbox.cc", "if (alone.size() <= bytes_max) return {};", "return {};", "large"),
+    "offset-beyond-the-end": ("runtime/task_set.cc", "TRY(check_within_inputs(committed));", ""),
     "deleted-unread-in-silence": ("runtime/open_task.cc", "if (fetched.reset_to >= 0 && (input.next > 0", "if (false && (input.next > 0"),
     "state-of-a-lost-history": ("runtime/open_task.cc", "if (first.offset != mark.offset || first.checksum != mark.checksum)", "if (false)"),
     "writers-look-alike": ("runtime/open_task.cc", "crc32c(headers.encoded(), ", "crc32c(ByteView(), "),
-    "state-older-than-tombstones": ("runtime/open_task.cc", "if (log.unverified &&\n", "if (false &&\n"),
+    "state-older-than-tombstones": ("runtime/open_task.cc", "if (log.unverified &&\n", "if (false &&\n", "^table"),
     "changelog-created-again": ("runtime/topic_layout.cc", "std::vector<size_t> topics = sub.changelogs;", "std::vector<size_t> topics;"),
-    "repartition-created-again": ("runtime/topic_layout.cc", "return topology.topics[topic].role == TopicRole::repartition;", "return false;"),
+    "repartition-created-again": ("runtime/topic_layout.cc", "return topology.topics[topic].role == TopicRole::repartition;", "return false;",
+                                  "rekey|repartition"),
     "created-again-during-start": ("runtime/task_set.cc", "TRY(layout_.check_current(session_, *instance_.topology));", ";"),
     "other-statements-join": ("runtime/task_group.cc", '(definition.empty() ? "" : "-" + definition)', "std::string()"),
     "woken-server-answers": ("runtime/application.cc", "if (!task->has_lease())", "if (false)"),
-    "lease-ends-in-rebalance": ("runtime/task_group.cc", "if (rebalancing && now", "if (rebalancing || now"),
-    "foreign-key-result-stays": ("operators/foreign_key_join.cc", "return respond(*subscription, {}, event, kNoPartner);", "return;"),
+    "lease-ends-in-rebalance": ("runtime/task_group.cc", "if (rebalancing && now", "if (rebalancing || now", "slow"),
+    "foreign-key-result-stays": ("operators/foreign_key_join.cc", "return respond(*subscription, {}, event, kNoPartner);", "return;",
+                                 "foreign-key inner"),
 }
 
 
@@ -47,7 +50,7 @@ def last_command(target):
     return subprocess.run(["ninja", "-C", BUILD, "-t", "commands", target], capture_output=True, text=True, check=True).stdout.splitlines()[-1]
 
 
-def try_plant(folder, file, text, replacement):
+def try_plant(folder, file, text, replacement, query=""):
     """The simulation's first complaint, or None."""
     source = (ROOT / "src/platform/streams" / file).read_text()
     if source.count(text) != 1:
@@ -60,7 +63,8 @@ def try_plant(folder, file, text, replacement):
     link = last_command("millrace-streams-sim").replace("-o millrace-streams-sim", f"-o {program}")
     link = re.sub(r" (?=\S+\.o )", f" -Wl,--allow-multiple-definition {folder}/changed.o ", link, count=1)
     subprocess.run(link, shell=True, cwd=BUILD, check=True)
-    run = subprocess.run([program, "--listed", ROOT / "tests/sim/failed_seeds.txt", "--seeds", SEEDS, "--first"], capture_output=True, text=True)
+    run = subprocess.run([program, "--listed", ROOT / "tests/sim/failed_seeds.txt", "--seeds", SEEDS, "--query", query, "--first"],
+                         capture_output=True, text=True)
     found = re.search("^FAILED (.{0,150})", run.stdout, re.M)
     return found and found[1]
 

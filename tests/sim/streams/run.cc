@@ -136,13 +136,11 @@ class Run final : private TraceSink {
     // Without a choice, the results may repeat, and no more than that.
     const bool chosen = values.contains("processing.guarantee");
     if (!chosen) program_.replay = std::min(program_.replay, Program::Replay::leaves_rows);
-    guarantee_ = setup.options.exactly_once    ? Guarantee::exactly_once
-                 : chosen && dice_.percent(25) ? Guarantee::unfenced
-                                               : Guarantee::at_least_once;
+    guarantee_ = setup.options.exactly_once ? Guarantee::exactly_once : Guarantee::at_least_once;
+    long_hangs_ = setup.options.exactly_once || (chosen && dice_.percent(25));
     say(fmt::format("{}on {} servers, {} partitions", program_.description, setup.machines, partitions_));
     for (const auto& [key, value] : values) say(fmt::format("  {}={}", key, value));
-    note(std::array{"exactly once", "at least once",
-                    "at least once, unfenced"}[static_cast<size_t>(guarantee_)]);
+    note(setup.options.exactly_once ? "exactly once" : "at least once");
     return setup;
   }
 
@@ -195,8 +193,12 @@ class Run final : private TraceSink {
   void strike_server(size_t victim, uint64_t roll) {
     const std::string name = fmt::format("s{}", victim);
     Process& process = *servers_.running(victim)->process;
-    const int64_t hang_ms =
-        dice_.between(0, guarantee_ == Guarantee::at_least_once ? kSessionMs / 4 : kHangMsMax);
+    const int64_t hang_ms = dice_.between(0, long_hangs_ ? kHangMsMax : kSessionMs / 4);
+    const bool keeps_session = roll < 70 || (roll >= 82 && roll < 90) || hang_ms <= kSessionMs / 4;
+    if (guarantee_ == Guarantee::at_least_once && !keeps_session) {
+      guarantee_ = Guarantee::unfenced;
+      note("long hang without transactions");
+    }
     if (roll < 70) {
       note(roll < 55 ? "crash" : "stop", name);
       roll < 55 ? servers_.crash(victim, dice_.percent(30)) : servers_.stop(victim);
@@ -469,8 +471,10 @@ class Run final : private TraceSink {
                                        0};
     note("offset beyond the end");
     doomed_ = true;
-    TRY(insist([&](blocking::Session& session) {
-      return blocking::Consumer(session, {}).commit(program_.topology->application_id, {{where, 1'000}});
+    TRY(insist([&](blocking::Session& session) -> Status {
+      TRY_ASSIGN(Offsets beyond, streams::end_offsets(session, {where}, false));
+      ++beyond[where];
+      return blocking::Consumer(session, {}).commit(program_.topology->application_id, beyond);
     }));
     start_servers();
     return settle();
@@ -570,6 +574,12 @@ class Run final : private TraceSink {
     start_servers();
     for (int64_t rounds = dice_.between(2, 5); rounds > 0 && !failed_for_good_; --rounds) TRY(play_round());
     TRY(calm());
+    if (failed_for_good_) {  // new records must not end the error, unless the results are right
+      TRY(produce(draw_rows()));
+      site_.sleep(kHangMsMax);
+      failed_for_good_ = false;
+      TRY(settle());
+    }
     TRY(close_windows());
     Rows results;
     TRY(insist([&](blocking::Session& session) { return read_results(session, results); }));
@@ -600,6 +610,7 @@ class Run final : private TraceSink {
   int64_t round_time_ms_ = first_time_ms_;
   int last_number_ = 0;
   Guarantee guarantee_ = Guarantee::exactly_once;
+  bool long_hangs_ = false;  // also beyond the session timeout
   SimNode broker_;
   Servers servers_;
   const std::shared_ptr<Process> driver_;
@@ -617,6 +628,10 @@ class Run final : private TraceSink {
 
 StreamsSimOutcome run_streams_sim(uint64_t seed, const std::function<void(const std::string&)>& narrate) {
   return Run(seed, narrate).run();
+}
+
+std::string query_of(uint64_t seed) {
+  return draw_program(Dice(seed, "program"), nullptr).description;
 }
 
 }  // namespace millrace::sim

@@ -17,4 +17,7 @@ struct StreamsSimOutcome {
 /// `narrate`, if set, gets a line for each step and for what the servers log.
 StreamsSimOutcome run_streams_sim(uint64_t seed, const std::function<void(const std::string&)>& narrate = {});
 
+/// The steps of the seed's query, such as "stream(a) rekey tumbling ".
+std::string query_of(uint64_t seed);
+
 }  // namespace millrace::sim

@@ -36,26 +36,44 @@ Json command_entity(const CommandOutcome& outcome) {
           {"commandSequenceNumber", outcome.sequence}};
 }
 
-/// Adds the topic to StoredCommand::deletes, unless it is gone or its brokers have no topic ids.
-Status note_deletion(Caller& caller, const std::string& topic, StoredCommand& stored) {
-  TRY_ASSIGN(const client::ClusterView view, caller.session().metadata(std::vector{topic}));
-  const client::TopicInfo* info = view.topic(topic);
-  if (info == nullptr || info->id.is_zero()) return {};
-  // The server's own login may finish the deletion.
-  TRY(caller.check(security::Operation::remove, topic));
-  stored.deletes.push_back(info->id);
+/// By name; zero if the brokers have no topic ids.
+using DoomedTopics = std::map<std::string, Uuid>;
+
+/// Adds the topic to `doomed` and to StoredCommand::deletes, unless it is gone.
+Status note_deletion(Caller& caller, const std::string& topic, DoomedTopics& doomed, StoredCommand& stored) {
+  TRY(caller.check(security::Operation::remove, topic));  // the server's own login may finish the deletion
+  caller.session().on_loop([&] { caller.session().client().forget_topic(topic); });
+  const Result<client::TopicInfo> info = caller.session().topic(topic);
+  if (info.code() == ErrorCode::unknown_topic_or_partition) return {};
+  TRY(info);
+  doomed[topic] = info->id;
+  if (!info->id.is_zero()) stored.deletes.push_back(info->id);
   return {};
 }
 
-Status delete_data(Caller& caller, const std::string& topic, const std::vector<std::string>& subjects) {
+Status delete_data(ClientCall& call, const std::string& topic, const DoomedTopics& doomed,
+                   const std::vector<std::string>& subjects) {
+  Caller& caller = *call.caller;
   const auto remains = [](const std::string& what, const Error& why) {
     return Error(why.code,
                  fmt::format("The stream or table was dropped, but '{}' may not be deleted: {} ({})", what,
                              why.message, error_name(why.code)));
   };
-  const Status deleted = client::delete_topic(caller.session(), topic);
-  if (!deleted.ok() && deleted.code() != ErrorCode::unknown_topic_or_partition)
-    return remains(topic, deleted.error());
+  if (const auto id = doomed.find(topic); id != doomed.end()) {
+    // By its id, because another server may have been faster, and the topic may have been created again since.
+    const Status deleted = id->second.is_zero() ? client::delete_topic(caller.session(), topic)
+                                                : client::delete_topic(caller.session(), id->second);
+    caller.session().on_loop([&] { caller.session().client().forget_topic(topic); });
+    const ErrorCode code = deleted.code();
+    if (!deleted.ok() && code != ErrorCode::unknown_topic_or_partition &&
+        code != ErrorCode::unknown_topic_id) {
+      // The user may go on using topics that could not be deleted.
+      std::vector<Uuid> all;
+      for (const auto& entry : doomed) all.push_back(entry.second);
+      if (code != ErrorCode::cancelled && !client::is_temporary(code)) TRY(call.engine.keep_topics(all));
+      return remains(topic, deleted.error());
+    }
+  }
   if (caller.registry_client() == nullptr) return {};
   for (const std::string& subject : subjects) {
     const auto answer =
@@ -136,7 +154,9 @@ Status check_command(const ClientCall& call, const ServiceState& base, const Pre
   for (const auto& [name, owner] : base.type_owners) {
     if (!after.types.contains(name) && owner != call.user()) TRY(call.check_administrator());
   }
-  if (prepared.topics_read.empty() && prepared.topics_written.empty() && !prepared.create_topic)
+  const bool drops =
+      after.sources.size() < before.sources.size();  // its topic may have been the user's last one
+  if (prepared.topics_read.empty() && prepared.topics_written.empty() && !prepared.create_topic && !drops)
     TRY(call.caller->check_any());
   if (prepared.change.query) TRY(check_caches(call, after, *prepared.change.query));
   if (after.queries.size() > before.queries.size() &&
@@ -171,7 +191,8 @@ Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {
                    stable_end_offsets(call.caller->session(), topic));
       }
     }
-    if (prepared.delete_topic) TRY(note_deletion(*call.caller, *prepared.delete_topic, stored));
+    DoomedTopics doomed;
+    if (prepared.delete_topic) TRY(note_deletion(*call.caller, *prepared.delete_topic, doomed, stored));
     TRY_ASSIGN(const auto outcome, call.engine.submit(*base, std::move(stored)));
     if (!outcome) continue;
     call.warnings = prepared.warnings;
@@ -179,7 +200,7 @@ Result<Json> run_command(ClientCall& call, const ast::Statement& statement) {
       call.warnings.emplace_back(
           "The statement is stored, but has not taken effect yet. See SHOW QUERIES EXTENDED.");
     if (prepared.delete_topic)
-      TRY(delete_data(*call.caller, *prepared.delete_topic, prepared.delete_subjects));
+      TRY(delete_data(call, *prepared.delete_topic, doomed, prepared.delete_subjects));
     return command_entity(*outcome);
   }
   return lost_race();
@@ -193,7 +214,8 @@ Status serve_termination(ClientCall& call) {
   if (!topics.ok())
     return refusal(Refusal::bad_request, fmt::format("deleteTopicList: {}", topics.error().message));
   StoredCommand stored{.id = "terminate/CLUSTER/execute", .user = call.user(), .clears = true};
-  for (const std::string& topic : *topics) TRY(note_deletion(*call.caller, topic, stored));
+  DoomedTopics doomed;
+  for (const std::string& topic : *topics) TRY(note_deletion(*call.caller, topic, doomed, stored));
   TRY_ASSIGN(const auto outcome, call.engine.submit(*base, std::move(stored)));
   if (!outcome) return lost_race();
   call.engine.runner.await(*outcome);
@@ -203,7 +225,7 @@ Status serve_termination(ClientCall& call) {
     for (const Encoding* part : {&source->key, &source->value}) {
       if (part->registry_format()) subjects.push_back(part->subject);
     }
-    TRY(delete_data(*call.caller, source->topic, subjects));
+    TRY(delete_data(call, source->topic, doomed, subjects));
   }
   Json entity = command_entity(*outcome);
   entity.update({{"statementText", "TERMINATE CLUSTER;"}, {"warnings", Json::array()}});

@@ -111,6 +111,10 @@ Result<std::optional<CommandOutcome>> Engine::submit(const ServiceState& base, S
                "The statement may or may not take effect: this server has not read it back.");
 }
 
+Status Engine::keep_topics(std::vector<Uuid> topics) {
+  return commands_->append({.sequence = -1, .id = "topic/keep", .keeps = std::move(topics)});
+}
+
 Environment Engine::environment(const Catalog& catalog, Caller& caller, const SqlSettings& overrides) const {
   return {catalog, functions, config.with(overrides),
           [&caller](const std::string& name) { return topic_shape(caller.session(), name); },

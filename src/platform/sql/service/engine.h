@@ -23,6 +23,8 @@ class Engine {
   Result<StatePtr> current_state();
   /// Stores a command that was prepared for `base`. Nothing if another command came first.
   Result<std::optional<CommandOutcome>> submit(const ServiceState& base, StoredCommand command);
+  /// See StoredCommand::keeps. Errors: as submit().
+  Status keep_topics(std::vector<Uuid> topics);
   /// Refers to `catalog` and `caller`.
   Environment environment(const Catalog& catalog, Caller& caller, const SqlSettings& overrides) const;
 

@@ -97,10 +97,16 @@ class TablePull {
     while (true) {
       const Status outcome = attempt();
       if (outcome.ok()) return {};
-      if (emitted_ || call_.engine.session.mono_ms() - begun_ms >= number(kPullWaitKey) ||
-          !call_.job.pause(25))
-        return refusal(Refusal::not_ready, fmt::format("The table {} cannot be read now: {}",
-                                                       selection_.sources[0]->name, outcome.error().message));
+      if (!emitted_ && call_.engine.session.mono_ms() - begun_ms < number(kPullWaitKey) &&
+          call_.job.pause(25))
+        continue;
+      std::string why = outcome.error().message;
+      if (const auto status = running_ ? running_->status() : streams::ApplicationStatus();
+          status.state == streams::ApplicationState::error && !status.failures.empty())
+        why = fmt::format("its query {} has failed: {}", selection_.lookup.query_id,
+                          status.failures.back().error.message);
+      return refusal(Refusal::not_ready,
+                     fmt::format("The table {} cannot be read now: {}", selection_.sources[0]->name, why));
     }
   }
 

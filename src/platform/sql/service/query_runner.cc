@@ -214,8 +214,11 @@ void QueryRunner::finish_deletions(const ServiceState& state) {
   const Result<client::ClusterView> view = server_.session().metadata(std::nullopt);
   for (const Uuid& id : state.deleted_topics) {
     if (!view.ok() || deleted_.contains(id)) continue;
-    const Status deleted =
-        view->topic(id) == nullptr ? Status() : client::delete_topic(server_.session(), id);
+    const client::TopicInfo* topic = view->topic(id);
+    const auto declared_again = [&](const auto& entry) { return entry.second->topic == topic->name; };
+    const Status deleted = topic == nullptr || std::ranges::any_of(state.catalog.sources, declared_again)
+                               ? Status()
+                               : client::delete_topic(server_.session(), id);
     if (deleted.code() != ErrorCode::unknown_topic_id && !deleted.ok()) {
       if (deleted.code() == ErrorCode::cancelled || client::is_temporary(deleted.code())) return;
       // The statement's author deletes it with its own login, and gets that error if there is one.

@@ -28,13 +28,16 @@ StoredCommand decode_command(const Json& json) {
         starts[topic.key()].push_back(offset.is_number_integer() ? offset.get<int64_t>() : 0);
     }
   }
-  std::vector<Uuid> deletes;
-  if (const Json* ids = serde::find_member(json, "deletes")) {
-    for (const Json& id : *ids) {
-      if (const Result<Uuid> parsed = Uuid::parse(id.is_string() ? id.get<std::string>() : ""); parsed.ok())
-        deletes.push_back(*parsed);
+  const auto topic_ids = [&](std::string_view key) {
+    std::vector<Uuid> all;
+    if (const Json* ids = serde::find_member(json, key)) {
+      for (const Json& id : *ids) {
+        if (const Result<Uuid> parsed = Uuid::parse(id.is_string() ? id.get<std::string>() : ""); parsed.ok())
+          all.push_back(*parsed);
+      }
     }
-  }
+    return all;
+  };
   return {serde::integer_member(json, "sequence").value_or(-1),
           text("nonce"),
           text("id"),
@@ -42,7 +45,8 @@ StoredCommand decode_command(const Json& json) {
           {text("statement"), texts("facts"), texts("overrides")},
           starts,
           serde::boolean_member(json, "clears").value_or(false),
-          deletes};
+          topic_ids("deletes"),
+          topic_ids("keeps")};
 }
 
 void update_owners(std::map<std::string, std::string>& owners, const auto& entries, const std::string& user) {
@@ -88,8 +92,11 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
 }  // namespace
 
 std::string StoredCommand::encode() const {
-  Json ids = Json::array();
-  for (const Uuid& topic : deletes) ids.push_back(topic.to_string());
+  const auto texts = [](const std::vector<Uuid>& topics) {
+    Json all = Json::array();
+    for (const Uuid& topic : topics) all.push_back(topic.to_string());
+    return all;
+  };
   return serde::dump_json({{kCommandMark, kCommandVersion},
                            {"sequence", sequence},
                            {"nonce", nonce},
@@ -100,7 +107,8 @@ std::string StoredCommand::encode() const {
                            {"overrides", command.overrides},
                            {"starts", starts},
                            {"clears", clears},
-                           {"deletes", ids}});
+                           {"deletes", texts(deletes)},
+                           {"keeps", texts(keeps)}});
 }
 
 void ServiceState::set_catalog(Catalog next, const std::string& user) {
@@ -122,6 +130,7 @@ bool ServiceState::fold(std::string_view record, const FunctionRegistry& functio
     return true;
   }
   const StoredCommand stored = decode_command(*json);
+  for (const Uuid& topic : stored.keeps) std::erase(deleted_topics, topic);
   if (*version != kCommandVersion) {
     damage = "It has a command of a newer version of Millrace. Upgrade this server.";
   } else if (stored.sequence > sequence) {

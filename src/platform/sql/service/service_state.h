@@ -23,6 +23,8 @@ struct StoredCommand {
   bool clears = false;    ///< empties the catalog instead
   /// The topics that the author deletes next. Every server deletes them, too, because the author may stop first.
   std::vector<Uuid> deletes{};
+  /// Takes back `deletes` that the brokers have refused. Such a record has no sequence, and is no command.
+  std::vector<Uuid> keeps{};
 
   std::string encode() const;
 };

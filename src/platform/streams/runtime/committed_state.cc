@@ -19,17 +19,17 @@ bool take_number(std::string_view& text, char end, int64_t& out) {
 }  // namespace
 
 // One mark at a time, so the changelog has the records of up to twice the retention.
-void ChangelogRetention::advance(int64_t end, int64_t latest_time_ms, int64_t retention_ms) {
+void ChangelogRetention::advance(int64_t committed_end, int64_t latest_time_ms, int64_t retention_ms) {
   if (retention_ms == INT64_MAX) return;
   if (mark_time_ms >= 0 && latest_time_ms - retention_ms <= mark_time_ms) return;
-  *this = {std::max(needed_from, mark_offset), end, latest_time_ms};
+  *this = {std::max(needed_from, mark_offset), committed_end, latest_time_ms, end};
 }
 
 std::string CommittedState::encode() const {
   if (changelogs.empty() && topics == 0) return {};
   std::string text = fmt::format("{}{}", kStatePrefix, topics);
   for (const ChangelogRetention& c : changelogs)
-    text += fmt::format("/{}:{}:{}", c.needed_from, c.mark_offset, c.mark_time_ms);
+    text += fmt::format("/{}:{}:{}:{}", c.needed_from, c.mark_offset, c.mark_time_ms, c.end);
   return text;
 }
 
@@ -42,7 +42,7 @@ std::optional<CommittedState> CommittedState::decode(std::string_view metadata) 
   while (!metadata.empty()) {
     ChangelogRetention& c = out.changelogs.emplace_back();
     if (!take_number(metadata, ':', c.needed_from) || !take_number(metadata, ':', c.mark_offset) ||
-        !take_number(metadata, '/', c.mark_time_ms))
+        !take_number(metadata, ':', c.mark_time_ms) || !take_number(metadata, '/', c.end))
       return std::nullopt;
   }
   return out;

@@ -1,7 +1,7 @@
 // What a task commits about the internal topics that it writes, in the metadata of its offsets after Task::clocks().
 // It ties the offsets to these topics, and says which records of each changelog the state still needs:
 //
-//   clocks=...;state=CHECKSUM OF THE TOPIC IDS/NEEDED FROM:MARK OFFSET:MARK TIME/...
+//   clocks=...;state=CHECKSUM OF THE TOPIC IDS/NEEDED FROM:MARK OFFSET:MARK TIME:END/...
 #pragma once
 
 #include <cstdint>
@@ -18,11 +18,16 @@ struct ChangelogRetention {
   int64_t needed_from = 0;  ///< the records before this offset have expired
   int64_t mark_offset = 0;  ///< no record before this offset is of a window later than `mark_time_ms`
   int64_t mark_time_ms = -1;
+  int64_t end = 0;  ///< the offsets belong to the state with all records before this one
 
-  /// Call it before a commit. `end`: an offset up to which the changelog is committed.
+  /// Call it before a commit. `committed_end`: an offset up to which the changelog is committed.
   /// `latest_time_ms`: as TaskState::latest_time().
-  void advance(int64_t end, int64_t latest_time_ms, int64_t retention_ms);
+  void advance(int64_t committed_end, int64_t latest_time_ms, int64_t retention_ms);
 };
+
+/// Begins the metadata of an offset that was found beyond the end of its partition. It keeps the query from skipping
+/// the new records when the partition grows again. Resetting the offset removes it.
+inline constexpr std::string_view kBeyondEndMark = "beyond-end;";
 
 struct CommittedState {
   int64_t topics = 0;  ///< TopicLayout::internal_checksum()

@@ -64,7 +64,7 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
   // The last record is read again: offsets repeat after a broker was restored or has lost records.
   for (TaskFeed& log : task->changelogs_) {
     log.unverified = task->state_->mark(log.index).offset >= 0;
-    log.next = std::max<int64_t>(task->state_->mark(log.index).offset, 0);
+    log.next = log.unverified ? task->state_->mark(log.index).offset : task->state_->position(log.index);
   }
   task->committed_state_ = {layout.internal_checksum(topology, sub),
                             std::vector<ChangelogRetention>(task->changelogs_.size())};
@@ -83,6 +83,23 @@ OpenTask::~OpenTask() {
   state_.reset();
   const std::lock_guard lock(instance_.mutex);
   instance_.tasks.erase(id_);
+}
+
+Status OpenTask::check_changelog_ends(const client::GroupOffsets& committed, const Offsets& ends) const {
+  for (const TaskFeed& input : inputs_) {
+    const auto found = committed.find(input.where);
+    const auto state =
+        found == committed.end() ? std::nullopt : CommittedState::decode(found->second.metadata);
+    if (!state || state->changelogs.size() != changelogs_.size()) continue;
+    for (const TaskFeed& log : changelogs_) {
+      if (ends.at(log.where) >= state->changelogs[log.index].end) continue;
+      return lasting_error(
+          ErrorCode::offset_out_of_range,
+          fmt::format("the state needs {} up to offset {}, but it ends at {}", client::to_string(log.where),
+                      state->changelogs[log.index].end, ends.at(log.where)));
+    }
+  }
+  return {};
 }
 
 Status OpenTask::follow_changelogs(const Offsets& ends, TaskRole role, int64_t wall_ms) {
@@ -143,10 +160,10 @@ Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& s
     ChangelogRetention& retention = committed_state_.changelogs[log.index];
     retention = known.empty() ? ChangelogRetention{.needed_from = start} : known[log.index];
     if (std::max(log.next, retention.needed_from) >= start) continue;
-    return Error(ErrorCode::offset_out_of_range,
-                 fmt::format("the state needs {} from offset {} on, but its records before {} were deleted: "
-                             "terminate the query and create it again",
-                             client::to_string(log.where), retention.needed_from, start));
+    return lasting_error(
+        ErrorCode::offset_out_of_range,
+        fmt::format("the state needs {} from offset {} on, but its records before {} were deleted",
+                    client::to_string(log.where), retention.needed_from, start));
   }
   return {};
 }
@@ -177,13 +194,7 @@ void OpenTask::activate() {
 
 Status OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
   if (fetched.reset_to >= 0 && fetched.reset_to <= input.next)
-    return Error(
-        ErrorCode::offset_out_of_range,
-        fmt::format("{} ends before offset {}, up to which the query has read, so records could count twice: "
-                    "terminate the query and create it again, or stop the servers and choose where it "
-                    "continues with `millrace group reset-offsets {} --topic {}`",
-                    client::to_string(input.where), input.next, instance_.topology->application_id,
-                    input.where.topic));
+    return offset_beyond_end(*instance_.topology, input.where, input.next);
   if (fetched.reset_to >= 0 && (input.next > 0 || !instance_.options.transient)) {
     const std::string message = fmt::format("offsets {} to {} were deleted before the query read them",
                                             input.next, fetched.reset_to - 1);
@@ -292,8 +303,11 @@ bool OpenTask::uncommitted() const {
 void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) {
   for (const TaskFeed& log : changelogs_) {
     if (!active()) break;
-    committed_state_.changelogs[log.index].advance(log.next, state_->latest_time(log.index),
-                                                   sub_topology_.stores[log.index].retention_ms);
+    ChangelogRetention& retention = committed_state_.changelogs[log.index];
+    retention.advance(log.next, state_->latest_time(log.index), sub_topology_.stores[log.index].retention_ms);
+    if (processed_)
+      retention.end =
+          std::max(retention.end, outbox_.delivered_end(sub_topology_.changelogs[log.index], id_.partition));
   }
   const std::string text = active() ? task_->clocks() + committed_state_.encode() : "";
   for (const TaskFeed& input : inputs_) {

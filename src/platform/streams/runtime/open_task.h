@@ -44,6 +44,9 @@ class OpenTask {
   /// Drops the state since the last checkpoint.
   ~OpenTask();
 
+  /// Call it before follow_changelogs() of an active task: its files may be the last copy. Error: offset_out_of_range
+  /// (a changelog has lost records that belong to the committed offsets).
+  Status check_changelog_ends(const client::GroupOffsets& committed, const Offsets& ends) const;
   /// `ends` has the high watermarks of the changelogs. Can be repeated. Error: offset_out_of_range, after saved
   /// state was deleted that does not fit them.
   Status follow_changelogs(const Offsets& ends, TaskRole role, int64_t wall_ms);
@@ -78,6 +81,7 @@ class OpenTask {
   Status flush();
   /// Whether a position has moved since the last commit.
   bool uncommitted() const;
+  /// The changelog records must be delivered.
   void add_offsets(Offsets& offsets, client::OffsetMetadata& metadata);
   /// Call it when the output and the offsets are committed.
   Status committed(Checkpoint when, int64_t wall_ms);

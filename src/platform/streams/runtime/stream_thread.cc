@@ -77,13 +77,18 @@ Status StreamThread::attempt() {
   std::unique_ptr<TaskGroup> group;  // is left after the tasks are closed
   TaskSet tasks(*session_, instance_, layout, *wakeup_, name_);
   if (instance_.options.transient) return run_alone(tasks, layout);
+  if (const Status kept = remove_changelog_retention(*session_, *instance_.topology); !kept.ok())
+    instance_.trace.warn("{}: cannot set retention.ms of its changelogs to -1: {}",
+                         instance_.topology->application_id, error_name(kept.code()));
+  // Before a task is opened, which would delete its files: they may be the last copy.
+  TRY(layout.check_committed_offsets(*session_, *instance_.topology));
   // Before joining, because offsets can only be reset in a group without members.
   TRY(layout.check_offsets_not_lost(*session_, *instance_.topology));
-  // Before a task is opened, which would delete its files: they may be the last copy.
-  TRY(layout.check_internal_topics(*session_, *instance_.topology));
   group = std::make_unique<TaskGroup>(*session_, instance_, layout, *wakeup_, name_, tasks.holdings());
   tasks.outbox().require_lease([&group] { return group->has_lease(); });
   const Status outcome = run_in_group(tasks, *group, layout);
+  if (outcome.code() == ErrorCode::invalid_transaction_timeout)  // the brokers allow less than was tried
+    instance_.transaction_timeout_ms = instance_.options.transaction_timeout_ms;
   if (!outcome.ok()) allow_for_long_transaction(tasks.outbox().transaction_age_ms());
   TRY(group->status());  // the reason of a cancelled request
   return outcome;

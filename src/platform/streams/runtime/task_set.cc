@@ -103,10 +103,12 @@ Status TaskSet::start_tasks() {
   // Offsets are asked for by name. Those of a new, empty changelog would complete a restoration at once.
   if (!options_.transient && !(inputs.empty() && changelogs.empty()))
     TRY(layout_.check_current(session_, *instance_.topology));
+  TRY(check_within_inputs(committed));
   bool complete = tasks_.size() == all.size();
   for (const auto& [id, task] : tasks_) {
     if (task->promoted()) continue;
     const bool active = assigned_.active.contains(id);
+    if (active) TRY(task->check_changelog_ends(committed, ends));
     TRY(task->follow_changelogs(ends, active ? TaskRole::restoring : TaskRole::standby, session_.wall_ms()));
     if (!active) continue;
     const auto stable = [&](const TaskFeed& input) {
@@ -122,6 +124,28 @@ Status TaskSet::start_tasks() {
   }
   tables_due_ms_ = 0;
   start_due_ms_ = complete ? INT64_MAX : session_.mono_ms() + kStartAgainMs;
+  return {};
+}
+
+Status TaskSet::check_within_inputs(const client::GroupOffsets& committed) {
+  client::Partitions read;
+  for (const auto& [where, at] : committed) {
+    if (at.offset > 0) read.push_back(where);
+  }
+  TRY_ASSIGN(const Offsets ends, end_offsets(session_, read, false));
+  for (const auto& [where, end] : ends) {
+    const client::CommittedOffset& at = committed.at(where);
+    const bool marked = at.metadata.starts_with(kBeyondEndMark);
+    if (!marked && at.offset <= end) continue;
+    // Not in the transaction, which may have the output of other tasks.
+    const auto mark = [&](client::Done<void> done) {
+      client::commit_offsets(session_.client(), member_, {{where, at.offset}}, 0,
+                             [done](const auto& result) { done(client::status_of_commit(result)); },
+                             client::Purpose::group, {{where, std::string(kBeyondEndMark) + at.metadata}});
+    };
+    if (!marked) TRY(session_.wait<void>(mark));
+    return offset_beyond_end(*instance_.topology, where, at.offset);
+  }
   return {};
 }
 
@@ -335,6 +359,7 @@ Status TaskSet::flush() {
 
 Status TaskSet::commit(Checkpoint when) {
   TRY(flush());
+  if (!options_.transient && any(&OpenTask::uncommitted)) TRY(outbox_.flush());
   Offsets offsets;
   client::OffsetMetadata metadata;
   for (const auto& [id, task] : tasks_) {

@@ -34,6 +34,8 @@ class TaskSet {
 
  private:
   Status start_tasks();
+  /// Error: offset_beyond_end(), from then on until the offset is reset.
+  Status check_within_inputs(const client::GroupOffsets& committed);
   Result<client::GroupOffsets> stable_offsets(const std::set<client::TopicPartition>& partitions);
   /// A table that is repartitioned would reach its join after the other side. The join therefore waits until
   /// the rows that the table had at the start are in the repartition topic.

@@ -1,6 +1,7 @@
 #include "platform/streams/runtime/topic_layout.h"
 
 #include "base/crc32c.h"
+#include "client/admin/configs.h"
 #include "client/admin/group_description.h"
 #include "client/admin/topics.h"
 #include "platform/blocking/session.h"
@@ -54,6 +55,16 @@ std::vector<size_t> internal_outputs(const Topology& topology, const SubTopology
   return topics;
 }
 
+Error offset_error(const Topology& topology, const client::TopicPartition& input, const std::string& what) {
+  Error error =
+      lasting_error(ErrorCode::offset_out_of_range, what + ", so records could be skipped or count twice");
+  error.message += fmt::format(
+      "; or choose where it continues, for example with `millrace group reset-offsets {} --topic {} "
+      "--to-latest --execute`",
+      topology.application_id, input.topic);
+  return error;
+}
+
 // With a new changelog, the tasks would continue from their committed offsets with empty state.
 Status check_state_not_lost(client::Session& session, const Topology& topology, const Topic& missing) {
   if (missing.role != TopicRole::changelog) return {};
@@ -63,10 +74,7 @@ Status check_state_not_lost(client::Session& session, const Topology& topology, 
       session.topic(missing.name);  // another instance may have been faster
   if (again.ok()) return {};
   if (again.code() != ErrorCode::unknown_topic_or_partition) return again.error();
-  return Error(
-      again.code(),
-      fmt::format("topic {} is missing, and with it the state: terminate the query and create it again",
-                  missing.name));
+  return lasting_error(again.code(), fmt::format("topic {} is missing, and with it the state", missing.name));
 }
 
 // Static members do not leave by themselves.
@@ -112,11 +120,10 @@ Result<TopicLayout> TopicLayout::establish(client::Session& session, const Topol
     TRY_ASSIGN(const client::TopicInfo info, session.topic(topic.name));
     out.ids[i] = info.id;
     if (std::ssize(info.partitions) == counts.topics[i]) continue;
-    return Error(
-        ErrorCode::invalid_partitions,
-        fmt::format("topic {} has {} partitions, but the inputs require {}. State cannot follow keys to "
-                    "other partitions: terminate the query and create it again",
-                    topic.name, info.partitions.size(), counts.topics[i]));
+    return lasting_error(ErrorCode::invalid_partitions,
+                         fmt::format("topic {} has {} partitions, but the inputs require {}, and state "
+                                     "cannot follow keys to other partitions",
+                                     topic.name, info.partitions.size(), counts.topics[i]));
   }
   for (size_t sub = 0; sub < counts.tasks.size(); ++sub) {
     for (int32_t p = 0; p < counts.tasks[sub]; ++p) out.tasks.insert({sub, p});
@@ -145,11 +152,9 @@ Status TopicLayout::check_offsets_not_lost(client::Session& session, const Topol
   TRY_ASSIGN(const auto committed, committed_offsets(session, topology));
 
   const auto lost = [&](const client::TopicPartition& input) {
-    return Error(ErrorCode::offset_out_of_range,
-                 fmt::format("the query has state, but its offset in {} has expired or was deleted, so "
-                             "records could count twice: terminate the query and create it again, or choose "
-                             "where it continues with `millrace group reset-offsets {} --topic {}`",
-                             client::to_string(input), topology.application_id, input.topic));
+    return offset_error(topology, input,
+                        fmt::format("the query has state, but its offset in {} has expired or was deleted",
+                                    client::to_string(input)));
   };
   std::set<std::string> written_topics;
   std::set<std::string> committed_topics;
@@ -181,20 +186,22 @@ int64_t TopicLayout::internal_checksum(const Topology& topology, const SubTopolo
   return checksum;
 }
 
-Status TopicLayout::check_internal_topics(client::Session& session, const Topology& topology) const {
+Status TopicLayout::check_committed_offsets(client::Session& session, const Topology& topology) const {
   TRY_ASSIGN(const client::GroupOffsets committed, committed_offsets(session, topology));
   for (const TaskId task : tasks) {
     const SubTopology& sub = topology.sub_topologies[task.sub_topology];
     const std::vector<size_t> written = internal_outputs(topology, sub);
     for (const client::TopicPartition& input : inputs(topology, task)) {
-      if (written.empty() || !committed.contains(input)) continue;
-      const auto state = CommittedState::decode(committed.at(input).metadata);
-      if (!state || state->topics == internal_checksum(topology, sub)) continue;
-      return Error(
+      if (!committed.contains(input)) continue;
+      const client::CommittedOffset& at = committed.at(input);
+      if (at.metadata.starts_with(kBeyondEndMark)) return offset_beyond_end(topology, input, at.offset);
+      const auto state = CommittedState::decode(at.metadata);
+      if (written.empty() || !state || state->topics == internal_checksum(topology, sub)) continue;
+      std::vector<std::string> names;
+      for (const size_t topic : written) names.push_back(topology.topics[topic].name);
+      return lasting_error(
           ErrorCode::unknown_topic_id,
-          fmt::format(
-              "{} {} was created again, and its records are lost: terminate the query and create it again",
-              written.size() == 1 ? "topic" : "an internal topic like", topology.topics[written[0]].name));
+          fmt::format("topic {} was created again, and its records are lost", fmt::join(names, " or ")));
     }
   }
   return {};
@@ -219,8 +226,32 @@ Result<Offsets> end_offsets(client::Session& session, const client::Partitions& 
   return listed_offsets(session, partitions, client::kLatest, read_committed);
 }
 
+Error lasting_error(ErrorCode code, std::string_view what) {
+  return Error(code,
+               fmt::format("{}. Drop the query's stream or table with DELETE TOPIC, and create it again with "
+                           "auto.offset.reset=earliest (docs/sql-scaling.md, \"Creating a query again\")",
+                           what));
+}
+
+Error offset_beyond_end(const Topology& topology, const client::TopicPartition& input, int64_t offset) {
+  return offset_error(topology, input,
+                      fmt::format("{} ended before offset {}, up to which the query had read",
+                                  client::to_string(input), offset));
+}
+
 Result<Offsets> start_offsets(client::Session& session, const client::Partitions& partitions) {
   return listed_offsets(session, partitions, client::kEarliest, false);
+}
+
+Status remove_changelog_retention(client::Session& session, const Topology& topology) {
+  for (const Topic& topic : topology.topics) {
+    if (topic.role != TopicRole::changelog || !topic.configs.contains("retention.ms")) continue;
+    TRY_ASSIGN(const auto found, client::describe_configs(session, {.topic = topic.name}, {"retention.ms"}));
+    if (found.configs.size() == 1 && found.configs[0].value != "-1")
+      TRY(client::change_configs(session, {.topic = topic.name},
+                                 {{"retention.ms", "-1"}, {"retention.bytes", "-1"}}));
+  }
+  return {};
 }
 
 Status delete_from_cluster(blocking::Session& session, const Topology& topology) {

@@ -31,17 +31,25 @@ struct TopicLayout {
   Status check_offsets_not_lost(client::Session& session, const Topology& topology) const;
   /// Of the ids of the changelogs and repartition topics that the sub-topology writes; 0 if there are none.
   int64_t internal_checksum(const Topology& topology, const SubTopology& sub) const;
-  /// The committed offsets must belong to these internal topics. Errors: unknown_topic_id, and those of the requests.
-  Status check_internal_topics(client::Session& session, const Topology& topology) const;
+  /// The committed offsets must belong to these internal topics, and have no kBeyondEndMark. Errors: unknown_topic_id,
+  /// offset_beyond_end(), and those of the requests.
+  Status check_committed_offsets(client::Session& session, const Topology& topology) const;
   /// Asks whether the topics still have these ids. Errors: as above, and unknown_topic_or_partition.
   Status check_current(client::Session& session, const Topology& topology) const;
 };
+
+/// Earlier releases let the changelogs of windows expire by the clock. Errors: those of the requests.
+Status remove_changelog_retention(client::Session& session, const Topology& topology);
 
 using Offsets = std::map<client::TopicPartition, int64_t>;
 
 /// The last stable offsets if `read_committed`, else the high watermarks. Fails if any partition does.
 Result<Offsets> end_offsets(client::Session& session, const client::Partitions& partitions,
                             bool read_committed);
+/// An error that no retry mends. `what` is followed by the advice to create the query again.
+Error lasting_error(ErrorCode code, std::string_view what);
+/// For an input that has lost records which the query had read. Code: offset_out_of_range.
+Error offset_beyond_end(const Topology& topology, const client::TopicPartition& input, int64_t offset);
 /// The log start offsets. Fails if any partition does.
 Result<Offsets> start_offsets(client::Session& session, const client::Partitions& partitions);
 

@@ -13,6 +13,7 @@ namespace millrace::streams {
 namespace {
 
 constexpr uint8_t kCheckpointKey[] = {0xff, 0xff};
+constexpr size_t kFieldsWithoutMark = 3;  // of StoreProgress, in the checkpoints of earlier releases
 constexpr size_t kTaskStoresMax = 10'000;
 constexpr size_t kTaskCacheBytesMax = size_t{4} << 30;
 
@@ -36,12 +37,16 @@ class CachedTaskState final : public TaskState {
   Status load() {
     const std::optional<ByteView> saved = backend_->get(kCheckpointKey);
     if (!saved) return status();
-    if (saved->size() != checkpoint_value().size() || !as_text(*saved).starts_with(description_))
-      return wipe();
+    const auto has_fields = [&](size_t count) {
+      return saved->size() == description_.size() + stores_.size() * count * sizeof(int64_t);
+    };
+    const size_t count =
+        has_fields(kFieldsWithoutMark) ? kFieldsWithoutMark : StoreProgress().fields().size();
+    if (!has_fields(count) || !as_text(*saved).starts_with(description_)) return wipe();
     const uint8_t* at = saved->data() + description_.size();
     for (const auto& store : stores_)
-      for (int64_t* field : store->progress().fields())
-        *field = load_be<int64_t>(std::exchange(at, at + sizeof(int64_t)));
+      for (size_t i = 0; i < count; ++i)
+        *store->progress().fields()[i] = load_be<int64_t>(std::exchange(at, at + sizeof(int64_t)));
     stored_ = true;
     drop_caches();
     return {};
