@@ -55,8 +55,12 @@ def try_plant(folder, file, text, replacement, query=""):
     source = (ROOT / "src/platform/streams" / file).read_text()
     if source.count(text) != 1:
         sys.exit(f"FAILED {file} does not have exactly one {text!r}")
+    (folder / "planted.cc").write_text(source.replace(text, replacement))
+    # With its whole unity file, within which calls may be inlined.
+    unity, = (found for path in BUILD.glob("src/platform/streams/CMakeFiles/*/Unity/*.cxx")
+              if f"/streams/{file}" in (found := path.read_text()))
     changed, program = folder / "changed.cc", folder / "sim"
-    changed.write_text(source.replace(text, replacement))
+    changed.write_text(re.sub(rf'".*/streams/{file}"', '"planted.cc"', unity))
     compile_runtime = last_command("src/platform/streams/CMakeFiles/millrace_streams_runtime.dir/Unity/unity_0_cxx.cxx.o")
     flags = [flag for flag in shlex.split(compile_runtime) if re.match("-[DI]|-std|-f", flag) and "FORTIFY" not in flag]
     subprocess.run(["c++", *flags, "-w", "-c", changed, "-o", folder / "changed.o"], check=True)
@@ -65,7 +69,9 @@ def try_plant(folder, file, text, replacement, query=""):
     subprocess.run(link, shell=True, cwd=BUILD, check=True)
     run = subprocess.run([program, "--listed", ROOT / "tests/sim/failed_seeds.txt", "--seeds", SEEDS, "--query", query, "--first"],
                          capture_output=True, text=True)
-    found = re.search("^FAILED (.{0,150})", run.stdout, re.M)
+    found = re.search(r"^FAILED (seed (\d+).{0,150})", run.stdout, re.M)
+    if found and subprocess.run([BUILD / "millrace-streams-sim", "--seeds", found[2]], capture_output=True).returncode:
+        sys.exit(f"FAILED seed {found[2]} also fails without the plant")
     return found and found[1]
 
 

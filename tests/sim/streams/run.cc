@@ -12,6 +12,7 @@
 #include "judge.h"
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/producer.h"
+#include "platform/streams/runtime/committed_state.h"
 #include "platform/streams/runtime/topic_layout.h"
 #include "platform/streams/state/task_state.h"
 #include "servers.h"
@@ -133,9 +134,10 @@ class Run final : private TraceSink {
         outcome_.failure = fmt::format("a record was skipped: {}", problem.message);
       return Status();
     };
-    // Without a choice, the results may repeat, and no more than that.
+    // Without a choice, no replay may miscount or add an unmatched row.
     const bool chosen = values.contains("processing.guarantee");
-    if (!chosen) program_.replay = std::min(program_.replay, Program::Replay::leaves_rows);
+    if (!chosen && program_.replay != Program::Replay::leaves_rows)
+      program_.replay = Program::Replay::repeats;
     guarantee_ = setup.options.exactly_once ? Guarantee::exactly_once : Guarantee::at_least_once;
     long_hangs_ = setup.options.exactly_once || (chosen && dice_.percent(25));
     say(fmt::format("{}on {} servers, {} partitions", program_.description, setup.machines, partitions_));
@@ -315,8 +317,10 @@ class Run final : private TraceSink {
     // The ends are read last: a commit follows the records that it has caused.
     TRY_ASSIGN(client::GroupOffsets committed, client::committed_of(session, topology.application_id));
     TRY_ASSIGN(const Offsets ends, streams::end_offsets(session, read, false));
-    return std::ranges::all_of(ends,
-                               [&](const auto& end) { return committed[end.first].offset == end.second; });
+    return std::ranges::all_of(ends, [&](const auto& end) {
+      const client::CommittedOffset& at = committed[end.first];
+      return at.offset == end.second && !at.metadata.starts_with(streams::kBeyondEndMark);
+    });
   }
 
   /// The last error of a server whose query is in the state `error`, or nothing.
