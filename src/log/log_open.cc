@@ -27,6 +27,7 @@ class LogOpener {
   Status name_the_topic();
   Status clean_up_names();
   Status finish_swap(Offset offset);
+  Status cut_txn_indexes();
   Status drop_deleted();
   Status check_may_be_empty() const;
   Status scan_segments();
@@ -54,7 +55,7 @@ class LogOpener {
   RecoveryStats& stats_;
   EpochRecovery epoch_recovery_{files_, segments_, epochs_, params_};
   std::vector<Offset> bases_;
-  std::vector<size_t> damaged_txn_indexes_;
+  std::vector<size_t> scanned_;  // the segments that may have records past the recovery point
 };
 
 }  // namespace
@@ -94,11 +95,7 @@ Status LogOpener::run() {
   TRY(epoch_recovery_.compare_with_batches());
   TRY(rewrite_unsynced());
   TRY(note_first_append());
-  // Replaying the producers does not restore the aborted transactions below the recovery point, so damaged
-  // transaction indexes are rebuilt here.
-  for (const size_t i : damaged_txn_indexes_) {
-    if (i < segments_.size()) TRY(producers_.txn_index_of(i));
-  }
+  TRY(cut_txn_indexes());
   TRY(producers_.txn_index_of(segments_.size() - 1));
   // The snapshot at the first segment can be trusted: it was on disk before the segments below were removed.
   const Offset trusted = std::max(sync_.recovery_point(), segments_.front().base_offset());
@@ -115,6 +112,22 @@ Status LogOpener::run() {
   if (!params_.clean_shutdown) TRY(producers_.sync_snapshots());
   stats_.segments = static_cast<uint32_t>(segments_.size());
   log_.compactor().set_cleaned_end(params_.cleaned_end);
+  return {};
+}
+
+// The replay of the producers adds the aborted transactions past the recovery point again. The files stay as they are
+// until then. It does not restore those below that point, so damaged indexes are rebuilt here.
+Status LogOpener::cut_txn_indexes() {
+  for (const size_t i : scanned_) {
+    if (i >= segments_.size()) break;
+    const Status known = segments_[i].truncate_txn_index(params_.recovery_point);
+    if (known.code() != ErrorCode::corrupt) {
+      TRY(known);
+      continue;
+    }
+    ++stats_.indexes_rebuilt;
+    TRY(producers_.txn_index_of(i));
+  }
   return {};
 }
 
@@ -274,14 +287,7 @@ Status LogOpener::scan_segments() {
     if (!params_.clean_shutdown) {
       ++stats_.segments_scanned;
       stats_.bytes_scanned += scan.bytes_scanned;
-      // The replay of the producers adds the aborted transactions past the recovery point again.
-      const Status known = segment.truncate_txn_index(checksums_from);
-      if (known.code() == ErrorCode::corrupt) {
-        damaged_txn_indexes_.push_back(i);  // rebuilt when all segments are known
-        ++stats_.indexes_rebuilt;
-      } else if (!known) {
-        return known;
-      }
+      scanned_.push_back(i);
     }
     const bool complete = !is_active && (segment.next_offset() == next_base ||
                                          given_up(log_.damage().lost(), segment.next_offset(), next_base));

@@ -303,7 +303,9 @@ Status Segment::replace_index_files() {
     time_entries_written_ = time_index_.size();
     index_files_ = FileState::prefix;
   }
-  if (txn_loaded_ && txn_file_ == FileState::unknown) {
+  // A file that is cut and written again could lose entries in a power cut, and nothing would show that. The recovery
+  // point on disk may still be beyond them, if this start could not read it.
+  if (txn_loaded_ && (txn_file_ == FileState::unknown || txn_file_ == FileState::longer)) {
     TRY(disk_.replace_file(path_of(FileKind::txn_index), txn_index_.encode()));
     txn_entries_written_ = txn_index_.size();
     txn_file_ = FileState::prefix;
