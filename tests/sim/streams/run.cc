@@ -61,7 +61,7 @@ class Run final : private TraceSink {
       session_ = &session;
       if (const Status told = tell_story(); !told.ok()) outcome_.failure = told.error().message;
       over_ = true;
-      ASSERT(servers_.finish());
+      if (!servers_.finish()) outcome_.failure = "a server does not stop";
     });
     while (!driver_->ended()) {
       ASSERT(site_.scheduler.run_one(INT64_MAX));

@@ -76,6 +76,7 @@ void Servers::crash(size_t machine, bool silently) {
   Server& server = *(m.server != nullptr ? m.server : m.stopping);
   m.server = m.stopping = nullptr;
   m.files = m.files->copy();
+  server.crashed = true;
   if (!silently) server.process->host().kill();
   server.process->host().off();
   server.process->resume();
@@ -96,7 +97,14 @@ bool Servers::finish() {
     return std::ranges::all_of(all_, [](const auto& s) { return s->process->ended(); });
   };
   for (int waits = 0; waits < 300 && !ended(); ++waits) site_.sleep(100);
-  return ended();
+  // The network never answers a connect that was under way in a crash. A fiber that waits cannot be destroyed.
+  bool all_stopped = true;
+  for (auto& server : all_) {
+    if (server->process->ended()) continue;
+    all_stopped = all_stopped && server->crashed;
+    (void)server.release();
+  }
+  return all_stopped;
 }
 
 }  // namespace millrace::sim

@@ -15,6 +15,7 @@ struct Server {
   streams::Application* application = nullptr;  ///< while it runs
   std::unique_ptr<blocking::Wakeup> stop;
   bool stopping = false;
+  bool crashed = false;
 };
 
 class Servers {
@@ -47,7 +48,7 @@ class Servers {
   /// As kill -9, or as a power cut if `silently`.
   void crash(size_t machine, bool silently);
   bool has_process(size_t machine) const;
-  /// Ends all processes and waits for them; on a fiber. False if one does not end.
+  /// Ends all processes and waits for them; on a fiber. False if one that was stopped does not end.
   bool finish();
 
  private:
