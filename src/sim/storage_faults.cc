@@ -133,8 +133,17 @@ bool StorageFaults::excused(const Slot& slot, const Error& error, const std::vec
 // --- what damage may cost ---
 
 // These have no checksum and nothing to be compared with (docs/known-limits.md): the identity of a data
-// directory, and the topic of a partition directory for which no durable end is recorded.
+// directory, the topic of a partition directory for which no durable end is recorded, and a checkpoint whose checksum
+// is damaged. A topic id is recognised with one wrong bit, not with two.
 bool StorageFaults::may_damage(const std::string& file) const {
+  const auto still_damaged = [this](const std::string& path) {
+    const Bytes* now = disk_.content(path);
+    const auto left = damaged_files_.find(path);
+    return left != damaged_files_.end() && left->second == (now == nullptr ? Bytes() : *now);
+  };
+  if (file.ends_with("-checkpoint") && still_damaged(file + ".tmp")) return false;
+  if (file.ends_with("-checkpoint.tmp") && still_damaged(file.substr(0, file.rfind('.')))) return false;
+  if (file.ends_with(log::kPartitionMetadataName) && still_damaged(file)) return false;
   if (!file.ends_with(log::kPartitionMetadataName)) return !file.ends_with("meta.properties");
   const Slot* slot = slot_of(file);
   return slot != nullptr && recorded_end(*slot, device_of(slot->path).root) > 0;
@@ -143,7 +152,7 @@ bool StorageFaults::may_damage(const std::string& file) const {
 // Checkpoints, manifest, clean-shutdown marker, partition.metadata, offset indexes and producer snapshots cost
 // nothing.
 void StorageFaults::charge(const std::string& file, ByteView after) {
-  damaged_files_.insert(file);
+  damaged_files_[file] = to_bytes(after);
   const std::string name = file.substr(file.rfind('/') + 1);
   if (Slot* slot = slot_of(file)) {
     if (name.find(log::kLogSuffix) != std::string::npos) {

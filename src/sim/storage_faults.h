@@ -71,8 +71,8 @@ class StorageFaults {
   const std::vector<std::string>& roots_;
   const std::vector<std::unique_ptr<Slot>>& slots_;
   std::set<std::string> failing_;  // devices that have refused calls or were full since the process started
-  std::set<std::string> unreadable_;  // segments with a lost sector
-  std::set<std::string> damaged_files_;
+  std::set<std::string> unreadable_;            // segments with a lost sector
+  std::map<std::string, Bytes> damaged_files_;  // with what the last damage left of each
   uint64_t sync_errors_at_start_ = 0;
   bool read_flips_ = false;
   bool starting_ = false;

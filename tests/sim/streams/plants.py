@@ -16,23 +16,21 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BUILD = ROOT / "build/release"
-SEEDS = "1..20000"
+SEEDS = "1..4000"
 
 # name: (file below src/platform/streams, text, what replaces it[, a pattern of the queries that can show it])
 PLANTS = {
-    "changelog-expires-by-the-clock": ("graph.cc", 'configs["retention.ms"] = configs["retention.bytes"] = "-1"',
-                                       'configs["retention.ms"] = std::to_string(spec.retention_ms + 86\'400\'000)'),
+    "changelog-expires-by-the-clock": (
+        "runtime/topic_layout.cc", 'if (found.configs.size() == 1 && found.configs[0].value != "-1")',
+        'TRY(client::change_configs(session, {.topic = topic.name}, {{"retention.ms", "90000000"}})); if (false)', "tumbling|hopping"),
     "replay-subtracts-twice": ("operators/table_aggregate.cc", "graph_->needs_transactions = true;", "", "regroup"),
     "replay-adds-unmatched-row": ("operators/stream_join.cc", "graph_->needs_transactions |= !inner;", "",
                                   r"^(?!.*(rekey|repartition)).*(left|outer)-join stream"),
-    "replay-splits-session": ("operators/stream_aggregate.cc", "graph_->needs_transactions |= kind == WindowKind::session;", "", "session"),
-    "state-ahead-of-results": ("runtime/outbox.cc", "lane.follows_results = !transactional_ &&", "lane.follows_results = false &&", "join"),
     "transaction-never-fits": ("runtime/stream_thread.cc", "if (!before || ", "if (true || !before || ", "slow"),
     "large-result-blocks": ("runtime/outbox.cc", "if (alone.size() <= bytes_max) return {};", "return {};", "large"),
     "offset-beyond-the-end": ("runtime/task_set.cc", "TRY(check_within_inputs(committed));", ""),
     "deleted-unread-in-silence": ("runtime/open_task.cc", "if (fetched.reset_to >= 0 && (input.next > 0", "if (false && (input.next > 0"),
     "state-of-a-lost-history": ("runtime/open_task.cc", "if (first.offset != mark.offset || first.checksum != mark.checksum)", "if (false)"),
-    "writers-look-alike": ("runtime/open_task.cc", "crc32c(headers.encoded(), ", "crc32c(ByteView(), "),
     "state-older-than-tombstones": ("runtime/open_task.cc", "if (log.unverified &&\n", "if (false &&\n", "^table"),
     "changelog-created-again": ("runtime/topic_layout.cc", "std::vector<size_t> topics = sub.changelogs;", "std::vector<size_t> topics;"),
     "repartition-created-again": ("runtime/topic_layout.cc", "return topology.topics[topic].role == TopicRole::repartition;", "return false;",

@@ -378,7 +378,7 @@ class Run final : private TraceSink {
     fault_after_events_ = 0;
     while (!troubled_.empty()) site_.sleep(200);
     const uint64_t roll = dice_.below(100);
-    if (roll < 25) return hang();
+    if (roll < 25) return program_.tables.empty() ? hang() : stay_away();
     if (roll < 50) return restore_broker();
     if (roll < 60) return delete_unread();
     if (roll < 68) return admit_stranger();
@@ -397,6 +397,24 @@ class Run final : private TraceSink {
     TRY(settle());
     process.resume();
     for (int reads = 0; reads < 3; ++reads, site_.sleep(1)) check_reads();
+    return {};
+  }
+
+  /// A server is away until rows that it has were deleted, and compaction has removed their tombstones.
+  Status stay_away() {
+    if (servers_.size() < 2) return {};
+    TRY(settle());
+    note("long absence", "s0");
+    servers_.stop(0);
+    const std::string& table = program_.tables[0];
+    TRY(produce({{table, {{key_name(0), {}, round_time_ms_}, {key_name(1), {}, round_time_ms_}}}}));
+    for (int64_t waited_ms = 0; waited_ms < 2 * kTombstoneMs; waited_ms += 1'500, site_.sleep(1'500))
+      TRY(produce({{table, {{key_name(2), {{++last_number_, 1}}, round_time_ms_}}}}));
+    stop_servers(false);
+    start(0);
+    TRY(produce(draw_rows()));
+    TRY(settle());
+    start_servers();
     return {};
   }
 
