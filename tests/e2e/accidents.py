@@ -510,6 +510,9 @@ def restarted(site):
     site.replace(two)
     site.replace(three)
     site.write()
+    # They are stored within half a second after the voters have changed. The file has its content twice.
+    site.that("node 2 stores the addresses of the voters",
+              eventually(lambda: any(f.read_bytes().count(b"127.0.0.1") == 2 * 3 for f in two.directory.glob("quorum-addresses")), PATIENCE))
     site.down()
     two.spawn()
     site.says(two, f"needs 2 of the 3 voters: node 1 does not answer at {internal(one)}; node 3 does not answer")

@@ -95,6 +95,17 @@ def wrong_offsets(sql, broker):
     has_rows("the query continues at the offset that the operator chooses", server, [["a", 21]])
 
 
+def replaced_repartition(sql, _):
+    server = counting(sql, select="SELECT v, COUNT(*) AS c FROM e GROUP BY v")
+    sql.write("e", ["a:1"])
+    has_rows("a count by another key runs", server, [[1]], "c")
+    topic = internal(sql, "repartition")
+    server.stop(60)
+    sql.cli("topic", "delete", topic, "--yes")
+    server.start()
+    fails("a repartition topic that was deleted is an error", sql, server, f"{topic} was created again")
+
+
 def short_changelog(sql, broker):
     """Only the changelog loses its end, as after an unclean election."""
     server = counting(sql)
@@ -377,8 +388,8 @@ def default_guarantee(sql, _):
 
 def main():
     parts = [stray_record, wrong_offsets, old_state, replaced_changelog, old_events, woken_server, different_files, large_result,
-             budgets, full_disk, lost_history, short_changelog, earlier_changelog, interrupted_drop, refused_drop,
-             default_guarantee]
+             budgets, full_disk, lost_history, replaced_repartition, short_changelog, earlier_changelog,
+             interrupted_drop, refused_drop, default_guarantee]
     for part in [part for part in parts if part.__name__ in sys.argv] or parts:
         with checks.group(part.__name__), tempfile.TemporaryDirectory() as folder, \
                 millrace_brokers(folder, 1, ["log.retention.check.interval.ms=200"]) as (broker,), \

@@ -33,8 +33,6 @@ PLANTS = {
     "state-of-a-lost-history": ("runtime/open_task.cc", "if (first.offset != mark.offset || first.checksum != mark.checksum)", "if (false)"),
     "state-older-than-tombstones": ("runtime/open_task.cc", "if (log.unverified &&\n", "if (false &&\n", "^table"),
     "changelog-created-again": ("runtime/committed_state.cc", "if (at == metadata.npos) return", "return", "aggregate"),
-    "repartition-created-again": ("runtime/topic_layout.cc", "return topology.topics[topic].role == TopicRole::repartition;", "return false;",
-                                  "rekey|repartition"),
     "other-statements-join": ("runtime/task_group.cc", '(definition.empty() ? "" : "-" + definition)', "std::string()"),
     "woken-server-answers": ("runtime/application.cc", "if (!task->has_lease())", "if (false)"),
     "lease-ends-in-rebalance": ("runtime/task_group.cc", "if (rebalancing && now", "if (rebalancing || now", "slow"),
