@@ -99,14 +99,14 @@ void SimEpochMember::answered(const wire::ConsumerGroupHeartbeatResponse& respon
 void SimEpochMember::reconcile(int32_t epoch) {
   if (!std::ranges::includes(assigned_, owned_.partitions)) {
     const int64_t now_ms = clock_.now().mono_ms;
-    if (!revoke_at_ms_) {
+    if (!revoke_at_ms_)
       revoke_at_ms_ = now_ms + (world_.healed ? 0 : dice_.skewed(0, 2 * kRevocationTimeoutMs));
-      earlier_ = owned_;
-    }
     // After a lost response, a new epoch and a revocation come together. The member owns the partitions in
     // that epoch until it reports that it has given them up.
     own({epoch, owned_.partitions});
     if (now_ms < *revoke_at_ms_) return;
+    // With the new epoch: until the coordinator has that report, it accepts commits of both epochs.
+    earlier_ = owned_;
     world_.meet(rare("partitions-revoked"));
   }
   revoke_at_ms_.reset();

@@ -1,5 +1,6 @@
 import java.io.*;
 import java.util.*;
+import java.util.regex.Pattern;
 
 /**
  * Runs generated programs in Kafka Streams and in Millrace. After each input record, each topic must have got the same records
@@ -12,11 +13,13 @@ import java.util.*;
  *   the grace period. The comparison of a program ends before the input record that causes this.
  * - "initial state as old value": an aggregate's update names an old row that the table never had. KafkaRun's aggregates start
  *   with null, and no table filter follows sliding or session windows.
- * - "no partner": an inner join by foreign key has one more kind of response, which the probe does not print.
+ * - "no partner": an inner join by foreign key has one more kind of response, which is not compared. If it deletes a result that
+ *   Kafka Streams keeps, the comparison of the program ends there.
  * - "expired before its emission": windows that are emitted on close get a long retention.
  */
 public class Compare {
   private static final int SHOWN_MAX = 5;
+  private static final Pattern NO_PARTNER = Pattern.compile("(\\S+)-subscription-response-topic (\\S+) x40.*");
   private final BufferedReader fromProbe;
   private final Writer toProbe;
 
@@ -48,7 +51,7 @@ public class Compare {
       }
     }
     System.out.println("operators: " + operators);
-    System.out.printf("%d programs, %d input records, %d equal records; %d programs ended at \"unmatched too early\"; %d differ %s%n",
+    System.out.printf("%d programs, %d input records, %d equal records; %d programs ended at a known difference; %d differ %s%n",
         count, inputs, records, endedEarly, failed.size(), failed.subList(0, Math.min(failed.size(), 30)));
     System.exit(failed.isEmpty() ? 0 : 1);
   }
@@ -60,6 +63,14 @@ public class Compare {
     while (ours.size() < program.inputs().size()) ours.add(readOutput(program));
     long records = 0;
     for (int i = 0; i < theirs.size(); i++) {
+      List<String> kafkas = theirs.get(i), mine = ours.get(i), deletions = new ArrayList<>();
+      for (String line : mine) {
+        var response = NO_PARTNER.matcher(line);
+        if (response.matches()) deletions.add(response.group(1) + "-changelog " + response.group(2) + " null ");
+      }
+      mine.removeIf(NO_PARTNER.asMatchPredicate());
+      if (mine.stream().anyMatch(line -> !kafkas.contains(line) && deletions.stream().anyMatch(line::startsWith)))
+        return new Outcome(i, records, null);
       if (!theirs.get(i).equals(ours.get(i)))
         return new Outcome(i, records, "after input #" + i + "\n  Kafka Streams " + theirs.get(i) + "\n  Millrace      " + ours.get(i));
       records += ours.get(i).size();

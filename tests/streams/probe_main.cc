@@ -146,8 +146,6 @@ Status run_input(TestDriver& driver, int number) {
   TRY(driver.pipe(input));
   for (const TopicRole role : {TopicRole::external, TopicRole::repartition, TopicRole::changelog}) {
     for (const TestRecord& r : driver.take_output(role)) {
-      if (r.topic.ends_with("-subscription-response-topic") && r.value->front() == 0x40)
-        continue;  // "no partner"
       std::cout << r.topic << ' ' << shown(r.key) << ' ' << shown(r.value) << ' ' << r.timestamp_ms;
       if (role == TopicRole::external && !r.headers.empty()) std::cout << " #" << shown(r.headers[0].second);
       std::cout << '\n';
