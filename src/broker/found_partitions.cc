@@ -96,8 +96,9 @@ bool FoundPartitions::holds_another(const log::TopicPartition& key, const Uuid& 
   return (found != found_.end() && of_another(*found)) || std::any_of(rival, end, of_another);
 }
 
-Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, const Uuid& topic_id,
-                                               bool expendable, OpenPlan& plan) {
+Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, OpenPlan& plan) {
+  const PartitionSpec& spec = plan.spec;
+  const Uuid& topic_id = spec.topic_id;
   const auto first = found_.find(key);
   if (first == found_.end()) return false;
   bool damaged = false;
@@ -136,11 +137,22 @@ Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, c
     const auto used = std::stable_partition(mine.begin(), named,
                                             [&](const Found& f) { return !f.empty || has_records(f); });
     if (named == mine.begin() || used - mine.begin() > 1) {
-      // It is not known here which one has the records that the cluster relies on. If it relies on none of
-      // them (`expendable`), all are put aside.
-      if (!expendable)
-        return Error(ErrorCode::corrupt, "the partition lies in " + mine[0].path + " and in " + mine[1].path);
-      damaged = true;
+      // The disks do not show which one has the records that the cluster relies on. If it relies on none of
+      // them, all are put aside. Otherwise the replica was copied anew while a directory was offline, and it
+      // came into the ISR only after the metadata had named its new directory.
+      const auto assigned = std::find_if(mine.begin(), used, [&](const Found& f) {
+        return directories_.files(f.directory)->id() == spec.directory;
+      });
+      const std::string both = "the partition lies in " + mine[0].path + " and in " + mine[1].path;
+      if (spec.expendable) {
+        damaged = true;
+      } else if (spec.has_peers && spec.existing) {
+        return Error(ErrorCode::unknown_topic_id, both + "; the newest metadata will decide");
+      } else if (spec.has_peers && assigned != used) {
+        std::iter_swap(mine.begin(), assigned);
+      } else {
+        return Error(ErrorCode::corrupt, both);
+      }
     }
     std::for_each(mine.begin() + 1, mine.end(), [&](const Found& f) { stale.push_back(f.path); });
     mine.resize(1);

@@ -57,10 +57,10 @@ class FoundPartitions {
   /// Whether a directory of this name belongs to another topic.
   bool holds_another(const log::TopicPartition& key, const Uuid& topic_id) const;
   /// Chooses among the directories with this partition name; the others are added to plan.stale. Returns
-  /// whether the partition is damaged, which is the case if two directories may both hold its records. Error:
-  /// corrupt, if the partition is damaged and not `expendable` (expendable: other replicas have the data).
-  Result<bool> choose_directory(const log::TopicPartition& key, const Uuid& topic_id, bool expendable,
-                                OpenPlan& plan);
+  /// whether the partition is damaged, which is the case if two directories may both hold its records and the
+  /// metadata name neither. Errors, unless the replica is expendable: corrupt, if it is damaged;
+  /// unknown_topic_id, if only newer metadata can decide.
+  Result<bool> choose_directory(const log::TopicPartition& key, OpenPlan& plan);
   /// Discards the directory that choose_directory() chose: adds it to plan.stale, to be renamed.
   void give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan);
   /// Sets plan.directory and plan.path to the chosen directory. False if there is none.

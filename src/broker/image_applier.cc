@@ -210,6 +210,7 @@ void ImageApplier::plan_topic(Change& change, const Uuid& id) {
                        !membership_.is_registered(*change.image)};
     spec.leads = leads;
     spec.directory = state.directory_of(config_.node_id);
+    spec.has_peers = config_.has_peers();
     spec.expendable = !withheld && is_expendable(state);
     const log::CommitKey key{id, PartitionId(static_cast<int32_t>(i))};
     const bool may_begin_anew = spec.expendable && !host_.damaged().contains(key);

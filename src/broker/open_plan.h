@@ -27,6 +27,8 @@ struct PartitionSpec {
   bool expendable = false;
   /// Its data directory according to the metadata; zero: not recorded.
   Uuid directory = {};
+  /// The broker has peers. The controller then lets this replica be in sync only in an online `directory`.
+  bool has_peers = false;
 };
 
 /// Everything that PartitionHost::open() needs, so that many partitions can be opened at the same time.

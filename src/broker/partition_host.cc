@@ -114,7 +114,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
     return Error(ErrorCode::unknown_topic_id,
                  "what lies here is of another topic of that name, perhaps a newer one");
   }
-  TRY_ASSIGN(const bool ambiguous, found_.choose_directory(key, spec.topic_id, spec.expendable, plan));
+  TRY_ASSIGN(const bool ambiguous, found_.choose_directory(key, plan));
   if (ambiguous) damaged_.insert(commit_key);
   if (spec.expendable && damaged_.erase(commit_key) > 0) {
     plan.anew = true;
@@ -155,7 +155,7 @@ Status PartitionHost::complete(OpenPlan& plan) {
 // Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic id.
 Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
   trace_.warn("{} {}; renamed to {}.<id>.stray", path,
-              damaged ? "is damaged" : "belongs to another topic of that name", path);
+              damaged ? "is damaged" : "is an older copy, or of another topic of that name", path);
   const Status renamed = disk_.rename(path, path + "." + random_.uuid().to_string() + ".stray");
   // A partition that was never written to has no directory yet.
   if (!renamed && renamed.code() != ErrorCode::not_found) {
