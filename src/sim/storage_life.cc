@@ -417,8 +417,8 @@ void StorageSim::open_slot(Slot& slot) {
     report_.fail("{}: was made anew, but reached offset {}", slot.name(), slot.model.promised);
     return;
   }
-  if (std::exchange(slot.allowed.unrecorded_end, false) ||
-      (slot.model.damaged && slot.allowed.forgotten_end)) {
+  const bool end_is_forgotten = slot.allowed.forgotten_end && plan->durable_end.v < slot.model.promised;
+  if (std::exchange(slot.allowed.unrecorded_end, false) || (slot.model.damaged && end_is_forgotten)) {
     // Damaged records beyond the recorded durable end look like a torn tail.
     slot.cut_unseen = true;
     slot.model.promised =
