@@ -9,12 +9,15 @@ Status SyncPlan::run(io::Disk& disk) const {
     Status status = file->sync();
     if (!status && status.code() != ErrorCode::not_found) return status;
   }
+  const bool overtaken = epochs_on_disk && epochs_on_disk->load(std::memory_order_acquire) > epochs_version;
   for (const std::string& directory : directories) {
     if (planted(Plant::drop_directory_sync)) break;
+    // Replacing a file ends with a sync of its directory.
+    if (!overtaken && !replacements.empty() && io::parent_path(replacements.front().first) == directory)
+      continue;
     Status status = disk.sync_directory(directory);
     if (!status && status.code() != ErrorCode::not_found) return status;
   }
-  const bool overtaken = epochs_on_disk && epochs_on_disk->load(std::memory_order_acquire) > epochs_version;
   for (const auto& [path, content] : replacements) {
     if (overtaken) break;
     Status status = disk.replace_file(path, as_bytes(content));
