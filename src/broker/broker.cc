@@ -449,7 +449,7 @@ void Broker::stop_all(std::function<void(Status)> done) {
 }
 
 // A log needs about five syncs to close, and each would write a block or two. So all logs first write their files,
-// and the file system writes these blocks together.
+// and the file system writes these blocks together (decision 93).
 void Broker::close_partitions(std::function<void(Status)> done) {
   auto closing = std::make_shared<Closing>();
   closing->partitions = views_->newest().hosted_partitions();

@@ -50,7 +50,7 @@ struct BrokerEnvironment {
   /// and the process should end.
   std::function<void()> on_all_directories_failed;
   /// Writes everything that is cached for this directory's file system to the disk, so that many syncs which
-  /// follow are cheap. It replaces none of them. Blocks. May be empty.
+  /// follow are cheap or free. Blocks. May be empty.
   std::function<void(const std::string& directory)> write_back;
 };
 

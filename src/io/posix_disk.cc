@@ -3,9 +3,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -35,15 +39,23 @@ class Descriptor {
   int fd_;
 };
 
-class PosixDirectoryLock final : public DirectoryLock {
+class SharedLock final : public DirectoryLock {
  public:
-  // Closing the descriptor releases the lock. The lock file is never deleted: otherwise two processes could
-  // lock two different files of the same name.
-  explicit PosixDirectoryLock(int fd) : descriptor_(fd) {}
+  explicit SharedLock(std::shared_ptr<const DirectoryLock> lock) : lock_(std::move(lock)) {}
 
  private:
-  Descriptor descriptor_;
+  std::shared_ptr<const DirectoryLock> lock_;
 };
+
+// Since Linux 5.8 syncfs() reports the failed writes of any file since its descriptor was opened, and since 5.17
+// those of the file system's journal. Stacked and network file systems may not pass it on.
+bool syncfs_reports_errors(int descriptor) {
+  struct statfs status{};
+  utsname system{};
+  return ::fstatfs(descriptor, &status) == 0 &&
+         (status.f_type == EXT4_SUPER_MAGIC || status.f_type == XFS_SUPER_MAGIC) && ::uname(&system) == 0 &&
+         ::strverscmp(system.release, "5.17") >= 0;
+}
 
 int open_flags(OpenMode mode) {
   switch (mode) {
@@ -60,6 +72,20 @@ int open_flags(OpenMode mode) {
 }
 
 }  // namespace
+
+// Closing the descriptor releases the lock. The lock file is never deleted: otherwise two processes could lock
+// two different files of the same name.
+class PosixDisk::Lock final : public DirectoryLock {
+ public:
+  explicit Lock(int fd) : descriptor_(fd) {}
+  Lock(const Lock&) = delete;
+  Lock& operator=(const Lock&) = delete;
+  ~Lock() override { ::close(descriptor_); }
+  int descriptor() const { return descriptor_; }
+
+ private:
+  int descriptor_;
+};
 
 std::string normalised(const std::string& path) {
   std::string clean = std::filesystem::path(path).lexically_normal().string();
@@ -179,10 +205,32 @@ Status PosixDisk::sync_directory(const std::string& path) {
   return {};
 }
 
-void PosixDisk::write_back(const std::string& directory) const {
-  if (!descriptors_->unsevered(directory).ok()) return;
-  const Descriptor opened(open_directory(directory));
-  if (opened.get() >= 0) (void)::syncfs(opened.get());
+// It uses the lock's descriptor, which is older than all writes, so that no other program's syncfs() can take an
+// error away. An error is reported only once; therefore a lock serves only once.
+bool PosixDisk::write_back(const std::string& directory) {
+  const std::string name = normalised(directory);
+  std::shared_ptr<const Lock> lock;
+  {
+    const std::lock_guard guard(locks_mutex_);
+    if (const auto entry = locks_.extract(name)) lock = entry.mapped().lock();
+  }
+  struct stat status{};
+  if (!lock || !descriptors_->unsevered(directory).ok() || ::fstat(lock->descriptor(), &status) != 0)
+    return false;
+  using enum PosixFile::WriteBack;
+  const auto change_all = [&](PosixFile::WriteBack from, PosixFile::WriteBack to) {
+    const std::unique_lock names(descriptors_->names_mutex());
+    for (PosixFile* file : descriptors_->files_at(name, true)) {
+      const std::lock_guard opening(file->open_mutex_);
+      if (file->device_ == status.st_dev) file->change_write_back(from, to);  // a link may lead elsewhere
+    }
+  };
+  change_all(none, running);
+  // ext4 without a journal writes its last blocks after it has flushed the device's cache: fsync() flushes again.
+  const bool durable = ::syncfs(lock->descriptor()) == 0 && ::fsync(lock->descriptor()) == 0 &&
+                       syncfs_reports_errors(lock->descriptor());
+  change_all(running, durable ? done : none);
+  return durable;
 }
 
 Result<std::vector<DirectoryEntry>> PosixDisk::list(const std::string& path) {
@@ -244,7 +292,11 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock_directory(const std::stri
       return Error(ErrorCode::already_exists, path + " is in use by another process or broker");
     return failure(errno, "lock", name);
   }
-  return std::unique_ptr<DirectoryLock>(std::make_unique<PosixDirectoryLock>(descriptor.release()));
+  auto held = std::make_shared<const Lock>(descriptor.release());
+  const std::lock_guard guard(locks_mutex_);
+  std::erase_if(locks_, [](const auto& entry) { return entry.second.expired(); });
+  locks_[normalised(path)] = held;
+  return std::unique_ptr<DirectoryLock>(std::make_unique<SharedLock>(std::move(held)));
 }
 
 void PosixDisk::run(Loop& home, std::function<void()> work, std::function<void()> done) {

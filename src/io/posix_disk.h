@@ -1,7 +1,9 @@
 // The Disk implementation for the local file system.
 #pragma once
 
+#include <map>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -44,8 +46,10 @@ class PosixDisk final : public Disk {
   void run(Loop& home, std::function<void()> work, std::function<void()> done) override;
   void run_in(Lane lane, Loop& home, std::function<void()> work, std::function<void()> done) override;
 
-  /// syncfs() for the file system of `directory`. Errors are left to the syncs of single files.
-  void write_back(const std::string& directory) const;
+  /// syncfs() for the file system of `directory`, which must be locked; only the first call for a lock acts.
+  /// If the kernel vouches for it, the next syncs of the open files below `directory` are free: then the result
+  /// is true. Errors are left to the syncs of single files. Blocks.
+  bool write_back(const std::string& directory);
   /// Behaves as if the process had died: written data stay as they are (in the page cache, perhaps unsynced),
   /// and nothing more is changed. Every later change fails with io_error and is reported as a failure of the
   /// medium. Used to kill one broker while its process continues. From any thread.
@@ -60,6 +64,8 @@ class PosixDisk final : public Disk {
   size_t open_descriptors() const { return descriptors_->open_count(); }
 
  private:
+  class Lock;
+
   /// Returns a descriptor, or -1 with errno set.
   int open_directory(const std::string& path) const;
   WorkerPool& pool_of(Lane lane);
@@ -68,6 +74,8 @@ class PosixDisk final : public Disk {
   Error failure(int number, std::string_view what, const std::string& path) const;
 
   std::shared_ptr<DescriptorCache> descriptors_;
+  std::mutex locks_mutex_;
+  std::map<std::string, std::weak_ptr<const Lock>> locks_;  // by normalised directory, for write_back()
   WorkerPool workers_;
   WorkerPool syncers_;
   WorkerPool readers_;

@@ -245,6 +245,18 @@ Status PosixFile::write_at(uint64_t position, std::span<const ByteView> pieces) 
   TRY(cache_->unsevered(path_));
   TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
   unsynced_.store(true, std::memory_order_relaxed);
+  Status written = write_pieces(descriptor.get(), position, pieces);
+  note_changed();
+  return written;
+}
+
+void PosixFile::note_changed() {
+  for (WriteBack state = write_back_; state == WriteBack::running || state == WriteBack::done;) {
+    if (write_back_.compare_exchange_weak(state, WriteBack::none)) break;
+  }
+}
+
+Status PosixFile::write_pieces(int descriptor, uint64_t position, std::span<const ByteView> pieces) {
   std::array<iovec, kPiecesPerWrite> vector;
   size_t next = 0;    // the first piece that is not completely written
   size_t offset = 0;  // bytes of it that are written
@@ -260,7 +272,7 @@ Status PosixFile::write_at(uint64_t position, std::span<const ByteView> pieces) 
     }
     if (count == 0) break;
     const ssize_t got =
-        ::pwritev(descriptor.get(), vector.data(), static_cast<int>(count), static_cast<off_t>(position));
+        ::pwritev(descriptor, vector.data(), static_cast<int>(count), static_cast<off_t>(position));
     if (got < 0) {
       if (errno == EINTR) continue;
       return error_of(errno, "write");
@@ -287,16 +299,20 @@ Status PosixFile::truncate(uint64_t size) {
   TRY(cache_->unsevered(path_));
   TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
   unsynced_.store(true, std::memory_order_relaxed);
-  while (::ftruncate(descriptor.get(), static_cast<off_t>(size)) != 0) {
-    if (errno != EINTR) return error_of(errno, "truncate");
-  }
-  return {};
+  int number = EINTR;
+  while (number == EINTR) number = ::ftruncate(descriptor.get(), static_cast<off_t>(size)) == 0 ? 0 : errno;
+  note_changed();
+  return number == 0 ? Status() : error_of(number, "truncate");
 }
 
 Status PosixFile::sync() {
   TRY(cache_->unsevered(path_));
   if (sync_failed_.load(std::memory_order_relaxed))
     return Error(ErrorCode::io_error, "sync " + path_ + ": an earlier sync failed");
+  if (is_written_back()) {
+    unsynced_.store(false, std::memory_order_relaxed);
+    return {};
+  }
   TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
   // Cleared before the sync, so that a write during the sync sets it again.
   unsynced_.store(false, std::memory_order_relaxed);
@@ -321,12 +337,14 @@ bool PosixFile::reserve(uint64_t size) {
 
 Result<DirectFile> PosixFile::open_direct(DirectWrites writes) {
   const int flags = O_WRONLY | O_DIRECT | (writes == DirectWrites::durable ? O_DSYNC : 0);
+  write_back_ = WriteBack::never;
   std::shared_ptr<PosixFile> direct;
   {
     // Registered under this file's current name, so that both handles follow the same renames.
     const std::unique_lock names(cache_->names_mutex());
     if (removed_) return removed_error(path_);
     direct.reset(new PosixFile(cache_, path_, location_, flags));
+    direct->write_back_ = WriteBack::never;
     cache_->add_name(*direct);
     const std::lock_guard opening(open_mutex_);
     direct->device_ = device_;
@@ -338,6 +356,7 @@ Result<DirectFile> PosixFile::open_direct(DirectWrites writes) {
 }
 
 Result<std::unique_ptr<Mapping>> PosixFile::map() {
+  write_back_ = WriteBack::never;
   TRY_ASSIGN(const uint64_t bytes, size());
   TRY_ASSIGN(const PinnedDescriptor descriptor, pin());
   return PosixMapping::map(descriptor.get(), static_cast<size_t>(bytes), path_, cache_);

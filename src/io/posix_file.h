@@ -77,12 +77,20 @@ class PosixFile final : public File {
   /// Whether all of [position, position + length) is in the page cache, as far as that can be determined
   /// without waiting. False if the descriptor is closed.
   bool is_cached(uint64_t position, size_t length) const;
+  /// Whether PosixDisk::write_back() has made the file durable since its last change. sync() is then free.
+  bool is_written_back() const { return write_back_ == WriteBack::done; }
 
  private:
   friend class DescriptorCache;
   friend class PinnedDescriptor;
   friend class PosixDisk;
 
+  enum class WriteBack : uint8_t {
+    none,
+    running,
+    done,
+    never,  // the file can be changed through another handle or a mapping
+  };
   static constexpr uint32_t kClosed = 0x8000'0000U;
 
   PosixFile(std::shared_ptr<DescriptorCache> cache, std::string path, std::string location, int flags);
@@ -91,6 +99,10 @@ class PosixFile final : public File {
   /// exclusive.
   Result<PinnedDescriptor> pin_named(int flags) const;
   void unpin() const { state_.fetch_sub(1, std::memory_order_release); }
+  void change_write_back(WriteBack from, WriteBack to) { write_back_.compare_exchange_strong(from, to); }
+  /// Call it after a change, even a failed one: a syncfs() that began earlier may have missed it.
+  void note_changed();
+  Status write_pieces(int descriptor, uint64_t position, std::span<const ByteView> pieces);
   Error error_of(int number, const char* what) const;
   /// Called when the file's name is removed or replaced: forgets the name and keeps the descriptor open if
   /// possible. The caller holds names_mutex() exclusively.
@@ -117,6 +129,7 @@ class PosixFile final : public File {
   size_t ring_index_ = SIZE_MAX;  // guarded by the ring mutex
   std::atomic<bool> unsynced_{false};
   std::atomic<bool> sync_failed_{false};
+  std::atomic<WriteBack> write_back_{WriteBack::none};
 };
 
 }  // namespace millrace::io

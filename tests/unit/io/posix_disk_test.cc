@@ -152,6 +152,32 @@ TEST_CASE("failures of the medium are told with their path, and what passes is n
   CHECK(told.size() == 3);
 }
 
+TEST_CASE("disk: syncfs stands for the sync of a file only until that file changes") {
+  const TempDirectory top;
+  PosixDisk disk(small(16));
+  const std::string data = top.at("data");
+  REQUIRE(disk.make_directories(data).ok());
+  CHECK_FALSE(disk.write_back(data));  // not locked
+  const auto lock = disk.lock_directory(data);
+  REQUIRE(lock.ok());
+  const auto written = [&](const std::string& path) {
+    const auto file = std::static_pointer_cast<PosixFile>(must_open(disk, path));
+    REQUIRE(file->write_at(0, as_bytes("old")).ok());
+    return file;
+  };
+  const auto kept = written(data + "/kept"), grown = written(data + "/grown"), cut = written(data + "/cut"),
+             shared = written(data + "/shared"), outside = written(top.at("outside"));
+  (void)shared->open_direct(DirectWrites::unsynced);
+
+  const bool vouched = disk.write_back(data);  // depends on the kernel and the file system
+  for (const auto& file : {kept, grown, cut}) CHECK(file->is_written_back() == vouched);
+  REQUIRE(grown->write_at(3, as_bytes("new")).ok());
+  REQUIRE(cut->truncate(1).ok());
+  for (const auto& file : {grown, cut, shared, outside}) CHECK_FALSE(file->is_written_back());
+  CHECK(kept->sync().ok());
+  CHECK_FALSE(disk.write_back(data));  // an error would have been reported to the first call only
+}
+
 }  // namespace
 
 TEST_CASE("a severed disk changes nothing more, and says so", "[posix_disk]") {
