@@ -11,7 +11,7 @@
 #include <optional>
 #include <string>
 
-#include "broker/broker_config.h"
+#include "broker/request/broker_config.h"
 
 namespace millrace::broker {
 

@@ -1,10 +1,10 @@
-#include "broker/broker_requests.h"
+#include "broker/request/broker_requests.h"
 
 #include <algorithm>
 
-#include "broker/authorization.h"
 #include "broker/dispatcher.h"
-#include "broker/handler_context.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "link/broker_link.h"
 
 namespace millrace::broker {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "broker/login_credentials.h"
-#include "broker/loop_state.h"
-#include "broker/view_publisher.h"
+#include "broker/cluster/login_credentials.h"
+#include "broker/request/loop_state.h"
+#include "broker/request/view_publisher.h"
 
 namespace millrace::broker {
 namespace {

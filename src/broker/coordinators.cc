@@ -1,10 +1,10 @@
-#include "broker/coordinators.h"
+#include "broker/groups/coordinators.h"
 
-#include "broker/group_shards.h"
-#include "broker/handler_context.h"
-#include "broker/share_coordinators.h"
-#include "broker/txn_shards.h"
-#include "broker/view_publisher.h"
+#include "broker/groups/group_shards.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/view_publisher.h"
+#include "broker/shares/share_coordinators.h"
+#include "broker/transactions/txn_shards.h"
 #include "group/partition_for.h"
 
 namespace millrace::broker {

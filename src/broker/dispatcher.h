@@ -4,9 +4,9 @@
 
 #include <memory>
 
-#include "broker/admission.h"
-#include "broker/call.h"
-#include "broker/loop_state.h"
+#include "broker/request/admission.h"
+#include "broker/request/call.h"
+#include "broker/request/loop_state.h"
 #include "ledger/quorum_messages.h"
 #include "link/service.h"
 

@@ -2,11 +2,11 @@
 
 #include <utility>
 
-#include "broker/call.h"
-#include "broker/controller_channel.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/dispatcher.h"
-#include "broker/quorum.h"
-#include "broker/view_publisher.h"
+#include "broker/quorum/quorum.h"
+#include "broker/request/call.h"
+#include "broker/request/view_publisher.h"
 
 namespace millrace::broker {
 namespace {

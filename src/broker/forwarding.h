@@ -6,8 +6,8 @@
 #include <functional>
 #include <memory>
 
-#include "broker/broker_config.h"
-#include "broker/convergence.h"
+#include "broker/cluster/convergence.h"
+#include "broker/request/broker_config.h"
 #include "ledger/quorum_messages.h"
 
 namespace millrace::broker {

@@ -1,19 +1,19 @@
-#include "broker/handler_context.h"
+#include "broker/request/handler_context.h"
 
 #include <utility>
 
-#include "broker/automatic_topics.h"
-#include "broker/client_metrics.h"
+#include "broker/cluster/automatic_topics.h"
+#include "broker/cluster/producer_ids.h"
+#include "broker/cluster/replication.h"
 #include "broker/housekeeping.h"
-#include "broker/partition_host.h"
-#include "broker/producer_ids.h"
-#include "broker/quorum.h"
-#include "broker/replica_moves.h"
-#include "broker/replication.h"
-#include "broker/throttling.h"
-#include "broker/view_publisher.h"
-#include "log/file_names.h"
-#include "partition/replication_throttle.h"
+#include "broker/monitoring/client_metrics.h"
+#include "broker/quorum/quorum.h"
+#include "broker/request/throttling.h"
+#include "broker/request/view_publisher.h"
+#include "broker/storage/partition_host.h"
+#include "broker/storage/replica_moves.h"
+#include "log/segment/file_names.h"
+#include "partition/replication/replication_throttle.h"
 
 namespace millrace::broker {
 namespace {

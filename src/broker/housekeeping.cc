@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "broker/image_applier.h"
-#include "broker/partition_host.h"
-#include "broker/replica_moves.h"
-#include "broker/view_publisher.h"
+#include "broker/request/view_publisher.h"
+#include "broker/storage/partition_host.h"
+#include "broker/storage/replica_moves.h"
 
 namespace millrace::broker {
 namespace {

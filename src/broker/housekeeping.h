@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "broker/broker_config.h"
-#include "broker/cleaner.h"
-#include "broker/disk_watch.h"
-#include "broker/group_metrics.h"
-#include "broker/scrubber.h"
-#include "broker/write_refusals.h"
+#include "broker/monitoring/group_metrics.h"
+#include "broker/request/broker_config.h"
+#include "broker/storage/cleaner.h"
+#include "broker/storage/disk_watch.h"
+#include "broker/storage/scrubber.h"
+#include "broker/storage/write_refusals.h"
 
 namespace millrace::broker {
 

@@ -6,15 +6,15 @@
 
 #include "base/contains.h"
 #include "base/plants.h"
-#include "broker/coordinators.h"
-#include "broker/membership.h"
-#include "broker/partition_host.h"
-#include "broker/peers.h"
-#include "broker/replica_moves.h"
-#include "broker/replication.h"
-#include "broker/schema_table.h"
-#include "broker/topic_settings.h"
-#include "broker/view_publisher.h"
+#include "broker/cluster/membership.h"
+#include "broker/cluster/replication.h"
+#include "broker/groups/coordinators.h"
+#include "broker/produce/schema_table.h"
+#include "broker/quorum/peers.h"
+#include "broker/request/view_publisher.h"
+#include "broker/storage/partition_host.h"
+#include "broker/storage/replica_moves.h"
+#include "broker/storage/topic_settings.h"
 
 namespace millrace::broker {
 namespace {

@@ -12,9 +12,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker_config.h"
-#include "broker/broker_metrics.h"
-#include "broker/view.h"
+#include "broker/monitoring/broker_metrics.h"
+#include "broker/request/broker_config.h"
+#include "broker/request/view.h"
 
 namespace millrace::broker {
 

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "base/endian.h"
-#include "broker/authorization.h"
 #include "broker/broker.h"
-#include "broker/controller_channel.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/forwarding.h"
-#include "broker/quorum.h"
+#include "broker/quorum/quorum.h"
+#include "broker/request/authorization.h"
 #include "ledger/quorum_messages.h"
 #include "ledger/raft_codec.h"
 #include "wire/headers.h"

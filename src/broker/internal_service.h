@@ -9,7 +9,7 @@
 
 #include "base/trace.h"
 #include "link/service.h"
-#include "security/audit_log.h"
+#include "security/acls/audit_log.h"
 
 namespace millrace::broker {
 

@@ -1,10 +1,10 @@
-#include "broker/view_publisher.h"
+#include "broker/request/view_publisher.h"
 
 #include <utility>
 
-#include "broker/append_queue.h"
-#include "broker/handler_context.h"
-#include "broker/loop_state.h"
+#include "broker/produce/append_queue.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/loop_state.h"
 
 namespace millrace::broker {
 

@@ -1,8 +1,8 @@
 // What every command gets besides its own options.
 #pragma once
 
+#include "cli/output/terminal.h"
 #include "cli/session.h"
-#include "cli/terminal.h"
 
 namespace millrace::cli {
 

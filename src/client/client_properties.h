@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "security/client_login.h"
+#include "security/sasl/client_login.h"
 #include "security/secret_references.h"
 #include "security/tls_config.h"
 

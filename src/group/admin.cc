@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 #include "base/plants.h"
-#include "group/classic_protocol.h"
+#include "group/classic/classic_protocol.h"
 #include "group/shard.h"
 
 namespace millrace::group {

@@ -1,8 +1,8 @@
 // The list of group protocols and of their record types in `__consumer_offsets`.
-#include "group/classic_protocol.h"
-#include "group/consumer_protocol.h"
-#include "group/share_protocol.h"
-#include "group/streams_protocol.h"
+#include "group/classic/classic_protocol.h"
+#include "group/consumer/consumer_protocol.h"
+#include "group/share/share_protocol.h"
+#include "group/streams/streams_protocol.h"
 
 namespace millrace::group {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "ledger/raft_store.h"
-#include "log/file_names.h"
+#include "log/segment/file_names.h"
 #include "meta/records.h"
 #include "record/record.h"
 

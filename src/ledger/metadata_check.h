@@ -7,7 +7,7 @@
 
 #include "base/ids.h"
 #include "io/disk.h"
-#include "log/verify.h"
+#include "log/inspect/verify.h"
 #include "meta/image.h"
 
 namespace millrace::ledger {

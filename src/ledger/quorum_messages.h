@@ -99,7 +99,7 @@ struct KnownAddresses {
   std::vector<NodeAddress> addresses;
 };
 
-/// How far the data directories of a node had come; see broker/generations.h.
+/// How far the data directories of a node had come; see broker/quorum/generations.h.
 struct Generation {
   BrokerId node = kNoBroker;
   Uuid series;   // only numbers of one series can be compared

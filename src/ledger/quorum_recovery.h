@@ -3,7 +3,7 @@
 // entries that the survivor has but that were not committed take effect.
 //
 // The new quorum has another id, so former voters that come back cannot disturb it. They follow it without a
-// vote (broker/quorum.h).
+// vote (broker/quorum/quorum.h).
 #pragma once
 
 #include <string>

@@ -30,7 +30,7 @@
 #include "base/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
-#include "log/commit_file.h"
+#include "log/directory/commit_file.h"
 #include "log/log.h"
 #include "raft/types.h"
 

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "link/client_connection.h"
-#include "security/sasl_client.h"
+#include "security/sasl/sasl_client.h"
 
 namespace millrace::link {
 

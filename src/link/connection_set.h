@@ -13,7 +13,7 @@
 #include "io/clock.h"
 #include "io/loop.h"
 #include "link/server_connection.h"
-#include "security/audit_log.h"
+#include "security/acls/audit_log.h"
 
 namespace millrace::link {
 

@@ -11,8 +11,8 @@
 #include "base/metrics.h"
 #include "io/clock.h"
 #include "io/random.h"
-#include "security/audit_log.h"
-#include "security/sasl_server.h"
+#include "security/acls/audit_log.h"
+#include "security/sasl/sasl_server.h"
 
 namespace millrace::link {
 

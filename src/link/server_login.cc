@@ -1,7 +1,7 @@
 #include "link/server_login.h"
 
 #include "link/server_connection.h"
-#include "security/sasl_text.h"
+#include "security/sasl/sasl_text.h"
 #include "wire/messages/sasl_authenticate.h"
 #include "wire/messages/sasl_handshake.h"
 

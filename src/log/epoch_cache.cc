@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "log/text_lines.h"
+#include "log/directory/text_lines.h"
 
 namespace millrace::log {
 

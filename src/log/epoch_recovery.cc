@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "base/plants.h"
-#include "log/file_names.h"
 #include "log/log_directory.h"
 #include "log/log_epochs.h"
-#include "log/segment_list.h"
+#include "log/segment/file_names.h"
+#include "log/segment/segment_list.h"
 
 namespace millrace::log {
 

@@ -8,7 +8,7 @@
 
 #include "log/epoch_cache.h"
 #include "log/open_params.h"
-#include "log/segment.h"
+#include "log/segment/segment.h"
 
 namespace millrace::log {
 

@@ -23,8 +23,8 @@
 #include <string>
 #include <vector>
 
+#include "log/compaction/log_compactor.h"
 #include "log/log_appender.h"
-#include "log/log_compactor.h"
 #include "log/log_config.h"
 #include "log/log_damage.h"
 #include "log/log_directory.h"
@@ -33,10 +33,10 @@
 #include "log/log_retention.h"
 #include "log/log_sync.h"
 #include "log/open_params.h"
-#include "log/producer_history.h"
+#include "log/producers/producer_history.h"
 #include "log/recovery.h"
 #include "log/resting_log.h"
-#include "log/segment_list.h"
+#include "log/segment/segment_list.h"
 
 namespace millrace::log {
 

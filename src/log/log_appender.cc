@@ -8,8 +8,8 @@
 #include "log/log_directory.h"
 #include "log/log_epochs.h"
 #include "log/log_sync.h"
-#include "log/producer_history.h"
-#include "log/segment_list.h"
+#include "log/producers/producer_history.h"
+#include "log/segment/segment_list.h"
 
 namespace millrace::log {
 

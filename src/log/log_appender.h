@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/time.h"
-#include "log/batch_header.h"
 #include "log/log_config.h"
-#include "log/producer_state.h"
-#include "log/segment_writer.h"
-#include "log/txn_guard.h"
+#include "log/producers/producer_state.h"
+#include "log/producers/txn_guard.h"
+#include "log/segment/batch_header.h"
+#include "log/segment/segment_writer.h"
 
 namespace millrace::log {
 

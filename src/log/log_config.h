@@ -24,7 +24,7 @@ struct LogConfig {
   int64_t producer_id_expiration_ms = 86'400'000;        // producer.id.expiration.ms
   uint32_t producer_ids_max = 100'000;                   // producers remembered; the oldest are dropped
   bool preallocate = false;                              // preallocate: reserve blocks ahead of the end
-  bool verify_transactions = false;                      // the leader applies log/txn_guard.h to batches
+  bool verify_transactions = false;  // the leader applies log/producers/txn_guard.h to batches
 };
 
 }  // namespace millrace::log

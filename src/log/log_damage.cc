@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "log/log_directory.h"
-#include "log/segment_list.h"
+#include "log/segment/segment_list.h"
 
 namespace millrace::log {
 

@@ -6,9 +6,9 @@
 #include <optional>
 #include <vector>
 
-#include "log/lost_ranges.h"
-#include "log/scrub.h"
-#include "log/segment.h"
+#include "log/inspect/lost_ranges.h"
+#include "log/inspect/scrub.h"
+#include "log/segment/segment.h"
 
 namespace millrace::log {
 

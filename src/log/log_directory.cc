@@ -6,8 +6,8 @@
 #include <array>
 #include <iterator>
 
-#include "log/file_names.h"
-#include "log/segment.h"
+#include "log/segment/file_names.h"
+#include "log/segment/segment.h"
 #include "log/sync_plan.h"
 
 namespace millrace::log {

@@ -5,10 +5,10 @@
 #include <algorithm>
 
 #include "base/plants.h"
+#include "log/directory/partition_metadata.h"
 #include "log/epoch_recovery.h"
-#include "log/file_names.h"
 #include "log/log.h"
-#include "log/partition_metadata.h"
+#include "log/segment/file_names.h"
 
 namespace millrace::log {
 

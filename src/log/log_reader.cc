@@ -5,11 +5,11 @@
 #include <algorithm>
 
 #include "base/plants.h"
-#include "log/log_compactor.h"
+#include "log/compaction/log_compactor.h"
 #include "log/log_damage.h"
 #include "log/log_directory.h"
-#include "log/producer_history.h"
-#include "log/segment_list.h"
+#include "log/producers/producer_history.h"
+#include "log/segment/segment_list.h"
 #include "record/opened_batch.h"
 
 namespace millrace::log {

@@ -8,7 +8,7 @@
 
 #include "io/disk.h"
 #include "log/log_config.h"
-#include "log/segment.h"
+#include "log/segment/segment.h"
 
 namespace millrace::log {
 

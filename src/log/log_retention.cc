@@ -5,12 +5,12 @@
 #include <algorithm>
 
 #include "base/plants.h"
+#include "log/compaction/log_compactor.h"
 #include "log/log_appender.h"
-#include "log/log_compactor.h"
 #include "log/log_directory.h"
 #include "log/log_epochs.h"
-#include "log/producer_history.h"
-#include "log/segment_list.h"
+#include "log/producers/producer_history.h"
+#include "log/segment/segment_list.h"
 
 namespace millrace::log {
 

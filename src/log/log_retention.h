@@ -9,8 +9,8 @@
 
 #include "base/time.h"
 #include "log/log_config.h"
-#include "log/producer_state.h"
-#include "log/segment.h"
+#include "log/producers/producer_state.h"
+#include "log/segment/segment.h"
 
 namespace millrace::log {
 

@@ -12,7 +12,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "io/disk.h"
-#include "log/journal_file.h"
+#include "log/directory/journal_file.h"
 
 namespace millrace::log {
 

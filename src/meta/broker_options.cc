@@ -3,7 +3,7 @@
 // defaults, except for the defaults of min.insync.replicas (depends on the number of replicas here) and
 // log.dir.
 #include "meta/options.h"
-#include "security/connection_counts.h"
+#include "security/quotas/connection_counts.h"
 
 namespace millrace::meta {
 namespace {

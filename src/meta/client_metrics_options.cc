@@ -1,6 +1,6 @@
 // The keys of a subscription to the metrics of clients (KIP-714), sorted by name.
 #include "meta/options.h"
-#include "security/client_match.h"
+#include "security/quotas/client_match.h"
 
 namespace millrace::meta {
 namespace {

@@ -20,7 +20,7 @@
 #include "base/persistent_map.h"
 #include "meta/partition_list.h"
 #include "meta/records.h"
-#include "security/acl_set.h"
+#include "security/acls/acl_set.h"
 
 namespace millrace::meta {
 

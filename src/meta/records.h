@@ -14,10 +14,10 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "meta/format_level.h"
-#include "security/acl.h"
-#include "security/delegation_token.h"
-#include "security/quota.h"
-#include "security/scram.h"
+#include "security/acls/acl.h"
+#include "security/quotas/quota.h"
+#include "security/sasl/delegation_token.h"
+#include "security/sasl/scram.h"
 
 namespace millrace::meta {
 

@@ -11,7 +11,7 @@
 #include "base/trace.h"
 #include "io/clock.h"
 #include "io/disk.h"
-#include "partition/lease.h"
+#include "partition/replication/lease.h"
 
 namespace millrace::partition {
 

@@ -22,7 +22,7 @@
 #include "partition/fetch_watches.h"
 #include "partition/offsets.h"
 #include "partition/partition_log.h"
-#include "partition/produce_waits.h"
+#include "partition/write/produce_waits.h"
 #include "replica/follower.h"
 #include "replica/leader.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "log/file_names.h"
+#include "log/segment/file_names.h"
 #include "partition/partition.h"
 #include "record/batch.h"
 

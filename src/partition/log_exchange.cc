@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "partition/group_commit.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
 #include "partition/partition_compaction.h"
+#include "partition/write/group_commit.h"
 
 namespace millrace::partition {
 

@@ -5,11 +5,11 @@
 #include <string>
 
 #include "base/metrics.h"
-#include "log/segment_writer.h"
-#include "partition/commit_recorder.h"
+#include "log/segment/segment_writer.h"
 #include "partition/directory_state.h"
-#include "partition/shared_sync.h"
-#include "partition/tail_buffer.h"
+#include "partition/write/commit_recorder.h"
+#include "partition/write/shared_sync.h"
+#include "partition/write/tail_buffer.h"
 
 namespace millrace::partition {
 

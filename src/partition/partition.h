@@ -17,20 +17,20 @@
 #include <string>
 
 #include "base/metrics.h"
-#include "partition/append_gate.h"
-#include "partition/follower_role.h"
-#include "partition/group_commit.h"
-#include "partition/leader_role.h"
 #include "partition/local_replica.h"
 #include "partition/log_exchange.h"
 #include "partition/log_lookup.h"
 #include "partition/log_rest.h"
-#include "partition/log_truncation.h"
 #include "partition/partition_compaction.h"
 #include "partition/partition_log.h"
 #include "partition/partition_retention.h"
 #include "partition/partition_scrub.h"
+#include "partition/replication/follower_role.h"
+#include "partition/replication/leader_role.h"
+#include "partition/replication/log_truncation.h"
 #include "partition/verified_reads.h"
+#include "partition/write/append_gate.h"
+#include "partition/write/group_commit.h"
 
 namespace millrace::partition {
 

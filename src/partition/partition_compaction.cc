@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "partition/group_commit.h"
 #include "partition/local_replica.h"
+#include "partition/write/group_commit.h"
 
 namespace millrace::partition {
 

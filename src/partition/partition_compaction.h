@@ -1,4 +1,4 @@
-// Runs the steps of a compaction (log/compaction.h) on the log of a partition, while the partition serves
+// Runs the steps of a compaction (log/compaction/compaction.h) on the log of a partition, while the partition serves
 // requests. Thread-safe.
 #pragma once
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "log/file_names.h"
+#include "log/segment/file_names.h"
 
 namespace millrace::partition {
 

@@ -12,9 +12,9 @@
 //     LocalReplica updates them. With durability=replicated they get the log end as the durable end.
 //   - The commit file (CommitRecorder), for the start after a crash. Its durable end may lag behind, and is
 //     lowered before a truncation. Its log start is written before the segments below it are removed.
-//   - Kafka's checkpoint files (log/checkpoints.h). The recovery point says where the scan after a crash
+//   - Kafka's checkpoint files (log/directory/checkpoints.h). The recovery point says where the scan after a crash
 //     begins. Their log start is used only if the commit file has none.
-//   - The manifest (log/manifest.h): the outlines at a clean stop, so that the next start opens no log.
+//   - The manifest (log/directory/manifest.h): the outlines at a clean stop, so that the next start opens no log.
 //
 // Guarded by the partition's lock, except where a comment says otherwise.
 #pragma once

@@ -2,9 +2,9 @@
 
 #include <utility>
 
-#include "partition/group_commit.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
+#include "partition/write/group_commit.h"
 
 namespace millrace::partition {
 namespace {

@@ -1,4 +1,4 @@
-// Gives the background checksum check (log/scrub.h) access to a partition's log, while the partition serves
+// Gives the background checksum check (log/inspect/scrub.h) access to a partition's log, while the partition serves
 // requests. Thread-safe. It has no state; Partition::scrub() creates it.
 #pragma once
 

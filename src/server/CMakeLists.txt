@@ -1,10 +1,10 @@
 # The configuration is a library of its own: text work that the tests and the documentation tools link without
 # the rest of the server.
-add_library(millrace_server_config STATIC config.cc config_environment.cc config_loader.cc image_variables.cc
-  listener_security.cc listeners.cc sasl_settings.cc)
+add_library(millrace_server_config STATIC config/config.cc config/config_environment.cc config/config_loader.cc
+  config/image_variables.cc config/listener_security.cc config/listeners.cc config/sasl_settings.cc)
 target_link_libraries(millrace_server_config PUBLIC millrace_base millrace_io millrace_meta PRIVATE millrace_warnings)
 target_include_directories(millrace_server_config PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
-add_executable(millrace_options_dump options_main.cc)
+add_executable(millrace_options_dump config/options_main.cc)
 target_link_libraries(millrace_options_dump PRIVATE millrace_server_config millrace_warnings)
 millrace_unoptimized(millrace_options_dump)
 
@@ -15,7 +15,7 @@ foreach(room base io wire link record log raft meta control group txn replica pa
   endif()
 endforeach()
 millrace_room(server
-  EXCLUDE "/server/(cluster|config|config_environment|config_loader|image_variables|listener_security|listeners|sasl_settings)\\.cc$"
+  EXCLUDE "/server/(dev/cluster|config/(config.*|image_variables|listener.*|sasl_settings))\\.cc$"
   DEPS ${server_deps} serde http registry rest sql
   LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
 
@@ -29,7 +29,7 @@ target_link_options(millrace PRIVATE $<$<CONFIG:Release>:-Wl,--gc-sections>)
 # The embedded cluster for other people's programs: one shared library that shows nothing but its header.
 #   cmake --install build/release --component cluster --prefix DIR, then find_package(Millrace); or add_subdirectory
 # (Tests that also use rooms link millrace_embedded: one process cannot hold two copies of the generated messages.)
-add_library(millrace_embedded OBJECT cluster.cc)
+add_library(millrace_embedded OBJECT dev/cluster.cc)
 target_link_libraries(millrace_embedded PUBLIC millrace_server PRIVATE millrace_warnings)
 set_target_properties(millrace_embedded PROPERTIES CXX_VISIBILITY_PRESET hidden)
 add_library(millrace_cluster SHARED $<TARGET_OBJECTS:millrace_embedded>)

@@ -8,13 +8,13 @@
 #include <cstdio>
 
 #include "io/posix_host.h"
-#include "server/config.h"
+#include "server/config/config.h"
+#include "server/config/image_variables.h"
 #include "server/end_signals.h"
-#include "server/image_variables.h"
 #include "server/node.h"
 #include "server/process_exit.h"
 #include "server/service_notify.h"
-#include "server/services.h"
+#include "server/services/services.h"
 #include "server/spdlog_sink.h"
 
 namespace millrace::server {

@@ -9,10 +9,10 @@
 #include "millrace/version.h"
 #include "platform/sql/testing/test_command.h"
 #include "server/daemon.h"
-#include "server/dev_daemon.h"
-#include "server/doctor.h"
-#include "server/embedded_limits.h"
-#include "server/probes.h"
+#include "server/dev/dev_daemon.h"
+#include "server/dev/embedded_limits.h"
+#include "server/doctor/doctor.h"
+#include "server/doctor/probes.h"
 
 namespace {
 

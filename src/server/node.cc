@@ -10,11 +10,11 @@
 #include <thread>
 #include <utility>
 
-#include "broker/credentials.h"
+#include "broker/cluster/credentials.h"
 #include "io/local_file.h"
 #include "millrace/version.h"
-#include "server/http_logins.h"
-#include "server/schema_follower.h"
+#include "server/logins/http_logins.h"
+#include "server/services/schema_follower.h"
 
 namespace millrace::server {
 namespace {

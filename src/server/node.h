@@ -23,9 +23,9 @@
 #include "net/tcp_network.h"
 #include "platform/http/server.h"
 #include "platform/http/server_metrics.h"
-#include "server/config.h"
-#include "server/listener_networks.h"
-#include "server/node_logins.h"
+#include "server/config/config.h"
+#include "server/logins/listener_networks.h"
+#include "server/logins/node_logins.h"
 #include "server/recent_log.h"
 
 namespace millrace::server {

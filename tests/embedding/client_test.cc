@@ -1,5 +1,5 @@
 // The client library against real brokers: producing, fetching, transactions, following a topic.
-#include "cli/reports.h"
+#include "cli/monitoring/reports.h"
 #include "client/admin/cluster_state.h"
 #include "client/admin/configs.h"
 #include "embedding/client_rig.h"

@@ -1,8 +1,8 @@
 // SASL messages to a server and to a client, tokens, key sets and JAAS text. The first byte chooses the target,
 // and the byte 0xff separates two messages. Without a password or a private key no login may succeed.
 #include "base/text.h"
-#include "security/jaas.h"
-#include "security/sasl_client.h"
+#include "security/sasl/jaas.h"
+#include "security/sasl/sasl_client.h"
 #include "support/listed_credentials.h"
 
 namespace {

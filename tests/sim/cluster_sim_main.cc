@@ -20,7 +20,7 @@
 //                 last line names plant, room, seed, seeds run, seconds, and what was found. With --seed as
 //                 without
 //   --plants      lists them
-//   --all-rare    a rare state (sim/rare_states.h) that no seed met is a failure; so it is with --minutes 30
+//   --all-rare    a rare state (sim/clients/rare_states.h) that no seed met is a failure; so it is with --minutes 30
 //                 or more
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
 #include <sys/wait.h>
@@ -37,8 +37,8 @@
 #include <vector>
 
 #include "seed_program.h"
-#include "sim/cluster_sim.h"
-#include "sim/plants.h"
+#include "sim/cluster/cluster_sim.h"
+#include "sim/world/plants.h"
 
 namespace {
 

@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "seed_program.h"
-#include "sim/storage_sim.h"
+#include "sim/storage/storage_sim.h"
 
 namespace {
 

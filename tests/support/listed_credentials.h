@@ -4,8 +4,8 @@
 #include <map>
 #include <string>
 
-#include "security/client_login.h"
-#include "security/sasl_server.h"
+#include "security/sasl/client_login.h"
+#include "security/sasl/sasl_server.h"
 
 namespace millrace::test {
 

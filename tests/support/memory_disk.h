@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "io/disk.h"
-#include "sim/byte_change.h"
+#include "sim/world/byte_change.h"
 
 namespace millrace::test {
 

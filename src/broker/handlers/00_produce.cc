@@ -8,9 +8,9 @@
 // at once. Small batches are appended at the end of the tick, with one write for all those of a partition; no
 // reply is sent before that. With acks=all the reply waits until the records are committed. Any reply whose
 // append reached flush.messages waits until the records are synced.
-#include "broker/append_queue.h"
 #include "broker/handlers/handlers.h"
-#include "broker/txn_produces.h"
+#include "broker/produce/append_queue.h"
+#include "broker/produce/txn_produces.h"
 
 namespace millrace::broker {
 

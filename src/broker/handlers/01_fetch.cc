@@ -24,14 +24,14 @@
 #include <tuple>
 #include <vector>
 
-#include "broker/authorization.h"
-#include "broker/fetch_sessions.h"
-#include "broker/handler_context.h"
+#include "broker/fetch/fetch_sessions.h"
+#include "broker/fetch/region_payload.h"
 #include "broker/handlers/handlers.h"
-#include "broker/leader_hints.h"
-#include "broker/region_payload.h"
-#include "broker/throttling.h"
-#include "partition/replication_throttle.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/leader_hints.h"
+#include "broker/request/throttling.h"
+#include "partition/replication/replication_throttle.h"
 #include "replica/read_replica.h"
 #include "wire/messages/fetch.h"
 

@@ -9,9 +9,9 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/end_wait.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/produce/end_wait.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/list_offsets.h"
 
 namespace millrace::broker {

@@ -20,10 +20,10 @@
 #include <string>
 #include <utility>
 
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/internal_topics.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/internal_topics.h"
 #include "control/topic_name.h"
 #include "wire/messages/metadata.h"
 

@@ -1,8 +1,8 @@
 // OffsetCommit (8), versions 2-10. Unknown topics are answered here; the rules of groups are in group/.
 //   2-4 retention time (ignored) | 6 leader epoch | 7 group instance id | 8 flexible
 //   9 member epoch (KIP-848) | 10 topic ids instead of names
-#include "broker/commit_topics.h"
-#include "broker/group_shards.h"
+#include "broker/groups/commit_topics.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/offset_commit.h"
 

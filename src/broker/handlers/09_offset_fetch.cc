@@ -3,8 +3,8 @@
 //   9 member id and epoch (KIP-848) | 10 topic ids instead of names
 #include <set>
 
-#include "broker/gather.h"
-#include "broker/group_shards.h"
+#include "broker/groups/gather.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/offset_fetch.h"
 

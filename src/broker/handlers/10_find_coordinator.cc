@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/authorization.h"
-#include "broker/coordinators.h"
+#include "broker/groups/coordinators.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
 #include "wire/messages/find_coordinator.h"
 
 namespace millrace::broker {

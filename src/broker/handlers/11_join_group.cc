@@ -1,5 +1,5 @@
 // JoinGroup (11), versions 0-9. The rules are in group/.
-#include "broker/group_shards.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/join_group.h"
 

@@ -1,5 +1,5 @@
 // Heartbeat (12), versions 0-4. The rules are in group/.
-#include "broker/group_shards.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/heartbeat.h"
 

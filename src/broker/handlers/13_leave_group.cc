@@ -1,5 +1,5 @@
 // LeaveGroup (13), versions 0-5. The rules are in group/.
-#include "broker/group_shards.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/leave_group.h"
 

@@ -2,8 +2,8 @@
 //   3 flexible | 4 state filter | 5 type filter
 #include <algorithm>
 
-#include "broker/gather.h"
-#include "broker/group_shards.h"
+#include "broker/groups/gather.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/list_groups.h"
 

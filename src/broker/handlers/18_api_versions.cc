@@ -8,10 +8,10 @@
 
 #include "base/contains.h"
 #include "base/text.h"
-#include "broker/authorization.h"
 #include "broker/dispatcher.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "control/features.h"
 #include "wire/messages/api_versions.h"
 

@@ -2,12 +2,12 @@
 // the topic.
 //   4 -1 asks for the broker's default partitions and replication factor
 //   5 flexible, configs in the response | 7 topic id
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
-#include "broker/partition_host.h"
-#include "broker/throttling.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/throttling.h"
+#include "broker/storage/partition_host.h"
 #include "wire/messages/create_topics.h"
 
 namespace millrace::broker {

@@ -1,10 +1,10 @@
 // DeleteTopics (20), versions 1-6.
 //   4 flexible | 5 error message | 6 by name or id
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
-#include "broker/throttling.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/throttling.h"
 #include "wire/messages/delete_topics.h"
 
 namespace millrace::broker {

@@ -7,10 +7,10 @@
 // are committed.
 #include <set>
 
-#include "broker/end_wait.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/internal_topics.h"
+#include "broker/produce/end_wait.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/internal_topics.h"
 #include "wire/messages/delete_records.h"
 
 namespace millrace::broker {

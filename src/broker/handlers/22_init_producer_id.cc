@@ -1,10 +1,10 @@
 // InitProducerId (22), versions 0-5. Any broker gives an idempotent producer a new id. With a transactional
 // id, the coordinator fences the earlier producers of that id.
 //   2 flexible | 3 the producer's id and epoch (KIP-360) | 4 PRODUCER_FENCED | 5 TRANSACTION_ABORTABLE
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/txn_shards.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/transactions/txn_shards.h"
 #include "wire/messages/init_producer_id.h"
 
 namespace millrace::broker {

@@ -1,8 +1,8 @@
 // OffsetForLeaderEpoch (23), versions 2-4: the end offset of an epoch, for a client that checks for
 // truncation (KIP-320). If a log is at rest, its old epochs are only in its files: then the request runs on
 // the disk's thread pool.
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/offset_for_leader_epoch.h"
 
 namespace millrace::broker {

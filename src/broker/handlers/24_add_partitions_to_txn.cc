@@ -2,10 +2,10 @@
 //   2 PRODUCER_FENCED | 3 flexible | 4 several transactions, verification (KIP-890) | 5 TRANSACTION_ABORTABLE
 // Kafka means versions 4 and 5 for brokers, but some clients take the highest version that is offered. A client
 // needs the same ACLs in all versions.
-#include "broker/authorization.h"
-#include "broker/gather.h"
+#include "broker/groups/gather.h"
 #include "broker/handlers/handlers.h"
-#include "broker/txn_shards.h"
+#include "broker/request/authorization.h"
+#include "broker/transactions/txn_shards.h"
 #include "wire/messages/add_partitions_to_txn.h"
 
 namespace millrace::broker {

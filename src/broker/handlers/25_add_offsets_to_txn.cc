@@ -1,7 +1,7 @@
 // AddOffsetsToTxn (25), versions 0-4: adds the group's partition of __consumer_offsets to the transaction.
 //   2 PRODUCER_FENCED | 3 flexible | 4 TRANSACTION_ABORTABLE
 #include "broker/handlers/handlers.h"
-#include "broker/txn_shards.h"
+#include "broker/transactions/txn_shards.h"
 #include "wire/messages/add_offsets_to_txn.h"
 
 namespace millrace::broker {

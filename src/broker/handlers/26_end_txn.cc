@@ -1,7 +1,7 @@
 // EndTxn (26), versions 0-5. Answered when the decision is committed; the markers are written afterwards.
 //   2 PRODUCER_FENCED | 3 flexible | 4 TRANSACTION_ABORTABLE | 5 raises the producer's epoch (KIP-890)
 #include "broker/handlers/handlers.h"
-#include "broker/txn_shards.h"
+#include "broker/transactions/txn_shards.h"
 #include "wire/messages/end_txn.h"
 
 namespace millrace::broker {

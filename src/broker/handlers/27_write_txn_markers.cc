@@ -1,11 +1,11 @@
 // WriteTxnMarkers (27), versions 1-2. Answered when the markers are committed. A client may only abort a
-// hanging transaction (broker/operator_abort.h).
+// hanging transaction (broker/transactions/operator_abort.h).
 //   2 transaction version (KIP-1228)
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/operator_abort.h"
-#include "broker/txn_shards.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/transactions/operator_abort.h"
+#include "broker/transactions/txn_shards.h"
 #include "wire/messages/write_txn_markers.h"
 
 namespace millrace::broker {

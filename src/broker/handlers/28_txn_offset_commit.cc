@@ -1,10 +1,10 @@
 // TxnOffsetCommit (28), versions 0-5: offsets that count when the producer's transaction commits.
 //   2 leader epoch | 3 flexible, member and generation (KIP-447) | 4 TRANSACTION_ABORTABLE
 //   5 adds the group's partition to the transaction (KIP-890)
-#include "broker/commit_topics.h"
-#include "broker/group_shards.h"
+#include "broker/groups/commit_topics.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
-#include "broker/txn_verification.h"
+#include "broker/transactions/txn_verification.h"
 #include "wire/messages/txn_offset_commit.h"
 
 namespace millrace::broker {

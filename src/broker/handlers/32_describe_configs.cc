@@ -8,10 +8,10 @@
 
 #include "base/broker_report.h"
 #include "base/contains.h"
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/reports.h"
+#include "broker/monitoring/reports.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "meta/config_view.h"
 #include "wire/messages/describe_configs.h"
 

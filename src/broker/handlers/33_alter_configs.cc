@@ -3,10 +3,10 @@
 // (KIP-339).
 //
 // The changes of one resource are all made or none; they are in force when the reply is sent.
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "control/topic_name.h"
 #include "wire/messages/alter_configs.h"
 #include "wire/messages/incremental_alter_configs.h"

@@ -2,9 +2,9 @@
 //   2 flexible
 // Answered when the moves are recorded; DescribeLogDirs shows their progress. REPLICA_NOT_AVAILABLE: this
 // broker has no replica of the partition; if it gets one later, the replica is created in that directory.
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "log/checkpoints.h"
+#include "broker/request/handler_context.h"
+#include "log/directory/checkpoints.h"
 #include "wire/messages/alter_replica_log_dirs.h"
 
 namespace millrace::broker {

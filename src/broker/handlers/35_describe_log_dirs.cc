@@ -8,11 +8,11 @@
 #include <map>
 #include <set>
 
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/partition_host.h"
-#include "broker/replica_moves.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/storage/partition_host.h"
+#include "broker/storage/replica_moves.h"
 #include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::broker {

@@ -1,9 +1,9 @@
 // CreatePartitions (37), versions 0-3: partitions can grow, never shrink.
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
-#include "broker/throttling.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/throttling.h"
 #include "wire/messages/create_partitions.h"
 
 namespace millrace::broker {

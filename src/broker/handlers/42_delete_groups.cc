@@ -1,9 +1,9 @@
 // DeleteGroups (42), versions 0-2: each group is deleted by its own coordinator. The state of a share group is
 // removed from the share coordinators first.
-#include "broker/gather.h"
-#include "broker/group_shards.h"
+#include "broker/groups/gather.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
-#include "broker/share_work.h"
+#include "broker/shares/share_work.h"
 #include "wire/messages/delete_groups.h"
 
 namespace millrace::broker {

@@ -2,11 +2,11 @@
 //   1 election type, top-level error | 2 flexible
 #include <map>
 
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/named_partitions.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/elect_leaders.h"
 
 namespace millrace::broker {

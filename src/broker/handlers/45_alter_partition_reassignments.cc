@@ -1,10 +1,10 @@
 // AlterPartitionReassignments (45), versions 0-1: moves replicas to other brokers, or cancels a move.
 //   1 whether the number of replicas may change
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/named_partitions.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/alter_partition_reassignments.h"
 
 namespace millrace::broker {

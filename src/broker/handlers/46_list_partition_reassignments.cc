@@ -1,9 +1,9 @@
 // ListPartitionReassignments (46), version 0: the moves in progress, of some partitions or of all.
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/named_partitions.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "control/ongoing_reassignments.h"
 #include "wire/messages/list_partition_reassignments.h"
 

@@ -1,7 +1,7 @@
 // OffsetDelete (47), version 0: deletes committed offsets of topics to which no member of the group
 // subscribes.
-#include "broker/commit_topics.h"
-#include "broker/group_shards.h"
+#include "broker/groups/commit_topics.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
 #include "wire/messages/offset_delete.h"
 

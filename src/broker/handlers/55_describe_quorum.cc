@@ -4,11 +4,11 @@
 #include <algorithm>
 #include <set>
 
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/partition_host.h"
-#include "broker/quorum_description.h"
+#include "broker/quorum/quorum_description.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/storage/partition_host.h"
 #include "wire/messages/describe_quorum.h"
 
 namespace millrace::broker {

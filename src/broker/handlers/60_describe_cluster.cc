@@ -1,7 +1,7 @@
 // DescribeCluster (60), versions 0-2.
 //   1 endpoint type (controllers are not served on a client listener) | 2 fenced brokers
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/describe_cluster.h"
 
 namespace millrace::broker {

@@ -2,8 +2,8 @@
 // (KIP-664).
 #include <set>
 
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/describe_producers.h"
 
 namespace millrace::broker {

@@ -1,8 +1,8 @@
 // UnregisterBroker (64), version 0: removes the registration of a broker that will not come back.
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "wire/messages/unregister_broker.h"
 
 namespace millrace::broker {

@@ -1,7 +1,7 @@
 // DescribeTransactions (65), version 0 (KIP-664). Unlike in Kafka, a finished transaction has no start time.
-#include "broker/gather.h"
+#include "broker/groups/gather.h"
 #include "broker/handlers/handlers.h"
-#include "broker/txn_shards.h"
+#include "broker/transactions/txn_shards.h"
 #include "wire/messages/describe_transactions.h"
 
 namespace millrace::broker {

@@ -1,9 +1,9 @@
 // ListTransactions (66), versions 0-2: the transactional ids of all coordinators of this broker (KIP-664).
 //   1 duration filter; unlike in Kafka, finished transactions never pass it | 2 pattern for the id
-#include "broker/gather.h"
+#include "broker/groups/gather.h"
 #include "broker/handlers/handlers.h"
-#include "broker/txn_shards.h"
-#include "group/regex.h"
+#include "broker/transactions/txn_shards.h"
+#include "group/consumer/regex.h"
 #include "wire/messages/list_transactions.h"
 
 namespace millrace::broker {

@@ -1,10 +1,10 @@
 // ConsumerGroupHeartbeat (68), versions 0-1 (KIP-848). The rules are in group/.
 //   1 regular expressions; the client chooses its member id
-#include "broker/authorization.h"
-#include "broker/group_shards.h"
+#include "broker/groups/group_shards.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
 #include "control/features.h"
-#include "group/consumer_protocol.h"
+#include "group/consumer/consumer_protocol.h"
 
 namespace millrace::broker {
 

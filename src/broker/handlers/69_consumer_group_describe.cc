@@ -1,8 +1,8 @@
 // ConsumerGroupDescribe (69), versions 0-1 (KIP-848): each group is described by its own coordinator.
 //   1 whether a member is classic
-#include "broker/describe_groups.h"
+#include "broker/groups/describe_groups.h"
 #include "broker/handlers/handlers.h"
-#include "group/consumer_protocol.h"
+#include "group/consumer/consumer_protocol.h"
 
 namespace millrace::broker {
 

@@ -2,11 +2,11 @@
 //
 // Nothing is kept of a client until it pushes metrics. Clients are asked for cumulative sums, as Prometheus
 // needs them, and for no compression.
-#include "broker/client_metrics.h"
-#include "broker/client_subscriptions.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/throttling.h"
+#include "broker/monitoring/client_metrics.h"
+#include "broker/monitoring/client_subscriptions.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/throttling.h"
 #include "wire/messages/get_telemetry_subscriptions.h"
 #include "wire/messages/push_telemetry.h"
 

@@ -2,8 +2,8 @@
 //   0 client metrics only
 //   1 topics (2), brokers (4), broker loggers (8), client metrics (16), groups that have settings (32)
 #include "base/contains.h"
-#include "broker/authorization.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
 #include "wire/messages/list_config_resources.h"
 
 namespace millrace::broker {

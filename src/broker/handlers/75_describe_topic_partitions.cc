@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/handlers/handlers.h"
-#include "broker/internal_topics.h"
+#include "broker/request/internal_topics.h"
 #include "control/topic_name.h"
 #include "wire/messages/describe_topic_partitions.h"
 

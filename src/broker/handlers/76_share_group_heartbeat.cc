@@ -1,8 +1,8 @@
 // ShareGroupHeartbeat (76) and ShareGroupDescribe (77), version 1 (KIP-932).
-#include "broker/authorization.h"
-#include "broker/describe_groups.h"
+#include "broker/groups/describe_groups.h"
 #include "broker/handlers/handlers.h"
-#include "broker/share_work.h"
+#include "broker/request/authorization.h"
+#include "broker/shares/share_work.h"
 #include "control/features.h"
 
 namespace millrace::broker {

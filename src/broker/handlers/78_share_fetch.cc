@@ -1,16 +1,16 @@
 // ShareFetch (78) and ShareAcknowledge (79), versions 1-2 (KIP-932).
 //   2 acquire mode (KIP-1206), renewal of locks (KIP-1222)
 //
-// Both become a ShareRequest (broker/share_request.h). BatchSize is a hint for brokers that keep state for
+// Both become a ShareRequest (broker/shares/share_request.h). BatchSize is a hint for brokers that keep state for
 // each acquired batch, and is ignored.
 #include <algorithm>
 
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/leader_hints.h"
-#include "broker/share_request.h"
-#include "broker/throttling.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/leader_hints.h"
+#include "broker/request/throttling.h"
+#include "broker/shares/share_request.h"
 #include "control/features.h"
 #include "group/limits.h"
 #include "wire/messages/share_acknowledge.h"

@@ -1,9 +1,9 @@
 // AddRaftVoter (80), versions 0-1, and RemoveRaftVoter (81), version 0: change the voters of the metadata
 // quorum (KIP-853). A node must follow the metadata log, and have caught up, before it can vote.
 //   80: 1 whether the answer waits until the change is committed (here it always does)
-#include "broker/authorization.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
 #include "raft/raft.h"
 #include "wire/messages/add_raft_voter.h"
 #include "wire/messages/remove_raft_voter.h"

@@ -4,10 +4,10 @@
 //   1 number of complete records (KIP-1226). The coordinator counts them itself and ignores the writer's.
 //
 // Clients may only ask for summaries. Even a read changes the state: its leader epoch fences the real leader.
-#include "broker/authorization.h"
-#include "broker/gather.h"
+#include "broker/groups/gather.h"
 #include "broker/handlers/handlers.h"
-#include "broker/share_coordinators.h"
+#include "broker/request/authorization.h"
+#include "broker/shares/share_coordinators.h"
 #include "share/state_messages.h"
 
 namespace millrace::broker {

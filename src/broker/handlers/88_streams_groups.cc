@@ -2,16 +2,16 @@
 // If the coordinator finds that internal topics of the application are missing, the heartbeat's response waits until the controller has created them. If that fails, the response's status gives the reason.
 #include <fmt/format.h>
 
-#include "broker/authorization.h"
-#include "broker/controller_channel.h"
-#include "broker/describe_groups.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
+#include "broker/groups/describe_groups.h"
 #include "broker/handlers/handlers.h"
-#include "broker/internal_topics.h"
-#include "broker/throttling.h"
+#include "broker/request/authorization.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/internal_topics.h"
+#include "broker/request/throttling.h"
 #include "control/features.h"
 #include "control/topic_name.h"
-#include "group/streams_protocol.h"
+#include "group/streams/streams_protocol.h"
 #include "wire/messages/streams_group_describe.h"
 
 namespace millrace::broker {

@@ -4,11 +4,11 @@
 // The group's coordinator lists the partitions that have state. Their share coordinators know the start
 // offsets, and their leaders the high watermarks. A partition without state has start offset and lag -1; the
 // lag is also -1 if the leader does not answer.
-#include "broker/broker_requests.h"
-#include "broker/gather.h"
+#include "broker/groups/gather.h"
 #include "broker/handlers/handlers.h"
-#include "broker/share_state_channel.h"
-#include "broker/share_work.h"
+#include "broker/request/broker_requests.h"
+#include "broker/shares/share_state_channel.h"
+#include "broker/shares/share_work.h"
 #include "wire/messages/describe_share_group_offsets.h"
 #include "wire/messages/list_offsets.h"
 

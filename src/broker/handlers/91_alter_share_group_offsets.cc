@@ -1,7 +1,7 @@
 // AlterShareGroupOffsets (91) and DeleteShareGroupOffsets (92), version 0 (KIP-932). The group must have no
 // members. After coordinator_not_available the change may have been made in part; clients repeat the request.
 #include "broker/handlers/handlers.h"
-#include "broker/share_work.h"
+#include "broker/shares/share_work.h"
 #include "wire/messages/alter_share_group_offsets.h"
 #include "wire/messages/delete_share_group_offsets.h"
 

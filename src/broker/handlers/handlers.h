@@ -3,7 +3,7 @@
 // includes the messages that it uses.
 #pragma once
 
-#include "broker/call.h"
+#include "broker/request/call.h"
 
 namespace millrace::wire {
 struct AddOffsetsToTxnRequest;

@@ -1,9 +1,9 @@
 // What the handlers for ACLs, users, delegation tokens, quotas and features share.
 #pragma once
 
-#include "broker/controller_channel.h"
-#include "broker/handler_context.h"
+#include "broker/cluster/controller_channel.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/handler_context.h"
 
 namespace millrace::broker {
 

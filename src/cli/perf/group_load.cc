@@ -5,7 +5,7 @@
 #include <fstream>
 #include <set>
 
-#include "cli/json.h"
+#include "cli/output/json.h"
 #include "cli/perf/histogram.h"
 #include "cli/perf/perf_commands.h"
 #include "client/group_member.h"

@@ -4,11 +4,11 @@
 #include <map>
 
 #include "cli/arguments.h"
-#include "cli/config_commands.h"
 #include "cli/perf/call_kinds.h"
 #include "cli/perf/login.h"
 #include "cli/perf/share_consumer.h"
 #include "cli/perf/transactional_producer.h"
+#include "cli/topics/config_commands.h"
 #include "client/offsets.h"
 #include "io/posix_random.h"
 #include "record/codec.h"

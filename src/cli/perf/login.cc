@@ -1,7 +1,7 @@
 #include "cli/perf/login.h"
 
 #include "cli/perf/request_channel.h"
-#include "security/sasl_client.h"
+#include "security/sasl/sasl_client.h"
 #include "wire/messages/sasl_authenticate.h"
 #include "wire/messages/sasl_handshake.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "base/text.h"
-#include "cli/json.h"
+#include "cli/output/json.h"
 
 namespace millrace::cli {
 namespace {

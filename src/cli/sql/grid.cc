@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cwchar>
 
-#include "cli/terminal.h"
+#include "cli/output/terminal.h"
 
 namespace millrace::cli {
 namespace {

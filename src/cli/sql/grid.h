@@ -1,4 +1,4 @@
-// Tables with borders that fit a terminal. Unlike cli/table.h, rows can be printed as they arrive.
+// Tables with borders that fit a terminal. Unlike cli/output/table.h, rows can be printed as they arrive.
 #pragma once
 
 #include <string>

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "base/result.h"
+#include "cli/output/terminal.h"
 #include "cli/sql/grid.h"
-#include "cli/terminal.h"
 
 namespace millrace::cli {
 

@@ -12,7 +12,7 @@
 #include <sstream>
 
 #include "base/text.h"
-#include "cli/json.h"
+#include "cli/output/json.h"
 #include "cli/sql/entities.h"
 #include "cli/sql/input.h"
 #include "cli/sql/line_editor.h"

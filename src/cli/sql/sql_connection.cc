@@ -3,8 +3,8 @@
 #include <fmt/core.h>
 
 #include "base/text.h"
-#include "cli/json.h"
-#include "cli/registry_access.h"
+#include "cli/output/json.h"
+#include "cli/records/registry_access.h"
 #include "cli/sql/entities.h"
 #include "client/client_properties.h"
 

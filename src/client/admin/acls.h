@@ -3,7 +3,7 @@
 #pragma once
 
 #include "client/session.h"
-#include "security/acl.h"
+#include "security/acls/acl.h"
 
 namespace millrace::client {
 

@@ -7,7 +7,7 @@
 #include "io/clock.h"
 #include "platform/http/mailbox.h"
 #include "platform/http/server.h"
-#include "security/audit_log.h"
+#include "security/acls/audit_log.h"
 
 namespace millrace::http {
 

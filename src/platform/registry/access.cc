@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "platform/blocking/session.h"
 #include "platform/service/caller_logins.h"
-#include "security/acl.h"
+#include "security/acls/acl.h"
 
 namespace millrace::registry {
 namespace {

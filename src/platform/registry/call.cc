@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
-#include "platform/registry/contract.h"
+#include "platform/registry/client/contract.h"
 #include "platform/serde/framing.h"
 #include "platform/serde/protobuf/protobuf.h"
 

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "platform/registry/contract.h"
+#include "platform/registry/client/contract.h"
 #include "platform/registry/forwarded.h"
 #include "platform/registry/history.h"
 #include "platform/service/signature.h"

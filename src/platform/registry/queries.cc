@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
-#include "platform/registry/contract.h"
+#include "platform/registry/client/contract.h"
 #include "platform/registry/endpoints.h"
 #include "platform/serde/framing.h"
 

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "platform/http/message.h"
-#include "platform/registry/contract.h"
-#include "platform/registry/subject_name.h"
+#include "platform/registry/client/contract.h"
+#include "platform/registry/client/subject_name.h"
 #include "security/crypto.h"
 
 namespace millrace::registry {

@@ -17,7 +17,7 @@
 #include <map>
 #include <variant>
 
-#include "platform/registry/schema_content.h"
+#include "platform/registry/client/schema_content.h"
 
 namespace millrace::registry {
 

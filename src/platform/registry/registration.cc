@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "platform/registry/client/contract.h"
 #include "platform/registry/compatibility.h"
-#include "platform/registry/contract.h"
 #include "platform/registry/endpoints.h"
 
 namespace millrace::registry {

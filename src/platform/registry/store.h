@@ -5,9 +5,9 @@
 #include <set>
 #include <span>
 
+#include "platform/registry/client/subject_name.h"
 #include "platform/registry/records.h"
 #include "platform/registry/sharded_map.h"
-#include "platform/registry/subject_name.h"
 
 namespace millrace::registry {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "client/fetched_batch.h"
-#include "platform/registry/record_codec.h"
+#include "platform/registry/client/record_codec.h"
 
 namespace millrace::rest {
 

@@ -3,7 +3,7 @@
 
 #include "client/consumer.h"
 #include "client/producer.h"
-#include "platform/registry/client.h"
+#include "platform/registry/client/client.h"
 #include "platform/rest/embedded_format.h"
 #include "platform/service/settings.h"
 

@@ -3,7 +3,7 @@
 #include "client/admin/cluster_state.h"
 #include "client/admin/topics.h"
 #include "platform/rest/v3_address.h"
-#include "security/acl.h"
+#include "security/acls/acl.h"
 #include "wire/messages/create_partitions.h"
 #include "wire/messages/create_topics.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "platform/http/message.h"
-#include "security/client_login.h"
+#include "security/sasl/client_login.h"
 
 namespace millrace::service {
 

@@ -1,5 +1,5 @@
 // What a process needs to know about a service that it runs, such as the schema registry. The same service
-// runs beside a broker or alone (server/services.h).
+// runs beside a broker or alone (server/services/services.h).
 #pragma once
 
 #include <memory>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "platform/blocking/session.h"
-#include "sim/network.h"
+#include "sim/world/network.h"
 
 namespace millrace::sim {
 

@@ -7,7 +7,7 @@
 #include <map>
 
 #include "platform/streams/topology.h"
-#include "sim/dice.h"
+#include "sim/world/dice.h"
 
 namespace millrace::sim {
 

@@ -16,7 +16,7 @@
 #include "platform/streams/runtime/topic_layout.h"
 #include "platform/streams/state/task_state.h"
 #include "servers.h"
-#include "sim/node.h"
+#include "sim/cluster/node.h"
 #include "wire/messages/delete_records.h"
 
 namespace millrace::sim {

@@ -1,5 +1,5 @@
 // Requests of a broker to itself and to other brokers.
-#include "broker/broker_requests.h"
+#include "broker/request/broker_requests.h"
 
 #include "led_partitions_rig.h"
 #include "support/scripted_stream.h"

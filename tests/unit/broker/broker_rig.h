@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "broker/broker.h"
-#include "broker/call.h"
-#include "broker/handler_context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/request/call.h"
+#include "broker/request/handler_context.h"
 #include "support/asked_network.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"

@@ -1,4 +1,4 @@
-#include "broker/convergence.h"
+#include "broker/cluster/convergence.h"
 
 #include "support/catch.h"
 #include "support/manual_loop.h"

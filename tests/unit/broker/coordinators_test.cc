@@ -1,5 +1,5 @@
 // Which coordinators go on when the metadata change.
-#include "broker/group_shards.h"
+#include "broker/groups/group_shards.h"
 
 #include "support/catch.h"
 #include "support/partition_rig.h"

@@ -1,5 +1,5 @@
 // What a broker tells the controller about its directories: once each, again when it could not be told.
-#include "broker/directory_reports.h"
+#include "broker/cluster/directory_reports.h"
 
 #include <deque>
 

@@ -1,4 +1,4 @@
-#include "broker/disk_watch.h"
+#include "broker/storage/disk_watch.h"
 
 #include "support/catch.h"
 #include "support/deferred_disk.h"

@@ -1,5 +1,5 @@
 // Incremental fetch sessions (KIP-227): what opens, goes on and ends one.
-#include "broker/fetch_sessions.h"
+#include "broker/fetch/fetch_sessions.h"
 
 #include <numeric>
 

@@ -1,7 +1,7 @@
 // Which directories count as an old copy.
-#include "broker/generations.h"
+#include "broker/quorum/generations.h"
 
-#include "broker/data_directories.h"
+#include "broker/storage/data_directories.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"
 #include "support/memory_disk.h"

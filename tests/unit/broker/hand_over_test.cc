@@ -1,5 +1,5 @@
 // Producers while a broker gives away what it leads.
-#include "broker/hand_over.h"
+#include "broker/cluster/hand_over.h"
 
 #include "support/partition_rig.h"
 

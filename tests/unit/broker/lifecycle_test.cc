@@ -1,5 +1,5 @@
 // A broker's life as its controller sees it: catching up, registering, heartbeats, being forgotten, leaving.
-#include "broker/lifecycle.h"
+#include "broker/cluster/lifecycle.h"
 
 #include <deque>
 

@@ -1,9 +1,9 @@
-#include "broker/partition_host.h"
+#include "broker/storage/partition_host.h"
 
-#include "log/checkpoints.h"
-#include "log/commit_file.h"
+#include "log/directory/checkpoints.h"
+#include "log/directory/commit_file.h"
 
-#include "log/partition_metadata.h"
+#include "log/directory/partition_metadata.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"
 #include "support/memory_disk.h"

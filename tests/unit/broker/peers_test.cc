@@ -1,5 +1,5 @@
 // The ways to other nodes: what is told of them, to whom, and when they are tried again.
-#include "broker/peers.h"
+#include "broker/quorum/peers.h"
 
 #include <deque>
 #include <optional>

@@ -2,8 +2,8 @@
 // batches.
 #include <deque>
 
-#include "broker/append_queue.h"
-#include "broker/tick_appends.h"
+#include "broker/produce/append_queue.h"
+#include "broker/produce/tick_appends.h"
 #include "broker_rig.h"
 #include "support/partition_rig.h"
 #include "wire/messages/produce.h"

@@ -1,9 +1,9 @@
 // A partition that changes its data directory while it serves, and what a crash at any moment leaves of it.
-#include "broker/replica_moves.h"
+#include "broker/storage/replica_moves.h"
 
 #include <limits>
 
-#include "broker/partition_host.h"
+#include "broker/storage/partition_host.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"
 #include "support/memory_disk.h"

@@ -1,5 +1,5 @@
 // Configuration values as partitions are told them.
-#include "broker/topic_settings.h"
+#include "broker/storage/topic_settings.h"
 
 #include "support/catch.h"
 

@@ -1,11 +1,11 @@
 // Dumping files made by hand, sound and damaged.
-#include "cli/dump_command.h"
+#include "cli/disk/dump_command.h"
 
-#include "cli/internal_records.h"
-#include "cli/json.h"
+#include "cli/disk/internal_records.h"
+#include "cli/output/json.h"
 #include "client/range_assignor.h"
-#include "log/checkpoints.h"
-#include "log/offset_index.h"
+#include "log/directory/checkpoints.h"
+#include "log/segment/offset_index.h"
 #include "record/builder.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"

@@ -2,11 +2,11 @@
 #include "cli/arguments.h"
 #include "cli/completion.h"
 #include "cli/exit_codes.h"
-#include "cli/json.h"
-#include "cli/produce_command.h"
-#include "cli/record_format.h"
-#include "cli/table.h"
-#include "cli/terminal.h"
+#include "cli/output/json.h"
+#include "cli/output/table.h"
+#include "cli/output/terminal.h"
+#include "cli/records/produce_command.h"
+#include "cli/records/record_format.h"
 #include "support/catch.h"
 
 namespace millrace::cli {

@@ -1,4 +1,4 @@
-#include "cli/line_diff.h"
+#include "cli/output/line_diff.h"
 
 #include "support/catch.h"
 

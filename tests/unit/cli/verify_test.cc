@@ -1,8 +1,8 @@
 // Reading histories from a disk and printing verdicts.
-#include "cli/verify_command.h"
+#include "cli/disk/verify_command.h"
 
 #include "check/history_file.h"
-#include "cli/json.h"
+#include "cli/output/json.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 

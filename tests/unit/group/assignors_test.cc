@@ -1,9 +1,9 @@
-#include "group/assignors.h"
+#include "group/consumer/assignors.h"
 
 #include <random>
 
 #include "base/contains.h"
-#include "group/balance.h"
+#include "group/consumer/balance.h"
 #include "unit/group/consumer_rig.h"
 
 namespace millrace::group::testing {

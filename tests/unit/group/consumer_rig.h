@@ -1,8 +1,8 @@
 // Clients of both protocols for one consumer group "g" on a ShardHost.
 #pragma once
 
-#include "group/classic_consumer.h"
-#include "group/consumer_protocol.h"
+#include "group/consumer/classic_consumer.h"
+#include "group/consumer/consumer_protocol.h"
 #include "unit/group/shard_host.h"
 
 namespace millrace::group::testing {

@@ -1,7 +1,7 @@
 // The small parts: the partition hash, records and their damage, subscriptions, the offset store, limits.
+#include "group/classic/subscription.h"
 #include "group/offsets.h"
 #include "group/partition_for.h"
-#include "group/subscription.h"
 #include "shard_host.h"
 #include "wire/records/group_metadata.h"
 #include "wire/records/offset_commit.h"

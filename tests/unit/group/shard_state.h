@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "group/classic_protocol.h"
+#include "group/classic/classic_protocol.h"
 #include "group/shard.h"
 
 namespace millrace::group::testing {

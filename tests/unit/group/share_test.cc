@@ -1,5 +1,5 @@
-#include "group/share_assignor.h"
-#include "group/share_protocol.h"
+#include "group/share/share_assignor.h"
+#include "group/share/share_protocol.h"
 #include "unit/group/shard_host.h"
 
 namespace millrace::group {

@@ -1,8 +1,8 @@
 // Streams groups (KIP-1071): topologies, the task assignor, and members that send heartbeats to a shard.
 #include <random>
 
-#include "group/streams_assignor.h"
-#include "group/streams_protocol.h"
+#include "group/streams/streams_assignor.h"
+#include "group/streams/streams_protocol.h"
 #include "unit/group/shard_host.h"
 #include "wire/messages/streams_group_describe.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/crc32c.h"
 #include "ledger/metadata_check.h"
-#include "log/file_names.h"
+#include "log/segment/file_names.h"
 #include "record/builder.h"
 #include "support/catch.h"
 #include "support/manual_loop.h"

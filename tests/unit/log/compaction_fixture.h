@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "log/compaction.h"
+#include "log/compaction/compaction.h"
 #include "log_fixture.h"
 #include "record/control_batch.h"
 

@@ -1,5 +1,5 @@
 // Damage to one file costs no more than that file had.
-#include "log/checked_file.h"
+#include "log/directory/checked_file.h"
 
 #include "log_fixture.h"
 

@@ -1,7 +1,7 @@
 // A data directory: whose it is, who uses it, what it holds.
-#include "log/data_directory.h"
+#include "log/directory/data_directory.h"
 
-#include "log/partition_metadata.h"
+#include "log/directory/partition_metadata.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 

@@ -1,5 +1,5 @@
 // The walk over files that `dump` is made of.
-#include "log/dump.h"
+#include "log/inspect/dump.h"
 
 #include "log_fixture.h"
 

@@ -2,10 +2,10 @@
 // headers.
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "log/checkpoints.h"
-#include "log/commit_file.h"
-#include "log/data_directory.h"
-#include "log/partition_metadata.h"
+#include "log/directory/checkpoints.h"
+#include "log/directory/commit_file.h"
+#include "log/directory/data_directory.h"
+#include "log/directory/partition_metadata.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

@@ -1,10 +1,10 @@
 // The journal of a data directory: what a power cut takes from segments is put back, and nothing else.
-#include "log/journal_file.h"
+#include "log/directory/journal_file.h"
 
-#include "log/data_directory.h"
-#include "log/file_names.h"
-#include "log/partition_metadata.h"
-#include "log/pending_records.h"
+#include "log/directory/data_directory.h"
+#include "log/directory/partition_metadata.h"
+#include "log/directory/pending_records.h"
+#include "log/segment/file_names.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 

@@ -1,7 +1,7 @@
 // What a clean stop writes down of every log, and what opening one does on the first write.
-#include "log/manifest.h"
-#include "log/data_directory.h"
-#include "log/partition_metadata.h"
+#include "log/directory/manifest.h"
+#include "log/directory/data_directory.h"
+#include "log/directory/partition_metadata.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

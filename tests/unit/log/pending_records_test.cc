@@ -1,5 +1,5 @@
 // Pending records continue a segment, and never change another copy of the partition.
-#include "log/pending_records.h"
+#include "log/directory/pending_records.h"
 
 #include "base/endian.h"
 #include "log_fixture.h"

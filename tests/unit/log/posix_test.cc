@@ -4,7 +4,7 @@
 #include <cstdlib>
 
 #include "io/posix_disk.h"
-#include "log/verify.h"
+#include "log/inspect/verify.h"
 #include "log_fixture.h"
 #include "record/control_batch.h"
 #include "unit/io/temp_directory.h"

@@ -2,7 +2,7 @@
 #include <random>
 
 #include "base/endian.h"
-#include "log/partition_metadata.h"
+#include "log/directory/partition_metadata.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

@@ -1,10 +1,10 @@
 // Giving up damage and taking in directories: what is lost is said, kept aside, and the rest opens again.
-#include "log/repair.h"
+#include "log/inspect/repair.h"
 
-#include "log/file_names.h"
-#include "log/lost_ranges.h"
-#include "log/manifest.h"
-#include "log/partition_metadata.h"
+#include "log/directory/manifest.h"
+#include "log/directory/partition_metadata.h"
+#include "log/inspect/lost_ranges.h"
+#include "log/segment/file_names.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

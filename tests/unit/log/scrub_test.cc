@@ -1,7 +1,7 @@
 // The background scrub of closed segments, in steps.
-#include "log/scrub.h"
+#include "log/inspect/scrub.h"
 
-#include "log/file_names.h"
+#include "log/segment/file_names.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

@@ -1,6 +1,6 @@
 // Zeros written ahead: when they are written, and that nothing takes them for records or for damage.
-#include "log/dump.h"
-#include "log/repair.h"
+#include "log/inspect/dump.h"
+#include "log/inspect/repair.h"
 #include "log_fixture.h"
 
 namespace millrace::log {

@@ -1,5 +1,5 @@
-#include "log/checkpoints.h"
-#include "log/data_directory.h"
+#include "log/directory/checkpoints.h"
+#include "log/directory/data_directory.h"
 #include "support/catch.h"
 #include "support/memory_disk.h"
 

@@ -1,10 +1,10 @@
 // The offline check: sound directories have no damage, and every kind of damage is found where it is.
-#include "log/verify.h"
+#include "log/inspect/verify.h"
 
 #include "compaction_fixture.h"
-#include "log/file_names.h"
-#include "log/manifest.h"
-#include "log/partition_metadata.h"
+#include "log/directory/manifest.h"
+#include "log/directory/partition_metadata.h"
+#include "log/segment/file_names.h"
 
 namespace millrace::log {
 namespace {

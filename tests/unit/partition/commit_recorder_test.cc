@@ -1,6 +1,6 @@
 // What the commit file is told, when, and what that is worth after a crash.
 
-#include "partition/commit_recorder.h"
+#include "partition/write/commit_recorder.h"
 
 #include "support/partition_rig.h"
 

@@ -1,5 +1,5 @@
 // Who is heard, and for how long a session holds.
-#include "partition/lease.h"
+#include "partition/replication/lease.h"
 
 #include "support/catch.h"
 

@@ -1,5 +1,5 @@
 // How much throttled replication may take, and whose.
-#include "partition/replication_throttle.h"
+#include "partition/replication/replication_throttle.h"
 
 #include "partition/partition_config.h"
 #include "support/catch.h"

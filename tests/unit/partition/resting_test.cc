@@ -1,5 +1,5 @@
 // Partitions whose log is at rest: what they know without a file, and how they wake.
-#include "log/partition_metadata.h"
+#include "log/directory/partition_metadata.h"
 #include "support/partition_rig.h"
 
 namespace millrace::partition {

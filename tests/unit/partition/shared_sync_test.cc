@@ -1,9 +1,9 @@
 // Many partitions, one sync: what the journal takes, when it is emptied, and who goes his own way.
-#include "partition/shared_sync.h"
+#include "partition/write/shared_sync.h"
 
 #include <set>
 
-#include "log/file_names.h"
+#include "log/segment/file_names.h"
 #include "support/catch.h"
 #include "support/deferred_disk.h"
 #include "support/manual_loop.h"

@@ -1,5 +1,5 @@
 // The tail buffer on a real file system. The storage simulation adds power failures and failing disks.
-#include "partition/tail_buffer.h"
+#include "partition/write/tail_buffer.h"
 
 #include <atomic>
 #include <mutex>
@@ -7,8 +7,8 @@
 #include <thread>
 
 #include "io/posix_disk.h"
-#include "log/data_directory.h"
-#include "log/file_names.h"
+#include "log/directory/data_directory.h"
+#include "log/segment/file_names.h"
 #include "support/catch.h"
 #include "support/deferred_disk.h"
 #include "support/manual_loop.h"

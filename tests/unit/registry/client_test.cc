@@ -1,4 +1,4 @@
-#include "platform/registry/client.h"
+#include "platform/registry/client/client.h"
 
 #include <nlohmann/json.hpp>
 

@@ -1,4 +1,4 @@
-#include "security/audit_log.h"
+#include "security/acls/audit_log.h"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "security/authorizer.h"
+#include "security/acls/authorizer.h"
 
 #include <algorithm>
 #include <array>

@@ -1,12 +1,12 @@
-#include "security/quota.h"
+#include "security/quotas/quota.h"
 
 #include <cmath>
 #include <thread>
 
-#include "security/client_match.h"
-#include "security/connection_counts.h"
 #include "security/ip_address.h"
-#include "security/quota_usage.h"
+#include "security/quotas/client_match.h"
+#include "security/quotas/connection_counts.h"
+#include "security/quotas/quota_usage.h"
 #include "support/catch.h"
 
 namespace millrace::security {

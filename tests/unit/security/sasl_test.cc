@@ -1,6 +1,6 @@
 // Signed tokens are tested in tests/e2e/authentication.py, where another program signs them.
-#include "security/jaas.h"
-#include "security/sasl_client.h"
+#include "security/sasl/jaas.h"
+#include "security/sasl/sasl_client.h"
 #include "support/catch.h"
 #include "support/listed_credentials.h"
 

@@ -1,4 +1,4 @@
-#include "server/control_socket.h"
+#include "server/dev/control_socket.h"
 
 #include <unistd.h>
 

@@ -1,4 +1,4 @@
-#include "server/dev_commands.h"
+#include "server/dev/dev_commands.h"
 
 #include <string>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "server/gated_network.h"
+#include "server/dev/gated_network.h"
 
 #include <deque>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "server/listeners.h"
+#include "server/config/listeners.h"
 
 #include "support/catch.h"
 

@@ -1,7 +1,7 @@
 #include "support/catch.h"
 
-#include "server/config.h"
-#include "server/image_variables.h"
+#include "server/config/config.h"
+#include "server/config/image_variables.h"
 
 namespace millrace::server {
 

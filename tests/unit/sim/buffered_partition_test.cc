@@ -1,10 +1,10 @@
 // A partition with a tail buffer on the simulated disk, in orders of events that the random workload of the
 // storage simulation seldom reaches.
-#include "log/file_names.h"
-#include "log/tail_index.h"
+#include "log/directory/tail_index.h"
+#include "log/segment/file_names.h"
 #include "partition/partition.h"
 #include "record/builder.h"
-#include "sim/disk.h"
+#include "sim/world/disk.h"
 #include "support/catch.h"
 
 namespace millrace::sim {

@@ -1,4 +1,4 @@
-#include "sim/knobs.h"
+#include "sim/clients/knobs.h"
 
 #include "meta/options.h"
 #include "support/catch.h"

@@ -1,4 +1,4 @@
-#include "sim/quorum_rules.h"
+#include "sim/cluster/quorum_rules.h"
 
 #include <deque>
 #include <map>

@@ -1,11 +1,11 @@
-#include "sim/rare_states.h"
+#include "sim/clients/rare_states.h"
 
 #include <set>
 
-#include "sim/disk.h"
-#include "sim/knobs.h"
-#include "sim/node_lines.h"
-#include "sim/state_watch.h"
+#include "sim/clients/knobs.h"
+#include "sim/cluster/node_lines.h"
+#include "sim/cluster/state_watch.h"
+#include "sim/world/disk.h"
 #include "support/catch.h"
 
 namespace millrace::sim {

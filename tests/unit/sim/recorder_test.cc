@@ -1,4 +1,4 @@
-#include "sim/recorder.h"
+#include "sim/clients/recorder.h"
 
 #include "support/catch.h"
 

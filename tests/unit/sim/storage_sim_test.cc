@@ -1,4 +1,4 @@
-#include "sim/storage_sim.h"
+#include "sim/storage/storage_sim.h"
 
 #include "support/catch.h"
 

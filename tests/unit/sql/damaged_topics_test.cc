@@ -4,7 +4,7 @@
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/testing/sandbox.h"
-#include "sim/dice.h"
+#include "sim/world/dice.h"
 #include "support/catch.h"
 
 namespace millrace::sql {

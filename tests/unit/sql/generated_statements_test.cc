@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "sim/dice.h"
+#include "sim/world/dice.h"
 #include "support/catch.h"
 #include "support/sql_generator.h"
 

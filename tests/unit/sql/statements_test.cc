@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include "platform/sql/analysis/inserts.h"
 #include "platform/sql/formats/row_codec.h"
 #include "platform/sql/functions/registry.h"
+#include "platform/sql/planner/inserts.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/testing/sandbox.h"
 #include "platform/sql/testing/test_command.h"

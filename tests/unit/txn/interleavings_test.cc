@@ -10,7 +10,7 @@
 #include <deque>
 #include <iostream>
 
-#include "sim/dice.h"
+#include "sim/world/dice.h"
 #include "support/catch.h"
 #include "txn_rig.h"
 

@@ -3,8 +3,8 @@
 
 #include <memory>
 
-#include "log/producer_state.h"
-#include "log/txn_guard.h"
+#include "log/producers/producer_state.h"
+#include "log/producers/txn_guard.h"
 #include "txn/coordinator.h"
 
 namespace millrace::txn {

@@ -3,9 +3,9 @@
 
 #include "base/text.h"
 #include "platform/serde/decimal.h"
-#include "platform/sql/analysis/messages.h"
 #include "platform/sql/expression/compiler.h"
 #include "platform/sql/expression/evaluators.h"
+#include "platform/sql/planner/messages.h"
 
 namespace millrace::sql {
 namespace {

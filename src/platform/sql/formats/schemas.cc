@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "io/posix_clock.h"
-#include "platform/registry/client.h"
+#include "platform/registry/client/client.h"
 
 namespace millrace::sql {
 namespace {

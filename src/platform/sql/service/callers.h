@@ -5,7 +5,7 @@
 #include <mutex>
 #include "platform/blocking/producer.h"
 #include "platform/sql/service/service_config.h"
-#include "security/acl.h"
+#include "security/acls/acl.h"
 
 namespace millrace::sql {
 

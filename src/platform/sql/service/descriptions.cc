@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "client/admin/group_description.h"
 #include "platform/serde/iso_time.h"
-#include "platform/sql/analysis/queries.h"
+#include "platform/sql/planner/queries.h"
 #include "platform/sql/service/cluster.h"
 #include "platform/sql/service/handlers.h"
 #include "platform/sql/service/row_writer.h"

@@ -1,7 +1,7 @@
 #include "platform/sql/service/dry_run.h"
 
-#include "platform/sql/analysis/inserts.h"
-#include "platform/sql/analysis/queries.h"
+#include "platform/sql/planner/inserts.h"
+#include "platform/sql/planner/queries.h"
 #include "platform/sql/service/handlers.h"
 #include "platform/sql/service/topics.h"
 

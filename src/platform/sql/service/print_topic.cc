@@ -3,7 +3,7 @@
 #include "base/endian.h"
 #include "base/utf8.h"
 #include "platform/blocking/consumer.h"
-#include "platform/registry/record_codec.h"
+#include "platform/registry/client/record_codec.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/service/query_kinds.h"
 #include "platform/sql/service/topics.h"

@@ -1,7 +1,7 @@
 // The kinds of queries that stream their result to a client. Each returns at its end or when the job is stopped.
 #pragma once
 
-#include "platform/sql/analysis/queries.h"
+#include "platform/sql/planner/queries.h"
 #include "platform/sql/service/call.h"
 #include "platform/sql/service/row_writer.h"
 

@@ -5,7 +5,7 @@
 #include "base/text.h"
 #include "client/admin/topics.h"
 #include "platform/blocking/without_exceptions.h"
-#include "platform/sql/analysis/queries.h"
+#include "platform/sql/planner/queries.h"
 #include "platform/streams/state/state_directory.h"
 
 namespace millrace::sql {

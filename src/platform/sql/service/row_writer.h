@@ -2,7 +2,7 @@
 // parse every HTTP chunk alone.
 #pragma once
 
-#include "platform/sql/analysis/catalog.h"
+#include "platform/sql/catalog/catalog.h"
 #include "platform/sql/formats/row_codec.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/service/jobs.h"

@@ -6,7 +6,7 @@
 #include "io/local_file.h"
 #include "platform/http/syntax.h"
 #include "platform/service/peers.h"
-#include "platform/sql/analysis/command.h"
+#include "platform/sql/catalog/command.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/property_name.h"

@@ -1,9 +1,9 @@
 // The keys of the SQL server, and the properties that a session may override. See docs/sql-server.md.
 #pragma once
 
-#include "platform/registry/client.h"
+#include "platform/registry/client/client.h"
 #include "platform/service/settings.h"
-#include "platform/sql/analysis/catalog.h"
+#include "platform/sql/catalog/catalog.h"
 #include "platform/streams/runtime/application_options.h"
 #include "platform/streams/state/state_directory.h"
 

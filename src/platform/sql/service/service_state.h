@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/uuid.h"
-#include "platform/sql/analysis/command.h"
+#include "platform/sql/catalog/command.h"
 
 namespace millrace::sql {
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "client/admin/topics.h"
-#include "platform/sql/analysis/command.h"
+#include "platform/sql/catalog/command.h"
 
 namespace millrace::sql {
 

@@ -3,12 +3,12 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "platform/sql/analysis/definition.h"
-#include "platform/sql/analysis/inserts.h"
-#include "platform/sql/analysis/messages.h"
+#include "platform/sql/catalog/definition.h"
+#include "platform/sql/execution/steps.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/formats/row_codec.h"
-#include "platform/sql/plan/steps.h"
+#include "platform/sql/planner/inserts.h"
+#include "platform/sql/planner/messages.h"
 #include "platform/sql/syntax/printer.h"
 #include "platform/streams/topology_builder.h"
 

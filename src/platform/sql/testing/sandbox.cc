@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "platform/serde/json_codec.h"
-#include "platform/sql/analysis/inserts.h"
-#include "platform/sql/analysis/messages.h"
-#include "platform/sql/analysis/settings.h"
-#include "platform/sql/plan/query_plan.h"
+#include "platform/sql/planner/inserts.h"
+#include "platform/sql/planner/messages.h"
+#include "platform/sql/planner/query_plan.h"
+#include "platform/sql/planner/settings.h"
 
 namespace millrace::sql {
 namespace {

@@ -2,7 +2,7 @@
 // record is processed completely before the call that wrote it returns.
 #pragma once
 
-#include "platform/sql/analysis/queries.h"
+#include "platform/sql/planner/queries.h"
 #include "platform/streams/test_driver.h"
 
 namespace millrace::sql {

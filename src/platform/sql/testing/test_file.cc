@@ -5,8 +5,8 @@
 
 #include "base/text.h"
 #include "io/local_file.h"
-#include "platform/sql/analysis/messages.h"
-#include "platform/sql/analysis/settings.h"
+#include "platform/sql/planner/messages.h"
+#include "platform/sql/planner/settings.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/testing/assertions.h"
 

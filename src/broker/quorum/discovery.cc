@@ -1,0 +1,331 @@
+#include "broker/quorum/discovery.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "broker/quorum/founding.h"
+#include "broker/quorum/generations.h"
+#include "broker/quorum/seat.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr int64_t kHelloTimeoutMs = 2'000;
+// The least time between two requests to one address:
+constexpr int64_t kUrgentGapMs = 100;
+constexpr int64_t kRegularGapMs = 5'000;
+constexpr int64_t kFreshMs = 1'500;  // an older reply does not show that its sender still runs
+constexpr int64_t kProbeKeptMs = 60'000;
+constexpr size_t kHintsPerNode = 4;
+constexpr size_t kNodesMax = 10'000;
+
+}  // namespace
+
+void Discovery::start(Events events) {
+  events_ = std::move(events);
+  stored_ = seat_.stored_addresses();
+  running_ = config_.internal.has_value();
+  if (running_ && (peers_.knows_any() || !addresses_to_ask(config_).empty())) {
+    // A machine that was given the settings of another advertises the address of that one.
+    add_hint({config_.node_id, own_address()});
+    for (const ledger::NodeAddress& a : stored_) add_hint(a);
+    for (const ledger::NodeAddress& a : config_.voters) add_hint(a);
+    step(kNoBroker);
+  }
+  if (probes_.empty() && !std::exchange(cleared_, true)) events_.on_cleared();
+}
+
+// --- requests ---
+
+void Discovery::step(BrokerId leader) {
+  if (!running_) return;
+  if (leader != kNoBroker) {
+    for (const BrokerId voter : raft_.membership().voters) {
+      if (voter != config_.node_id) probe_node(voter, kRegularGapMs);
+    }
+  } else {
+    for (const ledger::NodeAddress& a : peers_.addresses()) probe(a.endpoint, kUrgentGapMs);
+    for (const auto& [node, hints] : hints_) probe_node(node, kUrgentGapMs);
+    for (const io::Endpoint& at : addresses_to_ask(config_)) probe(at, kUrgentGapMs);
+  }
+  drop_old_probes();
+  if (cleared_) store_addresses(leader != kNoBroker);
+}
+
+void Discovery::ask(BrokerId node) {
+  probe_node(node, kUrgentGapMs);
+}
+
+void Discovery::ask_voters() {
+  for (const BrokerId voter : raft_.membership().voters) {
+    if (const io::Endpoint* at = peers_.address_of(voter)) probe(*at, 0);
+  }
+}
+
+void Discovery::probe_node(BrokerId node, int64_t gap_ms) {
+  const io::Endpoint* at = peers_.address_of(node);
+  if (at != nullptr) probe(*at, gap_ms);
+  const auto hints = hints_.find(node);
+  if (hints == hints_.end() || (at != nullptr && reply_of(node, *at) != nullptr)) return;
+  for (const io::Endpoint& hint : hints->second) probe(hint, gap_ms);
+}
+
+void Discovery::probe(const io::Endpoint& at, int64_t gap_ms) {
+  if (!running_) return;
+  Probe& p = probes_[to_string(at)];
+  const int64_t now_ms = env_.clock->now().mono_ms;
+  if (p.asking || now_ms - p.asked_ms < gap_ms) return;
+  p.at = at;
+  p.asking = true;
+  p.asked_ms = now_ms;
+  const ledger::HelloRequest request{config_.node_id, seat_.directory(), seat_.founding().quorum_id(),
+                                     seat_.process(), own_address(),     generations_.known()};
+  peers_.ask_address(at, ledger::kHelloApi, ledger::encode(request), kHelloTimeoutMs,
+                     [this, at](const Result<MutableByteView>& answer) { on_reply(at, answer); });
+}
+
+void Discovery::drop_old_probes() {
+  const int64_t now_ms = env_.clock->now().mono_ms;
+  std::erase_if(probes_, [&](const auto& entry) {
+    const Probe& p = entry.second;
+    if (p.asking || now_ms - p.asked_ms < kProbeKeptMs) return false;
+    peers_.release(p.at);
+    return true;
+  });
+}
+
+// --- replies ---
+
+void Discovery::on_reply(const io::Endpoint& at, const Result<MutableByteView>& answer) {
+  if (!running_) return;
+  Probe& p = probes_.at(to_string(at));
+  p.asking = false;
+  p.ended_ms = env_.clock->now().mono_ms;
+  p.reply.reset();
+  if (answer.ok()) {
+    if (auto reply = ledger::decode_hello_reply(*answer); reply.ok()) p.reply = std::move(*reply);
+  }
+  if (p.reply && is_member(*p.reply) && p.reply->process != seat_.process()) {
+    if (const Status current = generations_.learn(p.reply->node, p.reply->generations); !current.ok())
+      return events_.on_refused(current.error());
+    if (p.reply->node != config_.node_id && answered_.size() < kNodesMax) answered_.insert(p.reply->node);
+    for (const ledger::NodeAddress& a : p.reply->addresses) add_hint(a);
+  }
+  std::vector<BrokerId> concerned;
+  if (p.reply) concerned.push_back(p.reply->node);
+  for (const ledger::NodeAddress& a : peers_.addresses()) {
+    if (ledger::same_address(a.endpoint, at)) concerned.push_back(a.node);
+  }
+  for (const BrokerId node : concerned) choose_address(node);
+  clear_if_possible();
+}
+
+void Discovery::add_hint(const ledger::NodeAddress& address) {
+  if (address.node.v < 0 || (hints_.size() == kNodesMax && !hints_.contains(address.node))) return;
+  std::deque<io::Endpoint>& hints = hints_[address.node];
+  const auto same = [&](const io::Endpoint& at) { return ledger::same_address(at, address.endpoint); };
+  if (std::ranges::any_of(hints, same)) return;
+  // With no earlier hint, no address of the node has been found to be wrong.
+  if (hints.empty() && !peers_.knows(address.node)) peers_.set_address(address.node, address.endpoint);
+  if (hints.size() == kHintsPerNode) hints.pop_front();
+  hints.push_back(address.endpoint);
+}
+
+// Of two processes with one node id, the voter gets the messages; otherwise the one that had them.
+void Discovery::choose_address(BrokerId node) {
+  const auto hints = hints_.find(node);
+  const io::Endpoint* at = peers_.address_of(node);
+  const Probe* current = at != nullptr ? find(*at) : nullptr;
+  if (node == config_.node_id || (at != nullptr && (current == nullptr || current->ended_ms == INT64_MIN)))
+    return;
+  const raft::Membership members = membership();
+  const ledger::HelloReply* there = at != nullptr ? reply_of(node, *at) : nullptr;
+  if (there != nullptr && (!members.is_voter(node) || members.votes_with(node, there->directory))) return;
+  for (size_t i = 0; hints != hints_.end() && i < hints->second.size(); ++i) {
+    const io::Endpoint hint = hints->second[i];
+    const ledger::HelloReply* other = reply_of(node, hint, kFreshMs);
+    if (other == nullptr || (there != nullptr && !members.votes_with(node, other->directory))) continue;
+    trace_.info("node {} is at {}", node.v, to_string(hint));
+    if (current != nullptr) add_hint({node, current->at});
+    return peers_.set_address(node, hint);
+  }
+  // Requests for the controller, which name no quorum, must not reach another cluster.
+  if (current == nullptr || !current->reply || !current->reply->founding || is_member(*current->reply))
+    return;
+  const ledger::Founding& other = *current->reply->founding;
+  const ledger::Founding& own = seat_.founding();
+  if (other.replaces(own.quorum_id()) || own.replaces(other.quorum_id())) return;
+  trace_.warn("node {} {} ({})", node.v, fault_of(node, members), quorum_key(config_));
+  add_hint({node, current->at});
+  peers_.forget(node);
+}
+
+void Discovery::clear_if_possible() {
+  if (cleared_) return;
+  for (const io::Endpoint& hint : hints_[config_.node_id]) {
+    const Probe* p = find(hint);
+    if (p == nullptr) return probe(hint, 0);
+    if (p->ended_ms == INT64_MIN) return;
+  }
+  const auto pending = [](const auto& entry) { return entry.second.ended_ms == INT64_MIN; };
+  if (twin() != nullptr || (answered_.empty() && std::ranges::any_of(probes_, pending))) return;
+  cleared_ = true;
+  events_.on_cleared();
+}
+
+// --- requests of other nodes ---
+
+void Discovery::on_hello(const ledger::HelloRequest& request, ledger::HelloReply& reply) {
+  if (!running_) return;
+  reply.is_duplicate = !cleared_ && twin() != nullptr;
+  if (request.quorum_id != seat_.founding().quorum_id() || request.process == seat_.process()) return;
+  reply.generations = generations_.known();
+  if (const Status current = generations_.learn(request.node, request.generations); !current.ok())
+    return events_.on_refused(current.error());
+  if (request.node == config_.node_id) return;
+  // The sender finds a refusal out by itself, from the addresses in the reply.
+  (void)claim({request.node, request.address}, request.directory, request.process);
+  if (!has_answered(request.node) && membership().is_voter(request.node)) ask(request.node);
+}
+
+Status Discovery::claim(const ledger::NodeAddress& address, const Uuid& directory, const Uuid& process) {
+  add_hint(address);
+  const io::Endpoint* at = peers_.address_of(address.node);
+  if (at != nullptr && ledger::same_address(*at, address.endpoint)) return {};
+  const ledger::HelloReply* there = at != nullptr ? reply_of(address.node, *at) : nullptr;
+  if (there != nullptr && there->directory == directory && there->process == process)
+    return {};  // a second name
+  if (at != nullptr) probe(*at, kUrgentGapMs);
+  probe(address.endpoint, kUrgentGapMs);
+  if (there == nullptr || reply_of(address.node, *at, kFreshMs) == nullptr)
+    return Error(ErrorCode::not_controller, "the address is being checked");
+  const std::string text =
+      fmt::format("two processes have node.id {}: the one at {} stays, the one at {} is kept out",
+                  address.node.v, to_string(*at), to_string(address.endpoint));
+  if (uint64_t held_back = 0; complaints_.admit(env_.clock->now().mono_ms, held_back))
+    trace_.warn("{}", text);
+  return Error(ErrorCode::duplicate_broker_registration, text);
+}
+
+// --- what is known ---
+
+const Discovery::Probe* Discovery::find(const io::Endpoint& at) const {
+  const auto found = probes_.find(to_string(at));
+  return found == probes_.end() ? nullptr : &found->second;
+}
+
+bool Discovery::is_member(const ledger::HelloReply& reply) const {
+  return reply.founding && reply.founding->quorum_id() == seat_.founding().quorum_id();
+}
+
+const ledger::HelloReply* Discovery::reply_of(BrokerId node, const io::Endpoint& at,
+                                              int64_t age_ms_max) const {
+  const Probe* p = find(at);
+  if (p == nullptr || !p->reply || p->reply->node != node || !is_member(*p->reply)) return nullptr;
+  return p->reply->is_duplicate || env_.clock->now().mono_ms - p->ended_ms > age_ms_max ? nullptr
+                                                                                        : &*p->reply;
+}
+
+// Also one that waits itself: of two that start together, neither is known to be the right one. A node that
+// has taken part before gives way only to its own clone: between two directories the other nodes decide.
+const Discovery::Probe* Discovery::twin() const {
+  const int64_t now_ms = env_.clock->now().mono_ms;
+  for (const auto& [address, p] : probes_) {
+    if (!p.reply || p.reply->node != config_.node_id || now_ms - p.ended_ms > kRegularGapMs) continue;
+    if (!is_member(*p.reply) || p.reply->process == seat_.process()) continue;
+    if (p.reply->directory == seat_.directory() || seat_.stored_addresses().empty()) return &p;
+  }
+  return nullptr;
+}
+
+const ledger::Founding* Discovery::successor() const {
+  for (const auto& [address, p] : probes_) {
+    if (p.reply && p.reply->founding && p.reply->founding->replaces(seat_.founding().quorum_id()))
+      return &*p.reply->founding;
+  }
+  return nullptr;
+}
+
+raft::Membership Discovery::membership() const {
+  return raft_.started() ? raft_.membership() : seat_.founding().membership();
+}
+
+std::string Discovery::fault_of(BrokerId voter, const raft::Membership& members) const {
+  const io::Endpoint* at = peers_.address_of(voter);
+  if (const auto hints = hints_.find(voter); at == nullptr && hints != hints_.end() && !hints->second.empty())
+    at = &hints->second.back();
+  if (at == nullptr) return "has no known address";
+  const Probe* p = find(*at);
+  if (p == nullptr || !p->reply) return "does not answer at " + to_string(*at);
+  const ledger::HelloReply& r = *p->reply;
+  if (!r.founding) return fmt::format("at {} is starting, or has an empty directory", to_string(*at));
+  if (!is_member(r) || r.node != voter) {
+    return fmt::format("is not at {}: there is node {} of {} {}", to_string(*at), r.node.v,
+                       is_member(r) ? "this cluster," : "another cluster,",
+                       r.founding->cluster_id.to_string());
+  }
+  if (r.is_duplicate) return "runs twice";
+  return members.votes_with(voter, r.directory) ? ""
+                                                : fmt::format("at {} has lost its directory", to_string(*at));
+}
+
+std::string Discovery::waiting_for() const {
+  if (const Probe* other = twin()) {
+    return fmt::format("the other process with node.id {}, at {}, to end; each node needs its own node.id",
+                       config_.node_id.v, to_string(other->at));
+  }
+  const raft::Membership members = membership();
+  std::string faults;
+  size_t lost = 0;
+  for (const BrokerId voter : members.voters) {
+    const bool self = voter == config_.node_id;
+    const io::Endpoint* at = peers_.address_of(voter);
+    const ledger::HelloReply* reply = at != nullptr ? reply_of(voter, *at) : nullptr;
+    const bool is_lost = !members.votes_with(voter, self    ? seat_.directory()
+                                                    : reply ? reply->directory
+                                                            : Uuid());
+    lost += is_lost ? 1 : 0;
+    const std::string fault = !self     ? fault_of(voter, members)
+                              : is_lost ? "(this one) has lost its directory"
+                                        : "";
+    if (!fault.empty()) faults += fmt::format("{} node {} {}", faults.empty() ? ":" : ";", voter.v, fault);
+  }
+  std::string text = fmt::format("a leader of the metadata log, which needs {} of the {} voters{}",
+                                 members.majority(), members.voters.size(), faults);
+  if (members.voters.size() - lost < members.majority()) {
+    return text +
+           ". Start these nodes with their disks again; if the disks are gone, run "
+           "`millrace disk recover-quorum` on the node with the newest metadata";
+  }
+  if (faults.empty()) return text;
+  return fmt::format("{}. A node with a new address is found through {}{}", text, quorum_key(config_),
+                     authorizer_hint(config_));
+}
+
+// --- the file ---
+
+// `current`: the membership is that of the leader, so the nodes outside it have left.
+void Discovery::store_addresses(bool current) {
+  if (storing_ || !peers_.knows_any()) return;
+  ledger::KnownAddresses known{peers_.addresses()};
+  if (current)
+    std::erase_if(known.addresses, [this](const auto& a) { return !raft_.membership().contains(a.node); });
+  known.addresses.push_back({config_.node_id, own_address()});
+  if (known.addresses == stored_) return;
+  storing_ = true;
+  const auto written = std::make_shared<bool>(false);
+  env_.disk->run(
+      *env_.control_loop,
+      [&disk = *env_.disk, path = seat_.path_of(kAddressesFile), known, written] {
+        *written = disk.replace_file(path, ledger::encode(known)).ok();  // if not: at the next step again
+      },
+      [this, known, written] {
+        storing_ = false;
+        if (*written) stored_ = known.addresses;
+      });
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,265 @@
+#include "broker/quorum/seat.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/contains.h"
+#include "base/plants.h"
+#include "broker/quorum/discovery.h"
+#include "broker/quorum/founding.h"
+#include "broker/quorum/metadata_ledger.h"
+#include "broker/storage/partition_host.h"
+#include "ledger/quorum_recovery.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr size_t kAddressesFileMax = size_t{8} << 20;
+
+// A start that found no quorum leaves a metadata log without these two files.
+bool has_metadata(io::Disk& disk, const std::string& directory) {
+  const std::string hard_state =
+      io::join_path(std::string(ledger::kMetadataLogDirectory), ledger::kHardStateFile);
+  return disk.exists(io::join_path(directory, ledger::kFoundingFile)) ||
+         disk.exists(io::join_path(directory, hard_state));
+}
+
+bool holds_partitions(io::Disk& disk, const std::string& directory) {
+  const Result<std::vector<io::DirectoryEntry>> entries = disk.list(directory);
+  return entries.ok() && std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) {
+           const std::optional<log::PartitionName> name = log::parse_partition_directory(entry.name);
+           return entry.is_directory && name && !name->being_deleted && name->topic != kMetadataTopic;
+         });
+}
+
+}  // namespace
+
+Seat::Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host, Peers& peers,
+           MetadataLedger& metadata)
+    : env_(env), config_(config), host_(host), peers_(peers), ledger_(metadata) {}
+
+Seat::~Seat() = default;
+
+std::string Seat::path_of(std::string_view name) const {
+  return io::join_path(host_.data_directories().metadata_directory().path(), name);
+}
+
+Status Seat::check(Stored& stored) const {
+  io::Disk& disk = *env_.disk;
+  const std::vector<std::string>& directories = config_.log_dirs;
+  if (directories.empty()) return {};  // opening them reports it
+  const bool seated = has_metadata(disk, directories.front());
+  for (size_t i = 1; i < directories.size(); ++i) {
+    if (!has_metadata(disk, directories[i])) continue;
+    const std::string text =
+        seated
+            ? fmt::format(
+                  "{} and {} both hold a metadata log, and only one can be this node's: put that "
+                  "directory first in log.dirs, and rename {} and {} in the other",
+                  directories.front(), directories[i], ledger::kMetadataLogDirectory, ledger::kFoundingFile)
+            : fmt::format("the metadata log is in {0}, but log.dirs begins with {1}: put {0} first",
+                          directories[i], directories.front());
+    return Error(ErrorCode::inconsistent_cluster_id, text);
+  }
+  if (seated) return {};
+  const auto data =
+      std::ranges::find_if(directories, [&](const auto& d) { return holds_partitions(disk, d); });
+  if (data == directories.end()) return {};
+  stored.data = *data;
+  if (!addresses_to_ask(config_).empty()) return {};
+  return Error(ErrorCode::inconsistent_cluster_id, refusal_to_found(config_, stored.data));
+}
+
+Status Seat::load(Stored& stored) {
+  if (env_.disk->exists(file_path())) {
+    TRY_ASSIGN(stored.seat, ledger::read_quorum_seat(*env_.disk, config_.log_dirs.front()));
+  }
+  stored.has_served = env_.disk->exists(path_of(log::kRecoveryPointCheckpoint));
+  if (stored.seat && env_.disk->exists(path_of(kAddressesFile))) {
+    TRY_ASSIGN(const Bytes bytes, env_.disk->read_file(path_of(kAddressesFile), kAddressesFileMax));
+    // A damaged file is written again; until then the settings name the other nodes.
+    if (auto known = ledger::decode_known_addresses(bytes); known.ok())
+      stored.addresses = std::move(known->addresses);
+  }
+  return open_metadata_log(stored.seat);
+}
+
+Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
+  const std::string path = host_.data_directories().metadata_path();
+  const bool alone = seat && seat->votes_alone(config_.node_id);
+  // Before the log is opened, which would create it.
+  if (alone && seat->begun && !env_.disk->exists(io::join_path(path, ledger::kHardStateFile))) {
+    return Error(ErrorCode::corrupt,
+                 path +
+                     ": the metadata log is missing; without it the partitions in the data "
+                     "directories belong to no topic");
+  }
+  Status opened = ledger_.open(path, alone);
+  if (opened.code() != ErrorCode::corrupt || !seat || alone) return opened;
+  // Not done automatically: without this node's vote the quorum may lose its majority.
+  return Error(
+      ErrorCode::corrupt,
+      fmt::format("{}; other nodes have the metadata, too: rename {} and start again, then give this "
+                  "node its vote back (millrace cluster replace {})",
+                  opened.error().message, path, config_.node_id.v));
+}
+
+void Seat::adopt(Stored stored) {
+  seat_ = std::move(stored.seat);
+  data_ = std::move(stored.data);
+  stored_addresses_ = std::move(stored.addresses);
+  process_ = env_.random->uuid();
+  if (!seat_ && stored.has_served) new_directory_ = env_.random->uuid();
+}
+
+Status Seat::prepare() {
+  leave_lost_seat();
+  for (const ledger::NodeAddress& a : stored_addresses_) peers_.set_address(a.node, a.endpoint);
+  for (const ledger::NodeAddress& v : config_.voters) peers_.set_address(v.node, v.endpoint);
+  QuorumFounding::Params params;
+  params.directory = directory();
+  if (!host_.data_directories().cluster_id().empty()) {
+    const Result<Uuid> id = Uuid::parse(host_.data_directories().cluster_id());
+    if (!id.ok()) {
+      return Error(ErrorCode::invalid_config,
+                   "cluster.id " + host_.data_directories().cluster_id() + " is not a 22-character uuid");
+    }
+    params.configured_cluster = *id;
+  }
+  params.proposed_cluster = host_.data_directories()
+                                .metadata_directory()
+                                .id();  // does not change if the node crashes while it founds
+  params.data = data_;
+  finding_ = std::make_unique<QuorumFounding>(env_, config_, peers_, std::move(params));
+  if (seat_) finding_->settled(seat_->founding);  // so that no cluster is founded with this node
+  return {};
+}
+
+// The metadata log records the votes that this node gave. Without the log it must not vote again as the same
+// voter: it follows with a new directory id, and gets a vote again when the old one was removed.
+void Seat::leave_lost_seat() {
+  if (!seat_ || !seat_->begun || !ledger_.runner().is_blank()) return;
+  trace_.warn(
+      "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
+      "been replaced (millrace cluster replace {})",
+      host_.data_directories().metadata_path(), config_.node_id.v);
+  if (planted(Plant::vote_after_lost_log)) return;
+  seat_->founding.may_vote = false;
+  seat_->directory = env_.random->uuid();
+  seat_->begun = false;
+}
+
+Uuid Seat::directory() const {
+  const Uuid& own = seat_ ? seat_->directory : new_directory_;
+  return own.is_zero() ? host_.data_directories().metadata_directory().id() : own;
+}
+
+void Seat::find(const std::function<void(const Status&)>& done) {
+  if (seat_) {
+    const ledger::Founding& founding = seat_->founding;
+    if (founding.may_vote && contains(founding.nodes(), config_.node_id) &&
+        !founding.names(config_.node_id, directory())) {
+      return done(Error(ErrorCode::invalid_config, host_.data_directories().metadata_directory().path() +
+                                                       " is not the directory that node " +
+                                                       std::to_string(config_.node_id.v) + " votes with"));
+    }
+    if (seat_->begun) return done({});
+    // A node that crashed while it founded continues with that; one that has lost its log looks for others.
+    const bool founds = founding.may_vote && contains(founding.nodes(), config_.node_id);
+    if (founds || peers_.knows_any() || !addresses_to_ask(config_).empty()) return done({});
+    return done(
+        Error(ErrorCode::invalid_config,
+              host_.data_directories().metadata_path() +
+                  ": the metadata log is missing, and nobody is known who has the metadata: name other "
+                  "nodes in controller.quorum.bootstrap.servers"));
+  }
+  if (!ledger_.runner().is_blank()) {
+    return done(Error(ErrorCode::corrupt,
+                      file_path() + " is missing: nobody knows to which quorum the metadata log belongs"));
+  }
+  finding_->begin([this, done](Result<ledger::Founding> found) {
+    if (!found.ok()) return done(found.error());
+    seat_ = ledger::QuorumSeat{std::move(*found), new_directory_, false};
+    done({});
+  });
+}
+
+// Records this node's seat before its first vote or message in the quorum. The order of the writes ensures
+// that a crash leaves no metadata log without a quorum, and no vote that could be forgotten.
+Status Seat::record() const {
+  ledger::QuorumSeat seat = *seat_;
+  const std::string path = file_path();
+  TRY(host_.data_directories().claim(seat.founding.cluster_id.to_string()));
+  TRY(env_.disk->replace_file(path, ledger::encode(seat)));
+  if (ledger_.runner().is_blank()) TRY(ledger_.runner().take_part());
+  seat.begun = true;
+  return env_.disk->replace_file(path, ledger::encode(seat));
+}
+
+void Seat::settle() {
+  seat_->begun = true;
+  finding_->settled(seat_->founding);
+  peers_.set_quorum(seat_->founding.quorum_id());
+}
+
+void Seat::stop() {
+  if (finding_) finding_->stop();
+}
+
+std::string Seat::obstacle() const {
+  return finding_ ? finding_->obstacle() : std::string();
+}
+
+ledger::HelloReply Seat::hello(BrokerId leader) const {
+  if (!finding_) return {config_.node_id, {}, {}, {}, {}, kNoBroker, {}};  // the directories are not open yet
+  ledger::HelloReply reply = finding_->hello(leader);
+  reply.directory = directory();
+  reply.process = process_;
+  if (config_.internal) {
+    reply.addresses.push_back({config_.node_id, {config_.internal->host, config_.internal->port}});
+  }
+  return reply;
+}
+
+// Records whether other nodes vote. A node that votes alone has the only copy of the metadata: if that is
+// lost, it must not try to fetch it from others.
+void Seat::note_others_vote() {
+  const ledger::RaftRunner& raft = ledger_.runner();
+  const bool others = raft.membership().voters != std::vector{config_.node_id};
+  if (rewriting_ || ledger_.failed() || seat_->votes_alone(config_.node_id) == !others) return;
+  if (!others && (!ledger_.leading() || raft.commit_index() < raft.end_index())) return;
+  ledger::QuorumSeat seat = *seat_;
+  seat.others_vote = others;
+  rewrite(seat);
+}
+
+// With its old directory id the node could still form a majority with other former voters.
+void Seat::move_to(const ledger::Founding& recovered) {
+  if (rewriting_) return;
+  ledger::QuorumSeat seat{recovered, env_.random->uuid(), true, true};
+  seat.founding.may_vote = false;
+  ledger_.runner().replace_directory(seat.directory);
+  rewrite(seat);
+}
+
+void Seat::rewrite(const ledger::QuorumSeat& seat) {
+  rewriting_ = true;
+  auto written = std::make_shared<Status>();
+  env_.disk->run(
+      *env_.control_loop,
+      [this, seat, written] { *written = env_.disk->replace_file(file_path(), ledger::encode(seat)); },
+      [this, seat, written] {
+        rewriting_ = false;
+        uint64_t held_back = 0;
+        if (written->ok()) {
+          seat_ = seat;
+          settle();
+        } else if (not_noted_.admit(env_.clock->now().mono_ms, held_back)) {
+          trace_.warn("{}", written->error().message);
+        }
+      });
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,108 @@
+// This node's "seat" in the metadata quorum: to which quorum it belongs, whether it may vote, and with which
+// directory id. The seat is stored in a file beside the metadata log; a node without that file finds a quorum
+// or creates one (broker/quorum/founding.h). Used on the control loop; "blocking" functions run on the disk's thread
+// pool.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/request/broker_config.h"
+#include "ledger/quorum_messages.h"
+
+namespace millrace::broker {
+
+class MetadataLedger;
+class PartitionHost;
+class Peers;
+class QuorumFounding;
+
+class Seat {
+ public:
+  /// What the data directory says about earlier starts.
+  struct Stored {
+    std::optional<ledger::QuorumSeat> seat;
+    bool has_served = false;
+    std::string data;  // without a seat: a data directory that holds partitions, if there is one
+    std::vector<ledger::NodeAddress> addresses;  // see broker/quorum/discovery.h
+  };
+
+  Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host, Peers& peers,
+       MetadataLedger& metadata);
+  ~Seat();
+
+  // The steps of the start, in order.
+  /// Refuses a log.dirs whose metadata log is not in the first directory, or that has partitions over which
+  /// this node would found a new cluster. Blocking; changes nothing on disk. Error: inconsistent_cluster_id.
+  Status check(Stored& stored) const;
+  /// Fills in the rest of `stored` and opens the metadata log. Blocking. Errors: corrupt (also if the only copy of the metadata is lost), those of the disk.
+  Status load(Stored& stored);
+  /// Stores the result of load() in this object. Call it even if load() failed.
+  void adopt(Stored stored);
+  /// Prepares the search for the quorum. If this node has lost its metadata log, the node stops voting.
+  /// Error: invalid_config.
+  Status prepare();
+  /// Calls `done` when the quorum is known, at once if the seat file names the quorum. Errors: corrupt,
+  /// invalid_config, inconsistent_cluster_id.
+  void find(const std::function<void(const Status&)>& done);
+  /// Whether the seat is already stored on disk. If false after find(), record() must succeed before
+  /// settle().
+  bool recorded() const { return seat_->begun; }
+  /// Writes the seat to disk. Blocking.
+  Status record() const;
+  /// From now on hello() names the quorum, and Raft messages carry its id.
+  void settle();
+  /// Ends a running find() without calling its `done`.
+  void stop();
+
+  bool known() const { return seat_.has_value(); }
+  /// Requires known().
+  const ledger::Founding& founding() const { return seat_->founding; }
+  /// The directory id with which this node votes and follows.
+  Uuid directory() const;
+  /// Identifies this run of the process.
+  const Uuid& process() const { return process_; }
+  /// The addresses of the nodes, this one included, as an earlier process stored them.
+  const std::vector<ledger::NodeAddress>& stored_addresses() const { return stored_addresses_; }
+  /// The path of a file beside the metadata log.
+  std::string path_of(std::string_view name) const;
+  /// Why find() has not ended, as text for the operator; empty if no reason is known.
+  std::string obstacle() const;
+  /// The answer to a node that looks for the quorum. `leader`: of the metadata log, or kNoBroker.
+  ledger::HelloReply hello(BrokerId leader) const;
+  /// Updates the file if this node became, or ceased to be, the only voter. Call it regularly.
+  void note_others_vote();
+  /// Makes this node a follower of `recovered`, a quorum that has replaced its own. The node stops voting at
+  /// once, and takes part in the new quorum when the file is written. Call it again until founding() shows it.
+  void move_to(const ledger::Founding& recovered);
+
+ private:
+  std::string file_path() const { return path_of(ledger::kFoundingFile); }
+  /// Writes `seat` to disk, and then makes it the current one.
+  void rewrite(const ledger::QuorumSeat& seat);
+  Status open_metadata_log(const std::optional<ledger::QuorumSeat>& seat);
+  void leave_lost_seat();
+
+  const BrokerEnvironment& env_;
+  const BrokerConfig& config_;
+  const Trace trace_ = env_.trace.named("broker");
+  PartitionHost& host_;
+  Peers& peers_;
+  MetadataLedger& ledger_;
+  std::optional<ledger::QuorumSeat> seat_;
+  // A new directory id, used if the seat file is lost. The directory's own id must not be used then, because
+  // the quorum may still count it as a voter.
+  Uuid new_directory_;
+  Uuid process_;
+  std::string data_;  // as in Stored
+  std::vector<ledger::NodeAddress> stored_addresses_;
+  std::unique_ptr<QuorumFounding> finding_;
+  bool rewriting_ = false;
+  TraceLimit not_noted_;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,99 @@
+// What a broker is built from: its environment (loops, disk, network, clock) and its configuration. Neither
+// changes while the broker exists, so any thread may read them.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/metrics.h"
+#include "base/trace.h"
+#include "base/trace_levels.h"
+#include "broker/request/write_path_options.h"
+#include "io/clock.h"
+#include "io/disk.h"
+#include "io/host.h"
+#include "io/loop.h"
+#include "io/network.h"
+#include "io/random.h"
+#include "ledger/quorum_messages.h"
+#include "meta/image.h"
+#include "security/acls/authorizer.h"
+
+namespace millrace::security {
+class ClientLogin;
+}
+
+namespace millrace::broker {
+
+class SchemaTable;
+
+struct BrokerEnvironment {
+  std::vector<io::Loop*> loops;  // data loops; requests run to completion here
+  io::Loop* control_loop = nullptr;
+  io::Disk* disk = nullptr;
+  io::Network* network = nullptr;
+  std::shared_ptr<const security::ClientLogin> login{};  // for connections to other nodes; null: no SASL
+  const io::Clock* clock = nullptr;
+  io::Random* random = nullptr;
+  const io::Host* host = nullptr;
+  MetricsRegistry* metrics = nullptr;
+  SchemaTable* schemas = nullptr;  // null: schemas are not validated
+  Trace trace;
+  TraceLevels* trace_levels = nullptr;  // the adjustable log levels of `trace`; null: they cannot change
+  /// Returns the latest lines of the program log, on any thread. May be empty.
+  std::function<std::string()> recent_log;
+  /// Called once, on the control loop, when every data directory has failed. The broker then serves nothing
+  /// and the process should end.
+  std::function<void()> on_all_directories_failed;
+  /// Writes everything that is cached for this directory's file system to the disk, so that many syncs which
+  /// follow are cheap or free. Blocks. May be empty.
+  std::function<void(const std::string& directory)> write_back;
+};
+
+/// Sizes that have no configuration key; tests use a small metadata log.
+struct MetadataLogSizes {
+  size_t snapshot_every_bytes = size_t{20} << 20;
+  int64_t trailing_entries = 1000;        // entries kept in the log although a snapshot covers them
+  size_t snapshot_chunk_bytes = 1 << 20;  // maximum bytes of a snapshot in one message
+};
+
+struct BrokerConfig {
+  BrokerId node_id{1};
+  std::string cluster_id;  // empty: taken from the directories, or generated
+  std::vector<std::string> log_dirs;
+  std::vector<meta::Endpoint> advertised;  // one per client listener
+  // The metadata quorum. Without voters and bootstrap servers this node is the whole quorum.
+  std::vector<ledger::NodeAddress> voters;  // controller.quorum.voters
+  std::vector<io::Endpoint> bootstrap;      // controller.quorum.bootstrap.servers
+  std::optional<meta::Endpoint> internal;   // where other nodes reach this one
+  int64_t election_timeout_ms = 1000;
+  size_t metadata_append_bytes = 1 << 20;  // maximum bytes of metadata log entries in one message
+  bool is_broker = true;                   // registers and hosts partitions
+  bool is_controller = true;               // may create a new metadata quorum
+  std::optional<std::string> rack;
+  security::AuthorizerConfig authorizer;
+  std::shared_ptr<const meta::ConfigValues>
+      settings;  // from the properties file, for DescribeConfigs and defaults
+  std::vector<meta::ScramCredentialRecord>
+      first_users;           // bootstrap.users.file; see broker/cluster/credentials.h
+  std::string token_secret;  // delegation.token.secret.key; empty: no delegation tokens
+  size_t fetch_bytes_max = 55 * 1024 * 1024;
+  MetadataLogSizes metadata_log;
+  /// Segment size of every partition. May be below the configurable minimum: simulations use small segments.
+  std::optional<int32_t> segment_bytes;
+  WritePathOptions write_path;
+
+  /// Whether there may be other nodes. If so, requests for the controller are forwarded.
+  bool has_peers() const { return internal.has_value(); }
+  /// The value of a broker key that is in force: from `image`, else from `settings`, else the default.
+  std::optional<std::string> setting(const meta::Image& image, std::string_view key) const;
+  /// Like setting(), for keys that always have a boolean or an integer value.
+  bool setting_bool(const meta::Image& image, std::string_view key) const;
+  int64_t setting_int(const meta::Image& image, std::string_view key) const;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,110 @@
+// The state of one event loop: its view of the cluster, codec contexts, metrics.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <utility>
+
+#include "base/metrics.h"
+#include "base/trace.h"
+#include "base/trace_limits.h"
+#include "broker/fetch/fetch_sessions.h"
+#include "broker/request/refused_batches.h"
+#include "broker/request/view.h"
+#include "io/loop.h"
+#include "record/codec.h"
+#include "security/acls/audit_log.h"
+
+namespace millrace::broker {
+
+class AppendQueue;
+class BrokerRequests;
+class ClientSubscriptions;
+class HandlerContext;
+class MarkerSender;
+class ShareSessions;
+class ShareStateChannel;
+class TxnProduces;
+
+inline constexpr size_t kApiSlots = 96;  // every Kafka api key is below this
+
+struct ApiMetrics {
+  Counter* requests = nullptr;
+  Histogram* latency = nullptr;
+};
+
+struct LoopMetrics {
+  std::array<ApiMetrics, kApiSlots> apis;
+  Counter* bytes_in = nullptr;   // produced record bytes accepted
+  Counter* bytes_out = nullptr;  // record bytes sent to consumers
+  Counter* replicated_bytes = nullptr;
+  Counter* records_in = nullptr;
+  Counter* batches_in = nullptr;
+  Counter* produce_rejected = nullptr;
+  Counter* denials = nullptr;  // operations that were not authorized
+  Counter* fetch_rejected = nullptr;
+  Counter* requests_refused = nullptr;  // unparsable or of an unsupported version
+};
+
+/// A replica's fetch that waits for data.
+class ParkedFetch {
+ public:
+  virtual ~ParkedFetch() = default;
+  virtual void answer_now() = 0;
+};
+
+/// The callbacks that wait on a loop for the next view. Each is called once.
+class ViewWaits {
+ public:
+  uint64_t add(std::function<void()> f) {
+    waits_.emplace(++last_, std::move(f));
+    return last_;
+  }
+  void remove(uint64_t id) { waits_.erase(id); }
+  void tell() {
+    // A callback that is added meanwhile waits for the view after this one.
+    for (auto& [id, f] : std::exchange(waits_, {})) f();
+  }
+  size_t size() const { return waits_.size(); }
+
+ private:
+  std::map<uint64_t, std::function<void()>> waits_;
+  uint64_t last_ = 0;
+};
+
+struct LoopState {
+  /// Installs the next view. Call it on `loop`.
+  void show(std::shared_ptr<const View> next) {
+    view = std::move(next);
+    view_waits.tell();
+  }
+
+  HandlerContext& broker;
+  size_t index;
+  io::Loop* loop;
+  std::shared_ptr<const View> view;
+  record::Codecs codecs;
+  LoopMetrics metrics;
+  Trace trace;
+  bool checks_acls = false;  // the broker has an authorizer
+  security::AuditLog audit{trace};
+  TraceLimits complaints{5, 10'000};
+  FetchSessions fetch_sessions{};
+  /// Each follower's latest waiting fetch, by broker id.
+  std::map<int32_t, std::weak_ptr<ParkedFetch>> parked_replicas{};
+  ViewWaits view_waits{};
+  std::vector<std::function<void(std::string_view)>> metrics_waits{};  // see broker/monitoring/reports.cc
+  std::shared_ptr<AppendQueue> appends{};
+  RefusedBatches refused_batches{};
+  std::shared_ptr<BrokerRequests> requests{};         // null until requests_of() is called
+  std::shared_ptr<MarkerSender> markers{};            // null until the first marker is sent
+  std::shared_ptr<ShareStateChannel> share_states{};  // these two are null until a share group uses the loop
+  std::shared_ptr<ShareSessions> share_sessions{};
+  std::shared_ptr<ClientSubscriptions> client_subscriptions{};  // null until a client asks for its own
+  std::shared_ptr<TxnProduces> txn_produces{};  // null until the first transactional produce request
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,109 @@
+#include "broker/shares/dead_letters.h"
+
+#include "broker/request/broker_requests.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/loop_state.h"
+#include "meta/config_view.h"
+#include "meta/topic_config.h"
+#include "share/dead_letter_batch.h"
+#include "wire/messages/produce.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr size_t kLetterBytesMax = 1 << 20;  // of the originals that are read at once
+constexpr int32_t kLetterTimeoutMs = 10'000;
+constexpr int16_t kLetterProduceVersion = 11;
+
+struct LetterTarget {
+  std::string topic;
+  int32_t partition = 0;
+  BrokerId leader;
+  size_t batch_bytes_max = 0;
+};
+
+// The prefix and the topic's own key keep a group's configuration from writing to just any topic.
+Result<LetterTarget> letter_target(LoopState& state, const std::string& name, PartitionId source) {
+  const BrokerConfig& config = state.broker.config();
+  const meta::Image& image = *state.view->image;
+  const auto refuse = [&](const char* why) { return Error(ErrorCode::invalid_config, name + why); };
+  if (!name.starts_with(config.setting(image, "errors.deadletterqueue.topic.name.prefix").value_or("")))
+    return refuse(" does not begin with errors.deadletterqueue.topic.name.prefix");
+  const meta::Topic* topic = image.topic(name);
+  if (topic == nullptr || topic->partitions.size() == 0) {
+    if (config.setting_bool(image, "errors.deadletterqueue.auto.create.topics.enable"))
+      state.broker.create_automatically(name, {{"errors.deadletterqueue.group.enable", "true"}});
+    return refuse(" does not exist");
+  }
+  const meta::TopicConfig own = meta::topic_config({image, config.node_id, *config.settings}, name);
+  if (!own.takes_dead_letters) return refuse(" lacks errors.deadletterqueue.group.enable=true");
+  const size_t number = static_cast<size_t>(source.v) % topic->partitions.size();
+  return LetterTarget{name, static_cast<int32_t>(number), topic->partitions[number].leader,
+                      static_cast<size_t>(own.validation.max_message_bytes)};
+}
+
+// Blocks. Records that are deleted or damaged get letters without key and value.
+Status copy_letters(partition::Partition& source, Offset first, share::DeadLetterBatch& letters) {
+  partition::Offsets offsets;
+  const Result<partition::Fetched> read =
+      source.fetch_cold(first, kLetterBytesMax, true, partition::Isolation::read_uncommitted, {}, offsets);
+  if (read) {
+    if (first >= offsets.high_watermark && !offsets.end_known) return ErrorCode::offset_not_available;
+    letters.add_copies(read->verified);
+  } else if (read.code() != ErrorCode::offset_out_of_range &&
+             (read.code() != ErrorCode::kafka_storage_error || source.offline())) {
+    return read.error();
+  }
+  letters.add_plain(std::max(first + 1, offsets.log_start));
+  return {};
+}
+
+void produce_letters(LoopState& state, const LetterTarget& target, share::DeadLetterBatch& letters,
+                     const DeadLettersDone& done) {
+  const std::vector<share::DeadRange> added = letters.added();
+  Bytes batch = letters.build();
+  wire::ProduceRequest request;
+  request.acks = -1;
+  request.timeout_ms = kLetterTimeoutMs;
+  request.topic_data.emplace_back().name = target.topic;
+  request.topic_data.back().partition_data.push_back(
+      {target.partition, wire::Records(MutableByteView(batch))});
+  requests_of(state).send(target.leader, kLetterProduceVersion, request, kLetterTimeoutMs,
+                          [added, done](const Result<wire::ProduceResponse>& r) {
+                            if (!r) return done(r.error());
+                            if (r->responses.empty() || r->responses[0].partition_responses.empty())
+                              return done(ErrorCode::corrupt);
+                            const int16_t code = r->responses[0].partition_responses[0].error_code;
+                            if (code != 0) return done(static_cast<ErrorCode>(code));
+                            done(added);
+                          });
+}
+
+}  // namespace
+
+void send_dead_letters(LoopState& state, const std::string& group, const PartitionRef& source,
+                       const ShareSettings& settings, const std::vector<share::DeadRange>& dead,
+                       DeadLettersDone done) {
+  const partition::PartitionName& name = source->name();
+  const Result<LetterTarget> target = letter_target(state, settings.dead_letter_topic, name.partition);
+  if (!target) return done(target.error());
+  const auto letters = std::make_shared<share::DeadLetterBatch>(
+      share::DeadLetterBatch::Source{group, name.topic, name.partition.v}, dead, target->batch_bytes_max,
+      state.broker.environment().clock->now().wall_ms);
+  if (!settings.dead_letter_copies_record) {
+    letters->add_plain(dead.back().last + 1);
+    return produce_letters(state, *target, *letters, done);
+  }
+  const auto copied = std::make_shared<Status>();
+  state.broker.environment().disk->run_in(
+      io::Lane::read, *state.loop,
+      [source, letters, copied, first = dead.front().first] {
+        *copied = copy_letters(*source, first, *letters);
+      },
+      [&state, target, letters, copied, done] {
+        if (!*copied) return done(copied->error());
+        produce_letters(state, *target, *letters, done);
+      });
+}
+
+}  // namespace millrace::broker

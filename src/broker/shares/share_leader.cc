@@ -1,0 +1,343 @@
+#include "broker/shares/share_leader.h"
+
+#include <algorithm>
+
+#include "base/plants.h"
+#include "broker/request/handler_context.h"
+#include "broker/request/loop_state.h"
+#include "broker/shares/dead_letters.h"
+#include "broker/shares/share_read.h"
+#include "broker/shares/share_state_channel.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr int64_t kStoreWaitMs = 5'000;    // an acknowledgement then gets request_timed_out
+constexpr int64_t kShareRetryStepMs = 10;  // each failure makes the pause longer by this much
+constexpr int kShareRetryStepsMax = 100;
+constexpr int kSilentFailures = 30;  // about 5 s: coordinators that start or move are no reason to warn
+constexpr uint64_t kShareComplaint = UINT64_MAX - 1;  // the kind of these warnings in LoopState::complaints
+constexpr size_t kShareColdBytes = 1 << 20;  // also brings the records of the next fetches into the cache
+constexpr size_t kShareColdBytesLeast = 64 * 1024;
+constexpr int64_t kDeadLettersAtOnce = 500;
+
+Offset readable_end(const partition::Offsets& offsets, partition::Isolation isolation) {
+  return isolation == partition::Isolation::read_committed ? offsets.last_stable : offsets.high_watermark;
+}
+
+}  // namespace
+
+// The partition owns its waiters, so this one must not own the ShareLeader.
+class ShareLeader::Watch final : public partition::DataWaiter {
+ public:
+  Watch(io::Loop& home, std::function<void()> notify) : home_(home), notify_(std::move(notify)) {}
+  io::Loop& loop() override { return home_; }
+  void on_data(uint64_t) override { notify_(); }
+
+ private:
+  io::Loop& home_;
+  const std::function<void()> notify_;
+};
+
+// Wraps a callback so that it does nothing after this object was closed or destroyed.
+template <class F>
+auto ShareLeader::while_open(F f) {
+  return [weak = weak_from_this(), then = std::move(f)](auto... arguments) {
+    if (const auto self = weak.lock(); self && !self->closed_) then(std::move(arguments)...);
+  };
+}
+
+ShareLeader::ShareLeader(LoopState& state, share::StateKey key, PartitionRef partition,
+                         std::shared_ptr<const ShareSettings> settings,
+                         std::function<void(ShareLeader&)> on_ready)
+    : state_(state),
+      key_(std::move(key)),
+      partition_(std::move(partition)),
+      epoch_(partition_->leader_epoch()),
+      settings_(std::move(settings)),
+      on_ready_(std::move(on_ready)) {}
+
+ShareLeader::~ShareLeader() {
+  partition_->unwatch(watch_);
+}
+
+void ShareLeader::start() {
+  watch_ = partition_->watch(std::make_shared<Watch>(*state_.loop, while_open([this] { step_soon(); })), 0);
+  load();
+}
+
+void ShareLeader::configure(std::shared_ptr<const ShareSettings> settings) {
+  settings_ = std::move(settings);
+  if (records_) records_->set_limits(settings_->limits);
+}
+
+Now ShareLeader::now() const {
+  return state_.broker.environment().clock->now();
+}
+
+bool ShareLeader::check() {
+  if (!closed_ && !partition_->offsets({epoch_})) close();
+  return !closed_;
+}
+
+void ShareLeader::close() {
+  closed_ = true;
+  state_.loop->post([self = shared_from_this()] {
+    for (const Wait& wait : std::exchange(self->waits_, {})) wait.done(ErrorCode::request_timed_out);
+    self->on_ready_(*self);
+  });
+}
+
+bool ShareLeader::idle() const {
+  return !records_ || (records_->version() == stored_version_ && !archiving_ &&
+                       records_->next_deadline_mono_ms() == kNoDeadline);
+}
+
+void ShareLeader::retry(const char* what, const Error& why, int& failures, std::function<void()> again) {
+  if (!check()) return;
+  failures = std::min(failures + 1, kShareRetryStepsMax);
+  if (uint64_t held_back = 0;
+      failures > kSilentFailures && state_.complaints.admit(kShareComplaint, now().mono_ms, held_back)) {
+    state_.trace.warn("share group {}, {}: {}: {}", key_.group, partition_->name().text(), what,
+                      why.message.empty() ? error_name(why.code) : std::string_view(why.message));
+  }
+  state_.loop->call_after(failures * kShareRetryStepMs, while_open(std::move(again)));
+}
+
+// --- loading ---
+
+// Members get their partitions while the group coordinator still initializes the state, so a missing state is
+// no final error.
+void ShareLeader::load() {
+  if (const auto offsets = partition_->offsets({epoch_});
+      latest_ == kNoOffset && offsets && offsets->end_known)
+    latest_ = readable_end(*offsets, settings_->isolation);
+  ShareStateChannel::of(state_).ask(
+      {share::StateOperation::read, key_, 0, epoch_}, while_open([this](share::StateReply reply) {
+        if (!reply.state.valid()) reply.error = ErrorCode::corrupt;
+        if (reply.error != ErrorCode::none)
+          return retry("the state cannot be read", Error(reply.error), state_failures_, [this] { load(); });
+        state_epoch_ = reply.state_epoch;
+        if (reply.state.start == kNoOffset) return choose_start();
+        on_loaded(reply.state);
+      }));
+}
+
+void ShareLeader::choose_start() {
+  const auto fail = [this](ErrorCode code) {
+    retry("no start offset", Error(code), state_failures_, [this] { load(); });
+  };
+  const Result<partition::Offsets> offsets = partition_->offsets({epoch_});
+  if (!offsets || latest_ == kNoOffset) return fail(ErrorCode::offset_not_available);
+  const meta::OffsetReset& reset = settings_->offset_reset;
+  if (reset.kind == meta::OffsetReset::Kind::latest) return on_loaded({latest_});
+  if (reset.kind == meta::OffsetReset::Kind::earliest) return on_loaded({offsets->log_start});
+  const int64_t since_ms = std::max<int64_t>(now().wall_ms - reset.duration_ms, 0);
+  const auto found = std::make_shared<Result<partition::TimestampAnswer>>(ErrorCode::unknown_server_error);
+  state_.broker.environment().disk->run_in(
+      io::Lane::read, *state_.loop,
+      [found, since_ms, source = partition_, isolation = settings_->isolation, epoch = epoch_] {
+        *found = source->lookup().offset_for_timestamp(since_ms, isolation, {epoch});
+      },
+      while_open([this, found, fail] {
+        if (!found->ok()) return fail(found->code());
+        on_loaded({(*found)->offset == kNoOffset ? latest_ : (*found)->offset});
+      }));
+}
+
+// The write of confirm() stores a newly chosen start offset, also if no record is ever delivered.
+void ShareLeader::on_loaded(const share::State& stored) {
+  records_.emplace(stored, settings_->limits);
+  state_failures_ = 0;
+  confirm();
+}
+
+void ShareLeader::confirm() {
+  if (!records_) return;
+  records_->touch();
+  needed_version_ = records_->version();
+  step_soon();
+}
+
+// --- fetches ---
+
+std::optional<Offset> ShareLeader::next_offset() const {
+  if (closed_ || !records_ || stored_version_ < needed_version_) return std::nullopt;
+  return records_->next_offset();
+}
+
+size_t ShareLeader::ready_bytes(size_t bytes_max) {
+  partition_->rearm(watch_);
+  const std::optional<Offset> from = next_offset();
+  if (!from) return 0;
+  Result<partition::Offsets> offsets = partition_->offsets({epoch_});
+  if (offsets && *from >= readable_end(*offsets, settings_->isolation)) return 0;
+  if (!offsets || bytes_max <= 1) return bytes_max;
+  const auto fetched = partition_->fetch(*from, bytes_max, true, settings_->isolation, {epoch_}, *offsets);
+  return !fetched || fetched->cold || fetched->more ? bytes_max : std::min(fetched->bytes, bytes_max);
+}
+
+Result<ShareDelivery> ShareLeader::acquire(share::Holder holder, share::Demand& demand, size_t bytes_max) {
+  ASSERT(next_offset().has_value());
+  const Offset from = *next_offset();
+  // Partition::fetch() checks that all bytes are cached, so it is asked for little more than is needed.
+  const int64_t wanted = std::min(demand.records, settings_->limits.in_flight_max);
+  const size_t bytes = std::min(bytes_max, 2 * static_cast<size_t>(wanted) * record_bytes_);
+  partition::Offsets offsets;
+  const Result<partition::Fetched> fetched =
+      partition_->fetch(from, bytes, !demand.any, settings_->isolation, {epoch_}, offsets);
+  if (fetched.code() == ErrorCode::offset_out_of_range && from < offsets.log_start) {
+    records_->acquire(holder, from, offsets.log_start, {}, demand, now());  // archives the deleted records
+    step_soon();
+    return ShareDelivery();
+  }
+  if (!fetched) return check() ? fetched.code() : ErrorCode::not_leader_or_follower;
+  const std::optional<ShareRead> read =
+      fetched->cold ? std::nullopt : ShareRead::of_cached(from, *fetched, wanted);
+  if (!read) return ShareDelivery{{}, {}, true};
+  return acquire(holder, demand, *read);
+}
+
+bool ShareLeader::read_cold(size_t bytes_max, std::function<void(Result<ShareRead>)> done) {
+  struct Job {
+    ColdReadBudget::Share budget;
+    Result<ShareRead> read = ErrorCode::unknown_server_error;
+  };
+  const auto job = std::make_shared<Job>();
+  size_t bytes = std::min(bytes_max, kShareColdBytes);
+  job->budget = ColdReadBudget::take(state_.broker.cold_reads(false), bytes);
+  if (!job->budget) {
+    bytes = std::min(bytes, kShareColdBytesLeast);
+    job->budget = ColdReadBudget::take(state_.broker.last_cold_reads(), bytes);
+    if (!job->budget) return false;
+  }
+  ASSERT(next_offset().has_value());
+  state_.broker.environment().disk->run_in(
+      io::Lane::read, *state_.loop,
+      [job, bytes, from = *next_offset(), source = partition_, isolation = settings_->isolation,
+       epoch = epoch_] {
+        partition::Offsets offsets;
+        Result<partition::Fetched> fetched =
+            source->fetch_cold(from, bytes, true, isolation, {epoch}, offsets);
+        if (!fetched) {
+          job->read = fetched.error();
+          return;
+        }
+        job->budget.resize(fetched->bytes);
+        job->read = ShareRead::of_cold(from, *fetched, job->budget.keep(std::move(fetched->verified)));
+      },
+      [job, then = std::move(done)] { then(std::move(job->read)); });
+  return true;
+}
+
+ShareDelivery ShareLeader::acquire(share::Holder holder, share::Demand& demand, const ShareRead& read) {
+  ShareDelivery out;
+  if (!next_offset() || read.to() <= read.from()) return out;
+  record_bytes_ = read.record_bytes();
+  out.acquired = records_->acquire(holder, read.from(), read.to(), read.batches(), demand, now());
+  if (!out.acquired.empty()) out.records = read.records(out.acquired.front().first, out.acquired.back().last);
+  step_soon();
+  return out;
+}
+
+void ShareLeader::acknowledge(share::Holder holder, std::span<const share::Acknowledgement> acknowledgements,
+                              bool may_renew, std::function<void(ErrorCode)> done) {
+  ASSERT(!closed_);
+  const ErrorCode code = records_ ? records_->acknowledge(holder, acknowledgements, may_renew, now())
+                                  : ErrorCode::invalid_record_state;
+  if (code != ErrorCode::none) return done(code);
+  step_soon();
+  if (planted(Plant::acknowledge_before_write)) return done(ErrorCode::none);
+  when_stored(std::move(done));
+}
+
+void ShareLeader::release_all(share::Holder holder) {
+  if (!records_) return;
+  records_->release_all(holder);
+  step_soon();
+}
+
+// --- the consequences of changes ---
+
+void ShareLeader::step_soon() {
+  if (!std::exchange(step_posted_, true)) state_.loop->post(while_open([this] { step(); }));
+}
+
+void ShareLeader::step() {
+  step_posted_ = false;
+  if (!check() || !records_) return;
+  if (!writing_ && records_->version() > stored_version_) {
+    writing_ = true;
+    write(records_->take_changes(), records_->version());
+  }
+  if (!archiving_) write_dead_letters();
+  if (const int64_t due_ms = records_->next_deadline_mono_ms(); due_ms < lock_timer_ms_) {
+    if (lock_timer_ms_ != kNoDeadline) state_.loop->cancel(lock_timer_);
+    lock_timer_ms_ = due_ms;
+    lock_timer_ = state_.loop->call_after(std::max<int64_t>(due_ms - now().mono_ms, 0), while_open([this] {
+                                            lock_timer_ms_ = kNoDeadline;
+                                            records_->tick(now());
+                                            step_soon();
+                                          }));
+  }
+  on_ready_(*this);
+}
+
+void ShareLeader::when_stored(std::function<void(ErrorCode)> done) {
+  if (records_->version() == stored_version_) return done(ErrorCode::none);
+  waits_.push_back({records_->version(), now().mono_ms + kStoreWaitMs, std::move(done)});
+}
+
+void ShareLeader::end_waits() {
+  while (!waits_.empty()) {
+    const bool stored = waits_.front().version <= stored_version_;
+    if (!stored && waits_.front().deadline_ms > now().mono_ms) return;
+    const Wait wait = std::move(waits_.front());
+    waits_.pop_front();
+    wait.done(stored ? ErrorCode::none : ErrorCode::request_timed_out);
+  }
+}
+
+void ShareLeader::write(const share::State& changes, uint64_t version) {
+  const auto on_reply = [this, changes, version](const share::StateReply& reply) {
+    if (reply.error == ErrorCode::none) {
+      writing_ = false;
+      state_failures_ = 0;
+      stored_version_ = version;
+      step_soon();
+      end_waits();
+    } else if (reply.error == ErrorCode::fenced_state_epoch ||
+               reply.error == ErrorCode::fenced_leader_epoch || reply.error == ErrorCode::invalid_request) {
+      close();
+    } else {
+      retry("the state cannot be written", Error(reply.error), state_failures_,
+            [this, changes, version] { write(changes, version); });
+    }
+  };
+  ShareStateChannel::of(state_).ask({share::StateOperation::write, key_, state_epoch_, epoch_, changes},
+                                    while_open(on_reply));
+}
+
+// The state archiving is stored first, so that a record in the dead letter topic is never delivered again.
+void ShareLeader::write_dead_letters() {
+  const std::vector<share::DeadRange> dead = records_->dead_ranges(kDeadLettersAtOnce);
+  archiving_ = !dead.empty();
+  if (!archiving_) return;
+  const auto on_written = while_open([this](const Result<std::vector<share::DeadRange>>& written) {
+    if (!written) {
+      return retry("dead letters cannot be written", written.error(), dead_letter_failures_,
+                   [this] { write_dead_letters(); });
+    }
+    archiving_ = false;
+    dead_letter_failures_ = 0;
+    records_->archive(*written);
+    step_soon();
+  });
+  when_stored([this, dead, on_written](ErrorCode code) {
+    if (code != ErrorCode::none) return on_written(code);
+    if (settings_->dead_letter_topic.empty()) return on_written(dead);
+    send_dead_letters(state_, key_.group, partition_, *settings_, dead, on_written);
+  });
+}
+
+}  // namespace millrace::broker

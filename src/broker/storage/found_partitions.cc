@@ -1,0 +1,242 @@
+#include "broker/storage/found_partitions.h"
+
+#include <algorithm>
+
+#include "base/contains.h"
+#include "broker/storage/data_directories.h"
+#include "broker/storage/open_plan.h"
+#include "broker/storage/partition_placement.h"
+#include "broker/storage/recorded_offsets.h"
+#include "log/directory/partition_metadata.h"
+#include "partition/log_copy.h"
+
+namespace millrace::broker {
+
+void FoundPartitions::add(size_t index, const log::DirectoryListing& listing) {
+  for (const log::PartitionDirectory& d : listing.partitions) {
+    if (d.topic == kMetadataTopic) continue;
+    const log::TopicPartition key{d.topic, d.partition};
+    Found found{index, d.path, d.topic_id, false, d.metadata_torn, false};
+    const auto [it, added] = found_.emplace(key, found);
+    if (added) continue;
+    trace_.warn("{} and {} hold a partition of one name", it->second.path, d.path);
+    it->second.empty = has_no_record(it->second.path);
+    found.empty = has_no_record(found.path);
+    rivals_.emplace(key, found);
+  }
+  for (const std::string& path : listing.being_deleted) {
+    const auto name = log::parse_partition_directory(path.substr(path.rfind('/') + 1));
+    const auto metadata = log::read_partition_metadata(disk_, path);
+    if (name && metadata.ok() && *metadata) being_deleted_.insert({(*metadata)->topic_id, name->partition});
+  }
+  add_leftovers(listing.being_deleted);
+  for (const log::PartitionDirectory& d : listing.future)
+    future_copies_.push_back({{d.topic, d.partition}, index, d.path});
+  placement_.set_count(index, listing.partitions.size());
+}
+
+bool FoundPartitions::has_no_record(const std::string& path) const {
+  const Result<std::vector<io::DirectoryEntry>> entries = disk_.list(path);
+  return entries.ok() && std::none_of(entries->begin(), entries->end(), [&](const io::DirectoryEntry& e) {
+           if (!e.name.ends_with(".log")) return false;
+           const auto file = disk_.open(io::join_path(path, e.name), io::OpenMode::read);
+           const Result<uint64_t> size = file.ok() ? (*file)->size() : Result<uint64_t>(file.error());
+           return !size.ok() || *size > 0;
+         });
+}
+
+// The broker ended while a copy took the place of a partition's log: both directories have the same records.
+void FoundPartitions::drop_unconfirmed_copies() {
+  const auto unconfirmed = [this](const Found& f) {
+    return disk_.exists(io::join_path(f.path, partition::kUnconfirmedCopyName));
+  };
+  for (auto it = rivals_.begin(); it != rivals_.end();) {
+    const auto first = found_.find(it->first);
+    Found& second = it->second;
+    const bool same = first != found_.end() && first->second.topic_id == second.topic_id;
+    if (!same || unconfirmed(first->second) == unconfirmed(second)) {
+      ++it;
+      continue;
+    }
+    if (unconfirmed(first->second)) std::swap(first->second, second);
+    const std::string directory = io::parent_path(second.path);
+    const std::string gone = directories_.tombstone(directory, it->first);
+    Status renamed = disk_.rename(second.path, gone);
+    if (renamed.ok()) renamed = disk_.sync_directory(directory);
+    if (!renamed.ok()) {
+      trace_.error("{}: {}", second.path, renamed.error().message);
+      ++it;
+      continue;
+    }
+    trace_.info("{} is a copy of {}, which did not come to take its place: it is removed", second.path,
+                first->second.path);
+    leftovers_.push_back(gone);
+    if (second.topic_id)
+      directories_.recorder(second.directory)->forget({*second.topic_id, it->first.partition});
+    placement_.removed(second.directory);
+    it = rivals_.erase(it);
+  }
+}
+
+void FoundPartitions::recognise(const log::TopicPartition& key, const Uuid& topic_id) {
+  const auto mend = [&](Found& f) {
+    if (f.topic_id && log::is_flipped(*f.topic_id, topic_id)) f.topic_id = topic_id;
+  };
+  if (const auto found = found_.find(key); found != found_.end()) mend(found->second);
+  const auto [rival, end] = rivals_.equal_range(key);
+  std::for_each(rival, end, [&](auto& r) { mend(r.second); });
+}
+
+bool FoundPartitions::holds_another(const log::TopicPartition& key, const Uuid& topic_id) const {
+  const auto of_another = [&](const auto& entry) {
+    return entry.second.topic_id && *entry.second.topic_id != topic_id;
+  };
+  const auto found = found_.find(key);
+  const auto [rival, end] = rivals_.equal_range(key);
+  return (found != found_.end() && of_another(*found)) || std::any_of(rival, end, of_another);
+}
+
+Result<bool> FoundPartitions::choose_directory(const log::TopicPartition& key, OpenPlan& plan) {
+  const PartitionSpec& spec = plan.spec;
+  const Uuid& topic_id = spec.topic_id;
+  const auto first = found_.find(key);
+  if (first == found_.end()) return false;
+  bool damaged = false;
+  std::vector<Found> mine;
+  std::vector<std::string> stale;
+  const auto has_records = [&](const Found& f) {
+    const auto known = directories_.recorder(f.directory)->known({topic_id, key.partition});
+    if (known && known->durable_end != Offset(0)) return true;
+    return f.metadata_torn && recorded_.checkpoints()[f.directory].reached_disk(key, topic_id);
+  };
+  const auto sort = [&](const Found& f) {
+    // True for the directory of an older topic of that name. A directory without a topic id counts as that of
+    // the topic that was served there last, or of an unknown one if that record is damaged.
+    const RecordedOffsets::Checkpoints& recorded = recorded_.checkpoints()[f.directory];
+    const bool served_another =
+        recorded.topic_ids && recorded.topic_ids->contains(key) && !recorded.is_of(key, topic_id);
+    const bool other = f.topic_id ? *f.topic_id != topic_id : served_another || recorded.topic_ids_damaged;
+    // The first sync writes partition.metadata. If that file is torn, no record was acknowledged as synced,
+    // and the topic is unknown. If records of this topic were synced here all the same, the partition is
+    // damaged: opening it reports that, and nothing is moved away.
+    if ((other || f.metadata_torn) && !has_records(f)) {
+      stale.push_back(f.path);
+    } else {
+      mine.push_back(f);
+    }
+  };
+  sort(first->second);
+  const auto [rival, end] = rivals_.equal_range(key);
+  std::for_each(rival, end, [&](const auto& r) { sort(r.second); });
+  if (mine.size() > 1) {
+    // A directory without a topic id, of which nothing is known, yields to one that names this topic. Among
+    // those, an empty one yields: the partition was started there, the directory failed, and it was started
+    // again in another one.
+    const auto named = std::stable_partition(
+        mine.begin(), mine.end(), [&](const Found& f) { return f.topic_id == topic_id || has_records(f); });
+    const auto used = std::stable_partition(mine.begin(), named,
+                                            [&](const Found& f) { return !f.empty || has_records(f); });
+    if (named == mine.begin() || used - mine.begin() > 1) {
+      // The disks do not show which one has the records that the cluster relies on. If it relies on none of
+      // them, all are put aside. Otherwise the replica was copied anew while a directory was offline, and it
+      // came into the ISR only after the metadata had named its new directory.
+      const auto assigned = std::find_if(mine.begin(), used, [&](const Found& f) {
+        return directories_.files(f.directory)->id() == spec.directory;
+      });
+      const std::string both = "the partition lies in " + mine[0].path + " and in " + mine[1].path;
+      if (spec.expendable) {
+        damaged = true;
+      } else if (spec.has_peers && spec.existing) {
+        return Error(ErrorCode::unknown_topic_id, both + "; the newest metadata will decide");
+      } else if (spec.has_peers && assigned != used) {
+        std::iter_swap(mine.begin(), assigned);
+      } else {
+        return Error(ErrorCode::corrupt, both);
+      }
+    }
+    std::for_each(mine.begin() + 1, mine.end(), [&](const Found& f) { stale.push_back(f.path); });
+    mine.resize(1);
+  }
+  rivals_.erase(rival, end);
+  plan.stale.insert(plan.stale.end(), stale.begin(), stale.end());
+  if (mine.empty()) {
+    found_.erase(first);
+  } else {
+    first->second = std::move(mine.front());
+  }
+  return damaged;
+}
+
+void FoundPartitions::give_up(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan) {
+  if (const auto it = found_.find(key);
+      it != found_.end() && (!it->second.topic_id || *it->second.topic_id == topic_id)) {
+    plan.stale.push_back(it->second.path);
+    found_.erase(it);
+  }
+}
+
+bool FoundPartitions::claim(const log::TopicPartition& key, const Uuid& topic_id, OpenPlan& plan) {
+  const auto it = found_.find(key);
+  if (it == found_.end()) return false;
+  Found& f = it->second;
+  f.claimed = true;
+  f.topic_id = topic_id;  // written when the partition is opened, even if that fails
+  plan.directory = f.directory;
+  plan.path = f.path;
+  return true;
+}
+
+void FoundPartitions::forget(const log::TopicPartition& key, const Uuid& topic_id) {
+  // Drops what the start found of the partition, whether or not the directory named the topic.
+  const auto found = found_.find(key);
+  if (found != found_.end() && found->second.claimed &&
+      (!found->second.topic_id || *found->second.topic_id == topic_id))
+    found_.erase(found);
+}
+
+const std::string* FoundPartitions::other_than(const std::set<log::TopicPartition>& open,
+                                               size_t directory) const {
+  for (const auto& [key, f] : found_) {
+    if (f.directory == directory && !open.contains(key)) return &f.path;
+  }
+  return nullptr;
+}
+
+std::vector<FoundPartitions::Stray> FoundPartitions::take_strays(const meta::Image& image) {
+  std::vector<Stray> strays;
+  for (auto it = found_.begin(); it != found_.end();) {
+    const auto& [key, f] = *it;
+    const RecordedOffsets::Checkpoints& c = recorded_.checkpoints()[f.directory];
+    partition::CommitRecorder* recorder = directories_.recorder(f.directory);
+    // Only for topics that these metadata have, or had since the start, and for partitions that were served
+    // here.
+    const bool topic_is_gone = f.claimed && f.topic_id && image.topic(*f.topic_id) == nullptr;
+    const meta::Partition* known = f.topic_id ? image.partition(*f.topic_id, key.partition) : nullptr;
+    const bool moved = known != nullptr && !contains(known->replicas, directories_.node_id()) &&
+                       (f.claimed || (c.topic_ids && c.is_of(key, *f.topic_id)) ||
+                        (recorder && recorder->known({*f.topic_id, key.partition})));
+    if (!topic_is_gone && !moved) {
+      ++it;
+      continue;
+    }
+    trace_.info("{} is removed: the {}", f.path,
+                moved ? "partition was moved to others" : "topic was deleted");
+    strays.push_back({f.path, directories_.tombstone(io::parent_path(f.path), key)});
+    recorded_.forget_durable_end({*f.topic_id, key.partition});
+    recorded_.forget_checkpoints(key);
+    placement_.removed(f.directory);
+    it = found_.erase(it);
+  }
+  return strays;
+}
+
+void FoundPartitions::report_strays(const meta::Image& image) {
+  for (const auto& recorder : directories_.recorders())
+    if (recorder) recorder->keep_only([&](const log::CommitKey& key) { return image.topic(key.topic_id); });
+  for (const auto& [key, f] : found_) {
+    if (!f.claimed)
+      trace_.warn("{} holds a partition that the cluster does not have here; it is left alone", f.path);
+  }
+}
+
+}  // namespace millrace::broker

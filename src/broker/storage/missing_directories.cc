@@ -1,0 +1,69 @@
+#include "broker/storage/missing_directories.h"
+
+#include "broker/storage/data_directories.h"
+#include "broker/storage/open_plan.h"
+
+namespace millrace::broker {
+
+void MissingDirectories::expect(const std::vector<Uuid>& registered) {
+  missing_ids_.clear();
+  for (const Uuid& id : registered) {
+    if (!directories_.has(id)) missing_ids_.push_back(id);
+  }
+  all_missing_ = !registered.empty() && missing_ids_.size() == registered.size();
+  // All registered directories are there, so nothing is missing: what was missed before came from an older
+  // image.
+  if (missing_ids_.empty()) missed_.clear();
+}
+
+std::vector<Uuid> MissingDirectories::ids_to_register() const {
+  std::vector<Uuid> ids;
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (const log::DataDirectory* d = directories_.files(i)) ids.push_back(d->id());
+  }
+  if (!missed_.empty()) ids.insert(ids.end(), missing_ids_.begin(), missing_ids_.end());
+  return ids;
+}
+
+Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offline_directory) {
+  const PartitionSpec& spec = plan.spec;
+  const std::pair<log::TopicPartition, Uuid> identity{{spec.name.topic, spec.name.partition}, spec.topic_id};
+  // If the partition has data somewhere, it never starts again from empty in another directory.
+  const bool elsewhere =
+      in_offline_directory || (!spec.directory.is_zero() && !directories_.has(spec.directory));
+  if (!plan.anew && (elsewhere || (spec.existing && !missing_ids_.empty()))) missed_.insert(identity);
+  // Other replicas have the data. If its directory was replaced, the partition is copied again; a directory
+  // that only cannot be read now may come back.
+  const std::string unreadable = unreadable_paths();
+  if (spec.expendable && (all_missing_ || unreadable.empty())) missed_.erase(identity);
+  if (!missed_.contains(identity)) return {};
+  const std::string where =
+      unreadable.empty() ? "a directory that is not in log.dirs any more, or was replaced by an empty one"
+                         : unreadable;
+  return Error(ErrorCode::kafka_storage_error,
+               "the partition lies in no directory that can be read; it should be in " + where);
+}
+
+Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
+  const PartitionSpec& spec = plan.spec;
+  if (spec.expendable || spec.directory.is_zero() || directories_.has(spec.directory)) return {};
+  const std::string unreadable = unreadable_paths();
+  if (unreadable.empty()) return {};
+  return Error(ErrorCode::kafka_storage_error,
+               plan.path + " was moved here, and its newest records may still be in " + unreadable +
+                   ": mend that directory, or remove it from log.dirs to go on without them");
+}
+
+void MissingDirectories::note_not_found(const log::TopicPartition& key, const Uuid& topic_id) {
+  if (!missing_ids_.empty()) missed_.insert({key, topic_id});
+}
+
+std::string MissingDirectories::unreadable_paths() const {
+  std::string text;
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (directories_.files(i) == nullptr) text += (text.empty() ? "" : ", ") + directories_.state(i).path();
+  }
+  return text;
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,53 @@
+// The data directories that this broker registered earlier and does not have now, and the partitions whose
+// data may be in them ("missed" partitions). A missed partition must not start again from empty in another
+// directory. Used on the control loop.
+#pragma once
+
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/result.h"
+#include "base/uuid.h"
+#include "log/directory/checkpoints.h"
+
+namespace millrace::broker {
+
+class DataDirectories;
+struct OpenPlan;
+
+class MissingDirectories {
+ public:
+  explicit MissingDirectories(const DataDirectories& directories) : directories_(directories) {}
+
+  /// Sets the directories that this broker registered last time. Those that are gone or were replaced count
+  /// as missing. Call it before the first OpenPlan is made.
+  void expect(const std::vector<Uuid>& registered);
+  /// The directory ids to register: those of all open directories and, while any partition is missed, those
+  /// of the missing directories.
+  std::vector<Uuid> ids_to_register() const;
+  /// Checks whether a partition that was not found on disk may start with an empty log.
+  /// `in_offline_directory`: an offline directory is known to have records of it. Error: kafka_storage_error;
+  /// the partition is then missed.
+  Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
+  /// Checks a partition that was found in a directory which has recorded nothing of it. If the metadata name a
+  /// directory that cannot be read, it was moved from there, and its newest records may have stayed behind.
+  /// Error: kafka_storage_error.
+  Status check_may_adopt(const OpenPlan& plan) const;
+  /// Reports that the partition was not found on disk. It then counts as missed if any directory is missing.
+  void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);
+  /// The partition is not missed any more: it was found or removed.
+  void forget(const log::TopicPartition& key, const Uuid& topic_id) { missed_.erase({key, topic_id}); }
+
+ private:
+  /// The paths of the directories that could not be opened, separated by commas.
+  std::string unreadable_paths() const;
+
+  const DataDirectories& directories_;
+  std::vector<Uuid> missing_ids_;                          // registered, but not there
+  bool all_missing_ = false;                               // none of the registered directories is there
+  std::set<std::pair<log::TopicPartition, Uuid>> missed_;  // partitions whose data were not found
+};
+
+}  // namespace millrace::broker

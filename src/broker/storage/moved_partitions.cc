@@ -1,0 +1,124 @@
+#include "broker/storage/moved_partitions.h"
+
+#include <algorithm>
+
+#include "base/contains.h"
+#include "broker/storage/data_directories.h"
+#include "broker/storage/recorded_offsets.h"
+#include "log/directory/partition_metadata.h"
+#include "log/directory/pending_records.h"
+
+namespace millrace::broker {
+
+Status MovedPartitions::follow(const std::vector<log::DirectoryListing>& listings) {
+  for (size_t i = 0; i < listings.size(); ++i) {
+    for (const std::string& path : listings[i].pending) TRY(restore(listings, i, path));
+  }
+  for (size_t i = 0; i < listings.size() && listings.size() > 1; ++i) {
+    for (const log::PartitionDirectory& d : listings[i].partitions) {
+      if (!d.topic_id || directories_.files(i) == nullptr) continue;
+      if (places_of(listings, {d.topic, d.partition}, *d.topic_id).size() == 1) TRY(move_offsets(i, d));
+    }
+  }
+  return {};
+}
+
+Status MovedPartitions::move_offsets(size_t to, const log::PartitionDirectory& partition) {
+  const log::TopicPartition name{partition.topic, partition.partition};
+  const log::CommitKey key{*partition.topic_id, partition.partition};
+  const std::optional<size_t> from = recorded_.recorded_elsewhere(to, name, key.topic_id);
+  if (from) {
+    trace_.info("{} was moved here from {}", partition.path, directories_.state(*from).path());
+    const Status copied = recorded_.copy_offsets(*from, to, name, key.topic_id);
+    if (!copied.ok()) return directories_.give_up(to, copied.error());
+  }
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (i == to || directories_.recorder(i) == nullptr) continue;
+    // A durable end elsewhere is left by a start that ended between the copy above and this step.
+    const auto known = directories_.recorder(i)->known(key);
+    if (i != from && (!known || known->durable_end == Offset(0))) continue;
+    // Also caps the recovery point there: the partition may be moved back before the next checkpoint.
+    const Status left = directories_.recorder(i)->lower(key, Offset(0));
+    directories_.recorder(i)->forget(key);
+    if (!left.ok()) TRY(directories_.give_up(i, left.error()));
+  }
+  return {};
+}
+
+std::vector<MovedPartitions::Place> MovedPartitions::places_of(
+    const std::vector<log::DirectoryListing>& listings, const log::TopicPartition& key,
+    const Uuid& topic_id) const {
+  std::vector<Place> places;
+  for (size_t i = 0; i < listings.size(); ++i) {
+    const auto name_of = [](const auto& d) { return log::TopicPartition{d.topic, d.partition}; };
+    const auto found = std::ranges::lower_bound(listings[i].partitions, key, {}, name_of);
+    if (directories_.files(i) == nullptr || found == listings[i].partitions.end() || name_of(*found) != key)
+      continue;
+    // A directory without a readable topic id counts as the right one, as it does for the journal.
+    const Uuid named = found->topic_id.value_or(topic_id);
+    if (named == topic_id || log::is_flipped(named, topic_id)) places.push_back({i, &*found});
+  }
+  return places;
+}
+
+Status MovedPartitions::restore(const std::vector<log::DirectoryListing>& listings, size_t from,
+                                const std::string& path) {
+  if (directories_.files(from) == nullptr) return {};
+  Result<log::PendingRecords> records = log::read_pending(disk_, path);
+  if (records.code() == ErrorCode::io_error) return directories_.give_up(from, records.error());
+  if (!records.ok()) {
+    trace_.error("{}; its records are not used", records.error().message);
+    return {};
+  }
+  const log::PartitionName name = *log::parse_partition_directory(records->partition);
+  const log::CommitKey key{records->topic_id, name.partition};
+  std::vector<Place> places = places_of(listings, {name.topic, name.partition}, key.topic_id);
+  std::erase_if(places, [](const Place& p) { return !p.partition->topic_id; });
+  if (places.size() != 1) {
+    trace_.warn(
+        "{} has the newest records of {}, which is in {} data directory: they wait for a start that "
+        "finds it in one",
+        path, records->partition, places.empty() ? "no" : "more than one");
+    waiting_.emplace_back(key, path);
+    return {};
+  }
+  const std::string& directory = places.front().partition->path;
+  const Result<uint64_t> bytes = log::restore_pending(disk_, std::move(*records), directory);
+  if (!bytes.ok()) return directories_.give_up(places.front().directory, bytes.error());
+  trace_.info("{}: {} bytes put back from {}", directory, *bytes, path);
+  const Status removed = remove_file(path);
+  return removed.ok() ? removed : directories_.give_up(from, removed.error());
+}
+
+Status MovedPartitions::remove_file(const std::string& path) const {
+  TRY(disk_.remove_if_exists(path));
+  return disk_.sync_directory(io::parent_path(path));
+}
+
+Status MovedPartitions::check_none_pending(const log::CommitKey& key) const {
+  for (const auto& [waiting, path] : waiting_) {
+    if (waiting != key) continue;
+    return Error(ErrorCode::corrupt,
+                 "the partition's directory is not there, but " + path +
+                     " has its newest records: move the directory back, or remove that file");
+  }
+  return {};
+}
+
+Status MovedPartitions::drop_pending(const log::CommitKey& key) const {
+  for (const auto& [waiting, path] : waiting_) {
+    if (waiting == key && !directories_.state_of(path)->failed()) TRY(remove_file(path));
+  }
+  return {};
+}
+
+std::vector<std::string> MovedPartitions::unwanted(const meta::Image& image) const {
+  std::vector<std::string> paths;
+  for (const auto& [key, path] : waiting_) {
+    const meta::Partition* p = image.partition(key.topic_id, key.partition);
+    if (p == nullptr || !contains(p->replicas, directories_.node_id())) paths.push_back(path);
+  }
+  return paths;
+}
+
+}  // namespace millrace::broker

@@ -1,0 +1,277 @@
+#include "broker/storage/partition_host.h"
+
+#include <unordered_map>
+
+#include "log/directory/partition_metadata.h"
+#include "log/log.h"
+
+namespace millrace::broker {
+namespace {
+
+// A partition that this broker does not lead opens its log and gets its leader later.
+Status begin_role(partition::Partition& partition, const PartitionSpec& spec) {
+  if (spec.leads) return partition.lead(spec.leadership);
+  // open() logs why it fails. A damaged partition must not count as a serving replica: other brokers may have
+  // its data.
+  const Status opened = partition.open(true);
+  if (partition.damaged()) return Error(ErrorCode::corrupt, opened.error().message);
+  partition.follow(spec.leadership.epoch, kNoBroker);
+  return {};
+}
+
+}  // namespace
+
+PartitionHost::PartitionHost(io::Disk& disk, const io::Clock& clock, io::Random& random, Trace trace,
+                             std::function<void(const std::string&, const Error&)> on_storage_failure)
+    : disk_(disk),
+      clock_(clock),
+      random_(random),
+      trace_(std::move(trace)),
+      on_storage_failure_(std::move(on_storage_failure)) {}
+
+Status PartitionHost::open_directories(const DataDirectories::Params& params) {
+  TRY(directories_.open(params));
+  return recover_directories();
+}
+
+Status PartitionHost::recover_directories() {
+  std::vector<log::DirectoryListing> listings(directories_.size());
+  TRY(directories_.recover([&](size_t directory) -> Status {
+    TRY_ASSIGN(listings[directory], recorded_.read(directory));
+    return {};
+  }));
+  TRY(moved_.follow(listings));
+  for (size_t i = 0; i < listings.size(); ++i) {
+    if (directories_.files(i) != nullptr) found_.add(i, listings[i]);
+  }
+  found_.drop_unconfirmed_copies();
+  recovered_ = true;
+  return {};
+}
+
+Status PartitionHost::write_clean_markers(const std::vector<PartitionRef>& partitions, BrokerEpoch epoch) {
+  std::vector<log::Manifest> manifests(directories_.size());
+  std::vector<std::unordered_map<Uuid, size_t>> rows(directories_.size());  // topic -> index in the manifest
+  std::set<log::TopicPartition> vouched;
+  for (const PartitionRef& p : partitions) {
+    vouched.insert({p->name().topic, p->name().partition});
+    const std::optional<log::RestingLog> rest = p->resting();
+    if (!rest || !rest->on_disk()) continue;
+    const size_t i = directories_.index_of(p->directory());
+    ASSERT(i < manifests.size());
+    const auto [row, added] = rows[i].emplace(p->topic_id(), manifests[i].topics.size());
+    if (added) manifests[i].topics.push_back({p->name().topic, p->topic_id(), {}});
+    manifests[i].topics[row->second].partitions.push_back({p->name().partition, *rest});
+  }
+  for (size_t i = 0; i < directories_.size(); ++i) {
+    if (directories_.state(i).failed()) continue;
+    const partition::LogHome home = directories_.home_at(i);
+    TRY(home.recorder->close());
+    Status closed = home.tail_buffer ? home.tail_buffer->close() : Status();
+    if (closed.ok() && home.shared_sync) closed = home.shared_sync->close();
+    if (!closed.ok()) {
+      trace_.error("{}; no clean-shutdown marker", closed.error().message);
+      continue;
+    }
+    if (const std::string* other = found_.other_than(vouched, i)) {
+      // The recovery points of the other partitions are their log ends, so the scan at the next start is
+      // short.
+      trace_.info("{}: no clean-shutdown marker, {} was not open", directories_.state(i).path(), *other);
+      continue;
+    }
+    manifests[i].broker_epoch = epoch;
+    TRY(directories_.files(i)->write_manifest(manifests[i]));
+    TRY(directories_.files(i)->write_clean_marker(epoch));
+  }
+  return {};
+}
+
+Result<OpenPlan> PartitionHost::plan(PartitionSpec spec) {
+  OpenPlan plan;
+  plan.spec = std::move(spec);
+  if (const auto left = stale_.extract({plan.spec.name.topic, plan.spec.name.partition}))
+    plan.stale = std::move(left.mapped());
+  const Status outcome = complete(plan);
+  if (outcome.ok()) return plan;
+  keep_for_later(plan);
+  return outcome.error();
+}
+
+void PartitionHost::keep_for_later(const OpenPlan& plan) {
+  const PartitionSpec& spec = plan.spec;
+  if (!plan.stale.empty()) stale_[{spec.name.topic, spec.name.partition}] = plan.stale;
+  if (plan.anew) damaged_.insert({spec.topic_id, spec.name.partition});
+}
+
+Status PartitionHost::complete(OpenPlan& plan) {
+  const PartitionSpec& spec = plan.spec;
+  const log::CommitKey commit_key{spec.topic_id, spec.name.partition};
+  const log::TopicPartition key{spec.name.topic, spec.name.partition};
+  found_.recognise(key, spec.topic_id);
+  if (spec.existing && found_.holds_another(key, spec.topic_id)) {
+    // If the other topic is the older one, this partition's data are in a missing directory.
+    missing_.note_not_found(key, spec.topic_id);
+    return Error(ErrorCode::unknown_topic_id,
+                 "what lies here is of another topic of that name, perhaps a newer one");
+  }
+  TRY_ASSIGN(const bool ambiguous, found_.choose_directory(key, plan));
+  if (ambiguous) damaged_.insert(commit_key);
+  if (spec.expendable && damaged_.erase(commit_key) > 0) {
+    plan.anew = true;
+    found_.give_up(key, spec.topic_id, plan);
+    recorded_.forget_checkpoints(key);
+  }
+  if (found_.claim(key, spec.topic_id, plan)) {
+    missing_.forget(key, spec.topic_id);
+    recorded_.fill_in_found(plan);
+    if (plan.durable_end == Offset(0)) TRY(missing_.check_may_adopt(plan));
+  } else if (const auto lost = plan.anew ? std::nullopt : recorded_.lost(commit_key)) {
+    if (spec.existing && found_.was_being_deleted(commit_key))
+      return Error(ErrorCode::unknown_topic_id, "it was being deleted when the broker died");
+    // The partition had data here, and they are gone: opening it reports the loss. It does not start again
+    // from empty: that would hide the loss.
+    plan.directory = lost->first;
+    plan.durable_end = lost->second;
+    plan.path = directories_.files(plan.directory)->partition_path(spec.name.topic, spec.name.partition);
+    plan.create = true;
+    plan.clean = directories_.files(plan.directory)->was_clean();
+    recorded_.fill_in_lost(plan);
+    // All its records were deleted, so it would open. But it may have been moved to a missing directory.
+    if (plan.durable_end <= plan.log_start) TRY(missing_.check_may_create(plan, false));
+  } else {
+    TRY(missing_.check_may_create(plan, recorded_.in_offline_directory(spec)));
+    TRY(recorded_.check_never_written(spec));
+    if (!plan.anew) TRY(moved_.check_none_pending(commit_key));
+    TRY_ASSIGN(plan.directory, placement_.place(key));
+    plan.path = directories_.files(plan.directory)->partition_path(spec.name.topic, spec.name.partition);
+    plan.create = true;
+    plan.clean = true;
+    recorded_.fill_in_new(plan);
+    if (plan.log_start == Offset(0)) plan.rest = log::RestingLog{};
+  }
+  return directories_.state(plan.directory).usable();
+}
+
+// Kept, under a name that no partition has: an operator may have moved it here and forgotten the topic id.
+Status PartitionHost::put_aside(const std::string& path, bool damaged) const {
+  trace_.warn("{} {}; renamed to {}.<id>.stray", path,
+              damaged ? "is damaged" : "is an older copy, or of another topic of that name", path);
+  const Status renamed = disk_.rename(path, path + "." + random_.uuid().to_string() + ".stray");
+  // A partition that was never written to has no directory yet.
+  if (!renamed && renamed.code() != ErrorCode::not_found) {
+    left_behind_.store(true, std::memory_order_relaxed);
+    return renamed.error();
+  }
+  // The new log may be in another directory: a crash must not leave both.
+  return disk_.sync_directory(io::parent_path(path));
+}
+
+Result<PartitionRef> PartitionHost::open(const OpenPlan& plan) const {
+  if (plan.anew) {
+    trace_.warn("{}: what is here is damaged and others have it: it is copied anew", plan.spec.name.text());
+    for (const auto& recorder : directories_.recorders())
+      if (recorder) TRY(recorder->lower({plan.spec.topic_id, plan.spec.name.partition}, Offset(0)));
+    TRY(moved_.drop_pending({plan.spec.topic_id, plan.spec.name.partition}));
+  }
+  for (const std::string& stale : plan.stale) TRY(put_aside(stale, plan.anew));
+  if (plan.create && left_behind_.load(std::memory_order_relaxed)) {
+    const auto there = log::read_partition_metadata(disk_, plan.path);
+    const bool torn = there.code() == ErrorCode::parse_error;
+    if (torn || (there.ok() && *there && (*there)->topic_id != plan.spec.topic_id))
+      TRY(put_aside(plan.path, plan.anew));
+  }
+  if (plan.create && plan.log_start > Offset(0)) {
+    // The directory that had the partition before has the log start recorded. The next start reads it from
+    // the new one.
+    TRY(directories_.recorder(plan.directory)
+            ->advance_start({plan.spec.topic_id, plan.spec.name.partition}, plan.log_start));
+  }
+  partition::Partition::Environment environment;
+  environment.disk = &disk_;
+  environment.clock = &clock_;
+  environment.self = directories_.node_id();
+  environment.trace = trace_.named("partition");
+  environment.on_storage_failure = on_storage_failure_;
+  environment.lease = lease_;
+  environment.closed_compacted = closed_compacted_;
+  const partition::LogHome home = directories_.home_at(plan.directory);
+  const auto ahead = [&](LeaderEpoch epoch) {
+    // After an append the log would have epochs that go backwards, and a recovery would cut it there. During
+    // a start the metadata may be old, for example from a snapshot: then this is no damage.
+    return Error(plan.spec.existing ? ErrorCode::unknown_leader_epoch : ErrorCode::corrupt,
+                 plan.path + " has leader epoch " + std::to_string(epoch.v) + ", the topic only " +
+                     std::to_string(plan.spec.leadership.epoch.v) +
+                     ": a directory from elsewhere is taken in with `millrace disk adopt`");
+  };
+  const auto begin = [&](partition::Partition& partition) -> Status {
+    Status begun = begin_role(partition, plan.spec);
+    // A new partition has no data there, so another directory will do.
+    if (plan.create && directories_.state(plan.directory).failed())
+      return Error(ErrorCode::io_error, plan.path + ": its directory has just failed");
+    return begun;
+  };
+  if (plan.rest) {
+    if (plan.spec.leads && plan.rest->last_epoch > plan.spec.leadership.epoch)
+      return ahead(plan.rest->last_epoch);
+    auto partition =
+        std::make_shared<partition::Partition>(std::move(environment), plan.spec.name, plan.spec.topic_id,
+                                               home, plan.spec.config, *plan.rest, plan.high_watermark);
+    TRY(begin(*partition));
+    return partition;
+  }
+  log::OpenParams params;
+  params.directory = plan.path;
+  params.config = plan.spec.config->log;
+  params.now = clock_.now();
+  params.clean_shutdown = plan.clean;
+  params.recovery_point = plan.recovery_point;
+  params.durable_end = plan.durable_end;
+  params.log_start_exact = plan.log_start_exact;
+  params.log_start_offset = plan.log_start;
+  params.cleaned_end = plan.cleaned_end;
+  params.create = plan.create;
+  params.topic_id = plan.spec.topic_id;
+  log::RecoveryStats stats;
+  TRY_ASSIGN(std::unique_ptr<log::Log> log,
+             log::Log::open(disk_, std::move(params), trace_.named("log"), &stats));
+  if (plan.spec.leads && log->epochs().latest_epoch() > plan.spec.leadership.epoch)
+    return ahead(log->epochs().latest_epoch());
+  if (stats.segments_scanned > 0) {
+    trace_.info("{}: recovered, {} bytes scanned, {} cut{}{}", plan.spec.name.text(), stats.bytes_scanned,
+                stats.bytes_cut, stats.cut_reason.empty() ? "" : ": ", stats.cut_reason);
+  }
+  auto partition =
+      std::make_shared<partition::Partition>(std::move(environment), plan.spec.name, plan.spec.topic_id, home,
+                                             plan.spec.config, std::move(log), plan.high_watermark);
+  TRY(begin(*partition));
+  return partition;
+}
+
+void PartitionHost::opened(const OpenPlan& plan, const partition::Partition& partition) {
+  found_.opened({plan.spec.name.topic, plan.spec.name.partition});
+  if (plan.clean || plan.high_watermark <= partition.usage().offsets.log_end) return;
+  trace_.warn(
+      "{} ends at {}, though records below {} were committed: it was not synced when the broker ended",
+      plan.spec.name.text(), partition.usage().offsets.log_end.v, plan.high_watermark.v);
+  unsynced_.insert({plan.spec.topic_id, plan.spec.name.partition});
+}
+
+void PartitionHost::abandon(const OpenPlan& plan) {
+  ASSERT(plan.create);
+  keep_for_later(plan);
+  if (plan.rest) placement_.removed(plan.directory);
+}
+
+std::string PartitionHost::tombstone(const partition::Partition& partition) {
+  return directories_.tombstone(partition.directory(), {partition.name().topic, partition.name().partition});
+}
+
+void PartitionHost::forget(const partition::Partition& partition) {
+  const log::TopicPartition key{partition.name().topic, partition.name().partition};
+  recorded_.forget_durable_end({partition.topic_id(), key.partition});
+  missing_.forget(key, partition.topic_id());
+  found_.forget(key, partition.topic_id());
+  placement_.removed(directories_.index_of(partition.directory()));
+}
+
+}  // namespace millrace::broker

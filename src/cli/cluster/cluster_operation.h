@@ -1,0 +1,33 @@
+// `millrace cluster drain`, `decommission`, `rebalance` and `replace`: commands that move replicas between
+// brokers and change the voters of the metadata quorum. They wait until everything is done. If they are
+// interrupted and repeated, they continue with the rest.
+#pragma once
+
+#include "cli/cluster/move_report.h"
+#include "cli/context.h"
+
+namespace millrace::cli {
+
+struct ClusterDrain {
+  int32_t node = -1;
+  bool dry_run = false;
+  int32_t at_once = client::kMovesAtOnce;
+};
+struct ClusterDecommission {
+  int32_t node = -1;
+  int32_t at_once = client::kMovesAtOnce;
+};
+struct ClusterRebalance {
+  bool dry_run = false;
+  int32_t at_once = client::kMovesAtOnce;
+};
+struct ClusterReplace {
+  int32_t node = -1;
+};
+
+ExitCode run(const ClusterDrain& options, const Context& context);
+ExitCode run(const ClusterDecommission& options, const Context& context);
+ExitCode run(const ClusterRebalance& options, const Context& context);
+ExitCode run(const ClusterReplace& options, const Context& context);
+
+}  // namespace millrace::cli

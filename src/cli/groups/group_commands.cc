@@ -1,0 +1,317 @@
+#include "cli/groups/group_commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+
+#include "cli/arguments.h"
+#include "cli/output/json.h"
+#include "cli/output/table.h"
+#include "client/admin/group_description.h"
+#include "client/offsets.h"
+#include "wire/messages/delete_groups.h"
+
+namespace millrace::cli {
+namespace {
+
+using client::TopicPartition;
+
+}  // namespace
+
+ExitCode run(const GroupList& options, const Context& context) {
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  const auto groups = list_groups(**session, options.state);
+  if (!groups.ok()) return fail(groups.error());
+  Table table({{"group", "GROUP"}, {"state", "STATE"}, {"type", "TYPE"}, {"protocol_type", "PROTOCOL"}});
+  const auto known = [](const std::string& s) { return s.empty() ? Cell() : Cell(s); };
+  for (const auto& [id, g] : *groups) {
+    table.add({id, known(g.state), known(g.type), known(g.protocol_type)});
+  }
+  if (table.size() == 0 && context.output == Output::text) {
+    complain("there are no groups");
+    return ExitCode::ok;
+  }
+  const Status printed = print(table.render(context.output));
+  return printed.ok() ? ExitCode::ok : fail(printed.error());
+}
+
+ExitCode run(const GroupDescribe& options, const Context& context) {
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  ExitCode code = ExitCode::ok;
+  Json all = Json::array();
+  std::string text;
+  for (const std::string& name : options.groups) {
+    const auto described = describe_group(**session, name);
+    if (!described.ok()) {
+      const ExitCode one = fail(described.error());
+      if (code == ExitCode::ok) code = one;
+      continue;
+    }
+    const client::GroupOffsets& committed = described->offsets;
+    // In a share group a partition can have several members.
+    std::map<TopicPartition, std::vector<const client::GroupDescription::Member*>> owners;
+    std::map<TopicPartition, int64_t> wanted;
+    for (const auto& m : described->members) {
+      for (const TopicPartition& where : m.partitions) {
+        owners[where].push_back(&m);
+        wanted[where] = client::kLatest;
+      }
+    }
+    for (const auto& [where, offset] : committed) wanted[where] = client::kLatest;
+    const auto ends = offsets_of_existing(**session, wanted);
+    if (!ends.ok()) return fail(ends.error());
+    Table table({{"topic", "TOPIC"},
+                 {"partition", "PARTITION"},
+                 {"committed_offset", "COMMITTED"},
+                 {"end_offset", "END"},
+                 {"lag", "LAG"},
+                 {"member_id", "MEMBER"},
+                 {"client_id", "CLIENT"},
+                 {"host", "HOST"}});
+    int64_t total_lag = 0;
+    bool whole = true;  // the lag of every partition is known
+    for (const auto& [where, unused] : wanted) {
+      Cell offset;
+      Cell end;
+      Cell lag;
+      const auto c = committed.find(where);
+      const auto e = ends->find(where);
+      if (c != committed.end() && c->second.offset >= 0) offset = c->second.offset;
+      if (e != ends->end() && e->second.error == ErrorCode::none) end = e->second.offset;
+      if (std::holds_alternative<int64_t>(offset) && std::holds_alternative<int64_t>(end)) {
+        const int64_t behind = described->lag(where, std::get<int64_t>(end));
+        lag = behind;
+        total_lag += behind;
+      } else {
+        whole = false;
+      }
+      const auto& readers = owners[where];
+      const auto listed = [&readers](std::string client::GroupDescription::Member::* field) {
+        std::string list;
+        for (const auto* m : readers) list += (list.empty() ? "" : ",") + m->*field;
+        return readers.empty() ? Cell() : Cell(list);
+      };
+      table.add({where.topic, int64_t{where.partition}, offset, end, lag,
+                 listed(&client::GroupDescription::Member::member_id),
+                 listed(&client::GroupDescription::Member::client_id),
+                 listed(&client::GroupDescription::Member::client_host)});
+    }
+    Json one = Json::object();
+    one["group"] = name;
+    one["type"] = described->type;
+    one["state"] = described->state;
+    one["protocol_type"] = described->protocol_type;
+    one["assignor"] = described->assignor;
+    one["total_lag"] = whole ? Json(total_lag) : Json();
+    Json members = Json::array();
+    for (const auto& m : described->members) {
+      Json member = Json::object();
+      member["member_id"] = m.member_id;
+      if (m.instance_id) {
+        member["instance_id"] = *m.instance_id;
+      } else {
+        member["instance_id"] = nullptr;
+      }
+      member["client_id"] = m.client_id;
+      member["host"] = m.client_host;
+      members.push_back(std::move(member));
+    }
+    one["members"] = std::move(members);
+    one["partitions"] = json_of(table);
+    all.push_back(std::move(one));
+    if (!text.empty()) text += "\n";
+    text += fmt::format("{}  {}  {} members  lag {}{}{}\n", printable(name), printable(described->state),
+                        described->members.size(), whole ? "" : "at least ", total_lag,
+                        described->assignor.empty() ? "" : "  assignor " + printable(described->assignor));
+    if (table.size() > 0) text += table.text();
+  }
+  if (all.empty()) return code;
+  const Status printed = print(context.output == Output::json ? render_json(all) : text);
+  return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
+}
+
+ExitCode run(const GroupDelete& options, const Context& context) {
+  if (const Status s = confirm(options.yes, "deleting groups"); !s.ok()) return fail(s.error());
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  ExitCode code = ExitCode::ok;
+  Table table({{"group", "GROUP"}, {"deleted", "DELETED"}});
+  for (const std::string& name : options.groups) {
+    wire::DeleteGroupsRequest request;
+    request.groups_names = {name};
+    const auto response = (*session)->call<wire::DeleteGroupsRequest>(
+        client::Target::coordinator(name), std::move(request), [](const wire::DeleteGroupsResponse& r) {
+          return r.results.empty() ? ErrorCode::none : error_from_wire(r.results[0].error_code);
+        });
+    Error error(ErrorCode::none);
+    if (!response.ok()) {
+      error = response.error();
+    } else if (response->results.empty()) {
+      error = Error(ErrorCode::corrupt, "the broker's response is empty");
+    } else if (response->results[0].error_code != 0) {
+      error = Error(error_from_wire(response->results[0].error_code),
+                    response->results[0].error_message.value_or(""));
+    }
+    if (error.code == ErrorCode::none) {
+      table.add({name, true});
+      continue;
+    }
+    const ExitCode one = fail_about("group " + name, error);
+    if (code == ExitCode::ok) code = one;
+  }
+  if (table.size() == 0) return code;
+  const Status printed = print(table.render(context.output));
+  return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
+}
+
+namespace {
+
+/// The partitions whose offsets are reset.
+Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const GroupResetOffsets& options,
+                                                     const client::GroupOffsets& committed) {
+  std::set<TopicPartition> out;
+  if (options.all_topics) {
+    for (const auto& [where, offset] : committed) out.insert(where);
+  }
+  for (const std::string& text : options.topics) {
+    TRY_ASSIGN(const auto named, parse_topic_partitions(text));
+    TRY_ASSIGN(const client::TopicInfo topic, session.topic(named.first));
+    for (const auto& p : topic.partitions) {
+      if (named.second.empty()) out.insert({named.first, p.id});
+    }
+    for (const int32_t p : named.second) {
+      if (topic.partition(p) == nullptr) {
+        return Error(ErrorCode::unknown_topic_or_partition,
+                     "topic " + named.first + " has no partition " + std::to_string(p));
+      }
+      out.insert({named.first, p});
+    }
+  }
+  if (out.empty()) {
+    return Error(ErrorCode::invalid_argument, options.all_topics
+                                                  ? "the group has committed no offsets: specify --topic"
+                                                  : "specify --topic or --all-topics");
+  }
+  return out;
+}
+
+/// The new offset of every partition.
+Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const GroupResetOffsets& options,
+                                                      const std::set<TopicPartition>& partitions,
+                                                      const client::GroupOffsets& committed) {
+  std::map<TopicPartition, int64_t> earliest;
+  std::map<TopicPartition, int64_t> latest;
+  std::map<TopicPartition, int64_t> asked;
+  int64_t timestamp = options.to_earliest ? client::kEarliest : client::kLatest;
+  if (!options.to_timestamp.empty()) {
+    TRY_ASSIGN(timestamp, parse_time(options.to_timestamp, session.wall_ms()));
+  }
+  for (const TopicPartition& where : partitions) {
+    earliest[where] = client::kEarliest;
+    latest[where] = client::kLatest;
+    asked[where] = timestamp;
+  }
+  TRY_ASSIGN(const client::PartitionOffsets starts, offsets_at(session, earliest));
+  TRY_ASSIGN(const client::PartitionOffsets ends, offsets_at(session, latest));
+  client::PartitionOffsets found;
+  if (!options.to_timestamp.empty()) {
+    TRY_ASSIGN(found, offsets_at(session, asked));
+  }
+  std::map<TopicPartition, int64_t> out;
+  for (const TopicPartition& where : partitions) {
+    const auto start = starts.find(where);
+    const auto end = ends.find(where);
+    for (const auto& [at, all] : {std::pair{start, &starts}, std::pair{end, &ends}}) {
+      if (at == all->end())
+        return Error(ErrorCode::leader_not_available, to_string(where) + " has no offsets");
+      if (at->second.error != ErrorCode::none) return Error(at->second.error, to_string(where));
+    }
+    int64_t target = options.to_earliest ? start->second.offset : end->second.offset;
+    if (options.to_offset >= 0) target = options.to_offset;
+    if (!options.to_timestamp.empty()) {
+      const auto at = found.find(where);
+      if (at == found.end())
+        return Error(ErrorCode::leader_not_available,
+                     to_string(where) + ": the offset for the timestamp could not be requested");
+      if (at->second.error != ErrorCode::none) return Error(at->second.error, to_string(where));
+      if (at->second.offset >= 0) target = at->second.offset;  // else all records are older
+    }
+    if (options.shifts) {
+      const auto now = committed.find(where);
+      if (now == committed.end() || now->second.offset < 0) {
+        return Error(ErrorCode::invalid_argument,
+                     "cannot shift " + to_string(where) + ": it has no committed offset");
+      }
+      // The result is limited to the log below. The shift is limited first, so that the sum cannot overflow.
+      const int64_t room_up = end->second.offset - now->second.offset;
+      const int64_t room_down = start->second.offset - now->second.offset;
+      target = now->second.offset +
+               std::clamp(options.shift_by, std::min(room_down, room_up), std::max(room_down, room_up));
+    }
+    out[where] = std::clamp(target, start->second.offset, std::max(start->second.offset, end->second.offset));
+  }
+  return out;
+}
+
+}  // namespace
+
+ExitCode run(const GroupResetOffsets& options, const Context& context) {
+  const int ways = (options.to_earliest ? 1 : 0) + (options.to_latest ? 1 : 0) +
+                   (options.to_offset >= 0 ? 1 : 0) + (options.to_timestamp.empty() ? 0 : 1) +
+                   (options.shifts ? 1 : 0);
+  if (ways != 1) {
+    return fail(Error(ErrorCode::invalid_argument,
+                      "specify one of --to-earliest, --to-latest, --to-offset, --to-timestamp, --shift-by"));
+  }
+  if (options.execute) {
+    if (const Status s = confirm(options.yes, "resetting offsets"); !s.ok()) return fail(s.error());
+  }
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  const auto committed = committed_of(**session, options.group);
+  if (!committed.ok()) return fail(committed.error());
+  const auto partitions = partitions_to_reset(**session, options, *committed);
+  if (!partitions.ok()) return fail(partitions.error());
+  const auto offsets = new_offsets(**session, options, *partitions, *committed);
+  if (!offsets.ok()) return fail(offsets.error());
+
+  ExitCode code = ExitCode::ok;
+  std::map<TopicPartition, ErrorCode> outcome;
+  if (options.execute) {
+    const auto done = (*session)->wait<std::map<TopicPartition, ErrorCode>>([&](auto then) {
+      client::GroupIdentity identity;
+      identity.group = options.group;
+      client::commit_offsets((*session)->client(), identity, *offsets, (*session)->timeout_ms(),
+                             std::move(then));
+    });
+    if (!done.ok()) return fail(done.error());
+    outcome = *done;
+  }
+  Table table({{"topic", "TOPIC"},
+               {"partition", "PARTITION"},
+               {"old_offset", "OLD"},
+               {"new_offset", "NEW"},
+               {"reset", "RESET"}});
+  ErrorCode first_error = ErrorCode::none;
+  for (const auto& [where, offset] : *offsets) {
+    const auto before = committed->find(where);
+    const auto result = outcome.find(where);
+    const bool reset = result != outcome.end() && result->second == ErrorCode::none;
+    if (result != outcome.end() && !reset && first_error == ErrorCode::none) first_error = result->second;
+    table.add(
+        {where.topic, int64_t{where.partition},
+         before != committed->end() && before->second.offset >= 0 ? Cell(before->second.offset) : Cell(),
+         offset, reset});
+  }
+  if (first_error != ErrorCode::none) code = fail_about("group " + options.group, Error(first_error));
+  const Status printed = print(table.render(context.output));
+  if (!printed.ok()) return fail(printed.error());
+  if (!options.execute) complain("nothing was changed; use --execute to commit these offsets");
+  return code;
+}
+
+}  // namespace millrace::cli

@@ -1,0 +1,38 @@
+// `millrace produce`: sends lines, or a file, as records.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/context.h"
+#include "cli/records/schema_records.h"
+#include "client/producer.h"
+
+namespace millrace::cli {
+
+struct Produce {
+  std::string topic;
+  std::string key_separator;  // between key and value in a line; empty: the line is the value
+  bool has_key = false;
+  std::string key;                   // of every record
+  std::vector<std::string> headers;  // key=value
+  std::string file;                  // read instead of standard input
+  bool lines = false;                // each line of the file is a record; else the file is one record
+  bool tombstone = false;            // null values; each line is a key
+  std::string compression = "none";
+  std::string acks = "all";
+  int32_t partition = -1;
+  bool idempotent = false;  // --idempotent; implied by acks=all unless `may_repeat` is set
+  bool may_repeat = false;  // --no-idempotent: retries may create duplicates
+  int64_t timestamp_ms = -1;
+  RecordSchemas schemas;
+};
+
+ExitCode run(const Produce& options, const Context& context);
+
+/// The record for one line, given without its newline. Errors: invalid_argument (no key separator).
+Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line);
+
+}  // namespace millrace::cli

@@ -1,0 +1,58 @@
+#include "cli/records/registry_access.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "client/client_properties.h"
+#include "io/local_file.h"
+
+namespace millrace::cli {
+
+Result<http::Credentials> cluster_login_for_http(const client::ClientProperties& properties,
+                                                 std::string_view urls) {
+  using Kind = http::Credentials::Kind;
+  // SCRAM keeps a password off the network, but HTTP does not. So the brokers' login goes only over TLS.
+  const bool encrypted =
+      std::ranges::all_of(split_list(urls), [](std::string_view url) { return url.starts_with("https://"); });
+  if (!properties.login || !encrypted) return http::Credentials{};
+  if (!properties.login->bearer_token)
+    return http::Credentials{Kind::basic, properties.login->user, properties.login->password};
+  TRY_ASSIGN(const std::string token, properties.login->bearer_token());
+  return http::Credentials{Kind::bearer, "", token};
+}
+
+Result<std::unique_ptr<registry::Client>> open_registry(const Context& context) {
+  TRY_ASSIGN(const client::ClientProperties properties, read_client_properties(context.connection));
+  registry::ClientConfig config;
+  if (!properties.registry_urls.empty()) config.urls = properties.registry_urls;
+  if (!context.registry_urls.empty()) config.urls = context.registry_urls;
+  if (properties.tls) config.http.tls = *properties.tls;
+  if (std::string_view rest = properties.registry_user_info; !rest.empty()) {
+    const std::string user(take_until(rest, ':'));
+    config.http.credentials = {http::Credentials::Kind::basic, user, std::string(rest)};
+  } else {
+    TRY_ASSIGN(config.http.credentials, cluster_login_for_http(properties, config.urls));
+  }
+  config.http.timeout_ms = context.connection.timeout_ms;
+  return std::make_unique<registry::Client>(std::move(config));
+}
+
+Error registry_error(const Error& error) {
+  if (error.code != ErrorCode::closed && error.code != ErrorCode::timed_out) return error;
+  return Error(ErrorCode::network_exception,
+               error.message + "; --schema-registry or MILLRACE_SCHEMA_REGISTRY selects another address");
+}
+
+Result<registry::SchemaContent> read_schema_file(const std::string& path,
+                                                 std::optional<serde::Format> format) {
+  TRY_ASSIGN(std::string text, io::read_local_file(path));
+  if (!format && path.ends_with(".avsc")) format = serde::Format::avro;
+  if (!format && path.ends_with(".proto")) format = serde::Format::protobuf;
+  if (!format && path.ends_with(".json")) format = serde::Format::json_schema;
+  if (!format)
+    return Error(ErrorCode::invalid_argument,
+                 path + ": name the format with --avro, --protobuf or --json-schema");
+  return registry::SchemaContent{.format = *format, .text = std::move(text)};
+}
+
+}  // namespace millrace::cli

@@ -1,0 +1,28 @@
+// What the commands that use the schema registry share: finding it, logging in, and reading schema files.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "cli/context.h"
+#include "platform/registry/client/client.h"
+
+namespace millrace::cli {
+
+/// The login for the brokers as credentials for a service, or none unless all `urls` are https.
+Result<http::Credentials> cluster_login_for_http(const client::ClientProperties& properties,
+                                                 std::string_view urls);
+
+/// Does not connect yet. Errors: those of read_client_properties().
+Result<std::unique_ptr<registry::Client>> open_registry(const Context& context);
+
+/// An error of the registry's client, changed so that fail() gives no advice about brokers.
+Error registry_error(const Error& error);
+
+/// Without `format`, the file's extension decides: .avsc, .proto or .json.
+/// Errors: invalid_argument, and those of io::read_local_file().
+Result<registry::SchemaContent> read_schema_file(const std::string& path,
+                                                 std::optional<serde::Format> format);
+
+}  // namespace millrace::cli

@@ -1,0 +1,156 @@
+#include "cli/topics/config_commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "cli/arguments.h"
+#include "cli/output/table.h"
+#include "client/admin/cluster_state.h"
+#include "meta/options.h"
+#include "wire/messages/describe_configs.h"
+
+namespace millrace::cli {
+namespace {
+
+constexpr int8_t kDefaultSource = 5;
+
+std::string source_name(int8_t source) {
+  switch (source) {
+    case 1:
+      return "topic";
+    case 2:
+      return "broker";
+    case 3:
+      return "broker-default";
+    case 4:
+      return "static";
+    case kDefaultSource:
+      return "default";
+    case 6:
+      return "broker-logger";
+    case 7:
+      return "client-metrics";
+    case 8:
+      return "group";
+    default:
+      return "unknown";
+  }
+}
+
+Status check_named_once(const client::ConfigResource& r) {
+  const int named = (r.topic.empty() ? 0 : 1) + (r.group.empty() ? 0 : 1) + (r.broker >= 0 ? 1 : 0) +
+                    (r.broker_default ? 1 : 0);
+  if (named != 1) {
+    return Error(ErrorCode::invalid_argument,
+                 "specify one of --topic NAME, --group NAME, --broker ID, --broker-default");
+  }
+  return {};
+}
+
+Status change_log_levels(const LogLevel& options, const Context& context) {
+  const std::string level = upper_case(options.level);
+  TRY_ASSIGN(const auto session, Session::open(context.connection));
+  TRY_ASSIGN(const auto brokers, read_brokers(*session));
+  Table table({{"broker", "BROKER"}, {"logger", "LOGGER"}, {"level", "LEVEL"}});
+  for (const auto& [id, broker] : brokers) {
+    if (options.broker >= 0 ? id != options.broker : !broker.alive) continue;
+    const client::ConfigResource resource{.topic = "", .broker = id, .loggers = true};
+    if (level == "DEFAULT") {
+      TRY(alter_configs(*session, resource, {}, {options.logger}, false));
+    } else if (!level.empty()) {
+      TRY(alter_configs(*session, resource, {options.logger + "=" + level}, {}, false));
+    }
+    TRY_ASSIGN(const auto loggers, describe_configs(*session, resource, {}));
+    const bool all = level.empty() && options.logger == "root";
+    for (const auto& c : loggers.configs) {
+      if (all || c.name == options.logger) table.add({int64_t{id}, c.name, c.value.value_or("")});
+    }
+  }
+  if (table.size() == 0) return Error(ErrorCode::not_found, "there is no such broker or logger");
+  return print(table.render(context.output));
+}
+
+}  // namespace
+
+ExitCode run(const LogLevel& options, const Context& context) {
+  const Status done = change_log_levels(options, context);
+  return done.ok() ? ExitCode::ok : fail(done.error());
+}
+
+ExitCode run(const ConfigGet& options, const Context& context) {
+  if (const Status named = check_named_once(options.resource); !named.ok()) return fail(named.error());
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  const auto described = describe_configs(**session, options.resource, options.keys);
+  if (!described.ok()) return fail(described.error());
+  auto configs = described->configs;
+  std::sort(configs.begin(), configs.end(), [](const auto& a, const auto& b) { return a.name < b.name; });
+  Table table({{"key", "KEY"},
+               {"value", "VALUE"},
+               {"source", "SOURCE"},
+               {"read_only", "READ ONLY"},
+               {"sensitive", "SENSITIVE"}});
+  for (const auto& c : configs) {
+    if (c.config_source == kDefaultSource && !options.all && options.keys.empty()) continue;
+    table.add({c.name, c.value ? Cell(*c.value) : Cell(), source_name(c.config_source), c.read_only,
+               c.is_sensitive});
+  }
+  if (!options.keys.empty() && table.size() == 0) {
+    return fail(Error(ErrorCode::resource_not_found, "there is no such key"));
+  }
+  if (table.size() == 0 && context.output == Output::text) {
+    complain("all keys have their default values; --all shows them");
+    return ExitCode::ok;
+  }
+  const Status printed = print(table.render(context.output));
+  return printed.ok() ? ExitCode::ok : fail(printed.error());
+}
+
+Status alter_configs(Session& session, const client::ConfigResource& resource,
+                     const std::vector<std::string>& set, const std::vector<std::string>& unset,
+                     bool dry_run) {
+  TRY(check_named_once(resource));
+  client::ConfigChanges changes;
+  for (const std::string& text : set) {
+    TRY_ASSIGN(const auto pair, parse_pair(text));
+    changes.emplace_back(pair.first, pair.second);
+  }
+  for (const std::string& key : unset) changes.emplace_back(key, std::nullopt);
+  return change_configs(session, resource, changes, dry_run);
+}
+
+namespace {
+
+ExitCode alter_and_tell(const client::ConfigResource& resource, const std::vector<std::string>& set,
+                        const std::vector<std::string>& unset, bool dry_run, const Context& context) {
+  auto session = Session::open(context.connection);
+  if (!session.ok()) return fail(session.error());
+  const Status done = alter_configs(**session, resource, set, unset, dry_run);
+  return done.ok() ? ExitCode::ok : fail(done.error());
+}
+
+// Brokers also store unknown keys, so without this a misspelt key would not be noticed.
+void mention_unknown_keys(const ConfigSet& options) {
+  if (!options.resource.topic.empty() || !options.resource.group.empty()) return;
+  for (const std::string& text : options.pairs) {
+    const auto pair = parse_pair(text);
+    if (pair.ok() && meta::find_broker_option(pair->first) == nullptr)
+      complain(fmt::format("{} is not a broker key of Millrace: a Millrace broker ignores it", pair->first));
+  }
+}
+
+}  // namespace
+
+ExitCode run(const ConfigSet& options, const Context& context) {
+  const ExitCode done = alter_and_tell(options.resource, options.pairs, {}, options.dry_run, context);
+  if (done == ExitCode::ok) mention_unknown_keys(options);
+  return done;
+}
+
+ExitCode run(const ConfigUnset& options, const Context& context) {
+  return alter_and_tell(options.resource, {}, options.keys, options.dry_run, context);
+}
+
+}  // namespace millrace::cli

@@ -1,0 +1,35 @@
+// `millrace partition`.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "cli/cluster/move_report.h"
+#include "cli/context.h"
+
+namespace millrace::cli {
+
+struct PartitionReassign {
+  std::vector<std::string> moves;  // TOPIC:P=1,2,3; with `cancel` TOPIC or TOPIC:P
+  bool cancel = false;
+  int64_t throttle = 0;  // bytes per second; 0: no limit
+  int32_t at_once = client::kMovesAtOnce;
+  bool yes = false;
+};
+struct PartitionElect {
+  std::vector<std::string> partitions;  // TOPIC or TOPIC:P; empty: all partitions that need an election
+  bool preferred = false;               // the default
+  bool unclean = false;
+  bool yes = false;
+};
+struct PartitionList {
+  bool reassigning = false;
+  bool under_replicated = false;
+  bool leaderless = false;
+};
+
+ExitCode run(const PartitionReassign& options, const Context& context);
+ExitCode run(const PartitionElect& options, const Context& context);
+ExitCode run(const PartitionList& options, const Context& context);
+
+}  // namespace millrace::cli

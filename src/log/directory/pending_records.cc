@@ -1,0 +1,134 @@
+#include "log/directory/pending_records.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+#include <tuple>
+
+#include "base/crc32c.h"
+#include "base/endian.h"
+#include "log/inspect/verify.h"
+#include "log/segment/file_names.h"
+
+namespace millrace::log {
+
+namespace {
+
+constexpr std::string_view kPendingPrefix = "pending-";
+constexpr size_t kPendingHead = 22;
+constexpr size_t kPendingPieceHead = 20;
+constexpr size_t kPendingBytesMax = size_t{4} << 30;
+
+Bytes encode_pending(const PendingRecords& records) {
+  size_t size = kPendingHead + records.partition.size();
+  for (const PendingRecords::Piece& piece : records.pieces) size += kPendingPieceHead + piece.bytes.size();
+  Bytes out(size);
+  std::ranges::copy(records.topic_id.bytes, &out[4]);
+  store_be(&out[20], static_cast<uint16_t>(records.partition.size()));
+  uint8_t* at = std::ranges::copy(as_bytes(records.partition), out.data() + kPendingHead).out;
+  for (const PendingRecords::Piece& piece : records.pieces) {
+    store_be(at, piece.segment.v);
+    store_be(at + 8, piece.position);
+    store_be(at + 16, static_cast<uint32_t>(piece.bytes.size()));
+    at = std::ranges::copy(piece.bytes, at + kPendingPieceHead).out;
+  }
+  store_be(out.data(), crc32c(ByteView(out).subspan(4)));
+  return out;
+}
+
+std::optional<PendingRecords> parse_pending(ByteView file) {
+  if (file.size() < kPendingHead || load_be<uint32_t>(file.data()) != crc32c(file.subspan(4)))
+    return std::nullopt;
+  PendingRecords out;
+  std::copy_n(&file[4], out.topic_id.bytes.size(), out.topic_id.bytes.begin());
+  const size_t name = load_be<uint16_t>(&file[20]);
+  if (name > file.size() - kPendingHead) return std::nullopt;
+  out.partition = as_text(file.subspan(kPendingHead, name));
+  if (!parse_partition_directory(out.partition)) return std::nullopt;
+  for (ByteView rest = file.subspan(kPendingHead + name); !rest.empty();) {
+    if (rest.size() < kPendingPieceHead) return std::nullopt;
+    const Offset segment(load_be<int64_t>(rest.data()));
+    const auto position = load_be<uint64_t>(&rest[8]);
+    const size_t length = load_be<uint32_t>(&rest[16]);
+    rest = rest.subspan(kPendingPieceHead);
+    if (length > rest.size() || segment.v < 0 || position > INT32_MAX) return std::nullopt;
+    out.pieces.push_back({segment, position, to_bytes(rest.first(length))});
+    rest = rest.subspan(length);
+  }
+  return out;
+}
+
+/// Whether `piece` differs from the bytes that are `present` in its place only where the segment has no valid
+/// batch.
+bool fits_segment(const PendingRecords::Piece& piece, ByteView present, const SegmentWalk& walk) {
+  for (size_t i = 0; i < present.size(); ++i) {
+    const uint64_t at = piece.position + i;
+    const auto holds = [at](const DamagedSpan& s) { return s.position <= at && at < s.position + s.bytes; };
+    if (present[i] != piece.bytes[i] && std::ranges::none_of(walk.damaged, holds)) return false;
+  }
+  return true;
+}
+
+/// `pieces` are of one segment, ordered by position.
+Result<uint64_t> restore_segment(io::Disk& disk, const std::string& path,
+                                 std::span<const PendingRecords::Piece> pieces) {
+  if (!disk.exists(path)) return uint64_t{0};  // it was removed after all of it was on disk
+  TRY_ASSIGN(const SegmentWalk walk,
+             walk_segment(disk, path, pieces.front().segment, Offset(INT64_MAX), nullptr));
+  TRY_ASSIGN(const std::shared_ptr<io::File> file, disk.open(path, io::OpenMode::write));
+  uint64_t written = 0;
+  for (const PendingRecords::Piece& piece : pieces) {
+    TRY_ASSIGN(const uint64_t size, file->size());
+    if (piece.position > size) break;
+    Bytes present(static_cast<size_t>(std::min<uint64_t>(piece.bytes.size(), size - piece.position)));
+    TRY(file->read_at(piece.position, present));
+    if (!fits_segment(piece, present, walk)) break;
+    TRY(file->write_at(piece.position, piece.bytes));
+    written += piece.bytes.size();
+  }
+  TRY(file->sync());
+  return written;
+}
+
+}  // namespace
+
+bool is_pending_name(std::string_view name) {
+  return name.starts_with(kPendingPrefix) && !name.ends_with(".tmp");
+}
+
+Status keep_pending(io::Disk& disk, const std::string& data_directory, const PendingRecords& records) {
+  const std::optional<PartitionName> name = parse_partition_directory(records.partition);
+  ASSERT(name.has_value());
+  const std::string path =
+      io::join_path(data_directory,
+                    fmt::format("{}{}-{}", kPendingPrefix, records.topic_id.to_string(), name->partition.v));
+  Result<PendingRecords> all = read_pending(disk, path);
+  if (all.code() == ErrorCode::not_found || all.code() == ErrorCode::corrupt)
+    return disk.replace_file(path, encode_pending(records));
+  if (!all.ok()) return std::move(all).error();
+  all->pieces.insert(all->pieces.end(), records.pieces.begin(), records.pieces.end());
+  return disk.replace_file(path, encode_pending(*all));
+}
+
+Result<PendingRecords> read_pending(io::Disk& disk, const std::string& path) {
+  TRY_ASSIGN(const Bytes file, disk.read_file(path, kPendingBytesMax));
+  std::optional<PendingRecords> records = parse_pending(file);
+  if (!records) return Error(ErrorCode::corrupt, path + " is damaged");
+  return std::move(*records);
+}
+
+Result<uint64_t> restore_pending(io::Disk& disk, PendingRecords records, const std::string& directory) {
+  std::vector<PendingRecords::Piece>& pieces = records.pieces;
+  std::ranges::stable_sort(pieces, {}, [](const auto& p) { return std::tuple(p.segment, p.position); });
+  uint64_t written = 0;
+  for (auto first = pieces.begin(), end = first; first != pieces.end(); first = end) {
+    end = std::find_if(first, pieces.end(), [&](const auto& p) { return p.segment != first->segment; });
+    const std::string path = io::join_path(directory, file_name(first->segment, FileKind::log));
+    TRY_ASSIGN(const uint64_t bytes, restore_segment(disk, path, {first, end}));
+    written += bytes;
+  }
+  return written;
+}
+
+}  // namespace millrace::log

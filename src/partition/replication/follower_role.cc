@@ -1,0 +1,237 @@
+#include "partition/replication/follower_role.h"
+
+#include <utility>
+
+#include "partition/local_replica.h"
+#include "partition/replication/log_truncation.h"
+#include "partition/write/append_gate.h"
+#include "partition/write/group_commit.h"
+#include "record/batch_iterator.h"
+
+namespace millrace::partition {
+namespace {
+
+// How often a fetcher that is held back checks whether it may continue.
+constexpr int64_t kHeldStepMs = 5;
+// While the log is being truncated, a new fetcher checks at this interval whether that is done.
+constexpr int64_t kCutLookMs = 10;
+
+// Checks the leader's records before anything is written. Nothing: there is no complete batch. An incomplete
+// batch at the end is dropped from `records`; the next fetch returns it whole.
+Result<std::optional<replica::FetchedRange>> judge_records(ByteView& records) {
+  std::optional<replica::FetchedRange> range;
+  record::BatchIterator batches(records);
+  while (true) {
+    TRY_ASSIGN(const std::optional<record::BatchView> batch, batches.next());
+    if (!batch) break;
+    if (!batch->crc_matches()) return Error(ErrorCode::corrupt_message, "checksum does not match");
+    if (!range) {
+      range = replica::FetchedRange{batch->base_offset(), batch->next_offset(), batch->leader_epoch(),
+                                    batch->leader_epoch()};
+      continue;
+    }
+    if (batch->base_offset() < range->next_offset || batch->leader_epoch() < range->last_epoch)
+      return Error(ErrorCode::corrupt_message, "offsets or epochs out of order");
+    range->next_offset = batch->next_offset();
+    range->last_epoch = batch->leader_epoch();
+  }
+  records = records.first(batches.position());
+  return range;
+}
+
+}  // namespace
+
+void FollowerRole::follow(LeaderEpoch epoch, BrokerId leader) {
+  if (log_.at_rest()) return;
+  Notices notices;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (local_.leader() && epoch <= local_.leader()->epoch()) return;
+    if (local_.stopped() != ErrorCode::none && local_.stopped() != ErrorCode::not_leader_or_follower) return;
+    if (log_.offline() || (log_ && log_->failed())) return;
+    local_.follow_locked(notices);
+    if (local_.follower()->on_leader(epoch, leader, local_.env().clock->now())) cut_.reset();
+    local_.watches().rearm_fetcher();
+  }
+  local_.notify(std::move(notices));
+}
+
+void FollowerRole::set_fetcher(std::shared_ptr<DataWaiter> fetcher, uint64_t tag) {
+  const std::lock_guard lock(local_.mutex());
+  local_.watches().set_fetcher(std::move(fetcher), tag);
+  if (local_.follower()) local_.follower()->give_up_fetch();
+}
+
+std::optional<replica::FetchPosition> FollowerRole::next_fetch(Now now, const DataWaiter* asker) {
+  const std::lock_guard lock(local_.mutex());
+  if (!local_.follower() || log_.offline() || cut_ || gate_.fetch_held_locked() || !log_ ||
+      !local_.watches().is_fetcher(asker))
+    return std::nullopt;
+  local_.watches().rearm_fetcher();
+  return local_.follower()->next_fetch(now);
+}
+
+int64_t FollowerRole::next_fetch_mono_ms() const {
+  const std::lock_guard lock(local_.mutex());
+  if (gate_.fetch_held_locked()) return local_.env().clock->now().mono_ms + kHeldStepMs;
+  if (!local_.follower() || cut_) return kNoDeadline;
+  return log_ ? local_.follower()->next_deadline_mono_ms() : local_.env().clock->now().mono_ms + kCutLookMs;
+}
+
+std::optional<replica::FetchPosition> FollowerRole::owed_durable_end(const DataWaiter* asker) {
+  const std::lock_guard lock(local_.mutex());
+  if (!local_.watches().is_fetcher(asker)) return std::nullopt;
+  local_.watches().rearm_fetcher();
+  return local_.follower() ? local_.follower()->tell_durable_end() : std::nullopt;
+}
+
+Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& loop, Now now,
+                                         ErrorCode& problem) {
+  problem = ErrorCode::none;
+  replica::FetchAnswer told{answer.number, answer.leader_epoch,   answer.error,    answer.diverging,
+                            std::nullopt,  answer.high_watermark, answer.log_start};
+  ByteView records = answer.records;
+  if (told.error == ErrorCode::none && !told.diverging) {
+    const auto judged = judge_records(records);
+    if (judged.ok()) {
+      told.records = *judged;
+    } else {
+      told.error = ErrorCode::corrupt_message;
+    }
+  }
+  Notices notices;
+  Followed outcome = Followed::done;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!local_.follower() || !log_ || log_->failed() || log_->closed()) return Followed::done;
+    log_.mark_changed();
+    const replica::Step step = local_.follower()->on_answer(told, log_->epochs(), now);
+    problem = step.problem;
+    if (step.lost_committed) {
+      local_.env().trace.error(
+          "{}: the leader of epoch {} has lost committed records; they are cut here, too", log_.name().text(),
+          local_.follower()->epoch().v);
+    }
+    if (step.truncate_to || step.reset_to) {
+      cut_ = std::make_unique<Cut>();
+      cut_->step = step;
+      cut_->epoch = local_.follower()->epoch();
+      if (step.append) cut_->records = to_bytes(records);
+      outcome = Followed::cut;
+    } else {
+      Status done;
+      if (step.append) {
+        const Result<log::AppendResult> appended =
+            log_.exchanging() ? Error(ErrorCode::kafka_storage_error, "the log changes its data directory")
+                              : append_followed(*log_, records, now);
+        if (appended.ok()) {
+          commit_.count_batches_locked(1);
+          local_.note_roll_locked(*appended);
+          commit_.request_sync_locked(loop, log_.config()->fsync);  // producers wait at the leader for this
+        } else {
+          done = appended.error();
+        }
+      }
+      if (done.ok() && step.advance_log_start) {
+        done = log_->retention().advance_log_start(*step.advance_log_start);
+        // The leader gets the new log start offset only after it is on disk.
+        if (done.ok()) log_.record_durable_end();
+        if (done.ok() && log_.home().recorder) {
+          cut_ = std::make_unique<Cut>();
+          outcome = Followed::start_moved;
+        }
+      }
+      if (!done.ok()) {
+        problem = done.code();
+        if (log_->failed()) {
+          local_.fail_locked(done.error(), notices);
+        } else {
+          local_.follower()->on_failed_step(now);
+        }
+      }
+      if (local_.follower()) local_.on_follower_log_locked(notices);
+      // Consumers that read from this follower are also notified if only the high watermark advanced.
+      if (local_.follower() && !step.append && step.problem == ErrorCode::none) {
+        log_->on_high_watermark(local_.follower()->high_watermark());
+        local_.watches().notify_consumers(notices);
+      }
+    }
+  }
+  local_.notify(std::move(notices));
+  return outcome;
+}
+
+Result<log::AppendResult> FollowerRole::append_followed(log::Log& log, ByteView records, Now now) const {
+  TRY(log_.usable());
+  Result<log::AppendResult> appended = log.append_as_follower(records, now);
+  if (appended.code() == ErrorCode::no_space && log_.home().state) log_.home().state->note_no_space();
+  return appended;
+}
+
+// The new log start offset, if recording it is the only pending work.
+std::optional<Offset> FollowerRole::take_moved_start() {
+  const std::lock_guard lock(local_.mutex());
+  if (!cut_ || cut_->step.truncate_to || cut_->step.reset_to || !log_) return std::nullopt;
+  cut_.reset();
+  return log_->log_start_offset();
+}
+
+void FollowerRole::cut_log(Now now) {
+  Notices notices;
+  if (const std::optional<Offset> start = take_moved_start()) {
+    if (const Status noted = log_.home().recorder->advance_start(log_.commit_key(), *start); !noted.ok())
+      local_.env().trace.warn("{}: its new start is not on disk: {}", log_.name().text(),
+                              noted.error().message);
+    return;
+  }
+  const std::lock_guard files(local_.files_mutex());
+  std::unique_ptr<Cut> told;
+  std::unique_ptr<log::Log> log;
+  {
+    const std::lock_guard lock(local_.mutex());
+    told = std::move(cut_);
+    if (!told || !local_.follower() || !log_ || log_->failed() || local_.follower()->epoch() != told->epoch)
+      return;
+    log = log_.take_out();
+  }
+  LogTruncation truncation(local_, log_);
+  const replica::Step& step = told->step;
+  Offset before, after;
+  LeaderEpoch ended_in;
+  const auto work = [&](log::Log& l, Offset& cut_at) -> Status {
+    before = l.log_end_offset();
+    ended_in = l.epochs().latest_epoch();
+    TRY(step.reset_to ? truncation.restart(l, *step.reset_to, now, cut_at)
+                      : truncation.truncate(l, *step.truncate_to, now, cut_at));
+    if (step.append) {
+      TRY(append_followed(l, told->records, now));
+      TRY(truncation.flush(l));
+      if (step.advance_log_start) {
+        TRY(l.retention().advance_log_start(*step.advance_log_start));
+        if (log_.home().recorder)
+          TRY(log_.home().recorder->advance_start(log_.commit_key(), l.log_start_offset()));
+      }
+    }
+    after = l.log_end_offset();
+    return {};
+  };
+  const Status done = truncation.cut(std::move(log), work);
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (done.ok()) {
+      local_.env().trace.info("{}: cut from {}, in epoch {}, to {}, as the leader of epoch {} has it",
+                              log_.name().text(), before.v, ended_in.v, after.v, told->epoch.v);
+    } else {
+      local_.env().trace.error("{}: could not be cut: {}", log_.name().text(), done.error().message);
+      if (log_ && log_->failed()) {
+        local_.fail_locked(done.error(), notices);
+      } else if (local_.follower()) {
+        local_.follower()->on_failed_step(now);
+      }
+    }
+    if (local_.follower()) local_.on_follower_log_locked(notices);
+  }
+  local_.notify(std::move(notices));
+}
+
+}  // namespace millrace::partition

@@ -1,0 +1,177 @@
+#include "partition/replication/leader_role.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/contains.h"
+#include "base/plants.h"
+#include "partition/local_replica.h"
+#include "partition/log_rest.h"
+#include "partition/replication/follower_role.h"
+#include "partition/write/group_commit.h"
+
+namespace millrace::partition {
+
+Status LeaderRole::lead(const Leadership& leadership) {
+  // With other replicas the log must stay open, because they fetch from it.
+  if (leadership.replicas > 1) TRY(rest_.open(true));
+  const auto refusal_locked = [&]() -> Status {
+    if (leadership.epoch >= local_.epoch_locked() && contains(leadership.isr, local_.env().self)) return {};
+    return Error(
+        ErrorCode::not_leader_or_follower,
+        log_.name().text() + ": epoch " + std::to_string(leadership.epoch.v) + " is over, or not its own");
+  };
+  // Held so that a running checkpoint cannot overwrite the leader epochs that are synced here with older
+  // ones.
+  const std::lock_guard files(local_.files_mutex());
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (local_.leader() && local_.leader()->epoch() == leadership.epoch) return {};
+    TRY(refusal_locked());
+  }
+  Notices notices;
+  Status outcome;
+  // Clients wait for all partitions of a broker that stops or fails. With other replicas only the records are
+  // synced here: indexes and leader epochs wait for the next checkpoint, as they do on a follower.
+  const bool replicated = leadership.replicas > 1;
+  if (!planted(Plant::lead_without_sync)) {
+    outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
+    // With a full disk the partition can still serve: the small files are written at the next checkpoint.
+    if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
+  }
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (outcome.ok()) outcome = log_.usable();
+    if (!outcome.ok()) {
+      local_.fail_locked(outcome.error(), notices);
+    } else if (outcome = refusal_locked(); outcome.ok()) {
+      following_.cancel_cut_locked();
+      local_.lead_locked(leadership, notices);
+      told_isr_ = local_.leader()->isr();
+    }
+  }
+  local_.notify(std::move(notices));
+  if (!outcome.ok() || replicated || planted(Plant::lead_without_sync)) return outcome;
+  // The partition already serves. Once the new epoch is on disk, the recovery point can advance with the
+  // records.
+  Notices later;
+  outcome = commit_.sync_held(log::SyncScope::everything, later);
+  local_.notify(std::move(later));
+  return outcome.code() == ErrorCode::no_space ? Status() : outcome;
+}
+
+bool LeaderRole::on_assignment(const Leadership& leadership) {
+  Notices notices;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!local_.leader() || local_.leader()->epoch() != leadership.epoch) return false;
+    bool moved = local_.leader()->on_assignment(leadership.assignment(), local_.env().clock->now());
+    local_.leader()->set_lag_time_max_ms(leadership.lag_time_max_ms);
+    if (local_.replicas() != leadership.replicas && local_.set_replicas_locked(leadership.replicas))
+      moved = true;
+    note_isr_locked();
+    if (moved) local_.on_high_watermark_locked(notices);
+  }
+  local_.notify(std::move(notices));
+  return true;
+}
+
+replica::FetchOutcome LeaderRole::on_replica_fetch(const replica::FollowerFetch& fetch, Now now,
+                                                   bool& proposes) {
+  Notices notices;
+  replica::FetchOutcome outcome;
+  {
+    const std::lock_guard lock(local_.mutex());
+    ErrorCode code = local_.serving_locked({});
+    if (code == ErrorCode::none && !log_) code = ErrorCode::not_leader_or_follower;
+    if (code != ErrorCode::none) {
+      outcome.error = code;
+      return outcome;
+    }
+    const bool before = local_.leader()->proposal_pending();
+    outcome = local_.leader()->on_fetch(fetch, log_->log_start_offset(), log_->epochs(), now);
+    proposes = !before && local_.leader()->proposal_pending();
+    if (outcome.high_watermark_advanced) local_.on_high_watermark_locked(notices);
+  }
+  local_.notify(std::move(notices));
+  return outcome;
+}
+
+std::optional<replica::IsrProposal> LeaderRole::tick(Now now) {
+  Notices notices;
+  std::optional<replica::IsrProposal> proposal;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!local_.leader()) return std::nullopt;
+    if (local_.leader()->tick(now, log_.start())) local_.on_high_watermark_locked(notices);
+    proposal = local_.leader()->take_proposal();
+    // The records of waiting produce requests were appended and may or may not survive.
+    const bool doubted = local_.in_doubt_locked(now.mono_ms);
+    if (doubted) local_.waits().time_out_all(notices);
+    if (doubted && !doubted_) local_.watches().notify_consumers(notices);
+    doubted_ = doubted;
+  }
+  local_.notify(std::move(notices));
+  return proposal;
+}
+
+void LeaderRole::on_isr_answer(const replica::IsrAnswer& answer, Now now) {
+  Notices notices;
+  {
+    const std::lock_guard lock(local_.mutex());
+    if (!local_.leader()) return;
+    if (local_.leader()->on_answer(answer, now)) local_.on_high_watermark_locked(notices);
+    note_isr_locked();
+  }
+  local_.notify(std::move(notices));
+}
+
+void LeaderRole::note_isr_locked() {
+  std::vector<BrokerId> isr = local_.leader()->isr();
+  if (isr == told_isr_) return;
+  std::string text;
+  for (const BrokerId id : isr) text += (text.empty() ? "" : ", ") + std::to_string(id.v);
+  local_.env().trace.info("{}: in sync are now {}", log_.name().text(), text);
+  told_isr_ = std::move(isr);
+}
+
+std::vector<ReplicaState> LeaderRole::replica_states() const {
+  const std::lock_guard lock(local_.mutex());
+  std::vector<ReplicaState> out;
+  if (!local_.leader()) return out;
+  const int64_t now_ms = local_.env().clock->now().mono_ms;
+  const std::vector<BrokerId> isr = local_.leader()->isr();
+  const auto maximal_isr = local_.leader()->maximal_isr();
+  for (const BrokerId id : local_.leader()->known_replicas()) {
+    ReplicaState& r = out.emplace_back();
+    r.id = id;
+    r.in_sync = contains(isr, id);
+    r.joining = !r.in_sync && contains(maximal_isr, id);
+    if (const auto ends = local_.leader()->ends_of(id)) {
+      r.log_end = ends->log_end;
+      r.durable_end = ends->durable_end;
+    }
+    if (const auto at = local_.leader()->last_caught_up_mono_ms(id))
+      r.behind_ms = std::max<int64_t>(now_ms - *at, 0);
+  }
+  return out;
+}
+
+Result<Offset> LeaderRole::log_start_of_isr() const {
+  const std::lock_guard lock(local_.mutex());
+  if (!local_.leader())
+    return local_.stopped() == ErrorCode::none ? ErrorCode::not_leader_or_follower : local_.stopped();
+  return local_.leader()->log_start_of_isr(log_.start());
+}
+
+DataWatches::Id LeaderRole::watch_as_replica(std::shared_ptr<DataWaiter> waiter, uint64_t tag) {
+  const std::lock_guard lock(local_.mutex());
+  return local_.watches().add_replica(std::move(waiter), tag);
+}
+
+bool LeaderRole::commits_awaited() const {
+  const std::lock_guard lock(local_.mutex());
+  return local_.waits().need_commit();
+}
+
+}  // namespace millrace::partition

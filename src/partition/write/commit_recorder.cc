@@ -1,0 +1,284 @@
+#include "partition/write/commit_recorder.h"
+#include "base/plants.h"
+
+#include <utility>
+#include <vector>
+
+namespace millrace::partition {
+namespace {
+
+// The file is at most 50 ms behind: this delay, then the write and its sync.
+constexpr int64_t kWriteDelayMs = 25;
+// Pause before the next attempt when the disk is full.
+constexpr int64_t kFullRetryMs = 1'000;
+// The durable end recorded for a deleted partition: if the next start still finds an entry for it, no records
+// are reported as missing.
+constexpr Offset kGone{0};
+
+bool is_gone(const std::map<log::CommitKey, Offset>& changes, const log::CommitKey& key) {
+  const auto it = changes.find(key);
+  return it != changes.end() && it->second == kGone;
+}
+
+}  // namespace
+
+Result<std::shared_ptr<CommitRecorder>> CommitRecorder::open(Environment environment,
+                                                             std::string data_directory) {
+  ASSERT(environment.disk != nullptr);
+  std::shared_ptr<CommitRecorder> out(new CommitRecorder(std::move(environment), std::move(data_directory)));
+  TRY_ASSIGN(out->file_, log::CommitFile::open(*out->env_.disk, out->directory_, nullptr));
+  if (out->file_->was_damaged()) {
+    out->env_.trace.warn("{}: damaged, some durable ends may be unknown; what could be read was written anew",
+                         io::join_path(out->directory_, log::kCommitFileName));
+  }
+  out->known_ends_ = out->file_->ends();
+  out->known_caps_ = out->file_->caps();
+  out->known_starts_ = out->file_->starts();
+  for (const auto& [key, cap] : out->known_caps_) out->capped_[key] = 0;
+  out->size_bytes_ = out->file_->size_bytes();
+  return out;
+}
+
+std::optional<CommitRecorder::Known> CommitRecorder::known(const log::CommitKey& key) const {
+  const std::lock_guard lock(mutex_);
+  const auto end = known_ends_.find(key);
+  const auto cap = known_caps_.find(key);
+  const auto start = known_starts_.find(key);
+  if (end == known_ends_.end() && cap == known_caps_.end() && start == known_starts_.end())
+    return std::nullopt;
+  Known out;
+  if (end != known_ends_.end()) out.durable_end = end->second;
+  if (cap != known_caps_.end()) out.recovery_cap = cap->second;
+  if (start != known_starts_.end()) out.log_start = start->second;
+  return out;
+}
+
+Status CommitRecorder::adopt(const log::CommitKey& key, Offset end, std::optional<Offset> log_start) {
+  const std::lock_guard file_lock(file_mutex_);
+  if (log_start) TRY(replace_start(key, *log_start));
+  TRY(write({{key, end}}));
+  const std::lock_guard lock(mutex_);
+  known_ends_[key] = end;
+  if (log_start) known_starts_[key] = *log_start;
+  return {};
+}
+
+void CommitRecorder::note(const log::CommitKey& key, Offset end, Offset log_start) {
+  const std::lock_guard lock(mutex_);
+  if (closed_) return;
+  noted_[key] = end;
+  noted_starts_[key] = log_start;
+  arm_locked(kWriteDelayMs);
+}
+
+// A timer can be set only on its own loop, so this posts to the loop first.
+void CommitRecorder::arm_locked(int64_t delay_ms) {
+  if (armed_ || env_.loop == nullptr) return;
+  armed_ = true;
+  env_.loop->post([self = shared_from_this(), delay_ms] {
+    self->env_.loop->call_after(delay_ms, [self] {
+      {
+        const std::lock_guard lock(self->mutex_);
+        if (self->closed_) return;  // the disk may be stopped already
+      }
+      self->env_.disk->run_in(io::Lane::sync, *self->env_.loop, [self] { self->write_noted(); }, [] {});
+    });
+  });
+}
+
+void CommitRecorder::write_noted() {
+  {
+    const std::lock_guard lock(mutex_);
+    armed_ = false;
+    if (closed_) return;
+  }
+  // The error was already reported in judge().
+  (void)flush();
+}
+
+Status CommitRecorder::flush() {
+  const std::lock_guard file_lock(file_mutex_);
+  Changes changes;
+  {
+    const std::lock_guard lock(mutex_);
+    changes = std::exchange(noted_, {});
+  }
+  return write(std::move(changes));
+}
+
+Status CommitRecorder::write(Changes changes) {
+  if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
+  std::vector<log::CommitKey> forgotten;
+  {
+    const std::lock_guard lock(mutex_);
+    forgotten = std::exchange(forgotten_, {});
+  }
+  for (const log::CommitKey& key : forgotten)
+    if (!file_->ends().contains(key) && is_gone(changes, key)) changes.erase(key);
+  for (const log::CommitKey& key : forgotten) file_->forget(key);  // forgotten_ may list a partition twice
+  // Log starts are written first: with a new durable end but without its new log start, a log that was
+  // restarted at a higher offset would seem to lack segments.
+  Status written = write_starts();
+  if (changes.empty()) return written;
+  const std::vector<std::pair<log::CommitKey, Offset>> list(changes.begin(), changes.end());
+  if (written.ok()) written = judge(file_->record(list, true));
+  for (const log::CommitKey& key : forgotten)
+    if (is_gone(changes, key)) file_->forget(key);
+  if (!written && written.code() == ErrorCode::no_space) {
+    const std::lock_guard lock(mutex_);
+    noted_.merge(changes);  // ends reported meanwhile are newer and are kept
+    if (!closed_) arm_locked(kFullRetryMs);
+  }
+  return written;
+}
+
+Status CommitRecorder::write_starts() {
+  Changes starts;
+  {
+    const std::lock_guard lock(mutex_);
+    starts = std::exchange(noted_starts_, {});
+  }
+  std::vector<std::pair<log::CommitKey, Offset>> list;
+  for (const auto& [key, start] : starts) {
+    const auto known = file_->starts().find(key);
+    if (known == file_->starts().end() || known->second < start) list.emplace_back(key, start);
+  }
+  if (list.empty()) return {};
+  Status written = judge(file_->record_starts(list, true));
+  if (!written && written.code() == ErrorCode::no_space) {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [key, start] : list) {
+      Offset& noted = noted_starts_.try_emplace(key, start).first->second;
+      noted = std::max(noted, start);
+    }
+    if (!closed_) arm_locked(kFullRetryMs);
+  }
+  return written;
+}
+
+Status CommitRecorder::advance_start(const log::CommitKey& key, Offset log_start) {
+  const std::lock_guard file_lock(file_mutex_);
+  Changes changes;
+  {
+    const std::lock_guard lock(mutex_);
+    Offset& noted = noted_starts_.try_emplace(key, log_start).first->second;
+    noted = std::max(noted, log_start);
+    changes = std::exchange(noted_, {});
+  }
+  return write(std::move(changes));
+}
+
+// The caller holds file_mutex_.
+Status CommitRecorder::judge(Status written) {
+  size_bytes_.store(file_->size_bytes(), std::memory_order_relaxed);
+  if (written.ok()) {
+    if (std::exchange(full_told_, false)) env_.trace.info("{}: the commit file is written again", directory_);
+    return written;
+  }
+  if (written.code() == ErrorCode::no_space) {
+    if (!std::exchange(full_told_, true)) {
+      env_.trace.warn("{}: no space for the commit file: durable ends are kept in memory and tried again: {}",
+                      directory_, written.error().message);
+    }
+    return written;
+  }
+  // Never retried: after a failed sync it is unknown what is on the disk.
+  failed_ = true;
+  env_.trace.error("{}: the commit file: {}", directory_, written.error().message);
+  if (env_.on_storage_failure) env_.on_storage_failure(directory_, written.error());
+  return written;
+}
+
+// The durable end is written before the log start. After a crash between the two writes, or if the disk is
+// full at the second, the recorded end is too low, which is harmless. In the other order the log would seem
+// to lack its first records.
+Status CommitRecorder::lower(const log::CommitKey& key, Offset end, std::optional<Offset> new_start) {
+  const std::lock_guard file_lock(file_mutex_);
+  if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the commit file failed earlier");
+  {
+    const std::lock_guard lock(mutex_);
+    capped_[key] = ++serial_;
+  }
+  // An earlier cap stays in force until the next checkpoint: leader epochs above it may not be on disk.
+  const auto before = file_->caps().find(key);
+  const std::pair<log::CommitKey, Offset> cap{
+      key, before == file_->caps().end() ? end : std::min(before->second, end)};
+  TRY(judge(file_->record_caps({&cap, 1}, false)));
+  Changes changes;
+  {
+    const std::lock_guard lock(mutex_);
+    changes = std::exchange(noted_, {});
+  }
+  changes[key] = end;
+  TRY(write(std::move(changes)));
+  const auto known = file_->starts().find(key);
+  const bool begins_later = known != file_->starts().end() && known->second > end;
+  return new_start || begins_later ? replace_start(key, new_start.value_or(end)) : Status();
+}
+
+Status CommitRecorder::replace_start(const log::CommitKey& key, Offset log_start) {
+  const std::pair<log::CommitKey, Offset> start{key, log_start};
+  return judge(file_->record_starts({&start, 1}, true));
+}
+
+void CommitRecorder::forget(const log::CommitKey& key) {
+  if (planted(Plant::keep_deleted_durable_end)) return;
+  const std::lock_guard lock(mutex_);
+  noted_[key] = kGone;
+  noted_starts_.erase(key);
+  capped_.erase(key);
+  known_ends_.erase(key);
+  known_caps_.erase(key);
+  known_starts_.erase(key);
+  forgotten_.push_back(key);
+}
+
+void CommitRecorder::keep_only(const std::function<bool(const log::CommitKey&)>& wanted) {
+  const std::lock_guard lock(mutex_);
+  for (const log::DurableEnds* ends : {&known_ends_, &known_caps_, &known_starts_}) {
+    for (const auto& [key, end] : *ends) {
+      if (wanted(key)) continue;
+      forgotten_.push_back(key);
+      noted_[key] = kGone;
+    }
+  }
+  const auto unwanted = [&](const auto& entry) { return !wanted(entry.first); };
+  std::erase_if(known_ends_, unwanted);
+  std::erase_if(known_caps_, unwanted);
+  std::erase_if(known_starts_, unwanted);
+  std::erase_if(capped_, unwanted);
+}
+
+uint64_t CommitRecorder::serial() const {
+  const std::lock_guard lock(mutex_);
+  return serial_;
+}
+
+Status CommitRecorder::checkpointed(uint64_t serial) {
+  const std::lock_guard file_lock(file_mutex_);
+  std::vector<std::pair<log::CommitKey, Offset>> lifted;
+  {
+    const std::lock_guard lock(mutex_);
+    for (auto it = capped_.begin(); it != capped_.end();) {
+      if (it->second > serial) {
+        ++it;
+        continue;
+      }
+      lifted.emplace_back(it->first, Offset(-1));
+      it = capped_.erase(it);
+    }
+  }
+  if (lifted.empty() || failed_) return {};
+  Status written = judge(file_->record_caps(lifted, true));
+  // A cap that stays too long only makes the next recovery scan longer.
+  return written.code() == ErrorCode::no_space ? Status() : written;
+}
+
+Status CommitRecorder::close() {
+  Status written = flush();
+  const std::lock_guard lock(mutex_);
+  closed_ = true;
+  return written;
+}
+
+}  // namespace millrace::partition

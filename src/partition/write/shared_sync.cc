@@ -1,0 +1,249 @@
+#include "partition/write/shared_sync.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/contains.h"
+
+namespace millrace::partition {
+namespace {
+
+// Pause before the journal is used again after no_space.
+constexpr int64_t kRetryMs = 10'000;
+// The journal is not used if the directory has less free space than this number of journal files.
+constexpr uint64_t kRoomForFiles = 8;
+// The most record bytes in one write; further requests wait for the next.
+constexpr uint64_t kRoundBytes = 8u << 20;
+
+}  // namespace
+
+struct SharedSync::Round {
+  std::vector<Request> requests;
+  Status outcome;
+  bool refused = false;  // nothing was written: each partition syncs its own files
+  bool without_room = false;
+};
+
+void SharedSync::add(Request request) {
+  io::Loop& loop = *request.loop;
+  {
+    const std::lock_guard lock(mutex_);
+    waiting_.push_back(std::move(request));
+    if (std::exchange(round_runs_, true)) return;
+  }
+  // Other requests of this tick join the same round.
+  loop.at_end_of_tick([self = shared_from_this(), &loop] { self->begin_round(loop); });
+}
+
+void SharedSync::begin_round(io::Loop& loop) {
+  auto round = std::make_shared<Round>();
+  env_.disk->run_in(
+      io::Lane::sync, loop, [self = shared_from_this(), round] { self->run_round(*round); },
+      [self = shared_from_this(), round, &loop] {
+        // First, so that the disk works while the requests of this round are answered.
+        self->continue_rounds(loop);
+        for (Request& r : round->requests) {
+          auto tell = [refused = round->refused, outcome = round->outcome, done = std::move(r.done),
+                       alone = std::move(r.alone)] { refused ? alone() : done(outcome); };
+          if (r.loop == &loop) {
+            tell();
+          } else {
+            r.loop->post(std::move(tell));
+          }
+        }
+        if (round->without_room)
+          loop.call_after(kRetryMs, [self] { self->available_.store(true, std::memory_order_relaxed); });
+      });
+}
+
+void SharedSync::continue_rounds(io::Loop& loop) {
+  {
+    const std::lock_guard lock(mutex_);
+    round_runs_ = !waiting_.empty();
+    if (!round_runs_) return;
+  }
+  begin_round(loop);
+}
+
+void SharedSync::run_round(Round& round) {
+  const std::lock_guard file_lock(file_mutex_);
+  {
+    const std::lock_guard lock(mutex_);
+    uint64_t bytes = 0;
+    const auto end = std::find_if(waiting_.begin(), waiting_.end(), [&](const Request& r) {
+      return std::exchange(bytes, bytes + r.records.to - r.records.from) >= kRoundBytes;
+    });
+    round.requests.assign(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
+    waiting_.erase(waiting_.begin(), end);
+    taken_ = true;
+  }
+  if (!round.requests.empty()) {
+    round.outcome = failed_
+                        ? Error(ErrorCode::kafka_storage_error, directory_ + ": the journal failed earlier")
+                        : write(round);
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    taken_ = false;
+  }
+  if (round.outcome.code() != ErrorCode::no_space) return;
+  round.refused = round.without_room = true;
+  available_.store(false, std::memory_order_relaxed);
+}
+
+Status SharedSync::write(Round& round) {
+  if (const log::JournalFile* now = files_[current_].journal.get();
+      now == nullptr || now->size_bytes() >= options_.file_bytes) {
+    if (emptying_) {
+      round.refused = true;
+      available_.store(false, std::memory_order_relaxed);  // until the other file is emptied
+      return {};
+    }
+    TRY(next_file(*round.requests.front().loop));
+  }
+  File& file = files_[current_];
+  {
+    // Before the write, because even a failed write may leave records on the disk.
+    const std::lock_guard lock(mutex_);
+    for (const Request& r : round.requests) file.partitions.try_emplace(r.partition, r.settle);
+  }
+  for (Request& r : round.requests) {
+    const Status added = file.journal->add(r.partition, r.topic_id, r.records);
+    if (added.code() == ErrorCode::corrupt) {
+      // Damage of one partition: its request fails, whatever becomes of the round.
+      r.alone = [done = std::move(r.done), added] { done(added); };
+      r.done = [fail = r.alone](const Status&) { fail(); };
+    } else if (added.code() != ErrorCode::not_found) {
+      TRY(judge(added));  // not_found: a segment removed meanwhile; its records were durable
+    }
+  }
+  return judge(file.journal->commit());
+}
+
+// Switches to the other journal file, which is empty, and starts to empty the full one.
+Status SharedSync::next_file(io::Loop& loop) {
+  const size_t next = files_[current_].journal == nullptr ? current_ : (current_ + 1) % files_.size();
+  if (files_[next].journal == nullptr) {
+    TRY_ASSIGN(const uint64_t free, env_.disk->free_bytes(directory_));
+    if (free < kRoomForFiles * options_.file_bytes)
+      return Error(ErrorCode::no_space, directory_ + ": no room for a journal");
+    Result<std::unique_ptr<log::JournalFile>> made =
+        log::JournalFile::create(*env_.disk, directory_, next, ++last_life_);
+    if (!made.ok()) return judge(made.error());
+    const std::lock_guard lock(mutex_);
+    files_[next].journal = std::move(*made);
+  }
+  if (next == current_) return {};
+  emptying_ = true;
+  empty(current_, loop);
+  current_ = next;
+  return {};
+}
+
+void SharedSync::empty(size_t full, io::Loop& loop) {
+  loop.post([self = shared_from_this(), full, &loop] {
+    auto emptied = std::make_shared<Status>();
+    self->env_.disk->run(
+        loop,
+        [self, full, emptied] {
+          if (self->settle(full)) *emptied = self->begin_anew(full);
+        },
+        [self, full, emptied, &loop] {
+          if (emptied->code() == ErrorCode::no_space)
+            loop.call_after(kRetryMs, [self, full, &loop] { self->empty(full, loop); });
+        });
+  });
+}
+
+Status SharedSync::begin_anew(size_t full) {
+  const std::lock_guard file_lock(file_mutex_);
+  log::JournalFile* journal = files_[full].journal.get();
+  if (journal == nullptr || failed_) return {};  // closed meanwhile
+  TRY(judge(journal->begin(++last_life_)));
+  const std::lock_guard lock(mutex_);
+  files_[full].partitions.clear();
+  emptying_ = false;
+  available_.store(true, std::memory_order_relaxed);
+  return {};
+}
+
+// Syncs the partitions' own files. False: a sync failed, and the journal file stays, because the next start
+// needs it.
+bool SharedSync::settle(size_t file) {
+  std::vector<std::function<Status()>> all;
+  {
+    const std::lock_guard lock(mutex_);
+    for (const auto& [partition, settle] : files_[file].partitions) all.push_back(settle);
+  }
+  return std::all_of(all.begin(), all.end(), [](const auto& settle) { return settle().ok(); });
+}
+
+bool SharedSync::holds(const std::string& partition) const {
+  const std::lock_guard lock(mutex_);
+  return taken_ ||
+         std::any_of(files_.begin(), files_.end(),
+                     [&](const File& f) { return f.partitions.contains(partition); }) ||
+         std::any_of(waiting_.begin(), waiting_.end(),
+                     [&](const Request& r) { return r.partition == partition; });
+}
+
+void SharedSync::cancel(const std::string& partition, const Status& outcome) {
+  std::vector<Request> waited;
+  {
+    const std::lock_guard lock(mutex_);
+    const auto its = std::stable_partition(waiting_.begin(), waiting_.end(),
+                                           [&](const Request& r) { return r.partition != partition; });
+    waited.assign(std::make_move_iterator(its), std::make_move_iterator(waiting_.end()));
+    waiting_.erase(its, waiting_.end());
+  }
+  for (Request& r : waited) r.loop->post([done = std::move(r.done), outcome] { done(outcome); });
+}
+
+Status SharedSync::leave(const std::string& partition, const Status& outcome) {
+  const std::lock_guard file_lock(file_mutex_);
+  cancel(partition, outcome);
+  {
+    const std::lock_guard lock(mutex_);
+    if (std::none_of(files_.begin(), files_.end(),
+                     [&](const File& f) { return f.partitions.contains(partition); }))
+      return {};
+  }
+  if (failed_) return Error(ErrorCode::kafka_storage_error, directory_ + ": the journal failed earlier");
+  files_[current_].journal->add_left(partition);
+  TRY(judge(files_[current_].journal->commit()));
+  const std::lock_guard lock(mutex_);
+  for (File& f : files_) f.partitions.erase(partition);
+  return {};
+}
+
+Status SharedSync::judge(Status written) {
+  if (written.ok() || written.code() == ErrorCode::no_space) return written;
+  // Never retried: after a failed sync it is unknown what is on the disk.
+  failed_ = true;
+  available_.store(false, std::memory_order_relaxed);
+  env_.trace.error("{}: the journal: {}", directory_, written.error().message);
+  if (env_.on_storage_failure) env_.on_storage_failure(directory_, written.error());
+  return written;
+}
+
+Status SharedSync::close() {
+  available_.store(false, std::memory_order_relaxed);
+  const auto stays = [&] {
+    return Error(ErrorCode::kafka_storage_error, directory_ + ": the next start needs the journal");
+  };
+  for (size_t i = 0; i < files_.size(); ++i) {
+    if (!settle(i)) return stays();
+  }
+  const std::lock_guard file_lock(file_mutex_);
+  emptying_ = true;  // no new file is begun from now on
+  if (failed_) return stays();
+  if (files_[current_].journal == nullptr) return {};
+  const size_t other = 1 - current_;
+  const bool other_is_older =
+      files_[other].journal != nullptr && files_[other].journal->life() < files_[current_].journal->life();
+  const std::lock_guard lock(mutex_);
+  for (File& f : files_) f = {};
+  return log::remove_journal(*env_.disk, directory_, other_is_older ? other : current_);
+}
+
+}  // namespace millrace::partition

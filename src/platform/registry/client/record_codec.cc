@@ -1,0 +1,105 @@
+#include "platform/registry/client/record_codec.h"
+
+#include <fmt/format.h>
+
+#include "platform/registry/client/client.h"
+#include "platform/serde/json_codec.h"
+#include "platform/serde/protobuf/protobuf.h"
+
+namespace millrace::registry {
+namespace {
+
+SchemaContent chosen_content(const SchemaChoice& choice) {
+  return {.format = choice.format.value_or(serde::Format::avro), .text = *choice.text};
+}
+
+Result<std::vector<int32_t>> chosen_message(const SchemaChoice& choice, const serde::ParsedSchema& schema) {
+  if (choice.message.empty()) return std::vector<int32_t>();
+  return serde::protobuf_message_path(schema, choice.message);
+}
+
+Result<std::string> chosen_subject(Client& client, const SchemaChoice& choice) {
+  if (!choice.subject.empty()) return choice.subject;
+  std::string name = choice.message;
+  if (choice.strategy != serde::SubjectStrategy::topic_name && name.empty()) {
+    if (choice.id) {
+      TRY_ASSIGN(const RegisteredSchema found, client.by_id(*choice.id));
+      name = found.parsed->name();
+    } else if (choice.text) {
+      const Result<serde::ParsedSchemaPtr> parsed = client.parse(chosen_content(choice));
+      if (!parsed.ok()) return Error(ErrorCode::invalid_argument, parsed.error().message);
+      name = (*parsed)->name();
+    }
+    if (name.empty())
+      return Error(ErrorCode::invalid_argument, "this subject name strategy needs a schema that has a name");
+  }
+  return serde::subject_name(choice.strategy, choice.topic, choice.part, name);
+}
+
+Result<RegisteredSchema> chosen_schema(Client& client, const SchemaChoice& choice, std::string_view subject) {
+  if (choice.id) return client.by_id(*choice.id, subject);
+  if (!choice.text) return client.by_version(subject, choice.version.value_or(kLatestVersion));
+  if (choice.auto_register) return client.register_schema(subject, chosen_content(choice));
+  return client.look_up(subject, chosen_content(choice));
+}
+
+Status append_plain_json(const serde::ParsedSchema& schema, ByteView payload, std::string& out) {
+  serde::Arena arena;
+  TRY_ASSIGN(const serde::Schema* model, schema.model());
+  TRY_ASSIGN(const auto decoder, schema.decoder());
+  TRY_ASSIGN(const serde::Value value, decoder->decode(payload, arena));
+  return serde::append_json(*model, value, out);
+}
+
+}  // namespace
+
+Status RecordWriter::write(std::string_view json, Bytes& out) const {
+  serde::append_tag(id, schema->format(), message, out);
+  return write_untagged(json, out);
+}
+
+Status RecordWriter::write_untagged(std::string_view json, Bytes& out) const {
+  return schema->from_json(json, out, message);
+}
+
+Bytes RecordWriter::header_value() const {
+  Bytes value;
+  serde::append_tag(guid ? serde::SchemaTag(*guid) : serde::SchemaTag(id), schema->format(), message, value);
+  return value;
+}
+
+Result<RecordWriter> make_record_writer(Client& client, const SchemaChoice& choice) {
+  RecordWriter writer;
+  TRY_ASSIGN(writer.subject, chosen_subject(client, choice));
+  TRY_ASSIGN(const RegisteredSchema found, chosen_schema(client, choice, writer.subject));
+  if (choice.format && found.parsed->format() != *choice.format) {
+    return Error(ErrorCode::invalid_argument,
+                 fmt::format("schema {} is of type {}, not {}", found.id,
+                             serde::format_name(found.parsed->format()), serde::format_name(*choice.format)));
+  }
+  TRY_ASSIGN(writer.message, chosen_message(choice, *found.parsed));
+  writer.schema = found.parsed;
+  writer.id = found.id;
+  if (!found.guid.is_zero()) writer.guid = found.guid;
+  if (!choice.id && found.version != 0) writer.version = found.version;
+  return writer;
+}
+
+Result<WrittenWith> record_to_json(Client& client, ByteView data, std::optional<ByteView> header,
+                                   std::string& out, AvroJson style) {
+  TRY_ASSIGN(const serde::Frame frame, serde::Frame::read(data, header));
+  const int32_t* id = std::get_if<int32_t>(&frame.tag());
+  TRY_ASSIGN(const RegisteredSchema found,
+             id != nullptr ? client.by_id(*id) : client.by_guid(std::get<Uuid>(frame.tag())));
+  std::vector<int32_t> message;
+  TRY_ASSIGN(const ByteView payload, frame.payload(found.parsed->format(), message));
+  const size_t size_before = out.size();
+  const Status written = style == AvroJson::plain && found.parsed->format() == serde::Format::avro
+                             ? append_plain_json(*found.parsed, payload, out)
+                             : found.parsed->to_json(payload, out, message);
+  if (written.ok()) return WrittenWith{frame.tag(), found.parsed->format()};
+  out.resize(size_before);
+  return written.error();
+}
+
+}  // namespace millrace::registry

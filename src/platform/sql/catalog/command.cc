@@ -1,0 +1,372 @@
+#include "platform/sql/catalog/command.h"
+
+#include "base/contains.h"
+#include "base/text.h"
+#include "platform/sql/catalog/definition.h"
+#include "platform/sql/planner/analyzer.h"
+#include "platform/sql/planner/messages.h"
+#include "platform/sql/planner/settings.h"
+#include "platform/sql/syntax/parser.h"
+#include "platform/sql/syntax/printer.h"
+
+namespace millrace::sql {
+namespace {
+
+/// Raised when a release plans a statement differently, because the state of a query belongs to its plan.
+constexpr std::string_view kPlanVersion = "1";
+
+/// What a replacement changes that readers of the topic depend on; empty if nothing.
+std::string_view source_upgrade_obstacle(const Source& before, const Source& after) {
+  const auto same_format = [](const Encoding& a, const Encoding& b) {
+    return a.format == b.format && a.wrapped == b.wrapped && a.delimiter == b.delimiter && a.nulls == b.nulls;
+  };
+  if (before.topic != after.topic) return "The topic cannot change";
+  if (before.key.columns != after.key.columns) return "The key columns cannot change";
+  if (before.columns.size() > after.columns.size() ||
+      !std::equal(before.columns.begin(), before.columns.end(), after.columns.begin()))
+    return "Columns can only be added at the end, not removed, renamed, reordered or given another type";
+  if (!same_format(before.key, after.key) || !same_format(before.value, after.value))
+    return "The formats cannot change";
+  if (before.windows.kind != after.windows.kind || before.windows.size_ms != after.windows.size_ms)
+    return "The windows cannot change";
+  if (before.timestamp_column != after.timestamp_column ||
+      before.timestamp_format != after.timestamp_format || before.timestamp_units != after.timestamp_units)
+    return "The TIMESTAMP cannot change";
+  return "";
+}
+
+/// Why the new plan cannot continue with the offsets and the state of the old one; empty if it can.
+std::string_view query_upgrade_obstacle(const QueryPlan& before, const QueryPlan& after) {
+  const auto text = [](const auto& step) { return step ? step->sql : ""; };
+  if (!before.joins.empty() || !after.joins.empty()) return "A query with a join cannot be replaced";
+  if (before.inputs[0].source->name != after.inputs[0].source->name) return "The source cannot change";
+  if (text(before.grouping) != text(after.grouping) ||
+      (before.grouping && result_store_value(before).columns != result_store_value(after).columns))
+    return "GROUP BY, the window and the aggregate functions cannot change";
+  if (before.grouping && before.inputs[0].source->table && text(before.where) != text(after.where))
+    return "WHERE cannot change in the aggregation of a table";
+  if (before.keeps_rows != after.keeps_rows)
+    return "A table cannot start or stop using functions whose results vary, such as UUID()";
+  const std::vector<Formula> none;
+  if (!std::ranges::equal(before.partition_by.value_or(none), after.partition_by.value_or(none), {},
+                          &Formula::sql, &Formula::sql))
+    return "PARTITION BY cannot change";
+  return "";
+}
+
+/// Runs one statement on a copy of the catalog. prepare() and apply() differ only in the environment.
+class CommandRun {
+ public:
+  CommandRun(const ast::Statement& statement, const Environment& environment, Command command)
+      : statement_(statement),
+        environment_(environment),
+        prepared_{.command = std::move(command), .change = {.catalog = environment.catalog}} {}
+
+  Result<Prepared> run() {
+    TRY_ASSIGN(prepared_.change.message, dispatch());
+    if (catalog_.sources.size() + catalog_.types.size() + catalog_.queries.size() > Catalog::kEntriesMax)
+      return refusal(statement_.position, "A service can have at most {} streams, tables, types and queries.",
+                     Catalog::kEntriesMax);
+    return std::move(prepared_);
+  }
+
+ private:
+  using Message = Result<std::string>;
+  using QueryKind = PersistentQuery::Kind;
+
+  Message dispatch() {
+    switch (statement_.kind) {
+      case ast::StatementKind::create_source:
+      case ast::StatementKind::create_as:
+        return create();
+      case ast::StatementKind::insert_select:
+        return insert();
+      case ast::StatementKind::alter_source:
+        return alter();
+      case ast::StatementKind::drop_source:
+        return drop();
+      case ast::StatementKind::create_type:
+        return create_type();
+      case ast::StatementKind::drop_type:
+        return drop_type();
+      case ast::StatementKind::terminate:
+      case ast::StatementKind::pause:
+      case ast::StatementKind::resume:
+        return control_queries();
+      default:
+        return refusal(statement_.position, "This statement does not change the catalog.");
+    }
+  }
+
+  /// An error, unless the statement has IF [NOT] EXISTS.
+  Message skip(std::string reason) {
+    if (!statement_.conditional) return error_at(name_.position, reason);
+    prepared_.change.skipped = true;
+    return reason;
+  }
+
+  std::string_view noun() const { return statement_.table ? "Table" : "Stream"; }
+  Definition definition() { return {statement_, environment_, prepared_}; }
+
+  Status check_upgrade(std::string_view obstacle) const {
+    if (obstacle.empty()) return {};
+    return refusal(name_.position, "Cannot upgrade {}. {}. Drop it and create it again.",
+                   quote_name(name_.text), obstacle);
+  }
+
+  Result<SourcePtr> put(Result<Source> defined) {
+    if (!defined) return defined.error();
+    SourcePtr& entry = catalog_.sources[name_.text];
+    if (entry) TRY(check_upgrade(source_upgrade_obstacle(*entry, *defined)));
+    return entry = std::make_shared<const Source>(std::move(*defined));
+  }
+
+  Message create() {
+    const bool derived = statement_.kind == ast::StatementKind::create_as;
+    if (const auto found = catalog_.sources.find(name_.text); found != catalog_.sources.end()) {
+      const Source& before = *found->second;
+      if (!statement_.or_replace || statement_.conditional || before.table != statement_.table) {
+        return skip(fmt::format("Cannot add {} '{}': A {} with the same name already exists.",
+                                lower_case(noun()), name_.text, before.noun()));
+      }
+      if (before.read_only || statement_.read_only)
+        TRY(check_upgrade("A SOURCE stream or table cannot be replaced"));
+      if (!derived && catalog_.creator(name_.text)) TRY(check_upgrade("Its columns come from its query"));
+    }
+    if (derived) return create_as();
+    TRY_ASSIGN(const SourcePtr source, put(definition().declare()));
+    prepared_.topics_read = {source->topic};
+    if (!source->read_only || !source->table) return fmt::format("{} created", noun());
+    const ast::Query all{.items = {{.kind = ast::SelectItem::Kind::all_columns}}, .from = {name_}};
+    TRY_ASSIGN(QueryPlan plan, analyze_query(all, {}, {catalog_, environment_.functions}));
+    plan.inputs[0].used.assign(plan.row.size(), true);
+    return start(QueryKind::source_table, new_query_id("CST_" + name_.text), std::move(plan));
+  }
+
+  Message create_as() {
+    TRY_ASSIGN(QueryPlan plan, analyze_query(statement_.query, {.persistent = true}, environment_));
+    if (plan.table != statement_.table) {
+      return refusal(
+          statement_.position,
+          "Invalid result type. Your SELECT query produces a {0}. Please use CREATE {0} AS SELECT instead.",
+          plan.table ? "TABLE" : "STREAM");
+    }
+    TRY_ASSIGN(plan.sink, put(definition().derive(plan)));
+    const PersistentQueryPtr before = catalog_.creator(name_.text);
+    if (before) TRY(check_upgrade(query_upgrade_obstacle(*before->plan, plan)));
+    const std::string id = before ? before->id : new_query_id((plan.table ? "CTAS_" : "CSAS_") + name_.text);
+    return start(QueryKind::create_as, id, std::move(plan));
+  }
+
+  Message insert() {
+    TRY_ASSIGN(const SourcePtr sink, catalog_.source(name_));
+    if (sink->read_only)
+      return refusal(name_.position, "Cannot insert into the read-only {} {}.", sink->noun(),
+                     quote_name(sink->name));
+    TRY_ASSIGN(QueryPlan plan, analyze_query(statement_.query, {true, sink}, environment_));
+    if (sink->table || plan.table)
+      return refusal(name_.position, "INSERT INTO ... SELECT can only insert a stream into a stream.");
+    std::vector<Column> expected;
+    for (const SqlField& key : sink->key.columns)
+      expected.push_back({key.name, key.type, ast::ColumnRole::key});
+    for (const SqlField& value : sink->value.columns) expected.push_back({value.name, value.type});
+    if (plan.columns != expected) {
+      return refusal(statement_.query.position,
+                     "Incompatible schema between results and sink. The result is {}, but the sink is {}.",
+                     columns_text(plan.columns), columns_text(expected));
+    }
+    if (plan.windows.kind != sink->windows.kind || plan.windows.size_ms != sink->windows.size_ms)
+      return refusal(name_.position, "The result and the sink have different windows.");
+    plan.sink = sink;
+    TRY_ASSIGN(const std::string id, insert_query_id());
+    return start(QueryKind::insert, id, std::move(plan));
+  }
+
+  Message insert_query_id() {
+    if (statement_.properties.empty()) return new_query_id("INSERTQUERY");
+    for (const ast::Property& property : statement_.properties) {
+      if (property.name.text != "QUERY_ID")
+        return refusal(property.name.position, "INSERT INTO has only the property QUERY_ID.");
+    }
+    const ast::Property& given = statement_.properties[0];
+    const std::string id = upper_case(given.value);
+    if (id.empty() || id != as_query_id(id) || id == "ALL")
+      return refusal(given.name.position, "QUERY_ID must have 1 to {} letters, digits and '_'.",
+                     kQueryIdBytesMax);
+    for (const std::string_view prefix : {"CSAS_", "CTAS_", "CST_", "INSERTQUERY_", "TRANSIENT_"}) {
+      if (id.starts_with(prefix))
+        return refusal(given.name.position, "Query IDs that start with {} are reserved.", prefix);
+    }
+    if (catalog_.queries.contains(id))
+      return refusal(given.name.position, "Query ID '{}' already exists.", id);
+    return id;
+  }
+
+  /// The id is a part of the names of topics and directories. Without '-', no id is the prefix of another's topics.
+  static std::string as_query_id(std::string_view text) {
+    std::string id = upper_case(text.substr(0, kQueryIdBytesMax));
+    std::ranges::replace_if(id, [](char c) { return !is_topic_character(c) || c == '.' || c == '-'; }, '_');
+    return id;
+  }
+
+  /// The stored number counts, even if this node could not apply an earlier command.
+  std::string new_query_id(const std::string& stem) {
+    std::string& fact = prepared_.command.facts["query.number"];
+    const Result<int64_t> stored =
+        integer_property({.value = fact}, catalog_.next_query_number, INT64_MAX / 2);
+    if (stored) catalog_.next_query_number = *stored;
+    fact = std::to_string(catalog_.next_query_number++);
+    return fmt::format("{}_{}", as_query_id(stem), fact);
+  }
+
+  Message start(QueryKind kind, const std::string& id, QueryPlan plan) {
+    PersistentQuery query{.id = id,
+                          .kind = kind,
+                          .statement = statement_.text,
+                          .sink = name_.text,
+                          .overrides = prepared_.command.overrides,
+                          .plan = std::make_shared<const QueryPlan>(std::move(plan))};
+    for (const PlanInput& input : query.plan->inputs) {
+      if (!contains(query.sources, input.source->name)) query.sources.push_back(input.source->name);
+      if (!contains(prepared_.topics_read, input.source->topic))
+        prepared_.topics_read.push_back(input.source->topic);
+    }
+    if (const SourcePtr& sink = query.plan->sink) {
+      if (contains(prepared_.topics_read, sink->topic))
+        return refusal(name_.position, "The query would read its own output, the topic '{}'.", sink->topic);
+      TRY(definition().check_sink(*sink));
+      prepared_.topics_written = {sink->topic};
+      if (environment_.describe_topic)
+        TRY(check_runnable(query.plan, statement_.query.position, environment_));
+    }
+    PersistentQueryPtr& entry = catalog_.queries[id];
+    query.paused = entry && entry->paused;
+    prepared_.change.query = entry = std::make_shared<const PersistentQuery>(std::move(query));
+    return "Created query with ID " + id;
+  }
+
+  Result<SourcePtr> named_source(std::string_view verb) const {
+    TRY_ASSIGN(SourcePtr source, catalog_.source(name_));
+    if (source->table == statement_.table) return source;
+    return refusal(name_.position, "{} is a {}. Use {} {}.", quote_name(name_.text), source->noun(), verb,
+                   upper_case(source->noun()));
+  }
+
+  Message alter() {
+    TRY_ASSIGN(const SourcePtr before, named_source("ALTER"));
+    if (before->read_only) return refusal(name_.position, "A SOURCE stream or table cannot be altered.");
+    if (before->derived)
+      return refusal(name_.position,
+                     "ALTER is not supported for the result of a query. Use CREATE OR REPLACE.");
+    for (const ast::Column& column : statement_.columns) {
+      if (column.role != ast::ColumnRole::value)
+        return refusal(column.name.position, "ALTER can only add value columns.");
+    }
+    TRY(put(definition().alter(*before)));
+    prepared_.topics_read = {before->topic};
+    return fmt::format("{} {} altered.", noun(), name_.text);
+  }
+
+  Message drop() {
+    if (statement_.conditional && !catalog_.sources.contains(name_.text))
+      return skip(fmt::format("Source `{}` does not exist.", name_.text));
+    TRY_ASSIGN(const SourcePtr source, named_source("DROP"));
+    if (const PersistentQueryPtr creator = catalog_.creator(name_.text)) catalog_.queries.erase(creator->id);
+    std::vector<std::string> users;
+    for (const auto& [id, query] : catalog_.queries) {
+      if (query->sink == name_.text || contains(query->sources, name_.text)) users.push_back(id);
+    }
+    if (!users.empty())
+      return refusal(name_.position,
+                     "Cannot drop {}. These queries read or write it: {}. TERMINATE them first.",
+                     quote_name(name_.text), comma_list(users));
+    catalog_.sources.erase(name_.text);
+    if (statement_.delete_topic) TRY(delete_topic(*source));
+    return fmt::format("Source `{}` (topic: {}) was dropped.", name_.text, source->topic);
+  }
+
+  Status delete_topic(const Source& source) {
+    if (source.read_only)
+      return refusal(name_.position, "Cannot delete the topic of a read-only {}.", source.noun());
+    for (const auto& [name, other] : catalog_.sources) {
+      if (other->topic == source.topic)
+        return refusal(name_.position, "Refusing to delete the topic '{}', because {} uses it, too.",
+                       source.topic, quote_name(name));
+    }
+    prepared_.delete_topic = source.topic;
+    for (const Encoding* encoding : {&source.key, &source.value}) {
+      if (encoding->registry_format()) prepared_.delete_subjects.push_back(encoding->subject);
+    }
+    return {};
+  }
+
+  Message create_type() {
+    TRY_ASSIGN(const SqlType type, resolve_type(statement_.type, catalog_.custom_types()));
+    if (!catalog_.types.emplace(name_.text, type).second)
+      return skip(fmt::format("The type '{}' already exists.", name_.text));
+    return fmt::format("Registered custom type with name '{}' and SQL type {}", name_.text, type.to_string());
+  }
+
+  Message drop_type() {
+    if (catalog_.types.erase(name_.text) == 0)
+      return skip(fmt::format("Type '{}' does not exist.", name_.text));
+    return fmt::format("Dropped type '{}'", name_.text);
+  }
+
+  Message control_queries() {
+    const bool terminates = statement_.kind == ast::StatementKind::terminate;
+    const bool pauses = statement_.kind == ast::StatementKind::pause;
+    TRY_ASSIGN(const PersistentQueryPtr named, statement_.all ? PersistentQueryPtr() : catalog_.query(name_));
+    for (const auto& [id, query] : environment_.catalog.queries) {
+      if (named && query != named) continue;
+      if (terminates && query->kind == QueryKind::source_table) {
+        if (!named) continue;
+        return refusal(name_.position, "The query of a SOURCE TABLE ends with DROP TABLE {}.",
+                       quote_name(query->sink));
+      }
+      catalog_.queries.erase(id);
+      if (terminates) continue;
+      auto changed = std::make_shared<PersistentQuery>(*query);
+      changed->paused = pauses;
+      catalog_.queries[id] = std::move(changed);
+    }
+    return fmt::format("Query {}.", terminates ? "terminated" : pauses ? "paused" : "resumed");
+  }
+
+  static constexpr size_t kQueryIdBytesMax = 100;
+
+  const ast::Statement& statement_;
+  const Environment& environment_;
+  Prepared prepared_;
+  const ast::Name& name_ = statement_.name;
+  Catalog& catalog_ = prepared_.change.catalog;
+};
+
+}  // namespace
+
+bool is_command(ast::StatementKind kind) {
+  using enum ast::StatementKind;
+  return kind == create_source || kind == create_as || kind == insert_select || kind == alter_source ||
+         kind == drop_source || kind == create_type || kind == drop_type ||
+         (kind >= ast::StatementKind::terminate && kind <= resume);
+}
+
+Result<Prepared> prepare(const ast::Statement& statement, const Environment& environment) {
+  ASSERT(environment.describe_topic != nullptr);
+  Command command{.statement = statement.text, .facts = default_plan_settings()};
+  for (auto& [key, value] : command.facts) value = plan_setting(environment, key);
+  command.facts["plan.version"] = kPlanVersion;
+  return CommandRun(statement, environment, std::move(command)).run();
+}
+
+Result<Change> apply(const Command& command, const Catalog& catalog, const FunctionRegistry& functions) {
+  const Environment replay{catalog, functions, command.facts};
+  if (plan_setting(replay, "plan.version") != kPlanVersion)
+    return Error(ErrorCode::unsupported_version,
+                 "The command was planned by a newer release. Upgrade this server.");
+  TRY_ASSIGN(const ast::Statement statement, parse_statement(std::string_view(command.statement)));
+  TRY_ASSIGN(Prepared prepared, CommandRun(statement, replay, command).run());
+  return std::move(prepared.change);
+}
+
+}  // namespace millrace::sql

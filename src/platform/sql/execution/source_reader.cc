@@ -1,0 +1,184 @@
+// From a record of a topic to the row of a PlanInput.
+
+#include <fmt/format.h>
+
+#include "platform/sql/execution/steps.h"
+#include "platform/sql/formats/row_codec.h"
+#include "platform/sql/functions/time_pattern.h"
+
+namespace millrace::sql {
+namespace {
+
+/// The properties TIMESTAMP and TIMESTAMP_FORMAT, which analysis has checked.
+class TimestampColumn {
+ public:
+  explicit TimestampColumn(const Source& source)
+      : name_(source.timestamp_column), units_(source.timestamp_units) {
+    if (!source.timestamp_format.empty()) pattern_ = *TimePattern::compile(source.timestamp_format);
+  }
+
+  Result<int64_t> read(Value column) const {
+    if (column.is_null()) return failure("it is NULL");
+    // A negative time stays negative, and so invalid.
+    if (!pattern_)
+      return units_ == 1 || column.as_integer() < 0 ? column.as_integer() : column.as_integer() / units_;
+    const Result<int64_t> parsed = pattern_->parse_timestamp(column.as_string());
+    return parsed ? parsed : failure(parsed.error().message);
+  }
+
+ private:
+  Error failure(std::string_view reason) const {
+    return {ErrorCode::invalid_record,
+            fmt::format("Failed to extract the timestamp from `{}`: {}", name_, reason)};
+  }
+
+  std::string name_;
+  int64_t units_;
+  std::optional<TimePattern> pattern_;
+};
+
+Value header_value(record::OptionalBytes bytes) {
+  return bytes ? Value::bytes(*bytes) : Value();
+}
+
+Value header_column(const Column& column, record::HeaderRange headers, Arena& arena) {
+  if (column.role == ast::ColumnRole::header) return header_value(last_header(headers, column.header_key));
+  const std::span<Value> items = arena.values(static_cast<size_t>(headers.size()));
+  for (size_t i = 0; const record::Header& header : headers)
+    items[i++] = arena.record({Value::string(as_text(header.key)), header_value(header.value)});
+  return Value::array(items);
+}
+
+class InputReader {
+ public:
+  InputReader(const PlanInput& input, const SchemasPtr& schemas)
+      : source_(input.source), width_(input.used.size()), timestamp_(*source_) {
+    std::vector<bool> used = input.used;
+    if (!source_->timestamp_column.empty()) {
+      timestamp_slot_ = find_slot(*source_, source_->timestamp_column);
+      used[*timestamp_slot_] = true;
+    }
+    for (size_t slot = 0; slot < width_; ++slot) {
+      if (!used[slot]) continue;
+      if (slot < kFirstColumnSlot) {
+        pseudo_slots_.push_back(slot);
+      } else if (source_->columns[slot - kFirstColumnSlot].is_header()) {
+        header_slots_.push_back(slot);
+      }
+    }
+    const Encoding& key = source_->key;
+    value_codec_ = make_codec(source_->value, schemas, select(serde::RecordPart::value, used, value_copies_));
+    select(serde::RecordPart::key, used, key_copies_);
+    has_key_ = !key.columns.empty();
+    if (!has_key_) return;
+    const bool is_primitive = key.format == DataFormat::kafka;
+    // Any bytes are a STRING, so such a key needs no check.
+    if (!is_primitive || key.columns[0].type.id() != TypeId::string || !key_copies_.empty())
+      key_codec_ = make_codec(key, schemas);
+    if (key.registry_format() || (input.keyed && !is_primitive))
+      normal_key_codec_ = make_codec(input.key, nullptr);
+  }
+
+  Status read(record::OptionalBytes key, record::OptionalBytes value, streams::Record& out, Arena& arena) {
+    const std::span<Value> row = arena.values(width_);
+    out.key = key && has_key_ ? Value::bytes(*key) : Value();
+    out.value = Value();
+    if (key && key_codec_) TRY(read_key(out, row, arena));
+    if (value) {
+      const Result<Value> columns = value_codec_->decode_record(*value, out.headers, arena);
+      if (!columns) return unreadable(source_->value, columns.error());
+      if (!columns->is_null()) {
+        for (const Copy& copy : value_copies_) row[copy.slot] = (*columns)[copy.column];
+        if (timestamp_slot_) {
+          TRY_ASSIGN(out.timestamp_ms, timestamp_.read(row[*timestamp_slot_]));
+        }
+        add_metadata(out, row, arena);
+        out.value = Value::record(row);
+      }
+    }
+    // The results inherit the headers, but they have other schemas.
+    if (!out.headers.empty() &&
+        (last_header(out.headers, serde::schema_header_name(serde::RecordPart::key)) ||
+         last_header(out.headers, serde::schema_header_name(serde::RecordPart::value))))
+      out.headers = {};
+    return {};
+  }
+
+ private:
+  struct Copy {
+    size_t column;
+    size_t slot;
+  };
+
+  /// Returns for each column of the part whether it is used.
+  std::vector<bool> select(serde::RecordPart part, const std::vector<bool>& used,
+                           std::vector<Copy>& copies) const {
+    std::vector<bool> wanted;
+    for (const size_t slot : slots_of(*source_, part)) {
+      if (used[slot]) copies.push_back({wanted.size(), slot});
+      wanted.push_back(used[slot]);
+    }
+    return wanted;
+  }
+
+  Status read_key(streams::Record& out, std::span<Value> row, Arena& arena) {
+    const Result<Value> columns = key_codec_->decode_record(out.key.as_bytes(), out.headers, arena);
+    if (!columns) return unreadable(source_->key, columns.error());
+    if (columns->is_null() || is_null_row(source_->key, columns->items())) {
+      out.key = Value();
+      return {};
+    }
+    for (const Copy& copy : key_copies_) row[copy.slot] = (*columns)[copy.column];
+    if (!normal_key_codec_) return {};
+    buffer_.clear();
+    TRY(normal_key_codec_->encode(*columns, buffer_));
+    out.key = arena.bytes(buffer_);
+    return {};
+  }
+
+  void add_metadata(const streams::Record& from, std::span<Value> row, Arena& arena) const {
+    const int64_t pseudo[kFirstColumnSlot] = {from.timestamp_ms, from.partition, from.offset,
+                                              from.window.start_ms, from.window.end_ms};
+    for (const size_t slot : pseudo_slots_) row[slot] = Value::integer(pseudo[slot]);
+    for (const size_t slot : header_slots_)
+      row[slot] = header_column(source_->columns[slot - kFirstColumnSlot], from.headers, arena);
+  }
+
+  static Error unreadable(const Encoding& encoding, const Error& error) {
+    return {error.code, fmt::format("Failed to deserialize the {} as {}: {}", serde::part_name(encoding.part),
+                                    format_name(encoding.format), error.message)};
+  }
+
+  const SourcePtr source_;
+  const size_t width_;
+  const TimestampColumn timestamp_;
+  std::optional<size_t> timestamp_slot_;
+  bool has_key_ = false;
+  std::unique_ptr<RowCodec> key_codec_;
+  std::unique_ptr<RowCodec> normal_key_codec_;
+  std::unique_ptr<RowCodec> value_codec_;
+  std::vector<Copy> key_copies_;
+  std::vector<Copy> value_copies_;
+  std::vector<size_t> pseudo_slots_;
+  std::vector<size_t> header_slots_;
+  Bytes buffer_;
+};
+
+}  // namespace
+
+streams::SourceReader make_source_reader(const PlanInput& input, const SchemasPtr& schemas) {
+  return [reader = std::make_shared<InputReader>(input, schemas)](
+             record::OptionalBytes key, record::OptionalBytes value, streams::Record& out,
+             streams::Context& task) { return reader->read(key, value, out, task.arena()); };
+}
+
+streams::TimestampExtractor make_sink_timestamp(const Source& sink) {
+  const std::optional<size_t> index = SqlType::structure(sink.value.columns).find(sink.timestamp_column);
+  return [index, column = TimestampColumn(sink)](const streams::Record& in,
+                                                 streams::Context&) -> Result<int64_t> {
+    if (!index || in.value.is_null()) return in.timestamp_ms;
+    return column.read(in.value[*index]);
+  };
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,325 @@
+#include "platform/sql/execution/steps.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "platform/sql/formats/row_codec.h"
+
+namespace millrace::sql {
+namespace {
+
+using SharedCodec = std::shared_ptr<RowCodec>;  // a std::function must be copyable
+
+Value value_or_report(const Result<Value>& result, std::string_view step, streams::Context& task,
+                      Value fallback = {}) {
+  if (result) return *result;
+  task.report(step, result.error());
+  return fallback;
+}
+
+void report_formula(const Formula& formula, std::string_view step, const Error& error,
+                    streams::Context& task) {
+  task.report(step, {error.code, fmt::format("Error computing expression {}: {}", bounded_text(formula.sql),
+                                             error.message)});
+}
+
+Value compute_formula(Formula& formula, std::string_view step, Context& row, streams::Context& task) {
+  row.confines_failures = true;
+  const Result<Value> result = formula.expression.evaluate(row);
+  if (row.has_confined_failure()) report_formula(formula, step, row.take_confined_failure(), task);
+  if (result) return *result;
+  report_formula(formula, step, result.error(), task);
+  return {};
+}
+
+std::span<Value> compute_formulas(std::span<Formula> formulas, std::string_view step, Value input,
+                                  streams::Context& task) {
+  Context row(input.items(), task.arena());
+  const std::span<Value> results = task.arena().values(formulas.size());
+  for (size_t i = 0; i < formulas.size(); ++i) results[i] = compute_formula(formulas[i], step, row, task);
+  return results;
+}
+
+/// Between the columns of a key and its bytes. Errors are reported and give NULL.
+class KeyBytes {
+ public:
+  explicit KeyBytes(const Encoding& encoding)
+      : codec_(make_codec(encoding, nullptr)), primitive_(encoding.format == DataFormat::kafka) {}
+
+  Value write(std::span<const Value> columns, streams::Context& task) {
+    if (columns.empty() || (columns.size() == 1 && columns[0].is_null())) return {};
+    if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
+    buffer_.clear();
+    const Status written = codec_->encode(Value::record(columns), buffer_);
+    return written ? task.arena().bytes(buffer_) : value_or_report(written.error(), "Key", task);
+  }
+
+  /// Empty for NULL.
+  std::span<const Value> read(Value key, streams::Context& task) {
+    const Value columns =
+        key.is_null() ? key : value_or_report(codec_->decode(key.as_bytes(), task.arena()), "Key", task);
+    return columns.is_null() ? std::span<const Value>() : columns.items();
+  }
+
+ private:
+  SharedCodec codec_;
+  bool primitive_;
+  Bytes buffer_;
+};
+
+class ConvertedKeyWriter final : public streams::Serde {
+ public:
+  ConvertedKeyWriter(const Encoding& from, const Encoding& to, const SchemasPtr& schemas)
+      : from_(make_codec(from, nullptr)), to_(make_codec(to, schemas)) {}
+
+  Result<Value> decode(ByteView data, Arena&) override { return Value::bytes(data); }
+  Status encode(Value key, Bytes& out) override {
+    scratch_.reset();
+    TRY_ASSIGN(const Value columns, from_->decode(key.as_bytes(), scratch_));
+    if (columns.is_null()) return Error(ErrorCode::invalid_record, "the key is null");
+    return to_->encode(columns, out);
+  }
+
+ private:
+  const std::unique_ptr<RowCodec> from_;
+  const std::unique_ptr<RowCodec> to_;
+  Arena scratch_;
+};
+
+/// A row that has only the timestamp and the window of the record.
+std::span<Value> timed_row(const streams::Record& in, size_t width, streams::Context& task) {
+  const std::span<Value> row = task.arena().values(width);
+  row[kRowTimeSlot] = Value::integer(in.timestamp_ms);
+  row[kWindowStartSlot] = Value::integer(in.window.start_ms);
+  row[kWindowEndSlot] = Value::integer(in.window.end_ms);
+  return row;
+}
+
+void scatter_columns(std::span<const Value> columns, const std::vector<size_t>& slots, std::span<Value> row) {
+  for (size_t i = 0; i < columns.size(); ++i) row[slots[i]] = columns[i];
+}
+
+streams::Aggregator::Step make_aggregate_step(std::vector<Aggregate> aggregates,
+                                              Result<Value> (Aggregate::*update)(Value, Context&)) {
+  return [aggregates, update](const streams::Record& in, Value state, streams::Context& task) mutable {
+    Context row(in.value.items(), task.arena());
+    row.offset = in.offset;
+    row.confines_failures = true;
+    const std::span<Value> next = task.arena().values(aggregates.size());
+    for (size_t i = 0; i < next.size(); ++i) {
+      next[i] = value_or_report((aggregates[i].*update)(state[i], row), "Aggregate", task, state[i]);
+      if (row.has_confined_failure()) task.report("Aggregate", row.take_confined_failure());
+    }
+    return Value::record(next);
+  };
+}
+
+class StoreRowReader final : private streams::Context {
+ public:
+  StoreRowReader(const QueryPlan& table, const QueryPlan& pull)
+      : stored_(make_codec(
+            table.keeps_rows ? internal_value(table.sink->value.columns) : result_store_value(table),
+            nullptr)) {
+    // The store of a SOURCE TABLE has the rows themselves.
+    if (table.sink && !table.keeps_rows) {
+      if (table.grouping) steps_.push_back(make_group_row(table));
+      add_filter(table.grouping ? table.grouping->having : table.where);
+      steps_.push_back(make_projection(table));
+    }
+    if (table.sink) add_table_row(table);
+    add_filter(pull.where);
+    steps_.push_back(make_projection(pull));
+  }
+
+  Result<Value> read(const streams::StoreEntry& entry, Arena& results) {
+    arena().reset();
+    streams::Record current{
+        .key = Value::bytes(entry.key), .timestamp_ms = entry.timestamp, .window = {entry.start, entry.end}};
+    TRY_ASSIGN(current.value, stored_->decode(entry.value, arena()));
+    for (const streams::Mapper& step : steps_) {
+      if (!current.value.is_null()) current.value = step(current, *this);
+    }
+    return results.clone(current.value);
+  }
+
+ private:
+  // A pull query has no processing log.
+  void report(std::string_view, const Error&) override {}
+
+  void add_filter(const std::optional<Formula>& condition) {
+    if (!condition) return;
+    steps_.push_back([holds = make_filter(*condition)](const streams::Record& in, streams::Context& task) {
+      return holds(in, task) ? in.value : Value();
+    });
+  }
+
+  /// The row that a reader of the table's topic would get. Its key columns are first.
+  void add_table_row(const QueryPlan& table) {
+    steps_.push_back([key = KeyBytes(table.key), timestamp = make_sink_timestamp(*table.sink),
+                      width = kFirstColumnSlot + table.columns.size()](const streams::Record& in,
+                                                                       streams::Context& task) mutable {
+      const std::span<Value> row = timed_row(in, width, task);
+      std::ranges::copy(key.read(in.key, task), row.subspan(kFirstColumnSlot).begin());
+      std::ranges::copy_backward(in.value.items(), row.end());
+      if (const Result<int64_t> time = timestamp(in, task)) row[kRowTimeSlot] = Value::integer(*time);
+      return Value::record(row);
+    });
+  }
+
+  const std::unique_ptr<RowCodec> stored_;
+  std::vector<streams::Mapper> steps_;
+};
+
+}  // namespace
+
+streams::Predicate make_filter(const Formula& condition) {
+  return [formula = condition](const streams::Record& in, streams::Context& task) mutable {
+    if (in.value.is_null()) return false;
+    Context row(in.value.items(), task.arena());
+    const Value result = compute_formula(formula, "Filter", row, task);
+    return !result.is_null() && result.as_boolean();
+  };
+}
+
+streams::Mapper make_projection(const QueryPlan& plan) {
+  const bool unwrapped = plan.sink && !plan.sink->value.wrapped;
+  return [formulas = plan.projection, unwrapped](const streams::Record& in, streams::Context& task) mutable {
+    if (in.value.is_null()) return Value();
+    const std::span<Value> columns = compute_formulas(formulas, "Project", in.value, task);
+    return unwrapped && columns[0].is_null() ? Value() : Value::record(columns);
+  };
+}
+
+streams::FlatMapper make_table_functions(const QueryPlan& plan) {
+  return [calls = plan.table_functions](const streams::Record& in,
+                                        streams::Context& task) mutable -> std::span<const Value> {
+    if (in.value.is_null()) return {};
+    const std::span<Value> lists = compute_formulas(calls, "FlatMap", in.value, task);
+    size_t count = 0;
+    for (Value& list : lists) {
+      if (list.is_null()) list = Value::array({});
+      count = std::max(count, list.items().size());
+    }
+    const size_t width = in.value.items().size() + lists.size();
+    if (count * width * sizeof(Value) > kRowCostMax) {
+      task.report("FlatMap", {ErrorCode::invalid_record, "the table functions give too many rows"});
+      return {};
+    }
+    const std::span<Value> rows = task.arena().values(count);
+    for (size_t i = 0; i < count; ++i) {
+      const std::span<Value> row = task.arena().values(width);
+      auto next = std::ranges::copy(in.value.items(), row.begin()).out;
+      for (const Value list : lists) *next++ = i < list.items().size() ? list[i] : Value();
+      rows[i] = Value::record(row);
+    }
+    return rows;
+  };
+}
+
+streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding) {
+  return [columns, key = KeyBytes(encoding)](const streams::Record& in, streams::Context& task) mutable {
+    if (in.value.is_null()) return Value();
+    const std::span<Value> values = compute_formulas(columns, "Key", in.value, task);
+    return std::ranges::any_of(values, &Value::is_null) ? Value() : key.write(values, task);
+  };
+}
+
+streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before) {
+  return [columns = *plan.partition_by, from_key = plan.partition_from_key, old_key = KeyBytes(before),
+          new_key = KeyBytes(plan.key), key_slots = slots_of(*plan.inputs[0].source, serde::RecordPart::key),
+          width = plan.row.size()](const streams::Record& in, streams::Context& task) mutable {
+    if (!in.value.is_null())
+      return new_key.write(compute_formulas(columns, "PartitionBy", in.value, task), task);
+    // Never after a join or a table function.
+    const std::span<Value> slots = task.arena().values(width);
+    scatter_columns(old_key.read(in.key, task), key_slots, slots);
+    Context row(slots, task.arena());
+    const std::span<Value> values = task.arena().values(columns.size());
+    for (size_t i = 0; i < values.size(); ++i) {
+      if (from_key[i]) values[i] = compute_formula(columns[i], "PartitionBy", row, task);
+    }
+    return new_key.write(values, task);
+  };
+}
+
+streams::Mapper make_key_converter(const Encoding& from, const Encoding& to) {
+  return [old_key = KeyBytes(from), new_key = KeyBytes(to)](const streams::Record& in,
+                                                            streams::Context& task) mutable {
+    return new_key.write(old_key.read(in.key, task), task);
+  };
+}
+
+std::unique_ptr<streams::Serde> make_key_writer(const Encoding& from, const Encoding& to,
+                                                const SchemasPtr& schemas) {
+  return std::make_unique<ConvertedKeyWriter>(from, to, schemas);
+}
+
+streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t right_width) {
+  return [=, exchanged = join.kind == ast::JoinKind::right, fills_key = join.fills_key_slot,
+          key = KeyBytes(join.key)](const streams::Record& in, Value other, streams::Context& task) mutable {
+    const Value left = exchanged ? other : in.value;
+    const Value right = exchanged ? in.value : other;
+    const std::span<Value> row = task.arena().values(left_width + right_width + 1);
+    if (!left.is_null()) std::ranges::copy(left.items(), row.begin());
+    if (!right.is_null()) std::ranges::copy(right.items(), &row[left_width]);
+    if (fills_key) std::ranges::copy(key.read(in.key, task), &row.back());
+    return Value::record(row);
+  };
+}
+
+streams::Aggregator make_aggregator(const PlanGrouping& grouping) {
+  const size_t count = grouping.aggregates.size();
+  streams::Aggregator aggregator{.needs_value = true};
+  aggregator.initial = [count](streams::Context& task) { return Value::record(task.arena().values(count)); };
+  aggregator.add = make_aggregate_step(grouping.aggregates, &Aggregate::add);
+  aggregator.undo = make_aggregate_step(grouping.aggregates, &Aggregate::undo);
+  aggregator.merge = [aggregates = grouping.aggregates](Value first, Value second,
+                                                        streams::Context& task) mutable {
+    Context no_row({}, task.arena());
+    const std::span<Value> merged = task.arena().values(aggregates.size());
+    for (size_t i = 0; i < merged.size(); ++i)
+      merged[i] =
+          value_or_report(aggregates[i].merge(first[i], second[i], no_row), "Aggregate", task, first[i]);
+    return Value::record(merged);
+  };
+  return aggregator;
+}
+
+streams::Mapper make_group_row(const QueryPlan& plan) {
+  return [aggregates = plan.grouping->aggregates, fills_key = plan.grouping->fills_key_slots,
+          key = KeyBytes(plan.key), first = kFirstColumnSlot + plan.key.columns.size()](
+             const streams::Record& in, streams::Context& task) mutable {
+    if (in.value.is_null()) return Value();
+    const std::span<Value> row = timed_row(in, first + aggregates.size(), task);
+    if (fills_key) std::ranges::copy(key.read(in.key, task), &row[kFirstColumnSlot]);
+    Context no_row({}, task.arena());
+    for (size_t i = 0; i < aggregates.size(); ++i)
+      row[first + i] = value_or_report(aggregates[i].result(in.value[i], no_row), "Aggregate", task);
+    return Value::record(row);
+  };
+}
+
+streams::Action make_row_output(const QueryPlan& plan, RowCallback on_row) {
+  return [on_row, table = plan.table, slots = plan.key_slots, key = KeyBytes(plan.key),
+          width = kFirstColumnSlot + plan.key.columns.size()](const streams::Record& in,
+                                                              streams::Context& task) mutable {
+    if (!in.value.is_null()) return on_row(in.value.items(), false);
+    if (!table) return;
+    const std::span<Value> known = timed_row(in, width, task);
+    std::ranges::copy(key.read(in.key, task), &known[kFirstColumnSlot]);
+    const std::span<Value> row = task.arena().values(slots.size());
+    for (size_t i = 0; i < row.size(); ++i) {
+      if (slots[i]) row[i] = known[*slots[i]];
+    }
+    on_row(row, true);
+  };
+}
+
+TableLookup::Reader make_store_reader(const QueryPlan& table, const QueryPlan& pull) {
+  return [reader = std::make_shared<StoreRowReader>(table, pull)](
+             const streams::StoreEntry& entry, Arena& arena) { return reader->read(entry, arena); };
+}
+
+}  // namespace millrace::sql

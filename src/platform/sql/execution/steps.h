@@ -1,0 +1,44 @@
+// The functions that run the steps of a QueryPlan for each record. Each result is for one task.
+// An expression, or a part of one, that fails is reported to the task and counts as NULL.
+#pragma once
+
+#include "platform/sql/planner/queries.h"
+#include "platform/sql/planner/query_plan.h"
+#include "platform/streams/record.h"
+
+namespace millrace::sql {
+
+streams::SourceReader make_source_reader(const PlanInput& input, const SchemasPtr& schemas);
+/// For the values that a query writes to `sink`, which has a TIMESTAMP column.
+streams::TimestampExtractor make_sink_timestamp(const Source& sink);
+
+/// False for a null row.
+streams::Predicate make_filter(const Formula& condition);
+/// A null row stays null.
+streams::Mapper make_projection(const QueryPlan& plan);
+/// The functions run in lock-step; shorter results are padded with NULL.
+streams::FlatMapper make_table_functions(const QueryPlan& plan);
+
+/// Gives the encoded key, or null if one of its columns is NULL.
+streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding);
+/// `before` is the encoding of the old key. For a record without a value, an expression that needs more than
+/// the old key is NULL.
+streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before);
+/// Gives the record's key in another encoding.
+streams::Mapper make_key_converter(const Encoding& from, const Encoding& to);
+/// Writes keys that are Kind::bytes in the encoding `from`.
+std::unique_ptr<streams::Serde> make_key_writer(const Encoding& from, const Encoding& to,
+                                                const SchemasPtr& schemas);
+
+/// The widths are in slots. A RIGHT JOIN runs as a left join with its sides exchanged.
+streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t right_width);
+streams::Aggregator make_aggregator(const PlanGrouping& grouping);
+/// From the state of a group to its row. A null state stays null.
+streams::Mapper make_group_row(const QueryPlan& plan);
+
+/// Passes the projected rows of a transient query to `on_row`.
+streams::Action make_row_output(const QueryPlan& plan, RowCallback on_row);
+/// Computes a row of the table from an entry of TableLookup::store, and applies the pull query to it.
+TableLookup::Reader make_store_reader(const QueryPlan& table, const QueryPlan& pull);
+
+}  // namespace millrace::sql

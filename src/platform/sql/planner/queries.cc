@@ -1,0 +1,186 @@
+// Push and pull queries.
+
+#include "platform/sql/planner/queries.h"
+
+#include <set>
+
+#include "platform/sql/execution/steps.h"
+#include "platform/sql/formats/row_codec.h"
+#include "platform/sql/planner/analyzer.h"
+#include "platform/sql/planner/from_clause.h"
+#include "platform/sql/planner/messages.h"
+#include "platform/sql/planner/settings.h"
+#include "platform/sql/syntax/printer.h"
+
+namespace millrace::sql {
+namespace {
+
+/// Finds the keys and windows that can satisfy a qualified condition. The condition is still applied to each
+/// row, so what is not understood here only costs time.
+class LookupPlanner {
+ public:
+  LookupPlanner(const ast::Expression& where, const Scope& constants)
+      : where_(where), constants_(constants) {}
+
+  /// `columns` name the key that the store has in `encoding`.
+  std::vector<streams::TableQuery> reads(const std::vector<SqlField>& columns, const Encoding& encoding) {
+    streams::TableQuery read;
+    narrow(where_, "WINDOWSTART", read.start_min_ms, read.start_max_ms);
+    narrow(where_, "WINDOWEND", read.end_min_ms, read.end_max_ms);
+    std::vector<std::vector<Value>> choices;
+    size_t count = 1;
+    for (const SqlField& column : columns) {
+      const Candidates values = candidates(where_, column);
+      if (!values || (count *= values->size()) > kKeysMax) return {read};
+      choices.push_back(*values);
+    }
+    const std::unique_ptr<RowCodec> codec = make_codec(encoding, nullptr);
+    std::vector<streams::TableQuery> lookups;
+    std::set<std::string> seen;
+    for (size_t combination = 0, key_bytes = 0; combination < count; ++combination) {
+      std::vector<Value> key;
+      for (size_t rest = combination; const std::vector<Value>& values : choices) {
+        key.push_back(values[rest % values.size()]);
+        rest /= values.size();
+      }
+      Bytes bytes;
+      if (!codec->encode(Value::record(key), bytes) || (key_bytes += bytes.size()) > kKeyBytesMax)
+        return {read};
+      if (seen.emplace(as_text(bytes)).second) lookups.emplace_back(read).key = std::move(bytes);
+    }
+    return lookups;
+  }
+
+ private:
+  using Kind = ast::ExpressionKind;
+  using Candidates = std::optional<std::vector<Value>>;  // absent: any value
+  // Beyond these, the table is scanned.
+  static constexpr size_t kKeysMax = 10'000;
+  static constexpr size_t kKeyBytesMax = 4 << 20;
+
+  static bool names(const ast::Expression& expression, std::string_view column) {
+    return expression.kind == Kind::column && expression.text == column;
+  }
+
+  Candidates candidates(const ast::Expression& condition, const SqlField& column) {
+    const std::span<const ast::Expression> operands = condition.operands;
+    if (condition.kind == Kind::logical_and || condition.kind == Kind::logical_or) {
+      Candidates first = candidates(operands[0], column);
+      const Candidates second = candidates(operands[1], column);
+      if (condition.kind == Kind::logical_and) return first ? first : second;
+      if (!first || !second) return std::nullopt;
+      first->insert(first->end(), second->begin(), second->end());
+      return first;
+    }
+    if ((condition.kind == Kind::equal || condition.kind == Kind::in_list) && names(operands[0], column.name))
+      return values_of(operands.subspan(1), column.type);
+    if (condition.kind == Kind::equal && names(operands[1], column.name))
+      return values_of(operands.first(1), column.type);
+    return std::nullopt;
+  }
+
+  /// Without NULL, which equals nothing.
+  Candidates values_of(std::span<const ast::Expression> expressions, const SqlType& type) {
+    std::vector<Value> values;
+    for (const ast::Expression& expression : expressions) {
+      const Result<Value> value = evaluate_constant(expression, type, constants_, context_);
+      if (!value) return std::nullopt;
+      if (!value->is_null()) values.push_back(*value);
+    }
+    return values;
+  }
+
+  void narrow(const ast::Expression& condition, std::string_view bound, int64_t& least, int64_t& most) {
+    const std::vector<ast::Expression>& operands = condition.operands;
+    const auto time_or = [&](const ast::Expression& expression, int64_t fallback) {
+      const Candidates time = values_of({&expression, 1}, TypeId::bigint);
+      return time && !time->empty() ? std::clamp<int64_t>(time->front().as_integer(), 0, streams::kTimeMsMax)
+                                    : fallback;
+    };
+    const auto ordered = [&](const ast::Expression& low, const ast::Expression& high) {
+      if (names(high, bound)) least = std::max(least, time_or(low, least));
+      if (names(low, bound)) most = std::min(most, time_or(high, most));
+    };
+    const Kind kind = condition.kind;
+    if (kind == Kind::logical_and) {
+      for (const ast::Expression& operand : operands) narrow(operand, bound, least, most);
+    }
+    if (kind == Kind::equal || kind == Kind::less || kind == Kind::less_equal || kind == Kind::between)
+      ordered(operands[0], operands.back());
+    if (kind == Kind::equal || kind == Kind::greater || kind == Kind::greater_equal || kind == Kind::between)
+      ordered(operands[1], operands[0]);
+  }
+
+  const ast::Expression& where_;
+  const Scope& constants_;
+  Arena arena_;
+  Context context_{{}, arena_};
+};
+
+Status check_pull_clauses(const ast::Query& query) {
+  const std::string_view clause = !query.group_by.empty()       ? "GROUP BY"
+                                  : !query.joins.empty()        ? "JOIN"
+                                  : !query.partition_by.empty() ? "PARTITION BY"
+                                                                : "";
+  if (clause.empty()) return {};
+  return refusal(
+      query.position,
+      "Pull queries don't support {} clauses. Add EMIT CHANGES if you intended to issue a push query.",
+      clause);
+}
+
+Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<const QueryPlan>& pull,
+                                const Environment& environment) {
+  const PlanInput& input = pull->inputs[0];
+  const Source& table = *input.source;
+  const PersistentQueryPtr keeper = environment.catalog.creator(table.name);
+  if (!keeper) {
+    return refusal(
+        query.from.name.position,
+        "The `{}` table isn't queryable, because no query keeps its rows. Use CREATE SOURCE TABLE, or CREATE "
+        "TABLE {} AS SELECT * FROM {}. Add EMIT CHANGES if you intended to issue a push query.",
+        table.name, quote_name("QUERYABLE_" + table.name), quote_name(table.name));
+  }
+  if (table.derived && (input.used[kRowPartitionSlot] || input.used[kRowOffsetSlot]))
+    return refusal(query.position, "Pull queries on this table don't support ROWPARTITION and ROWOFFSET.");
+
+  TRY_ASSIGN(const Scope constants, constant_scope(environment));
+  QueryPlan unused;
+  FromClause from(unused, constants);
+  TRY(from.analyze(query, environment.catalog));
+  TRY_ASSIGN(const ast::Expression where, from.qualify(query.where.value_or(ast::Expression())));
+  TableLookup lookup{.query_id = keeper->id,
+                     .store = keeper->plan->keeps_rows ? kRowsStore : result_store(*keeper->plan),
+                     .reads = LookupPlanner(where, constants).reads(table.key.columns, keeper->plan->key),
+                     .make_reader = [keeper, pull] { return make_store_reader(*keeper->plan, *pull); }};
+  if (lookup.reads.empty() || lookup.reads[0].key ||
+      plan_flag(environment, "ksql.query.pull.table.scan.enabled"))
+    return lookup;
+  return refusal(query.position,
+                 "This query needs a table scan. Compare each key column with = or IN, or SET "
+                 "'ksql.query.pull.table.scan.enabled'='true'.");
+}
+
+}  // namespace
+
+Result<Selection> plan_select(const ast::Query& query, const Environment& environment) {
+  TRY_ASSIGN(QueryPlan plan, analyze_query(query, {}, environment));
+  Selection selection{.columns = plan.columns, .table = plan.table, .limit = query.limit};
+  for (const PlanInput& input : plan.inputs) selection.sources.push_back(input.source);
+  selection.plan = std::make_shared<const QueryPlan>(std::move(plan));
+  if (query.emit == ast::Emit::none) {
+    TRY(check_pull_clauses(query));
+    selection.kind = selection.table ? Selection::Kind::table_pull : Selection::Kind::stream_pull;
+  }
+  if (selection.kind != Selection::Kind::table_pull) {
+    TRY(check_runnable(selection.plan, query.position, environment));
+    return selection;
+  }
+  TRY_ASSIGN(selection.lookup, plan_lookup(query, selection.plan, environment));
+  for (size_t i = 0; i < selection.columns.size(); ++i) {
+    if (selection.plan->key_slots[i]) selection.columns[i].role = ast::ColumnRole::key;
+  }
+  return selection;
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,66 @@
+#include "platform/sql/planner/settings.h"
+
+#include <charconv>
+
+#include "base/text.h"
+#include "platform/sql/planner/messages.h"
+
+namespace millrace::sql {
+
+SqlSettings default_plan_settings() {
+  return {{"ksql.functions.collect_list.limit", "1000"},
+          {"ksql.functions.collect_set.limit", "1000"},
+          {"ksql.headers.columns.enabled", "true"},
+          {"ksql.output.topic.name.prefix", ""},
+          {"ksql.persistence.default.format.key", "KAFKA"},
+          {"ksql.persistence.default.format.value", ""},
+          {"ksql.persistence.wrap.single.values", "true"},
+          {"ksql.query.pull.table.scan.enabled", "true"},
+          {"ksql.sink.partitions", ""},
+          {"ksql.sink.replicas", ""}};
+}
+
+std::string plan_setting(const Environment& environment, const std::string& key) {
+  static const SqlSettings kDefaults = default_plan_settings();
+  for (const SqlSettings* settings : {&environment.settings, &kDefaults}) {
+    if (const auto found = settings->find(key); found != settings->end()) return found->second;
+  }
+  return "";
+}
+
+bool plan_flag(const Environment& environment, const std::string& key) {
+  return lower_case(plan_setting(environment, key)) == "true";
+}
+
+Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most) {
+  const std::string_view text = trim(property.value);
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error == std::errc() && end == text.data() + text.size() && number >= least && number <= most)
+    return number;
+  return refusal(property.name.position, "{} must be an integer from {} to {}.", property.name.text, least,
+                 most);
+}
+
+Result<Scope> constant_scope(const Environment& environment) {
+  const auto limit = [&](const std::string& key) {
+    return integer_property({.name = {key}, .value = plan_setting(environment, key)}, 0, INT32_MAX);
+  };
+  TRY_ASSIGN(const int64_t list_limit, limit("ksql.functions.collect_list.limit"));
+  TRY_ASSIGN(const int64_t set_limit, limit("ksql.functions.collect_set.limit"));
+  return Scope{.functions = &environment.functions,
+               .custom_types = environment.catalog.custom_types(),
+               .collect_list_limit = static_cast<size_t>(list_limit),
+               .collect_set_limit = static_cast<size_t>(set_limit)};
+}
+
+Result<Value> evaluate_constant(const ast::Expression& expression, const SqlType& type, const Scope& scope,
+                                Context& context) {
+  TRY_ASSIGN(Expression compiled, compile_as(expression, type, scope));
+  Result<Value> value = compiled.evaluate(context);
+  if (value && !context.charge_for(*value)) value = context.finish({});
+  if (!value) return error_at(expression.position, value.error().message);
+  return context.arena.clone(*value);
+}
+
+}  // namespace millrace::sql

@@ -1,0 +1,22 @@
+// The settings that analysis reads. default_plan_settings() lists them.
+#pragma once
+
+#include "platform/sql/catalog/command.h"
+#include "platform/sql/expression/expression.h"
+
+namespace millrace::sql {
+
+std::string plan_setting(const Environment& environment, const std::string& key);
+/// Whether the setting is "true", in any case.
+bool plan_flag(const Environment& environment, const std::string& key);
+
+/// Reads the value of a setting or of a WITH property.
+Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most);
+
+/// With the functions, types and limits of the environment, but without columns.
+Result<Scope> constant_scope(const Environment& environment);
+/// The value of an expression without columns, converted to `type`. It refers only to the arena.
+Result<Value> evaluate_constant(const ast::Expression& expression, const SqlType& type, const Scope& scope,
+                                Context& context);
+
+}  // namespace millrace::sql

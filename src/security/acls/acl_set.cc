@@ -1,0 +1,227 @@
+// The index has two levels: resource patterns by name, and each pattern's rules by principal and address. A
+// decision looks up the literal name, the wildcard and each prefix that has ACLs.
+#include "security/acls/acl_set.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/persistent_map.h"
+#include "security/ip_address.h"
+
+namespace millrace::security {
+
+// An ACL without its resource pattern.
+struct AclRule {
+  std::string principal;
+  std::string address;  // `host` in the spelling of connections
+  std::string host;
+  Operation operation;
+  Permission permission;
+
+  auto operator<=>(const AclRule&) const = default;
+};
+
+struct AclClient {
+  std::string_view principal;
+  std::string_view address;
+};
+
+struct AclRuleOrder {
+  bool operator()(const AclRule& a, const AclRule& b) const { return a < b; }
+  bool operator()(const AclRule& a, const AclClient& b) const {
+    const int order = a.principal.compare(b.principal);
+    return order != 0 ? order < 0 : a.address.compare(b.address) < 0;
+  }
+};
+
+struct AclRuleHash {
+  size_t operator()(const AclRule& r) const {
+    const std::hash<std::string> hash;
+    return (hash(r.principal) * 31 + hash(r.host)) * 64 + static_cast<size_t>(r.operation) * 4 +
+           static_cast<size_t>(r.permission);
+  }
+};
+
+// The values are the operations that the rule allows or denies.
+using AclRules = PersistentMap<AclRule, Operations, AclRuleHash, AclRuleOrder>;
+// In descending order, so that a scan from a name reaches the prefixes of that name.
+using AclPatterns = PersistentMap<std::string, AclRules, std::hash<std::string>, std::greater<>>;
+
+namespace {
+
+constexpr size_t kResourceTypes = static_cast<size_t>(ResourceType::user) + 1;
+
+AclRule rule_of(const Acl& acl) {
+  return {acl.principal, canonical_address(acl.host).value_or(acl.host), acl.host, acl.operation,
+          acl.permission};
+}
+
+// Only an ACL that allows has implied operations.
+Operations covered_by(const Acl& acl) {
+  if (acl.operation == Operation::all) return ~Operations{0};
+  const Operations own = bit_of(acl.operation);
+  if (acl.permission == Permission::deny) return own;
+  switch (acl.operation) {
+    case Operation::read:
+    case Operation::write:
+    case Operation::remove:
+    case Operation::alter:
+      return own | bit_of(Operation::describe);
+    case Operation::alter_configs:
+      return own | bit_of(Operation::describe_configs);
+    default:
+      return own;
+  }
+}
+
+void add_grants(const AclRules* rules, AclClient client, Grants& grants) {
+  if (rules == nullptr) return;
+  grants.has_acls = true;
+  for (const std::string_view principal : {client.principal, kEveryPrincipal}) {
+    for (const std::string_view address : {client.address, kWildcard}) {
+      rules->scan(AclClient{principal, address}, [&](const AclRule& rule, Operations covered) {
+        if (rule.principal != principal || rule.address != address) return false;
+        (rule.permission == Permission::deny ? grants.denied : grants.allowed) |= covered;
+        return true;
+      });
+    }
+  }
+}
+
+// Each step finds the greatest pattern that is not above `name`. Any other prefix of `name` is also a prefix of
+// that pattern, so `name` can be cut to their common part.
+void add_prefixed_grants(const AclPatterns& patterns, std::string_view name, AclClient client,
+                         Grants& grants) {
+  while (!name.empty()) {
+    size_t keep = 0;
+    patterns.scan(name, [&](const std::string& prefix, const AclRules& rules) {
+      keep = static_cast<size_t>(std::mismatch(name.begin(), name.end(), prefix.begin(), prefix.end()).first -
+                                 name.begin());
+      if (keep == prefix.size()) {
+        add_grants(&rules, client, grants);
+        --keep;
+      }
+      return false;
+    });
+    name = name.substr(0, keep);
+  }
+}
+
+size_t patterns_slot(ResourceType type, PatternType pattern) {
+  ASSERT(static_cast<size_t>(type) < kResourceTypes);
+  return static_cast<size_t>(type) * 2 + (pattern == PatternType::prefixed ? 1 : 0);
+}
+
+}  // namespace
+
+struct AclSet::Index {
+  std::array<AclPatterns, 2 * kResourceTypes> patterns;
+  size_t size = 0;
+
+  const AclPatterns& of(ResourceType type, PatternType pattern) const {
+    return patterns[patterns_slot(type, pattern)];
+  }
+
+  /// A copy in which `acl` is added if it is absent, and removed if it is present.
+  std::shared_ptr<const Index> toggled(const Acl& acl) const {
+    auto next = std::make_shared<Index>(*this);
+    AclPatterns& changed = next->patterns[patterns_slot(acl.resource_type, acl.pattern_type)];
+    const AclRules* old = changed.find(acl.resource_name);
+    AclRules rules = old == nullptr ? AclRules() : *old;
+    if (rules.erase(rule_of(acl))) {
+      --next->size;
+    } else {
+      rules.insert_or_assign(rule_of(acl), covered_by(acl));
+      ++next->size;
+    }
+    if (rules.empty()) {
+      changed.erase(acl.resource_name);
+    } else {
+      changed.insert_or_assign(acl.resource_name, std::move(rules));
+    }
+    return next;
+  }
+
+  /// What holds for every name that begins with `prefix`.
+  Grants grants_below(ResourceType type, std::string_view prefix, AclClient client) const {
+    Grants found;
+    add_grants(of(type, PatternType::literal).find(kWildcard), client, found);
+    add_prefixed_grants(of(type, PatternType::prefixed), prefix, client, found);
+    return found;
+  }
+};
+
+bool AclSet::insert(const Acl& acl) {
+  ASSERT(check(acl).ok());
+  if (contains(acl)) return false;
+  index_ = index_ ? index_->toggled(acl) : Index().toggled(acl);
+  return true;
+}
+
+bool AclSet::erase(const Acl& acl) {
+  if (!contains(acl)) return false;
+  index_ = index_->toggled(acl);
+  return true;
+}
+
+bool AclSet::contains(const Acl& acl) const {
+  if (!index_ || !check(acl).ok()) return false;
+  const AclRules* rules = index_->of(acl.resource_type, acl.pattern_type).find(acl.resource_name);
+  return rules != nullptr && rules->contains(rule_of(acl));
+}
+
+size_t AclSet::size() const {
+  return index_ ? index_->size : 0;
+}
+
+void AclSet::for_each(const std::function<void(const Acl&)>& visit) const {
+  for (size_t number = 0; index_ && number < kResourceTypes; ++number) {
+    const auto type = static_cast<ResourceType>(number);
+    for (const PatternType pattern : {PatternType::literal, PatternType::prefixed}) {
+      index_->of(type, pattern).for_each([&](const std::string& name, const AclRules& rules) {
+        rules.for_each([&](const AclRule& r, Operations) {
+          visit({type, name, pattern, r.principal, r.host, r.operation, r.permission});
+        });
+      });
+    }
+  }
+}
+
+std::vector<Acl> AclSet::matching(const AclFilter& filter) const {
+  std::vector<Acl> found;
+  for_each([&](const Acl& acl) {
+    if (filter.matches(acl)) found.push_back(acl);
+  });
+  return found;
+}
+
+bool AclSet::operator==(const AclSet& other) const {
+  return index_ == other.index_ || matching({}) == other.matching({});
+}
+
+Grants AclSet::grants(std::string_view principal, std::string_view host, Resource resource) const {
+  if (!index_) return {};
+  Grants found = index_->grants_below(resource.type, resource.name, {principal, host});
+  add_grants(index_->of(resource.type, PatternType::literal).find(resource.name), {principal, host}, found);
+  return found;
+}
+
+bool AclSet::allows_some(std::string_view principal, std::string_view host, Operation operation,
+                         ResourceType type) const {
+  if (!index_) return false;
+  bool found = false;
+  for (const PatternType pattern : {PatternType::literal, PatternType::prefixed}) {
+    index_->of(type, pattern).for_each([&](const std::string& name, const AclRules& rules) {
+      if (found) return;
+      Grants own;
+      add_grants(&rules, {principal, host}, own);
+      if ((own.allowed & ~own.denied & bit_of(operation)) == 0) return;
+      const bool every_name = pattern == PatternType::literal && name == kWildcard;
+      found =
+          every_name || (index_->grants_below(type, name, {principal, host}).denied & bit_of(operation)) == 0;
+    });
+  }
+  return found;
+}
+
+}  // namespace millrace::security

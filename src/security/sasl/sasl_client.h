@@ -1,0 +1,33 @@
+// The client's side of one SASL exchange, without any transport.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "security/sasl/client_login.h"
+#include "security/sasl/sasl_text.h"
+
+namespace millrace::security {
+
+class SaslClient {
+ public:
+  /// `login` must outlive this object.
+  explicit SaslClient(const ClientLogin& login) : SaslClient(login, make_nonce(login.random())) {}
+  SaslClient(const ClientLogin& login, std::string nonce) : login_(login), nonce_(std::move(nonce)) {}
+
+  /// The first message. Errors: those of LoginConfig::bearer_token.
+  Result<std::string> first();
+  /// Takes the server's reply and returns the next message, or nullopt if the login has succeeded. Errors:
+  /// sasl_authentication_failed, also if a SCRAM server does not prove that it has the user's credential.
+  Result<std::optional<std::string>> next(std::string_view reply);
+
+ private:
+  Result<std::string> scram_final(ScramMechanism mechanism, std::string_view server_first);
+
+  const ClientLogin& login_;
+  const std::string nonce_;
+  std::string first_bare_;
+  std::string server_final_;  // the expected one; empty until the proof is sent
+};
+
+}  // namespace millrace::security
