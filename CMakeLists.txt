@@ -15,23 +15,8 @@ add_subdirectory(proto)
 foreach(room base security io wire raft link record log meta control group share txn replica partition ledger
              broker net client check platform/blocking platform/serde platform/http platform/service platform/registry platform/rest
              platform/streams platform/sql server sim cli)
-  if(EXISTS ${PROJECT_SOURCE_DIR}/src/${room}/CMakeLists.txt)
-    add_subdirectory(src/${room})
-  endif()
+  add_subdirectory(src/${room})
 endforeach()
-
-foreach(target millrace_proto millrace_cli millrace_server millrace_server_config millrace_service
-               millrace_registry millrace_rest millrace_cli_sql)
-  millrace_cold(${target})
-endforeach()
-if(MILLRACE_SANITIZE)
-  # Instrumented code is slow to optimize, and the tests spend little of their time in these large targets.
-  foreach(target millrace_broker millrace_client millrace_cli millrace_server millrace_server_config millrace_wire
-                 millrace_wire_cold millrace_proto millrace_control millrace_partition millrace_sim millrace_cli_perf millrace
-                 millrace_blocking millrace_serde millrace_http millrace_service millrace_registry millrace_rest millrace_cli_sql)
-    millrace_unoptimized(${target})
-  endforeach()
-endif()
 
 if(PROJECT_IS_TOP_LEVEL)
   include(MillraceInstall)
@@ -40,12 +25,9 @@ if(MILLRACE_TESTS)
   enable_testing()
   add_subdirectory(tests)
 endif()
-if(PROJECT_IS_TOP_LEVEL AND EXISTS ${PROJECT_SOURCE_DIR}/bench/CMakeLists.txt)
-  add_subdirectory(bench)
-endif()
 if(MILLRACE_FUZZ)
   add_subdirectory(tests/fuzz)
 endif()
-if(MILLRACE_SANITIZE AND NOT MILLRACE_FUZZ AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(PROJECT_IS_TOP_LEVEL AND NOT MILLRACE_FUZZ)
   millrace_precompile_headers(${PROJECT_SOURCE_DIR})
 endif()

@@ -4,22 +4,29 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+set(CMAKE_CXX_COMPILE_OPTIONS_PIE -fPIC)  # programs and libraries share the precompiled headers
 # Without the first option g++ inlines no exported function in position-independent code.
 add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition;-fno-plt>")
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR})
 
 set(MILLRACE_SANITIZE "" CACHE STRING "address,undefined | thread | empty")
 option(MILLRACE_HARDEN "Hardening flags" OFF)
-option(MILLRACE_PLANTS "Mistakes that the simulation can plant (base/plants.h); never for a broker" OFF)
-if(MILLRACE_PLANTS)
-  add_compile_definitions(MILLRACE_PLANTS)
-endif()
+option(MILLRACE_WERROR "Warnings are errors. For development and CI: another compiler has other warnings" OFF)
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # Without this setting ccache does not cache files that use a precompiled header.
   set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_SLOPPINESS=pch_defines,time_macros ${CCACHE})
+  add_compile_options("$<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>")
   set(CMAKE_C_COMPILER_LAUNCHER ${CCACHE})
+endif()
+
+# g++ spends a tenth of its time collecting its own garbage. Where memory allows, it starts later; the code is the same.
+cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
+list(JOIN machine " / " mib_per_core)
+math(EXPR mib_per_core "${mib_per_core}")
+if(mib_per_core GREATER 3500)
+  add_compile_options("$<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1500000>")
 endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -40,7 +47,6 @@ endif()
 if(MILLRACE_SANITIZE)
   add_compile_options(-fsanitize=${MILLRACE_SANITIZE} -fno-omit-frame-pointer)
   add_link_options(-fsanitize=${MILLRACE_SANITIZE})
-  set(CMAKE_CXX_COMPILE_OPTIONS_PIE -fPIC)  # programs and libraries share the precompiled headers
   if(MILLRACE_SANITIZE MATCHES "undefined")
     add_compile_options(-fno-sanitize-recover=undefined)
     if(NOT MILLRACE_FUZZ)
@@ -66,7 +72,7 @@ endif()
 add_library(millrace_warnings INTERFACE)
 target_compile_options(millrace_warnings INTERFACE
   -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion -Wold-style-cast -Wnon-virtual-dtor
-  -Woverloaded-virtual -Wdouble-promotion -Wformat=2 -Werror)
+  -Woverloaded-virtual -Wdouble-promotion -Wformat=2 "$<$<BOOL:${MILLRACE_WERROR}>:-Werror;-Wno-error=invalid-pch>")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND MILLRACE_SANITIZE MATCHES "thread")
   target_compile_options(millrace_warnings INTERFACE -Wno-tsan)
 endif()

@@ -16,5 +16,7 @@ endforeach()
 add_library(millrace_proto STATIC ${generated})
 target_include_directories(millrace_proto SYSTEM PUBLIC ${PROJECT_BINARY_DIR}/generated)
 target_link_libraries(millrace_proto PUBLIC protobuf::libprotobuf)
+millrace_cold(millrace_proto)
+millrace_no_exceptions(millrace_proto)
 target_compile_options(millrace_proto PRIVATE -w)
 set_target_properties(millrace_proto PROPERTIES UNITY_BUILD OFF)  # generated files share unnamed names

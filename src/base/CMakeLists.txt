@@ -1,1 +1,1 @@
-millrace_room(base LIBS fmt::fmt)
+millrace_room(base HOT . LIBS fmt::fmt)

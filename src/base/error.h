@@ -178,7 +178,14 @@ struct [[nodiscard]] Error {
   ErrorCode code = ErrorCode::unknown_server_error;
   std::string message;
 
-  Error(ErrorCode c, std::string m = {}) : code(c), message(std::move(m)) {}
+  // Not inline: each of some thousand places that make or pass on an error would get a copy of this code.
+  [[gnu::cold]] Error(ErrorCode c);
+  [[gnu::cold]] Error(ErrorCode c, std::string m);
+  [[gnu::cold]] Error(const Error&);
+  [[gnu::cold]] Error(Error&&) noexcept;
+  Error& operator=(const Error&);
+  Error& operator=(Error&&) noexcept;
+  ~Error();
 };
 
 }  // namespace millrace

@@ -1,79 +1,116 @@
 // Result<T>: a value or an Error. Nodiscard. Modules return errors to each other and never throw exceptions.
 #pragma once
 
+#include <new>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 #include "base/assert.h"
 #include "base/error.h"
 
 namespace millrace {
 
+// A plain union instead of std::variant, which instantiates about twenty functions for each T in each file.
 template <class T>
 class [[nodiscard]] Result {
  public:
-  Result(T value) : v_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error) : v_(std::in_place_index<1>, std::move(error)) {}
-  Result(ErrorCode code) : v_(std::in_place_index<1>, Error(code)) {}
+  Result(T value) : value_(std::move(value)), ok_(true) {}
+  Result(const Error& error) : error_(error), ok_(false) {}
+  Result(Error&& error) : error_(std::move(error)), ok_(false) {}
+  Result(ErrorCode code) : error_(code), ok_(false) {}
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+      : ok_(other.ok_) {
+    ok_ ? void(::new (&value_) T(other.value_)) : void(::new (&error_) Error(other.error_));
+  }
+  Result(Result&& other) noexcept : ok_(other.ok_) {
+    ok_ ? void(::new (&value_) T(std::move(other.value_))) : void(::new (&error_) Error(std::move(other.error_)));
+  }
+  /// By value, because `other` may be a part of this object.
+  Result& operator=(Result other) noexcept {
+    this->~Result();
+    return *::new (this) Result(std::move(other));
+  }
+  ~Result() { ok_ ? value_.~T() : error_.~Error(); }
 
-  bool ok() const { return v_.index() == 0; }
-  explicit operator bool() const { return ok(); }
+  bool ok() const { return ok_; }
+  explicit operator bool() const { return ok_; }
 
   T& value() & {
-    ASSERT(ok());
-    return *std::get_if<0>(&v_);
+    ASSERT(ok_);
+    return value_;
   }
   const T& value() const& {
-    ASSERT(ok());
-    return *std::get_if<0>(&v_);
+    ASSERT(ok_);
+    return value_;
   }
-  T&& value() && {
-    ASSERT(ok());
-    return std::move(*std::get_if<0>(&v_));
-  }
+  T&& value() && { return std::move(value()); }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
+  T&& operator*() && { return std::move(value()); }
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
 
   const Error& error() const& {
-    ASSERT(!ok());
-    return *std::get_if<1>(&v_);
+    ASSERT(!ok_);
+    return error_;
   }
-  Error error() && {
-    ASSERT(!ok());
-    return std::move(*std::get_if<1>(&v_));
+  Error error() && { return release_error(); }
+  /// For TRY: as error(), but a reference into this object.
+  Error&& release_error() {
+    ASSERT(!ok_);
+    return std::move(error_);
   }
-  ErrorCode code() const { return ok() ? ErrorCode::none : std::get_if<1>(&v_)->code; }
+  ErrorCode code() const { return ok_ ? ErrorCode::none : error_.code; }
 
  private:
-  std::variant<T, Error> v_;
+  union {
+    T value_;
+    Error error_;
+  };
+  bool ok_;
 };
 
-/// Result<void>: success, or an Error.
+/// Result<void>: success, or an Error. An Error with the code `none` is a success.
 template <>
 class [[nodiscard]] Result<void> {
  public:
-  Result() = default;
-  Result(Error error) : error_(std::move(error)) {}
-  Result(ErrorCode code) : error_(code) {}
+  Result() : ok_(true) {}
+  Result(const Error& error);
+  Result(Error&& error);
+  Result(ErrorCode code);
+  Result(const Result& other) : ok_(other.ok_) {
+    if (!ok_) ::new (&error_) Error(other.error_);
+  }
+  Result(Result&& other) noexcept : ok_(other.ok_) {
+    if (!ok_) ::new (&error_) Error(std::move(other.error_));
+  }
+  Result& operator=(Result other) noexcept {
+    this->~Result();
+    return *::new (this) Result(std::move(other));
+  }
+  ~Result() {
+    if (!ok_) error_.~Error();
+  }
 
-  bool ok() const { return error_.code == ErrorCode::none; }
-  explicit operator bool() const { return ok(); }
+  bool ok() const { return ok_; }
+  explicit operator bool() const { return ok_; }
   const Error& error() const& {
-    ASSERT(!ok());
+    ASSERT(!ok_);
     return error_;
   }
-  Error error() && {
-    ASSERT(!ok());
+  Error error() && { return release_error(); }
+  Error&& release_error() {
+    ASSERT(!ok_);
     return std::move(error_);
   }
-  ErrorCode code() const { return error_.code; }
+  ErrorCode code() const { return ok_ ? ErrorCode::none : error_.code; }
 
  private:
-  Error error_{ErrorCode::none};
+  union {
+    Error error_;
+  };
+  bool ok_;
 };
 
 using Status = Result<void>;
@@ -84,7 +121,7 @@ using Status = Result<void>;
 #define TRY(expression)                                           \
   do {                                                            \
     auto try_result_ = (expression);                              \
-    if (!try_result_.ok()) return std::move(try_result_).error(); \
+    if (!try_result_.ok()) return try_result_.release_error(); \
   } while (false)
 
 #define MILLRACE_CONCAT_(a, b) a##b
@@ -94,5 +131,5 @@ using Status = Result<void>;
   TRY_ASSIGN_(MILLRACE_CONCAT(try_result_, __LINE__), declaration, expression)
 #define TRY_ASSIGN_(temporary, declaration, expression)     \
   auto temporary = (expression);                            \
-  if (!temporary.ok()) return std::move(temporary).error(); \
+  if (!temporary.ok()) return temporary.release_error(); \
   declaration = std::move(temporary).value()

@@ -1,1 +1,2 @@
-millrace_room(client DEPS base io wire record link PRIVATE_LIBS fmt::fmt)
+millrace_room(client NO_EXCEPTIONS HOT producer consumer fetched_batch partitioner
+  DEPS base io wire record link PRIVATE_LIBS fmt::fmt)

@@ -1,1 +1,1 @@
-millrace_room(link DEPS base security io wire)
+millrace_room(link NO_EXCEPTIONS HOT . DEPS base security io wire)

@@ -1,1 +1,1 @@
-millrace_room(partition DEPS base io wire record log replica meta link)
+millrace_room(partition NO_EXCEPTIONS HOT . DEPS base io wire record log replica meta link)

@@ -1,1 +1,1 @@
-millrace_room(raft DEPS base)
+millrace_room(raft NO_EXCEPTIONS DEPS base)

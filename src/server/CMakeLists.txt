@@ -3,26 +3,21 @@
 add_library(millrace_server_config STATIC config/config.cc config/config_environment.cc config/config_loader.cc
   config/image_variables.cc config/listener_security.cc config/listeners.cc config/sasl_settings.cc)
 target_link_libraries(millrace_server_config PUBLIC millrace_base millrace_io millrace_meta PRIVATE millrace_warnings)
+millrace_cold(millrace_server_config)
 target_include_directories(millrace_server_config PUBLIC ${PROJECT_SOURCE_DIR}/src ${PROJECT_SOURCE_DIR}/include)
 add_executable(millrace_options_dump config/options_main.cc)
 target_link_libraries(millrace_options_dump PRIVATE millrace_server_config millrace_warnings)
 millrace_unoptimized(millrace_options_dump)
 
-set(server_deps)
-foreach(room base io wire link record log raft meta control group txn replica partition ledger broker net client check)
-  if(EXISTS ${PROJECT_SOURCE_DIR}/src/${room}/CMakeLists.txt)
-    list(APPEND server_deps ${room})
-  endif()
-endforeach()
-millrace_room(server
-  EXCLUDE "/server/(dev/cluster|config/(config.*|image_variables|listener.*|sasl_settings))\\.cc$"
-  DEPS ${server_deps} serde http registry rest sql
+millrace_room(server EXCLUDE "^dev/cluster" "^config/(config|image_variables|listener|sasl_settings)"
+  DEPS base io wire link record log raft meta control group txn replica partition ledger broker net client check serde http registry rest sql
   LIBS millrace_server_config PRIVATE_LIBS spdlog::spdlog nlohmann_json::nlohmann_json)
 
 add_executable(millrace main.cc)
+millrace_cold(millrace)
 # The linker takes the first copy of an inline function, so the libraries that are optimized for speed come first.
 target_link_libraries(millrace PRIVATE millrace_broker millrace_partition millrace_log millrace_record millrace_link
-  millrace_net millrace_group millrace_replica millrace_io millrace_base millrace_wire)
+  millrace_net millrace_replica millrace_io millrace_base millrace_wire)
 target_link_libraries(millrace PRIVATE millrace_server millrace_cli CLI11::CLI11 millrace_warnings)
 target_link_options(millrace PRIVATE $<$<CONFIG:Release>:-Wl,--gc-sections>)
 

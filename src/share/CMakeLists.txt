@@ -1,1 +1,1 @@
-millrace_room(share DEPS base wire record meta)
+millrace_room(share NO_EXCEPTIONS DEPS base wire record meta)

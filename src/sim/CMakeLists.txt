@@ -1,1 +1,2 @@
-millrace_room(sim DEPS base io wire link record log partition ledger broker client check)
+millrace_room(sim NO_EXCEPTIONS HOT world/
+  DEPS base io wire link record log partition ledger broker client check)

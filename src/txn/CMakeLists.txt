@@ -1,1 +1,1 @@
-millrace_room(txn DEPS base wire)
+millrace_room(txn NO_EXCEPTIONS DEPS base wire)

@@ -6,7 +6,7 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kSettleMs = 100;  // followers in sync need a few
-constexpr int64_t kStepMs = 2;
+constexpr int64_t kSettleStepMs = 2;
 constexpr int64_t kHoldMs = 1'000;  // after that, a refusal costs producers less than waiting
 
 }  // namespace
@@ -28,7 +28,7 @@ void HandOver::settle() {
   step_ = 0;
   std::erase_if(unsettled_, [](const PartitionRef& p) { return !p->as_leader().commits_awaited(); });
   if (!unsettled_.empty() && clock_.now().mono_ms < settle_until_ms_) {
-    step_ = loop_.call_after(kStepMs, [this] { settle(); });
+    step_ = loop_.call_after(kSettleStepMs, [this] { settle(); });
     return;
   }
   unsettled_.clear();

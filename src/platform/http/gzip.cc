@@ -55,7 +55,7 @@ bool Gunzip::step(std::string_view& in, std::string& out) {
     if (outcome != Z_OK && !complete_) return false;
   }
   in.remove_prefix(in.size() - stream_->avail_in);
-  out.resize(out.size() - stream_->avail_out);
+  out.erase(out.size() - stream_->avail_out);
   return true;
 }
 

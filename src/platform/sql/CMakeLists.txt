@@ -1,2 +1,2 @@
-millrace_room_of_parts(sql HOT expression formats functions execution COLD . syntax catalog planner service testing
+millrace_room(sql HOT expression/ formats/ functions/ execution/
   DEPS serde http service registry client blocking streams PRIVATE_LIBS cctz::cctz OpenSSL::Crypto)

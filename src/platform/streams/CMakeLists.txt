@@ -1,1 +1,2 @@
-millrace_room_of_parts(streams HOT . operators state runtime DEPS serde service client blocking)
+millrace_room(streams HOT graph task operators/ state/ runtime/open_task runtime/outbox runtime/stream_thread runtime/task_set
+  DEPS serde service client blocking)

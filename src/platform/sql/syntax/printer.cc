@@ -18,14 +18,14 @@ std::string_view when(bool condition, std::string_view text) {
 
 /// print(first), ..., print(end - 1), separated by commas.
 template <class Print>
-std::string comma_list(size_t first, size_t end, Print print) {
+std::string print_each(size_t first, size_t end, Print print) {
   std::string out;
   for (size_t i = first; i < end; ++i) out.append(when(i > first, ", ")).append(print(i));
   return out;
 }
 
 std::string expression_list(const std::vector<ast::Expression>& items, size_t first = 0) {
-  return comma_list(first, items.size(), [&](size_t i) { return to_sql(items[i]); });
+  return print_each(first, items.size(), [&](size_t i) { return to_sql(items[i]); });
 }
 
 std::string qualifier_sql(const std::string& qualifier) {
@@ -161,14 +161,14 @@ std::string definition_sql(const ast::Statement& s) {
                        p.is_string ? quote_string(p.value) : p.value);
   };
   std::string out;
-  if (!s.columns.empty()) out += fmt::format(" ({})", comma_list(0, s.columns.size(), column));
-  if (!s.properties.empty()) out += fmt::format(" WITH ({})", comma_list(0, s.properties.size(), property));
+  if (!s.columns.empty()) out += fmt::format(" ({})", print_each(0, s.columns.size(), column));
+  if (!s.properties.empty()) out += fmt::format(" WITH ({})", print_each(0, s.properties.size(), property));
   return out;
 }
 
 std::string row_sql(std::string_view verb, const ast::Statement& s, std::string_view keyword) {
   const std::string names =
-      comma_list(0, s.column_names.size(), [&](size_t i) { return quote_name(s.column_names[i].text); });
+      print_each(0, s.column_names.size(), [&](size_t i) { return quote_name(s.column_names[i].text); });
   return fmt::format("{} {}{} {} ({})", verb, quote_name(s.name.text),
                      when(!names.empty(), fmt::format(" ({})", names)), keyword, expression_list(s.values));
 }
@@ -208,7 +208,7 @@ std::string statement_sql(const ast::Statement& s) {
     case insert_values:
       return row_sql("INSERT INTO", s, "VALUES");
     case alter_source:
-      return fmt::format("ALTER {} {} {}", source, name, comma_list(0, s.columns.size(), added));
+      return fmt::format("ALTER {} {} {}", source, name, print_each(0, s.columns.size(), added));
     case drop_source:
       return fmt::format("DROP {} {}{}{}", source, if_exists, name, when(s.delete_topic, " DELETE TOPIC"));
     case create_type:
@@ -297,7 +297,7 @@ std::string to_sql(const ast::Statement& statement) {
 std::string to_sql(const ast::Query& query) {
   const auto item = [&](size_t i) { return item_sql(query.items[i]); };
   std::string out =
-      fmt::format("SELECT {}\nFROM {}", comma_list(0, query.items.size(), item), relation_sql(query.from));
+      fmt::format("SELECT {}\nFROM {}", print_each(0, query.items.size(), item), relation_sql(query.from));
   for (const ast::Join& join : query.joins) out += join_sql(join);
   if (query.window) out += window_sql(*query.window);
   if (query.where) out.append("\nWHERE ").append(to_sql(*query.where));
@@ -343,15 +343,15 @@ std::string to_sql(const ast::Expression& e) {
       return fmt::format("{}({})", e.text,
                          e.text == "COUNT" && e.operands.empty() ? "*" : expression_list(e.operands));
     case lambda:
-      return fmt::format("({}) => {}", comma_list(0, e.names.size(), name), operand(0));
+      return fmt::format("({}) => {}", print_each(0, e.names.size(), name), operand(0));
     case cast:
       return fmt::format("CAST({} AS {})", operand(0), to_sql(*e.type));
     case array:
       return fmt::format("ARRAY[{}]", expression_list(e.operands));
     case map:
-      return fmt::format("MAP({})", comma_list(0, e.operands.size() / 2, entry));
+      return fmt::format("MAP({})", print_each(0, e.operands.size() / 2, entry));
     case structure:
-      return fmt::format("STRUCT({})", comma_list(0, e.operands.size(), member));
+      return fmt::format("STRUCT({})", print_each(0, e.operands.size(), member));
     case searched_case:
     case simple_case:
       return case_sql(e);
@@ -376,7 +376,7 @@ std::string to_sql(const ast::Type& type) {
   for (const TypeSpelling& spelling : kTypeSpellings) {
     if (spelling.kind != type.kind) continue;
     if (type.kind < ast::TypeKind::array) return spelling.text;
-    return fmt::format("{}<{}>", spelling.text, comma_list(0, type.arguments.size(), argument));
+    return fmt::format("{}<{}>", spelling.text, print_each(0, type.arguments.size(), argument));
   }
   return in_quotes(type.name, '`');
 }
