@@ -6,7 +6,6 @@
 #include <atomic>
 #include <utility>
 
-#include "base/plants.h"
 #include "broker/cluster/automatic_topics.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/cluster/membership.h"
@@ -339,7 +338,6 @@ void Broker::report_waiting(const std::string& reported, int64_t reported_ms) {
 // --- failures of the storage ---
 
 void Broker::on_storage_failure(const std::string& path, const Error& error) {
-  if (planted(Plant::retry_failed_sync) || planted(Plant::ignore_failed_sync)) return;
   const std::shared_ptr<partition::DirectoryState> state = host_->data_directories().state_of(path);
   // From here on nothing in the directory is appended or acknowledged; the rest is cleanup.
   if (state == nullptr || !state->fail(error)) return;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/contains.h"
-#include "base/plants.h"
 #include "broker/cluster/membership.h"
 #include "broker/cluster/replication.h"
 #include "broker/groups/coordinators.h"
@@ -245,7 +244,6 @@ bool ImageApplier::is_expendable(const meta::Partition& state) const {
 // earlier epochs.
 bool ImageApplier::may_put_aside(const partition::Partition& partition, const meta::Partition& state) const {
   const LeaderEpoch took_part_in = partition.leader_epoch();
-  if (planted(Plant::put_aside_needed) && partition.damaged() && state.replicas.size() > 1) return true;
   return partition.damaged() && is_expendable(state) && took_part_in != kNoLeaderEpoch &&
          took_part_in < state.leader_epoch;
 }

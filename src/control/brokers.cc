@@ -6,7 +6,6 @@
 #include <set>
 
 #include "base/contains.h"
-#include "base/plants.h"
 #include "control/broker_epoch.h"
 #include "control/controller.h"
 #include "control/draft.h"
@@ -176,7 +175,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
         } else if (damaged.contains(key)) {
           change.distrust(request.id);
         } else if (!clean && (unsynced.contains(key) || !rules.of(topic).fsync)) {
-          if (!planted(Plant::trust_lossy_restart)) change.drop(request.id);
+          change.drop(request.id);
         }
       }
       if (auto record = change.build()) draft.add(std::move(*record));

@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "base/contains.h"
-#include "base/plants.h"
 #include "control/placement.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"
@@ -43,7 +42,6 @@ const PartitionRules& TopicRules::of(const meta::Topic& topic) {
       meta::parse_config_int(rule_value(view_, topic.name, meta::kMinInsyncReplicas)).value());
   r.unclean =
       meta::parse_config_bool(rule_value(view_, topic.name, "unclean.leader.election.enable")).value();
-  r.unclean = r.unclean || planted(Plant::elect_out_of_sync);
   r.fsync = rule_value(view_, topic.name, "durability") == "fsync";
   return known_.emplace(topic.id, r).first->second;
 }
@@ -181,7 +179,7 @@ void PartitionChange::finish_reassignment() {
   const size_t staying = next_.isr.size() - minus(next_.isr, target).size();
   const bool enough = has_all(next_.isr, next_.adding_replicas) && staying > 0 &&
                       staying >= meta::min_insync_replicas(rules_.min_insync, target.size());
-  if (!has_all(next_.isr, target) && !enough && !planted(Plant::finish_move_early)) return;
+  if (!has_all(next_.isr, target) && !enough) return;
   next_.isr = minus(next_.isr, next_.removing_replicas);
   next_.replicas = target;
   next_.adding_replicas.clear();

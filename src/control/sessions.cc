@@ -8,7 +8,6 @@
 #include <algorithm>
 
 #include "base/contains.h"
-#include "base/plants.h"
 #include "control/broker_epoch.h"
 #include "control/controller.h"
 #include "control/draft.h"
@@ -53,7 +52,7 @@ void Controller::expire_sessions(Draft& draft, TopicRules& rules, Now now, Ticke
   image_.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
     if (!b->fenced && !alone_.contains(id) && !has_session(id, now)) lost.push_back(id);
   });
-  if (!planted(Plant::fence_keeps_isr)) leave(draft, rules, lost);
+  leave(draft, rules, lost);
   for (const BrokerId b : lost) fence(draft, rules, b);
   // The session of a fenced broker only prevents another process from registering with its id.
   const int64_t timeout = setting("broker.session.timeout.ms");
@@ -81,7 +80,7 @@ void Controller::leave(Draft& draft, TopicRules& rules, const std::vector<Broker
 }
 
 void Controller::fence(Draft& draft, TopicRules& rules, BrokerId broker) {
-  if (!planted(Plant::fence_keeps_isr)) leave(draft, rules, {broker});
+  leave(draft, rules, {broker});
   meta::BrokerChangeRecord change = change_of(*draft.image().broker(broker));
   change.fenced = true;
   draft.add(std::move(change));

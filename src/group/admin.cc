@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/plants.h"
 #include "group/classic/classic_protocol.h"
 #include "group/shard.h"
 
@@ -80,7 +79,7 @@ ErrorCode GroupShard::delete_group(const std::string& group_id, Output& out) {
   if (!summary.empty) return ErrorCode::non_empty_group;
   if (summary.has_share_state) return kShareStateRemains;
   const OffsetStore::Topics* topics = context_.store.offsets().topics_of(group_id);
-  if (topics != nullptr && !planted(Plant::keep_offsets_of_group)) {
+  if (topics != nullptr) {
     for (const auto& [topic, partitions] : *topics) {
       for (const auto& [partition, offset] : partitions) {
         out.records.push_back({encode_key(OffsetKey{group_id, topic, partition}), std::nullopt});
@@ -132,8 +131,6 @@ void GroupShard::handle(Token token, const OffsetDeleteRequest& request, const C
       p.partition_index = partition.partition_index;
       if (subscribed) {
         p.error_code = wire_number(ErrorCode::group_subscribed_to_topic);
-      } else if (planted(Plant::keep_deleted_offsets)) {
-        continue;
       } else if (context_.store.offsets().find(request.group_id, topic.name, partition.partition_index) !=
                      nullptr ||
                  context_.store.offsets().has_pending(request.group_id, topic.name,

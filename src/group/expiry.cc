@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/plants.h"
 #include "base/saturating.h"
 #include "group/shard.h"
 
@@ -32,8 +31,7 @@ bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& 
   const GroupSummary summary = owner.summary(group_id);
   const bool expires = sweep_.expires && summary.offsets_expire;
   const auto expired = [&](const CommittedOffset& o) {
-    if (o.expire_timestamp_ms >= 0)
-      return now.wall_ms >= o.expire_timestamp_ms || planted(Plant::expire_offsets_early);
+    if (o.expire_timestamp_ms >= 0) return now.wall_ms >= o.expire_timestamp_ms;
     // As in Kafka, a commit does not extend the retention in an empty classic group.
     const int64_t since = owner.type() == GroupType::classic && summary.empty_since_ms >= 0
                               ? summary.empty_since_ms

@@ -10,7 +10,6 @@
 #include <string>
 #include <vector>
 
-#include "base/plants.h"
 #include "group/heartbeat_group.h"
 #include "group/output.h"
 #include "group/shard_context.h"
@@ -105,7 +104,6 @@ class HeartbeatProtocol : public GroupProtocol {
     // A transactional producer may name only the group.
     const bool anonymous = committer.transactional && committer.member_id.empty() && !committer.instance_id;
     if (committer.epoch < 0 && (group.members.empty() || anonymous)) return ErrorCode::none;
-    if (planted(Plant::commit_of_old_epoch)) return ErrorCode::none;
     return check_member(group, committer.member_id, committer.epoch);
   }
 

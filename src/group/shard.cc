@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/plants.h"
 #include "base/saturating.h"
 #include "wire/records/share_group.h"
 #include "wire/versioned.h"
@@ -71,7 +70,7 @@ Result<bool> GroupShard::apply_to_protocol(ByteView key, std::optional<ByteView>
 }
 
 void GroupShard::apply_marker(ProducerId producer, bool committed) {
-  context_.store.apply_marker(producer, committed || planted(Plant::apply_aborted_offsets));
+  context_.store.apply_marker(producer, committed);
 }
 
 size_t GroupShard::extra_weight(ByteView key, ByteView value) {

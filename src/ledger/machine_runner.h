@@ -41,7 +41,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/plants.h"
 #include "ledger/partition_reader.h"
 #include "ledger/runner_base.h"
 
@@ -382,11 +381,7 @@ class MachineRunner final : public RunnerBase {
 
   void hold(Output& out) {
     for (auto& reply : out.replies) {
-      if (planted(Plant::offsets_read_early) && out.records.empty()) {
-        held_.push_front({Offset(0), reply.token, std::move(reply.response)});
-      } else {
-        held_.push_back({seen_, reply.token, std::move(reply.response)});
-      }
+      held_.push_back({seen_, reply.token, std::move(reply.response)});
     }
     if (post_messages_) post_messages_(out);
     if constexpr (kPrunes) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
 #include "ledger/partition_reader.h"
 
 namespace millrace::ledger {
@@ -48,7 +47,6 @@ void RunnerBase::begin_life() {
 
 void RunnerBase::load() {
   loads_at_ = kNoOffset;
-  if (planted(Plant::serve_before_loaded)) state_ = State::active;
   const auto reader = std::make_shared<PartitionReader>(*env_.disk, *env_.loop, partition_);
   const int64_t begun_ns = env_.clock->mono_ns();
   reader->run(
@@ -234,7 +232,6 @@ void RunnerBase::on_commit(uint64_t tag, ErrorCode outcome) {
 bool RunnerBase::is_committed(Offset at) {
   if (at <= committed_) return true;
   if (at == kUnwritten || (awaited_ > committed_ && awaited_ <= at)) return false;
-  if (planted(Plant::commit_answered_early)) return true;
   awaited_ = at;
   if (!partition_->await_commit(at, shared_from_this(), static_cast<uint64_t>(at.v),
                                 {.leadership_id = leadership_id_})) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/log_directory.h"
 #include "log/log_epochs.h"
 #include "log/segment/file_names.h"
@@ -88,7 +87,7 @@ void EpochRecovery::note_epoch(const BatchHeader& batch) {
 // So the file is compared with the batches around each epoch start. If anything differs, all epochs are
 // restored from the batches.
 Status EpochRecovery::compare_with_batches() {
-  if (epochs_lost_ || planted(Plant::believe_epoch_file)) return {};
+  if (epochs_lost_) return {};
   bool fits = epoch_fits(segments_.log_start_offset()) && epoch_fits(segments_.log_end_offset() - 1);
   for (const EpochStart& e : epochs_.cache().entries()) {
     fits = fits && epoch_fits(e.start_offset - 1) && epoch_fits(e.start_offset, true);

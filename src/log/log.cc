@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
-
 namespace millrace::log {
 
 Log::Log(io::Disk& disk, std::string directory, const LogConfig& config, Trace trace,
@@ -73,10 +71,10 @@ Status Log::truncate_to(Offset offset, Now now) {
   if (status) {
     const Offset end = segments_.active().next_offset();
     truncated(std::min(segments_.log_start_offset(), end), end);
-    if (!planted(Plant::keep_epochs_on_truncate)) epochs_.truncate_from_end(end);
+    epochs_.truncate_from_end(end);
     producers_.remove_snapshots(end + 1, Offset(INT64_MAX));
     const std::vector<CompletedTxn> completed = producers_.state().completed_below(end);
-    if (!planted(Plant::keep_producers_on_truncate)) status = producers_.rebuild(end, now.mono_ms, nullptr);
+    status = producers_.rebuild(end, now.mono_ms, nullptr);
     producers_.state().restore_completed(completed);
   }
   if (!status) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/log_directory.h"
 #include "log/log_epochs.h"
 #include "log/log_sync.h"
@@ -246,7 +245,6 @@ Result<AppendResult> LogAppender::commit_append(std::span<const ByteView> pieces
   for (const ParsedBatch& p : parsed_) {
     epochs_.note_appended(p.header.leader_epoch, p.header.base_offset);
     segments_.note_appended(p.header);
-    if (planted(Plant::trust_index_after_crash)) (void)segment.write_indexes(files_.unsynced());
     const std::optional<AbortedTxn> aborted = apply_batch(producers_.state(), p.header, p.bytes, now.mono_ms);
     const Status noted = aborted ? segment.note_aborted(*aborted) : Status();
     if (!noted) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/directory/partition_metadata.h"
 #include "log/epoch_recovery.h"
 #include "log/log.h"
@@ -407,7 +406,7 @@ Status LogOpener::check_ends() {
 // read correctly until they are dropped. So everything that is not known to be synced is written again, and
 // the first sync after the open covers it.
 Status LogOpener::rewrite_unsynced() {
-  if (params_.clean_shutdown || planted(Plant::trust_page_cache_after_fail)) return {};
+  if (params_.clean_shutdown) return {};
   // The page cache may also show a file size that is too small: the padding may still be on disk.
   for (const auto& segment : segments_) {
     if (segment->dirty || segment.get() == &segments_.active())

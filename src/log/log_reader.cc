@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/compaction/log_compactor.h"
 #include "log/log_damage.h"
 #include "log/log_directory.h"
@@ -268,7 +267,7 @@ Result<std::optional<TimestampOffset>> LogReader::offset_for_timestamp(int64_t t
     TRY_ASSIGN(const int64_t greatest,
                segment.max_timestamp(segments_.scratch(), config_.index_interval_bytes));
     if (i + 1 < segments_.size() && segment.indexes_loaded()) segments_.note_index_use(segment);
-    if (greatest < timestamp || (greatest == timestamp && planted(Plant::skip_equal_timestamp))) continue;
+    if (greatest < timestamp) continue;
     TRY_ASSIGN(const Found found, find_record(segment, timestamp, false, segments_.log_start_offset()));
     if (found) return found->offset < upper_bound ? found : Found();
   }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/compaction/log_compactor.h"
 #include "log/log_appender.h"
 #include "log/log_directory.h"
@@ -21,10 +20,6 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
   const auto too_old = [&](Segment& segment) -> Result<bool> {
     if (!config_.delete_policy || config_.retention_ms < 0 || segment.empty()) return false;
     TRY_ASSIGN(int64_t latest, segment.max_timestamp(segments_.scratch(), config_.index_interval_bytes));
-    if (planted(Plant::retention_by_oldest)) {
-      TRY_ASSIGN(const std::optional<BatchHeader> first, segment.first_header(segments_.scratch()));
-      latest = first ? first->max_timestamp : latest;
-    }
     if (latest >= 0) return now.wall_ms - latest > config_.retention_ms;
     if (segment.next_offset() <= compactor_.cleaned_end() && !segment.holds_records(segments_.scratch()))
       return true;
@@ -45,8 +40,7 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
       out.reason = "log start offset";
     } else if (aged) {
       out.reason = "retention.ms";
-    } else if ((excess >= segment.size_bytes() || (excess > 0 && planted(Plant::retention_below_limit))) &&
-               !segment.empty() && !is_active) {
+    } else if (excess >= segment.size_bytes() && !segment.empty() && !is_active) {
       out.reason = "retention.bytes";
     } else {
       break;

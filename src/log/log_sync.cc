@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/log_directory.h"
 #include "log/log_epochs.h"
 #include "log/segment/file_names.h"
@@ -90,9 +89,7 @@ void LogSync::synced(const SyncPlan& plan, const Status& outcome) {
   note_durable_bytes(plan);
   cuts_synced_ = std::max(cuts_synced_, plan.cuts);
   // Advances only with a plan that included the leader epochs, or had none to write: see plan_sync().
-  recovery_point_ =
-      std::max(recovery_point_,
-               planted(Plant::recovery_point_ahead) ? segments_.log_end_offset() : plan.recovery_point);
+  recovery_point_ = std::max(recovery_point_, plan.recovery_point);
   if (plan.recovery_point != kNoOffset) epochs_.synced(plan.epochs_version);
 }
 

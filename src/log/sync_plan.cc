@@ -1,7 +1,5 @@
 #include "log/sync_plan.h"
 
-#include "base/plants.h"
-
 namespace millrace::log {
 
 Status SyncPlan::run(io::Disk& disk) const {
@@ -11,7 +9,6 @@ Status SyncPlan::run(io::Disk& disk) const {
   }
   const bool overtaken = epochs_on_disk && epochs_on_disk->load(std::memory_order_acquire) > epochs_version;
   for (const std::string& directory : directories) {
-    if (planted(Plant::drop_directory_sync)) break;
     // Replacing a file ends with a sync of its directory.
     if (!overtaken && !replacements.empty() && io::parent_path(replacements.front().first) == directory)
       continue;

@@ -1,5 +1,4 @@
 #include "meta/image.h"
-#include "base/plants.h"
 
 #include <fmt/format.h>
 
@@ -116,7 +115,7 @@ struct Image::Applier {
     if (r.directories) p.directories = *r.directories;
     if (r.leader) {
       p.leader = *r.leader;
-      if (!planted(Plant::same_leader_epoch)) ++p.leader_epoch;
+      ++p.leader_epoch;
     }
     ++p.partition_epoch;
     auto topic = std::make_shared<Topic>(**at);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
-
 namespace millrace::partition {
 namespace {
 
@@ -117,7 +115,7 @@ void LocalReplica::lead_locked(const Leadership& leadership, Notices& notices) {
   replicas_ = leadership.replicas;
   if (log_) log_->begin_epoch(leadership.epoch, /*lazily=*/leadership.replicas > 1);
   const replica::LeaderSettings settings{min_insync_locked(), leadership.lag_time_max_ms};
-  const bool synced = log_.config()->fsync && !planted(Plant::lead_without_sync);
+  const bool synced = log_.config()->fsync;
   // A single replica commits its durable records; otherwise replica::Leader waits for the rest of the ISR.
   leader_.emplace(env_.self, leadership.epoch, leadership.assignment(), settings,
                   replica::Ends{log_.end(), synced ? log_.durable_end() : log_.end()},

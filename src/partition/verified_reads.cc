@@ -5,7 +5,6 @@
 #include <tuple>
 #include <utility>
 
-#include "base/plants.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
 #include "record/batch_iterator.h"
@@ -16,9 +15,8 @@ namespace {
 constexpr size_t kDamagesMax = 1'000;  // damaged places that are remembered
 
 Offset visible_end(Isolation isolation, const Offsets& offsets) {
-  if (isolation == Isolation::replica || planted(Plant::read_uncommitted_end)) return offsets.log_end;
+  if (isolation == Isolation::replica) return offsets.log_end;
   if (isolation != Isolation::read_committed) return offsets.high_watermark;
-  if (planted(Plant::read_past_last_stable)) return std::min(offsets.last_stable + 1, offsets.log_end);
   return offsets.last_stable;
 }
 
@@ -58,8 +56,7 @@ Result<log::ReadResult> VerifiedReads::read_locked(Offset from, size_t bytes_max
     return Error(may_be_behind ? ErrorCode::offset_not_available : ErrorCode::offset_out_of_range, "");
   }
   if (from < offsets.log_start) return Error(ErrorCode::offset_out_of_range, "");
-  const bool all = local_.follower() && planted(Plant::follower_serves_end);
-  const Offset bound = all ? offsets.log_end : visible_end(isolation, offsets);
+  const Offset bound = visible_end(isolation, offsets);
   if (from >= bound || bytes_max == 0) return log::ReadResult{};
   if (!log_) {
     log::ReadResult at_rest;
@@ -178,7 +175,7 @@ Result<Fetched> VerifiedReads::fetch_cold(Offset from, size_t bytes_max, bool at
       if (next.ok() && !*next) break;
       if (!next.ok()) {
         damage = next.error().message;
-      } else if (!(*next)->crc_matches() && !planted(Plant::serve_damaged)) {
+      } else if (!(*next)->crc_matches()) {
         damage = "checksum does not match";
       } else if ((*next)->base_offset() < expected || (*next)->next_offset() > read.next_offset ||
                  (healthy == 0 && (*next)->base_offset() != expected)) {

@@ -1,13 +1,11 @@
 // Elections: thesis 3.4, pre-vote 9.6, leader stickiness 4.2.3.
 #include "base/assert.h"
-#include "base/plants.h"
 #include "raft/raft.h"
 
 namespace millrace::raft {
 namespace {
 
 bool is_up_to_date(const VoteRequest& request, const EntryLog& log) {
-  if (planted(Plant::vote_for_stale_log)) return true;
   if (request.last_term != log.last_term()) return request.last_term > log.last_term();
   return request.last_index >= log.last_index();
 }
@@ -96,8 +94,7 @@ void Raft::on_vote_request(const Message& m, const VoteRequest& request) {
     send(m.from, grant ? m.term : hard_.term, VoteReply{true, grant, m.directory}, !grant);
     return;
   }
-  const bool free =
-      hard_.vote == m.from || (hard_.vote == kNobody && leader_ == kNobody) || planted(Plant::vote_twice);
+  const bool free = hard_.vote == m.from || (hard_.vote == kNobody && leader_ == kNobody);
   const bool grant = free && is_up_to_date(request, log_);
   if (grant && hard_.vote != m.from) {
     hard_.vote = m.from;
@@ -107,7 +104,7 @@ void Raft::on_vote_request(const Message& m, const VoteRequest& request) {
     election_timer_.reset(now_ms_);
     if (role_ == Role::pre_candidate) role_ = Role::follower;
   }
-  send(m.from, hard_.term, VoteReply{false, grant, m.directory}, !planted(Plant::vote_before_sync));
+  send(m.from, hard_.term, VoteReply{false, grant, m.directory}, true);
 }
 
 void Raft::on_vote_reply(const Message& m, const VoteReply& reply) {

@@ -4,7 +4,6 @@
 #include <functional>
 
 #include "base/assert.h"
-#include "base/plants.h"
 #include "base/time.h"
 
 namespace millrace::raft {
@@ -201,13 +200,8 @@ LogIndex Followers::majority_match(LogIndex own) const {
   std::vector<LogIndex> matches;
   for (const NodeId node : log_.membership().voters)
     matches.push_back(node == options_.self ? own : votes(node) ? progress_.at(node).match : LogIndex(0));
-  if (planted(Plant::count_observers)) {
-    for (const auto& [node, p] : progress_)
-      if (!log_.membership().is_voter(node)) matches.push_back(p.match);
-  }
   std::sort(matches.begin(), matches.end(), std::greater<>());
-  const size_t fewer = planted(Plant::commit_without_majority) && log_.membership().majority() > 1 ? 1 : 0;
-  return matches[log_.membership().majority() - 1 - fewer];
+  return matches[log_.membership().majority() - 1];
 }
 
 int64_t Followers::majority_answered_ms() const {

@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/plants.h"
 #include "raft/raft.h"
 
 namespace millrace::raft {
@@ -29,7 +28,7 @@ void Raft::advance_commit() {
   if (role_ != Role::leader) return;
   const LogIndex held = followers_.majority_match(writes_.durable_index());
   if (held <= commit_) return;
-  if (log_.term_at(held) != hard_.term && !planted(Plant::commit_old_term)) return;
+  if (log_.term_at(held) != hard_.term) return;
   for (LogIndex i = commit_ + 1; i <= held; ++i) {
     uncommitted_bytes_ -= std::min(uncommitted_bytes_, log_.at(i).payload.size());
   }
@@ -96,7 +95,6 @@ void Raft::on_append_request(const Message& m, AppendRequest& request) {
   for (Entry& e : request.entries) {
     if (e.index <= log_.last_index()) {
       if (e.index <= log_.base_index() || log_.term_at(e.index) == e.term) continue;
-      if (planted(Plant::keep_conflicting_entries)) continue;
       if (e.index <= commit_) return;  // contradicts a committed entry: no correct leader sends this
       log_.truncate_from(e.index);
       writes_.truncated(e.index);
@@ -108,7 +106,7 @@ void Raft::on_append_request(const Message& m, AppendRequest& request) {
   commit_ = std::max(commit_, std::min(request.commit, last));
   reply.success = true;
   reply.match = last;
-  send(m.from, hard_.term, std::move(reply), !planted(Plant::append_acknowledged_early));
+  send(m.from, hard_.term, std::move(reply), true);
 }
 
 }  // namespace millrace::raft

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/contains.h"
-#include "base/plants.h"
 
 namespace millrace::replica {
 namespace {
@@ -25,7 +24,7 @@ Assignment fixed_assignment(const std::vector<BrokerId>& isr) {
 /// The durable end that a follower needs before it may join the ISR. Records committed by earlier leaders lie
 /// below the start of this leader epoch, but may lie above the high watermark that this leader knows.
 Offset join_offset(Offset high_watermark, Offset epoch_start) {
-  return planted(Plant::join_isr_at_old_mark) ? high_watermark : std::max(high_watermark, epoch_start);
+  return std::max(high_watermark, epoch_start);
 }
 
 }  // namespace
@@ -71,22 +70,21 @@ FetchOutcome Leader::on_fetch(const FollowerFetch& fetch, Offset log_start, cons
     out.error = error;
     return out;
   };
-  const bool any_epoch = planted(Plant::no_fence_by_epoch);
-  if (fetch.leader_epoch < epoch_ && !any_epoch) return refuse(ErrorCode::fenced_leader_epoch);
-  if (fetch.leader_epoch > epoch_ && !any_epoch) return refuse(ErrorCode::unknown_leader_epoch);
+  if (fetch.leader_epoch < epoch_) return refuse(ErrorCode::fenced_leader_epoch);
+  if (fetch.leader_epoch > epoch_) return refuse(ErrorCode::unknown_leader_epoch);
   const auto found = followers_.find(fetch.follower);
   // Not a replica according to this broker's metadata, which may be outdated: the follower may try again.
   if (found == followers_.end()) return refuse(ErrorCode::unknown_leader_epoch);
   Follower& f = found->second;
   // From a broker epoch that is over: the records it had may be lost.
-  if (fetch.broker_epoch < std::max(f.fetched_as, f.broker.epoch) && !planted(Plant::trust_old_incarnation)) {
+  if (fetch.broker_epoch < std::max(f.fetched_as, f.broker.epoch)) {
     return refuse(ErrorCode::stale_broker_epoch);
   }
   if (fetch.fetch_offset < Offset(0) || fetch.last_fetched_epoch > epoch_) {
     return refuse(ErrorCode::invalid_request);
   }
   if (fetch.fetch_offset < log_start) return refuse(ErrorCode::offset_out_of_range);
-  if (fetch.last_fetched_epoch != kNoLeaderEpoch && !planted(Plant::no_divergence_check)) {
+  if (fetch.last_fetched_epoch != kNoLeaderEpoch) {
     const log::EpochEnd end = epochs.end_offset_for(fetch.last_fetched_epoch, local_.log_end);
     if (end.end_offset == kNoOffset) return refuse(ErrorCode::offset_out_of_range);
     if (end.epoch < fetch.last_fetched_epoch || end.end_offset < fetch.fetch_offset) {
@@ -102,7 +100,7 @@ FetchOutcome Leader::on_fetch(const FollowerFetch& fetch, Offset log_start, cons
   const Offset durable_end = std::clamp(fetch.durable_end, Offset(0), fetch.fetch_offset);
   note_fetch(f, {fetch.fetch_offset, durable_end}, local_, now.mono_ms);
   out.high_watermark_advanced = advance();
-  const bool has_all = (has_committed(f) && f.log_start >= log_start) || planted(Plant::join_isr_behind);
+  const bool has_all = has_committed(f) && f.log_start >= log_start;
   if (has_all && !in_maximal_isr(fetch.follower) && may_join(f)) {
     std::set<BrokerId> isr = isr_;
     isr.insert(fetch.follower);
@@ -253,7 +251,6 @@ void Leader::propose(std::set<BrokerId> isr) {
 }
 
 bool Leader::in_maximal_isr(BrokerId id) const {
-  if (planted(Plant::shrink_unconfirmed) && pending_) return pending_->isr.contains(id);
   return isr_.contains(id) || (pending_ && pending_->isr.contains(id));
 }
 
@@ -304,14 +301,12 @@ std::optional<int64_t> Leader::last_caught_up_mono_ms(BrokerId id) const {
 
 bool Leader::advance() {
   if (!enough_in_sync()) return false;
-  Offset smallest = planted(Plant::ack_before_sync) ? local_.log_end : local_.durable_end;
+  Offset smallest = local_.durable_end;
   for (const auto& [id, f] : followers_) {
-    if (planted(Plant::ack_before_isr)) break;
     // Also counts a follower that is about to join the ISR: otherwise the high watermark could stay ahead of
     // it for ever.
     if (!in_maximal_isr(id) && !(f.ends && may_join(f) && caught_up(f))) continue;
     Offset end = f.ends ? f.ends->durable_end : Offset(0);
-    if (planted(Plant::follower_ack_before_sync) && f.ends) end = f.ends->log_end;
     smallest = std::min(smallest, end);
   }
   if (smallest <= high_watermark_) return false;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/assert.h"
-#include "base/plants.h"
 
 namespace millrace::share {
 namespace {
@@ -114,7 +113,7 @@ bool SharePartition::acquire_batch(Holder holder, Offset from, Offset to, Demand
       r.state = RecordState::acquired;
       ++r.deliveries;
       r.holder = holder;
-      r.lock_end_ms = now.mono_ms + (planted(Plant::acquire_locked) ? 100 : limits_.lock_ms);
+      r.lock_end_ms = now.mono_ms + limits_.lock_ms;
       if (!out.empty() && out.back().last + 1 == from && out.back().deliveries == r.deliveries) {
         out.back().last = r.end - 1;
       } else {
@@ -184,7 +183,7 @@ void SharePartition::settle(Range& range, AcknowledgeType type) {
   if (type == AcknowledgeType::accept) {
     range.state = RecordState::acknowledged;
   } else if (type == AcknowledgeType::release && range.deliveries < limits_.deliveries_max) {
-    range.state = planted(Plant::archive_released) ? RecordState::archived : RecordState::available;
+    range.state = RecordState::available;
   } else if (type != AcknowledgeType::gap && limits_.dead_letters) {
     range.state = RecordState::archiving;
   } else {

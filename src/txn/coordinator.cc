@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
-
 namespace millrace::txn {
 namespace {
 
@@ -163,7 +161,6 @@ void Coordinator::on_loaded(Now now) {
     entry.due_ms = now.mono_ms;
     if (t.state == State::ongoing) entry.due_ms += remaining_ms(t.timeout_ms, t.started_wall_ms, now);
     if (!t.unfinished()) entry.due_ms += remaining_ms(settings_.id_expiration_ms, t.updated_wall_ms, now);
-    if (planted(Plant::forget_markers)) entry.unmarked.emplace();
     schedule(slot);
   }
 }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
-
 namespace millrace::txn {
 
 std::optional<Response> Draft::answer(const Request& request) {
@@ -63,8 +61,6 @@ std::optional<Response> Draft::answer(const Verify& verify, ProducerId) const {
 }
 
 std::optional<Response> Draft::answer(const End& end, ProducerId fresh_id) {
-  if (planted(Plant::commit_after_abort) && raised_from(end.producer))
-    return Response{.producer = next_producer()};
   if (end.version2 && raised_from(end.producer)) return repeat_end(end, fresh_id);
   if (end.version2 && t_.prepared() && end.producer == next_producer()) return std::nullopt;
   if (const ErrorCode error = check(end.producer); error != ErrorCode::none) return Response{error};

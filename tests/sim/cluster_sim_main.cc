@@ -2,7 +2,7 @@
 //
 // usage: millrace-sim [--seed N | --seeds A..B | --minutes M | --counting N] [--listed FILE] [--jobs N]
 //                     [--timeline] [--verbose] [--counters] [--twice PERCENT] [--hashes] [--least-seconds S]
-//                     [--least-faults N] [--all-rare] [--plant NAME | --plants]
+//                     [--least-faults N] [--all-rare] [--first]
 //   --seed N      one seed: its knobs, figures and hash
 //   --seeds A..B  both included; default 1..100
 //   --minutes M   seeds from A (1) on for so long
@@ -16,10 +16,7 @@
 //   --twice P     this percentage of the seeds runs twice: the hashes must agree; default 1
 //   --hashes      a line per seed
 //   --counters    how often what was met
-//   --plant NAME  with a mistake planted: ends with the first seed that finds it, which is no failure; its
-//                 last line names plant, room, seed, seeds run, seconds, and what was found. With --seed as
-//                 without
-//   --plants      lists them
+//   --first       ends after the first seed that fails
 //   --all-rare    a rare state (sim/clients/rare_states.h) that no seed met is a failure; so it is with --minutes 30
 //                 or more
 // Exit code 0 if no seed failed. The last line is `N passed, N failed`.
@@ -38,7 +35,6 @@
 
 #include "seed_program.h"
 #include "sim/cluster/cluster_sim.h"
-#include "sim/world/plants.h"
 
 namespace {
 
@@ -66,7 +62,7 @@ struct Arguments {
   bool verbose = false;
   bool counters = false;
   bool hashes = false;
-  const millrace::sim::PlantName* plant = nullptr;
+  bool first = false;
   bool all_rare = false;
   uint64_t twice = 1;
 };
@@ -98,7 +94,6 @@ int run_one(const Arguments& arguments) {
   ClusterSimOptions options;
   options.seed = arguments.seeds.first;
   options.verbose = arguments.verbose;
-  if (arguments.plant != nullptr) options.plant = arguments.plant->plant;
   if (arguments.timeline || arguments.verbose) {
     options.narrate = [](const std::string& line) { std::puts(line.c_str()); };
   }
@@ -172,7 +167,9 @@ int run_many(const Arguments& arguments) {
     return std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
   };
   std::atomic<uint64_t> claimed{0};
+  std::atomic<bool> any_failed{false};
   const auto goes_on = [&](uint64_t n) {
+    if (arguments.first && any_failed) return false;
     if (arguments.minutes > 0) return seconds() < arguments.minutes * 60;
     if (arguments.counting > 0) return claimed++ < arguments.counting || arguments.seeds.is_listed(n);
     return arguments.seeds.holds(n);
@@ -203,6 +200,7 @@ int run_many(const Arguments& arguments) {
       if (arguments.hashes) std::printf("%llu %016llx\n", number(seed), number(o.hash));
       if (!o.failure.empty()) {
         ++report.failed;
+        any_failed = true;
         print_failure(seed, o.failure);
       } else {
         ++report.passed;
@@ -244,41 +242,6 @@ int run_many(const Arguments& arguments) {
   return report.failed == 0 ? 0 : 1;
 }
 
-int run_planted(const Arguments& arguments) {
-  std::mutex mutex;
-  std::atomic<uint64_t> next{arguments.seeds.first};
-  std::atomic<bool> over{false};
-  uint64_t seeds = 0, found_by = 0;
-  std::string failure;
-  const auto began = std::chrono::steady_clock::now();
-  const auto worker = [&] {
-    for (uint64_t seed = next++; seed <= arguments.seeds.last && !over; seed = next++) {
-      current_seed = seed;
-      ClusterSimOptions options;
-      options.seed = seed;
-      options.plant = arguments.plant->plant;
-      const ClusterSimOutcome o = run_apart(options);
-      const std::lock_guard lock(mutex);
-      ++seeds;
-      if (o.failure.empty() || (!failure.empty() && found_by < seed)) continue;
-      over = true;
-      found_by = seed;
-      failure = o.failure.substr(0, o.failure.find('\n'));
-    }
-  };
-  on_threads(arguments.jobs, worker);
-  const double seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
-  const std::string place =
-      std::string(arguments.plant->name) + " (" + std::string(arguments.plant->room) + ")";
-  if (failure.empty()) {
-    std::printf("NOT FOUND %s: %llu seeds, %.1f s\n", place.c_str(), number(seeds), seconds);
-    return 1;
-  }
-  std::printf("found %s: seed %llu, %llu seeds, %.1f s: %s\n", place.c_str(), number(found_by), number(seeds),
-              seconds, failure.c_str());
-  return 0;
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -313,20 +276,8 @@ int main(int argc, char** argv) {
       arguments.counters = true;
     } else if (a == "--hashes") {
       arguments.hashes = true;
-    } else if (a == "--plant") {
-      const std::string name = value();
-      arguments.plant = millrace::sim::find_plant(name);
-      if (arguments.plant == nullptr || !millrace::sim::Planting::possible()) {
-        std::fprintf(stderr,
-                     arguments.plant == nullptr ? "there is no plant %s\n"
-                                                : "%s: this build has no plants; the preset `plants` has\n",
-                     name.c_str());
-        return 2;
-      }
-    } else if (a == "--plants") {
-      for (const auto& p : millrace::sim::plant_names())
-        std::printf("%s %s\n", std::string(p.name).c_str(), std::string(p.room).c_str());
-      return 0;
+    } else if (a == "--first") {
+      arguments.first = true;
     } else if (a == "--all-rare") {
       arguments.all_rare = true;
     } else if (a == "--twice") {
@@ -340,5 +291,5 @@ int main(int argc, char** argv) {
   if (!arguments.seeds.listed.empty() && !ranged) arguments.seeds.last = arguments.seeds.first - 1;
   millrace::sim::name_seed_on_abort(std::string(argv[0]) + " --timeline --seed");
   if (arguments.one) return run_one(arguments);
-  return arguments.plant != nullptr ? run_planted(arguments) : run_many(arguments);
+  return run_many(arguments);
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
 #include "broker/produce/schema_table.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/internal_topics.h"
@@ -235,7 +234,6 @@ void Produce::on_append(const ProducedBatch& batch, const PartitionRef& partitio
   // Only a topic with LogAppendTime reports the time.
   if (r.log_append_time_ms >= 0) r.log_append_time_ms = appended->log_append_time_ms;
   r.log_start_offset = appended->log_start_offset.v;
-  if (appended->duplicate && planted(Plant::duplicate_acknowledged_early)) return;
   const bool all = acks_all() && !appended->committed;
   if (all || (appended->flush && acks_ != 0)) {
     awaited_.push_back({partition,

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
 #include "meta/records.h"
 
 namespace millrace::broker {
@@ -122,7 +121,6 @@ void MetadataLedger::when_published(LogIndex index, int64_t timeout_ms, std::fun
 }
 
 void MetadataLedger::hold(Until until, std::function<void(ErrorCode)> release_one) {
-  if (planted(Plant::metadata_reply_early)) return release_one(ErrorCode::none);
   (until == Until::committed ? held_committed_ : held_).push_back({appended_, std::move(release_one)});
   release();
 }

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/contains.h"
-#include "base/plants.h"
 #include "broker/quorum/discovery.h"
 #include "broker/quorum/founding.h"
 #include "broker/quorum/metadata_ledger.h"
@@ -145,7 +144,6 @@ void Seat::leave_lost_seat() {
       "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
       "been replaced (millrace cluster replace {})",
       host_.data_directories().metadata_path(), config_.node_id.v);
-  if (planted(Plant::vote_after_lost_log)) return;
   seat_->founding.may_vote = false;
   seat_->directory = env_.random->uuid();
   seat_->begun = false;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/loop_state.h"
 #include "broker/shares/dead_letters.h"
@@ -247,7 +246,6 @@ void ShareLeader::acknowledge(share::Holder holder, std::span<const share::Ackno
                                   : ErrorCode::invalid_record_state;
   if (code != ErrorCode::none) return done(code);
   step_soon();
-  if (planted(Plant::acknowledge_before_write)) return done(ErrorCode::none);
   when_stored(std::move(done));
 }
 

@@ -1,6 +1,5 @@
 #include "broker/transactions/txn_verification.h"
 
-#include "base/plants.h"
 #include "broker/groups/coordinators.h"
 #include "broker/request/broker_requests.h"
 #include "wire/messages/add_partitions_to_txn.h"
@@ -68,7 +67,6 @@ class TxnVerification : public std::enable_shared_from_this<TxnVerification> {
   }
 
   static ErrorCode for_writer(ErrorCode error) {
-    if (planted(Plant::skip_verification)) return ErrorCode::none;
     if (error == ErrorCode::producer_fenced) return ErrorCode::invalid_producer_epoch;
     if (error == ErrorCode::concurrent_transactions) return error;
     // Includes a partition that the coordinator's broker does not know yet.

@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "base/assert.h"
-#include "base/plants.h"
 
 namespace millrace::group {
 
@@ -89,7 +88,6 @@ ErrorCode ClassicProtocol::check_commit(const Committer& committer, Now now) {
   if (generation < 0 && member_id.empty() && !group_instance_id) {
     return transactional ? ErrorCode::none : ErrorCode::unknown_member_id;
   }
-  if (planted(Plant::commit_of_old_generation)) return ErrorCode::none;
   if (it == groups_.end()) return ErrorCode::unknown_member_id;
   ClassicGroup& group = it->second;
   if (const ErrorCode code = check_member(group, member_id, group_instance_id); code != ErrorCode::none)

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
-
 namespace millrace::group {
 namespace {
 
@@ -127,7 +125,6 @@ bool ConsumerGroup::is_blocked(const ConsumerMember& member) const {
 }
 
 bool ConsumerGroup::is_held_by_others(const ConsumerMember& member, const TopicIdPartition& partition) const {
-  if (planted(Plant::assign_before_revoked)) return false;
   const auto it = holders_.find(partition);
   return it != holders_.end() && it->second > (member.current.held_since(partition) ? 1 : 0);
 }

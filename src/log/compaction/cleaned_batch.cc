@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "base/saturating.h"
 #include "record/builder.h"
 #include "record/control_batch.h"
@@ -105,8 +104,7 @@ Result<CleanedBatch> clean_batch(const CleaningRules& rules, const record::Batch
                                  record::Codecs& codecs) {
   CleanedBatch out;
   const auto count = static_cast<uint32_t>(batch.record_count());
-  const bool past_horizon = planted(Plant::tombstones_go_at_once) ||
-                            (batch.has_delete_horizon() && batch.base_timestamp() <= rules.now_wall_ms);
+  const bool past_horizon = batch.has_delete_horizon() && batch.base_timestamp() <= rules.now_wall_ms;
   const int64_t new_horizon = saturating_add(rules.now_wall_ms, rules.delete_retention_ms);
   const auto without_records = [&] {
     out.records_dropped = count;

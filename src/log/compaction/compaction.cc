@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/plants.h"
 #include "log/segment/batch_header.h"
 #include "log/segment/offset_index.h"
 #include "log/segment/time_index.h"
@@ -158,7 +157,6 @@ Result<bool> Compaction::map_batch(const record::BatchView& batch) {
         return Error(ErrorCode::corrupt, "a record's offset lies outside its batch");
       }
       if (!record.key || offset < plan_.first_dirty || offset < plan_.log_start) continue;
-      if (!record.value && planted(Plant::forget_deleted_keys)) continue;
       if (!map_.put(*record.key, offset)) {
         map_end_ = offset;
         return false;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 
-#include "base/plants.h"
 #include "log/log_appender.h"
 #include "log/log_directory.h"
 #include "log/log_sync.h"
@@ -43,9 +42,7 @@ void LogCompactor::truncated() {
 // crash too.
 Result<Offset> LogCompactor::cleanable_end(Now now, Offset high_watermark) {
   const Offset settled =
-      planted(Plant::compact_uncommitted)
-          ? segments_.log_end_offset()
-          : std::min({sync_.recovery_point(), high_watermark, producers_.last_stable_offset(high_watermark)});
+      std::min({sync_.recovery_point(), high_watermark, producers_.last_stable_offset(high_watermark)});
   Offset end = std::max(cleaned_end_, segments_.front().base_offset());
   for (size_t i = segments_.index_of(end); i + 1 < segments_.size(); ++i) {
     Segment& segment = segments_[i];

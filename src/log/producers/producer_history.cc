@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <unordered_map>
 
-#include "base/plants.h"
 #include "log/log_directory.h"
 #include "log/segment/file_names.h"
 #include "log/segment/segment_list.h"
@@ -156,9 +155,7 @@ Status ProducerHistory::rebuild(Offset snapshot_max, int64_t mono_ms, RecoverySt
     files_.trace().warn("{}: snapshot at {} is unusable: {}", files_.path(), at.v, loaded.error().message);
     remove_snapshots(at, at + 1);
   }
-  if (planted(Plant::forget_recent_producers) && stats != nullptr) return {};
-  if (from > segments_.front().base_offset() && !planted(Plant::forget_in_flight))
-    recall_in_flight(from, mono_ms);
+  if (from > segments_.front().base_offset()) recall_in_flight(from, mono_ms);
   // The replay adds aborted transactions to these indexes. One that a power failure left damaged is rebuilt
   // first.
   for (size_t i = segments_.index_of(from); i < segments_.size(); ++i) TRY(txn_index_of(i));

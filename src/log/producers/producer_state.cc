@@ -6,7 +6,6 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "base/plants.h"
 
 namespace millrace::log {
 
@@ -18,7 +17,6 @@ constexpr size_t kSnapshotHead = 10;
 constexpr size_t kSnapshotEntry = 46;
 
 bool follows(int32_t last_sequence, int32_t next) {
-  if (last_sequence == INT32_MAX && planted(Plant::sequence_never_wraps)) return false;
   return next == (last_sequence == INT32_MAX ? 0 : last_sequence + 1);
 }
 
@@ -38,9 +36,9 @@ void ProducerEntry::add(const ProducerBatch& batch) {
 
 ProducerVerdict ProducerState::judge(const BatchHeader& batch, const ProducerEntry* known) {
   ProducerVerdict verdict;
-  if (known == nullptr || known->epoch == kNoProducerEpoch || planted(Plant::ignore_sequence)) return verdict;
+  if (known == nullptr || known->epoch == kNoProducerEpoch) return verdict;
   const int32_t last_sequence = batch.last_sequence();
-  const ProducerEpoch epoch = planted(Plant::ignore_producer_epoch) ? known->epoch : batch.producer_epoch;
+  const ProducerEpoch epoch = batch.producer_epoch;
   if (known->epoch == epoch && batch.base_sequence >= 0) {
     for (size_t i = 0; i < known->batch_count; ++i) {
       const ProducerBatch& b = known->batches[i];

@@ -7,7 +7,6 @@
 #include <tuple>
 
 #include "base/endian.h"
-#include "base/plants.h"
 
 namespace millrace::log {
 
@@ -621,10 +620,9 @@ Result<uint64_t> Segment::adopt_indexes(int64_t trusted, Bytes& scratch) {
 Result<Segment::ScanResult> Segment::scan(const ScanParams& params, Bytes& scratch, LeaderEpoch epoch_before,
                                           const std::function<void(const BatchHeader&)>& each) {
   int64_t trusted = params.checksums_from > base_offset_ ? params.checksums_from - base_offset_ : 0;
-  if (planted(Plant::trust_index_after_crash)) trusted = INT32_MAX;
   clear_indexes();
   uint64_t start = 0;
-  if ((params.trust_index_below || planted(Plant::trust_index_after_crash)) && trusted > 0) {
+  if (params.trust_index_below && trusted > 0) {
     TRY_ASSIGN(start, adopt_indexes(trusted, scratch));
   }
   Result<ScanResult> result = walk(params, start, scratch, epoch_before, each);
@@ -692,7 +690,7 @@ Result<Segment::ScanResult> Segment::walk(const ScanParams& params, uint64_t sta
       damaged_at(scanner.position(), fault);
     } else {
       TRY_ASSIGN(const bool matches, unsynced ? scanner.crc_matches() : true);
-      if (!matches && !planted(Plant::recover_without_checksums)) {
+      if (!matches) {
         damaged_at(scanner.position(), "checksum does not match");
       } else if (h.next_offset() > params.stop_at) {
         result.overrun = true;

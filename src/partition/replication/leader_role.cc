@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/contains.h"
-#include "base/plants.h"
 #include "partition/local_replica.h"
 #include "partition/log_rest.h"
 #include "partition/replication/follower_role.h"
@@ -34,11 +33,9 @@ Status LeaderRole::lead(const Leadership& leadership) {
   // Clients wait for all partitions of a broker that stops or fails. With other replicas only the records are
   // synced here: indexes and leader epochs wait for the next checkpoint, as they do on a follower.
   const bool replicated = leadership.replicas > 1;
-  if (!planted(Plant::lead_without_sync)) {
-    outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
-    // With a full disk the partition can still serve: the small files are written at the next checkpoint.
-    if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
-  }
+  outcome = commit_.sync_held(replicated ? log::SyncScope::records : log::SyncScope::everything, notices);
+  // With a full disk the partition can still serve: the small files are written at the next checkpoint.
+  if (outcome.code() == ErrorCode::no_space) outcome = commit_.sync_held(log::SyncScope::records, notices);
   {
     const std::lock_guard lock(local_.mutex());
     if (outcome.ok()) outcome = log_.usable();
@@ -51,7 +48,7 @@ Status LeaderRole::lead(const Leadership& leadership) {
     }
   }
   local_.notify(std::move(notices));
-  if (!outcome.ok() || replicated || planted(Plant::lead_without_sync)) return outcome;
+  if (!outcome.ok() || replicated) return outcome;
   // The partition already serves. Once the new epoch is on disk, the recovery point can advance with the
   // records.
   Notices later;

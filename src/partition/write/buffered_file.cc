@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
 #include "partition/write/tail_store.h"
 
 namespace millrace::partition {
@@ -349,7 +348,7 @@ Status BufferedFile::write_at(uint64_t position, std::span<const ByteView> piece
 }
 
 Status BufferedFile::sync() {
-  if (!planted(Plant::sync_without_tail)) {
+  {
     const std::lock_guard writing(write_mutex_);
     TRY(write_all(true));
     TRY(finish_seal());

@@ -1,5 +1,4 @@
 #include "partition/write/commit_recorder.h"
-#include "base/plants.h"
 
 #include <utility>
 #include <vector>
@@ -222,7 +221,6 @@ Status CommitRecorder::replace_start(const log::CommitKey& key, Offset log_start
 }
 
 void CommitRecorder::forget(const log::CommitKey& key) {
-  if (planted(Plant::keep_deleted_durable_end)) return;
   const std::lock_guard lock(mutex_);
   noted_[key] = kGone;
   noted_starts_.erase(key);

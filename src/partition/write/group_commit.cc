@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
 #include "partition/local_replica.h"
 
 namespace millrace::partition {
@@ -167,13 +166,11 @@ void GroupCommit::end_sync(io::Loop& loop, const Sync& sync) {
     if (sync.outcome.code() == ErrorCode::closed) return;
     // If the directory has failed meanwhile, nothing more is acknowledged.
     Status outcome = sync.outcome.ok() ? log_.usable() : sync.outcome;
-    if (planted(Plant::ignore_failed_sync)) outcome = Status();
     log_.mark_changed();
     const Offset before = log_ ? log_->durable_end() : Offset(0);
-    const bool retry = planted(Plant::retry_failed_sync) && !outcome.ok();
     if (log_ && sync.journaled && outcome.ok()) {
       log_->sync().journaled(sync.plan);
-    } else if (log_ && !retry) {
+    } else if (log_) {
       log_->sync().synced(sync.plan, outcome);
     }
     if (log_ && outcome.ok()) {
@@ -196,8 +193,6 @@ void GroupCommit::end_sync(io::Loop& loop, const Sync& sync) {
       again =
           !sync_running_ && (log_->sync().cut_unsynced() ||
                              ((sync_wanted_ || waited_for) && log_->durable_end() < log_->log_end_offset()));
-    } else if (retry) {
-      again = true;
     } else {
       // Never retried: the kernel may have dropped the pages and would report success.
       local_.fail_locked(outcome.error(), notices);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/plants.h"
-
 namespace millrace::partition {
 
 void ProduceWaits::add(Offset end, std::shared_ptr<CommitWaiter> waiter, uint64_t tag, Awaited missing) {
@@ -42,9 +40,7 @@ void ProduceWaits::complete_late(Offset high_watermark, Offset durable_end, Noti
 
 void ProduceWaits::time_out_all(Notices& notices) {
   for (CommitWaits* waits : {&commit_waits_, &flush_waits_, &flush_commit_waits_, &late_waits_})
-    waits->take_all(planted(Plant::wrong_code_after_append) ? ErrorCode::not_leader_or_follower
-                                                            : ErrorCode::request_timed_out,
-                    notices.commits);
+    waits->take_all(ErrorCode::request_timed_out, notices.commits);
 }
 
 bool ProduceWaits::need_sync(bool fsync) const {

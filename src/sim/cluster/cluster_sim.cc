@@ -29,7 +29,6 @@
 #include "sim/cluster/node_lines.h"
 #include "sim/cluster/state_watch.h"
 #include "sim/world/log_files.h"
-#include "sim/world/plants.h"
 #include "sim/world/replica_files.h"
 
 namespace millrace::sim {
@@ -692,7 +691,6 @@ class ClusterRun {
 }  // namespace
 
 ClusterSimOutcome run_cluster_sim(const ClusterSimOptions& options) {
-  const Planting planting(options.plant);
   ClusterRun run(options);
   return run.run();
 }

@@ -11,7 +11,6 @@
 #include <functional>
 #include <string>
 
-#include "base/plants.h"
 #include "sim/clients/client_process.h"
 
 namespace millrace::sim {
@@ -21,7 +20,6 @@ struct ClusterSimOptions {
   /// Called with a line for every step, if set; with `verbose` also with the nodes' log lines.
   std::function<void(const std::string&)> narrate;
   bool verbose = false;
-  Plant plant = Plant::none;  // a deliberate bug to turn on; needs a build with planted bugs
 };
 
 struct ClusterSimOutcome {

@@ -5,7 +5,6 @@
 
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "base/plants.h"
 #include "base/zeros.h"
 #include "log/directory/tail_index.h"
 
@@ -100,10 +99,8 @@ class SimDisk::SimFile final : public io::File {
   }
   Status sync() override {
     if (is_dead()) return dead();
-    // As in the real disk: a second protection against syncing again after a failure. The planted mistake
-    // retry_failed_sync switches it off, too.
-    if (sync_failed_ && !planted(Plant::retry_failed_sync))
-      return Error(ErrorCode::io_error, path_ + ": an earlier sync failed");
+    // As in the real disk: a second protection against syncing again after a failure.
+    if (sync_failed_) return Error(ErrorCode::io_error, path_ + ": an earlier sync failed");
     Status synced = disk_.sync(*inode_, path_);
     sync_failed_ = !synced.ok();
     return synced;
