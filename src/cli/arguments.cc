@@ -1,24 +1,16 @@
 #include "cli/arguments.h"
 
 #include <algorithm>
-#include <charconv>
 #include <limits>
 #include <optional>
 
+#include "base/text.h"
 #include "platform/serde/iso_time.h"
 
 namespace millrace::cli {
 namespace {
 
 constexpr size_t kPartitionsMax = 100'000;
-
-std::optional<int64_t> whole_number(std::string_view text) {
-  int64_t out = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (text.empty() || parsed.ec != std::errc() || parsed.ptr != text.data() + text.size())
-    return std::nullopt;
-  return out;
-}
 
 std::optional<int64_t> unit_ms(char unit) {
   switch (unit) {
@@ -40,9 +32,9 @@ std::optional<int64_t> unit_ms(char unit) {
 Result<int64_t> parse_time(std::string_view text, int64_t wall_now_ms) {
   if (!text.empty() && text.front() == '-') {
     const auto unit = unit_ms(text.back());
-    const auto count = whole_number(text.substr(1, text.size() - 2));
+    const auto count = parse_integer(text.substr(1, text.size() - 2));
     if (unit && count && *count >= 0 && *count <= wall_now_ms / *unit) return wall_now_ms - *count * *unit;
-  } else if (const auto ms = whole_number(text); ms && text.size() != 4) {
+  } else if (const auto ms = parse_integer(text); ms && text.size() != 4) {
     return *ms;
   } else if (const auto calendar = serde::parse_iso_time(text)) {
     return *calendar;
@@ -61,7 +53,7 @@ Result<OffsetSpec> parse_offset_spec(std::string_view text, int64_t wall_now_ms)
     TRY_ASSIGN(const int64_t ms, parse_time(text.substr(1), wall_now_ms));
     return OffsetSpec{OffsetSpec::Kind::timestamp, ms};
   }
-  const auto number = whole_number(text);
+  const auto number = parse_integer(text);
   if (!number || *number == std::numeric_limits<int64_t>::min()) {
     return Error(ErrorCode::invalid_argument,
                  "\"" + std::string(text) +
@@ -88,8 +80,8 @@ Result<std::vector<int32_t>> parse_partitions(std::string_view text) {
     const std::string_view one = text.substr(0, comma);
     text = comma == std::string_view::npos ? std::string_view() : text.substr(comma + 1);
     const size_t dash = one.find('-');
-    const auto first = whole_number(one.substr(0, dash));
-    const auto last = dash == std::string_view::npos ? first : whole_number(one.substr(dash + 1));
+    const auto first = parse_integer(one.substr(0, dash));
+    const auto last = dash == std::string_view::npos ? first : parse_integer(one.substr(dash + 1));
     if (!first || !last || *first < 0 || *last < *first || *last > std::numeric_limits<int32_t>::max() ||
         static_cast<size_t>(*last - *first) >= kPartitionsMax - out.size()) {
       return Error(wrong.code, wrong.message);

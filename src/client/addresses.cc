@@ -1,7 +1,5 @@
 #include "client/addresses.h"
 
-#include <charconv>
-
 #include "base/text.h"
 
 namespace millrace::client {
@@ -33,10 +31,8 @@ Result<io::Endpoint> parse_address(std::string_view text) {
   if (host.empty()) return wrong("the host is missing");
   uint16_t number = kDefaultPort;
   if (!port.empty()) {
-    const auto parsed = std::from_chars(port.data(), port.data() + port.size(), number);
-    if (parsed.ec != std::errc() || parsed.ptr != port.data() + port.size() || number == 0) {
-      return wrong("the port must be 1 to 65535");
-    }
+    number = parse_integer<uint16_t>(port).value_or(0);
+    if (number == 0) return wrong("the port must be 1 to 65535");
   }
   return io::Endpoint{std::string(host), number};
 }

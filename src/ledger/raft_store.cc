@@ -3,13 +3,12 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include "base/crc32c.h"
 #include "base/endian.h"
-#include "base/plants.h"
+#include "base/text.h"
 #include "ledger/raft_codec.h"
 #include "record/batch_iterator.h"
 #include "record/builder.h"
@@ -67,13 +66,10 @@ Result<raft::HardState> parse_hard_state(std::string_view text) {
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
     if (line.empty()) continue;
     const size_t colon = line.find(": ");
-    int64_t number = 0;
     if (colon == std::string_view::npos) return Error(ErrorCode::corrupt, "a line without a value");
-    const std::string_view value = line.substr(colon + 2);
-    const auto [stop, failed] = std::from_chars(value.data(), value.data() + value.size(), number);
-    if (failed != std::errc() || stop != value.data() + value.size()) {
-      return Error(ErrorCode::corrupt, "not a number");
-    }
+    const std::optional<int64_t> parsed = parse_integer(line.substr(colon + 2));
+    if (!parsed) return Error(ErrorCode::corrupt, "not a number");
+    const int64_t number = *parsed;
     const std::string_view key = line.substr(0, colon);
     std::optional<int64_t>* const value_of = key == "version" ? &version
                                              : key == "term"  ? &term
@@ -216,13 +212,7 @@ Status RaftStore::read_entries() {
 Status RaftStore::write_hard_state(const raft::HardState& state) {
   const std::string text = hard_state_text(state);
   const std::string path = io::join_path(directory_, kHardStateFile);
-  if (planted(Plant::vote_without_sync)) {
-    TRY_ASSIGN(const std::shared_ptr<io::File> file, disk_.open(path, io::OpenMode::create));
-    TRY(file->truncate(0));
-    TRY(file->write_at(0, as_bytes(text)));
-  } else {
-    TRY(disk_.replace_file(path, as_bytes(text)));
-  }
+  TRY(disk_.replace_file(path, as_bytes(text)));
   hard_state_ = state;
   return {};
 }

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "log/directory/text_lines.h"
 
 namespace millrace::log {
@@ -14,15 +15,15 @@ Result<EpochCache> EpochCache::parse(std::string_view file) {
   if (lines.next() != "0") return damaged;
   const std::optional<std::string_view> count_line = lines.next();
   if (!count_line) return damaged;
-  const std::optional<int64_t> count = parse_decimal(*count_line);
+  const std::optional<int64_t> count = parse_integer(*count_line);
   if (!count || *count < 0) return damaged;
   EpochCache cache;
   for (int64_t i = 0; i < *count; ++i) {
     const std::optional<std::string_view> line = lines.next();
     const size_t space = line ? line->find(' ') : std::string_view::npos;
     if (space == std::string_view::npos) return damaged;
-    const std::optional<int64_t> epoch = parse_decimal(line->substr(0, space));
-    const std::optional<int64_t> start = parse_decimal(line->substr(space + 1));
+    const std::optional<int64_t> epoch = parse_integer(line->substr(0, space));
+    const std::optional<int64_t> start = parse_integer(line->substr(space + 1));
     if (!epoch || !start || *epoch < 0 || *epoch > INT32_MAX || *start < 0) return damaged;
     const EpochStart entry{LeaderEpoch(static_cast<int32_t>(*epoch)), Offset(*start)};
     if (!cache.entries_.empty() && (entry.epoch <= cache.entries_.back().epoch ||

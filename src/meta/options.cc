@@ -167,11 +167,8 @@ Result<bool> parse_config_bool(std::string_view text) {
 Result<int64_t> parse_config_int(std::string_view text) {
   std::string_view t = trim(text);
   if (t.size() > 1 && t.front() == '+' && t[1] != '-') t.remove_prefix(1);
-  int64_t n = 0;
-  const auto [end, error] = std::from_chars(t.data(), t.data() + t.size(), n);
-  if (error != std::errc() || end != t.data() + t.size())
-    return Error(ErrorCode::invalid_config, "not a whole number");
-  return n;
+  if (const std::optional<int64_t> n = parse_integer(t)) return *n;
+  return Error(ErrorCode::invalid_config, "not a whole number");
 }
 
 Result<double> parse_config_double(std::string_view text) {

@@ -2,9 +2,10 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <cstdint>
 #include <vector>
+
+#include "base/text.h"
 
 namespace millrace::security {
 namespace {
@@ -17,10 +18,9 @@ bool read_address_numbers(std::string_view text, char separator, int base, unsig
                           AddressGroups& out) {
   while (true) {
     const std::string_view piece = text.substr(0, text.find(separator));
-    unsigned value = 0;
-    const auto [end, error] = std::from_chars(piece.data(), piece.data() + piece.size(), value, base);
-    if (error != std::errc() || end != piece.data() + piece.size() || value > most) return false;
-    out.push_back(value);
+    const auto value = parse_integer<unsigned>(piece, 0, most, base);
+    if (!value) return false;
+    out.push_back(*value);
     if (piece.size() == text.size()) return true;
     text.remove_prefix(piece.size() + 1);
   }

@@ -10,6 +10,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/json_string.h"
 #include "broker/cluster/credentials.h"
 #include "io/local_file.h"
 #include "millrace/version.h"
@@ -414,10 +415,10 @@ http::ServerEnvironment Node::http_environment() {
 
 http::Response Node::health() const {
   const auto told = [this](int code, std::string_view status, const std::string& reason) {
-    std::string body = "{\"status\":" + http::json_quoted(status);
-    if (!reason.empty()) body += ",\"reason\":" + http::json_quoted(reason);
+    std::string body = "{\"status\":" + json_quoted(status);
+    if (!reason.empty()) body += ",\"reason\":" + json_quoted(reason);
     std::vector<std::string> listed = warnings();
-    for (std::string& warning : listed) warning = http::json_quoted(warning);
+    for (std::string& warning : listed) warning = json_quoted(warning);
     if (!listed.empty()) body += fmt::format(",\"warnings\":[{}]", fmt::join(listed, ","));
     return http::Response{code, body + "}\n"};
   };

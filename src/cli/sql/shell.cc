@@ -324,8 +324,8 @@ class Shell {
     } else if (is("SET CLI WRAP ON") || is("SET CLI WRAP OFF")) {
       style_.wrap = upper_case(last) == "ON";
     } else if (is("SET CLI COLUMN-WIDTH _") &&
-               http::parse_unsigned(last).value_or(SIZE_MAX) <= kColumnWidthMax) {
-      style_.column_width = *http::parse_unsigned(last);
+               parse_integer<uint64_t>(last).value_or(SIZE_MAX) <= kColumnWidthMax) {
+      style_.column_width = *parse_integer<uint64_t>(last);
     } else {
       return Error(ErrorCode::invalid_argument,
                    fmt::format("wrong arguments for {}; HELP shows its form", upper_case(words[0])));

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
 #include "log/directory/text_lines.h"
 
 namespace millrace::log {
@@ -18,7 +19,7 @@ Result<Map> parse_lines(std::string_view text, const Value& value) {
   };
   if (lines.next() != "0") return damaged();
   const std::optional<std::string_view> count_line = lines.next();
-  const std::optional<int64_t> count = count_line ? parse_decimal(*count_line) : std::nullopt;
+  const std::optional<int64_t> count = count_line ? parse_integer(*count_line) : std::nullopt;
   if (!count || *count < 0) return damaged();
   Map checkpoint;
   for (int64_t i = 0; i < *count; ++i) {
@@ -28,7 +29,7 @@ Result<Map> parse_lines(std::string_view text, const Value& value) {
     if (second == std::string_view::npos || second == 0) return damaged();
     const size_t first = line->rfind(' ', second - 1);
     if (first == std::string_view::npos || first == 0) return damaged();
-    const std::optional<int64_t> partition = parse_decimal(line->substr(first + 1, second - first - 1));
+    const std::optional<int64_t> partition = parse_integer(line->substr(first + 1, second - first - 1));
     const auto parsed = value(line->substr(second + 1));
     if (!partition || !parsed || *partition < 0 || *partition > INT32_MAX) return damaged();
     checkpoint[{std::string(line->substr(0, first)), PartitionId(static_cast<int32_t>(*partition))}] =
@@ -50,7 +51,7 @@ std::string encode_checkpoint(const OffsetCheckpoint& checkpoint) {
 
 Result<OffsetCheckpoint> parse_checkpoint(std::string_view text) {
   return parse_lines<OffsetCheckpoint>(text, [](std::string_view value) -> std::optional<Offset> {
-    const std::optional<int64_t> offset = parse_decimal(value);
+    const std::optional<int64_t> offset = parse_integer(value);
     return offset && *offset >= 0 ? std::optional<Offset>(Offset(*offset)) : std::nullopt;
   });
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/text.h"
 #include "log/directory/checked_file.h"
 #include "log/directory/partition_metadata.h"
 #include "log/directory/pending_records.h"
@@ -34,7 +35,7 @@ std::optional<BrokerEpoch> marker_broker_epoch(std::string_view json) {
   const size_t digits = rest.find_first_of("-0123456789");
   if (digits == std::string_view::npos || trimmed(rest.substr(0, digits)) != ":") return std::nullopt;
   rest.remove_prefix(digits);
-  const std::optional<int64_t> value = parse_decimal(rest.substr(0, rest.find_first_not_of("-0123456789")));
+  const std::optional<int64_t> value = parse_integer(rest.substr(0, rest.find_first_not_of("-0123456789")));
   if (!value) return std::nullopt;
   return BrokerEpoch(*value);
 }
@@ -61,7 +62,7 @@ Result<MetaProperties> parse_meta_properties(std::string_view text) {
   if (properties["version"] != "1") return Error(ErrorCode::parse_error, "version is not 1");
   MetaProperties meta;
   meta.cluster_id = std::string(properties["cluster.id"]);
-  const std::optional<int64_t> node = parse_decimal(properties["node.id"]);
+  const std::optional<int64_t> node = parse_integer(properties["node.id"]);
   if (!node || *node < 0 || *node > INT32_MAX)
     return Error(ErrorCode::parse_error, "node.id is missing or no id");
   meta.node_id = BrokerId(static_cast<int32_t>(*node));

@@ -29,11 +29,4 @@ class TextLines {
   size_t number_ = 0;
 };
 
-inline std::optional<int64_t> parse_decimal(std::string_view text) {
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size() || text.empty()) return std::nullopt;
-  return value;
-}
-
 }  // namespace millrace::log

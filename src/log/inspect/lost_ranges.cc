@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/text.h"
 #include "log/directory/text_lines.h"
 
 namespace millrace::log {
@@ -10,11 +11,11 @@ namespace {
 
 constexpr size_t kLostDigits = 20;
 
-/// Digits with leading zeros, which parse_decimal() does not take.
+/// Digits with leading zeros, which parse_integer() does not take.
 std::optional<int64_t> padded_decimal(std::string_view digits) {
   if (digits.size() != kLostDigits) return std::nullopt;
   const size_t first = digits.find_first_not_of('0');
-  return first == std::string_view::npos ? std::optional<int64_t>(0) : parse_decimal(digits.substr(first));
+  return first == std::string_view::npos ? std::optional<int64_t>(0) : parse_integer(digits.substr(first));
 }
 
 }  // namespace

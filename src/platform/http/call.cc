@@ -1,5 +1,6 @@
 #include "platform/http/call.h"
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "platform/http/browser_rules.h"
 #include "platform/http/syntax.h"
@@ -90,7 +91,7 @@ void Call::admit(const Router::Match& match) {
   }
   if (input_.ended && input_.bytes.empty()) return dispatch();
 
-  const uint64_t length = parse_unsigned(request_.header("content-length")).value_or(0);
+  const uint64_t length = parse_integer<uint64_t>(request_.header("content-length")).value_or(0);
   if ((length > 0 || route_->streams_body) && !is_body_type_allowed(front_.api(), request_))
     return refuse(415, kWrongBodyType);
   if (length > front_.limits().body_bytes_max && !route_->streams_body) return refuse(413, kBodyTooLarge);

@@ -169,7 +169,7 @@ class Transfer {
     std::string_view line = trim({data, size});
     if (line.starts_with("HTTP/")) {
       take_until(line, ' ');
-      t.response_ = {static_cast<int>(parse_unsigned(line.substr(0, 3)).value_or(0))};
+      t.response_ = {static_cast<int>(parse_integer<uint64_t>(line.substr(0, 3)).value_or(0))};
     } else if (!line.empty()) {
       const std::string name = lower_case(take_until(line, ':'));
       if (name == "content-type") t.response_.content_type = trim(line);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "platform/http/connection.h"
 

@@ -145,7 +145,7 @@ class Http1 final : public Framing {
     if (next_ == Next::request_line) {
       if (!line.empty()) on_request_line(line);
     } else if (next_ == Next::chunk_size) {
-      const auto size = parse_unsigned(take_until(line, ';'), 16);
+      const auto size = parse_integer<uint64_t>(take_until(line, ';'), 0, UINT64_MAX, 16);
       if (!size) return fail("The size of a chunk is malformed");
       remaining_ = *size;
       next_ = remaining_ > 0 ? Next::data : Next::trailer;
@@ -187,7 +187,7 @@ class Http1 final : public Framing {
     const auto lengths = std::ranges::count_if(request_.headers, [](const auto& h) {
       return h.first == "content-length" || h.first == "transfer-encoding";
     });
-    const auto length = parse_unsigned(request_.header("content-length"));
+    const auto length = parse_integer<uint64_t>(request_.header("content-length"));
     chunked_in_ = !version_1_0_ && lower_case(request_.header("transfer-encoding")) == "chunked";
     if (lengths > (length || chunked_in_ ? 1 : 0)) return fail("The length of the body is unclear");
     const std::string options = lower_case(request_.header("connection"));

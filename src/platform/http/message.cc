@@ -47,12 +47,6 @@ Response error_response(int status, int error_code, std::string_view message) {
   return {status, fmt::format("{{\"error_code\":{},\"message\":{}}}", error_code, json_quoted(message))};
 }
 
-std::string json_quoted(std::string_view text) {
-  std::string out;
-  append_json_string(text, out);
-  return out;
-}
-
 std::string percent_encode(std::string_view text) {
   std::string out;
   for (const char c : text) {
@@ -68,7 +62,7 @@ std::string percent_encode(std::string_view text) {
 std::optional<std::string> percent_decode(std::string_view text) {
   std::string out;
   for (size_t at = text.find('%'); at != std::string_view::npos; at = text.find('%')) {
-    const auto byte = parse_unsigned(text.substr(at + 1, 2), 16);
+    const auto byte = parse_integer<uint64_t>(text.substr(at + 1, 2), 0, UINT64_MAX, 16);
     if (!byte || text.size() < at + 3) return std::nullopt;
     out.append(text.substr(0, at)).push_back(static_cast<char>(*byte));
     text.remove_prefix(at + 3);

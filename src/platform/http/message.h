@@ -70,9 +70,6 @@ struct Response {
 
 /// The body is {"error_code":CODE,"message":"..."}, as in all REST interfaces of the Kafka ecosystem.
 Response error_response(int status, int error_code, std::string_view message);
-/// `text` as a JSON string, as append_json_string() writes it.
-std::string json_quoted(std::string_view text);
-
 /// Encodes all but the unreserved characters of RFC 3986: for one path segment or one query value.
 std::string percent_encode(std::string_view text);
 /// nullopt if an escape is malformed.

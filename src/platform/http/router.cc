@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/assert.h"
+#include "base/json_string.h"
 #include "base/text.h"
 #include "millrace/version.h"
 

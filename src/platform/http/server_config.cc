@@ -20,7 +20,7 @@ Result<ListenerUrl> parse_listener_url(std::string_view text) {
   const bool tls = take_prefix(rest, "https://");
   const bool known = tls || take_prefix(rest, "http://");
   const size_t colon = rest.rfind(':');
-  const uint64_t port = parse_unsigned(rest.substr(colon + 1)).value_or(UINT64_MAX);
+  const uint64_t port = parse_integer<uint64_t>(rest.substr(colon + 1)).value_or(UINT64_MAX);
   if (!known || colon == std::string_view::npos || port > UINT16_MAX)
     return bad_setting("listeners", url + " is not http://HOST:PORT or https://HOST:PORT");
   std::string_view host = rest.substr(0, colon);
@@ -32,7 +32,7 @@ template <class T>
 Status read_limit(const Lookup& value_of, std::string_view key, T& limit) {
   const auto text = value_of(key);
   if (!text) return {};
-  const uint64_t value = parse_unsigned(trim(*text)).value_or(0);
+  const uint64_t value = parse_integer<uint64_t>(trim(*text)).value_or(0);
   if (value == 0 || value > INT32_MAX) return bad_setting(key, "must be a number from 1 to 2147483647");
   limit = static_cast<T>(value);
   return {};

@@ -26,14 +26,6 @@ inline bool is_field_value(std::string_view text) {
   return std::ranges::all_of(text, [](unsigned char c) { return (c >= ' ' && c != 0x7f) || c == '\t'; });
 }
 
-/// Accepts only digits: no sign, prefix or blank.
-inline std::optional<uint64_t> parse_unsigned(std::string_view text, int base = 10) {
-  uint64_t value = 0;
-  const auto [end, failure] = std::from_chars(text.data(), text.data() + text.size(), value, base);
-  if (failure != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 struct Preference {
   double weight = 0;  // 0: not acceptable
   int exactness = 0;  // higher for a name than for a wildcard

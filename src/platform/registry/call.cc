@@ -2,9 +2,9 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/serde/framing.h"
@@ -40,13 +40,6 @@ std::optional<Mode> mode_from_name(std::string_view name) {
   return static_cast<Mode>(found - kModeNames);
 }
 
-std::optional<int32_t> parse_int32(std::string_view text) {
-  int32_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
-
 Refusal subject_not_found(const std::string& subject) {
   return {Code::subject_not_found, fmt::format("Subject '{}' not found.", subject)};
 }
@@ -68,7 +61,8 @@ std::string Call::follow_alias(const std::string& name) const {
 
 Checked<int32_t> Call::version_number() const {
   const std::string text = request.param("version");
-  const int32_t number = lower_case(text) == "latest" ? kLatestVersion : parse_int32(text).value_or(0);
+  const int32_t number =
+      lower_case(text) == "latest" ? kLatestVersion : parse_integer<int32_t>(text).value_or(0);
   if (number > 0 || number == kLatestVersion) return number;
   return Refusal{Code::invalid_version,
                  fmt::format("The version '{}' is not valid: use 1 to 2147483647, or \"latest\".", text)};
@@ -142,9 +136,9 @@ Checked<ContentPtr> Call::formatted(const std::string& name, const Version& foun
 
 Outcome Call::describe(const std::string& name, const Version& found, std::string_view more) const {
   TRY_ASSIGN(const ContentPtr content, formatted(name, found));
-  return Answer{fmt::format(R"({{"subject":{},"version":{},"id":{},"guid":"{}",{}{}{}}})",
-                            http::json_quoted(name), found.number, found.id, serde::tag_text(found.guid),
-                            more, content_members(*content), found.deleted ? R"(,"deleted":true)" : "")};
+  return Answer{fmt::format(R"({{"subject":{},"version":{},"id":{},"guid":"{}",{}{}{}}})", json_quoted(name),
+                            found.number, found.id, serde::tag_text(found.guid), more,
+                            content_members(*content), found.deleted ? R"(,"deleted":true)" : "")};
 }
 
 }  // namespace millrace::registry

@@ -19,8 +19,6 @@ enum class Mode : uint8_t { read_write, read_only, read_only_override, importing
 std::string_view mode_name(Mode mode);
 std::optional<Mode> mode_from_name(std::string_view name);
 
-/// A decimal number that is the whole text.
-std::optional<int32_t> parse_int32(std::string_view text);
 Refusal subject_not_found(const std::string& subject);
 
 struct Call {

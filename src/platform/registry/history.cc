@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/json_string.h"
+#include "base/text.h"
 #include "platform/registry/endpoints.h"
 
 namespace millrace::registry {
@@ -22,7 +24,7 @@ Store with_marks_of(Store store, const Store& other) {
 
 std::string history_json(const Store& store, const History& history) {
   return fmt::format(R"({{"loss":{},"highestId":{}}})",
-                     history.loss.empty() ? "null" : http::json_quoted(history.loss),
+                     history.loss.empty() ? "null" : json_quoted(history.loss),
                      std::max(history.id_floor, store.highest_id(kDefaultContext)));
 }
 
@@ -75,7 +77,8 @@ Outcome get_history(const Call& call) {
 }
 
 Outcome accept_loss(const Call& call) {
-  const std::optional<int32_t> highest = parse_int32(call.request.query("highestId").value_or("0"));
+  const std::optional<int32_t> highest =
+      parse_integer<int32_t>(call.request.query("highestId").value_or("0"));
   if (!highest || *highest < 0 || *highest == INT32_MAX)
     return Refusal{Code::bad_request, "highestId must be a number from 0 to 2147483646."};
   History history = call.store.history();

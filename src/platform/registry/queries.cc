@@ -4,6 +4,8 @@
 #include <nlohmann/json.hpp>
 
 #include "base/contains.h"
+#include "base/json_string.h"
+#include "base/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/endpoints.h"
 #include "platform/serde/framing.h"
@@ -15,8 +17,8 @@ namespace {
 class Page {
  public:
   explicit Page(const Call& call)
-      : skip_(parse_int32(call.request.query("offset").value_or("")).value_or(0)),
-        left_(parse_int32(call.request.query("limit").value_or("")).value_or(-1)) {
+      : skip_(parse_integer<int32_t>(call.request.query("offset").value_or("")).value_or(0)),
+        left_(parse_integer<int32_t>(call.request.query("limit").value_or("")).value_or(-1)) {
     if (left_ <= 0) left_ = INT32_MAX;
   }
 
@@ -100,7 +102,7 @@ const SubjectVersion* use_in_context(const Store::Uses& uses, std::string_view c
 /// A version with the path's id. Each context has its own ids, and the parameter `subject` selects the context.
 /// A subject without a context also finds subjects of the same name in other contexts.
 Checked<const SubjectVersion*> place_of_id(const Call& call) {
-  const std::optional<int32_t> id = parse_int32(call.request.param("id"));
+  const std::optional<int32_t> id = parse_integer<int32_t>(call.request.param("id"));
   if (!id) return Refusal{Code::not_found, "The id is not a number."};
   const Store::Uses& uses = call.store.uses(*id);
   const std::string subject = call.follow_alias(call.qualified(call.request.query("subject").value_or("")));
@@ -139,7 +141,7 @@ Checked<const Store::Uses*> places_of_guid(const Call& call) {
 Outcome list_subjects(const Call& call) {
   Page page(call);
   for (const std::string& subject : call.store.subjects(subject_prefix(call))) {
-    if (is_listed(call, !call.has_subject(subject, false))) page.add(http::json_quoted(subject));
+    if (is_listed(call, !call.has_subject(subject, false))) page.add(json_quoted(subject));
   }
   return page.finish();
 }
@@ -242,7 +244,7 @@ Outcome list_subjects_of_id(const Call& call) {
   TRY_ASSIGN(const std::vector<SubjectVersion> places, places_of_id(call));
   Page page(call);
   for (size_t i = 0; i < places.size(); ++i) {
-    if (i == 0 || places[i].subject != places[i - 1].subject) page.add(http::json_quoted(places[i].subject));
+    if (i == 0 || places[i].subject != places[i - 1].subject) page.add(json_quoted(places[i].subject));
   }
   return page.finish();
 }
@@ -251,8 +253,7 @@ Outcome list_versions_of_id(const Call& call) {
   TRY_ASSIGN(const std::vector<SubjectVersion> places, places_of_id(call));
   Page page(call);
   for (const SubjectVersion& place : places)
-    page.add(
-        fmt::format(R"({{"subject":{},"version":{}}})", http::json_quoted(place.subject), place.version));
+    page.add(fmt::format(R"({{"subject":{},"version":{}}})", json_quoted(place.subject), place.version));
   return page.finish();
 }
 
@@ -270,13 +271,13 @@ Outcome list_ids_of_guid(const Call& call) {
     ids.emplace(split_subject(place.subject).context, call.store.at(place).id);
   Page page(call);
   for (const auto& [context, id] : ids)
-    page.add(fmt::format(R"({{"context":{},"id":{}}})", http::json_quoted(context), id));
+    page.add(fmt::format(R"({{"context":{},"id":{}}})", json_quoted(context), id));
   return page.finish();
 }
 
 Outcome list_contexts(const Call& call) {
   Page page(call);
-  for (const std::string& context : call.store.contexts()) page.add(http::json_quoted(context));
+  for (const std::string& context : call.store.contexts()) page.add(json_quoted(context));
   return page.finish();
 }
 

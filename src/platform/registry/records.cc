@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json_string.h"
 #include "platform/http/message.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/client/subject_name.h"
@@ -12,8 +13,6 @@
 
 namespace millrace::registry {
 namespace {
-
-using http::json_quoted;
 
 // Other registries parse these as their own NOOP key. The blanks make them separate keys for compaction.
 constexpr std::string_view kClaimKey = R"({"keytype":"NOOP","magic":0 })";

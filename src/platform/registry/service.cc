@@ -1,5 +1,6 @@
 #include "platform/registry/service.h"
 
+#include "base/json_string.h"
 #include "base/text.h"
 #include "io/posix_random.h"
 #include "platform/registry/changes.h"
@@ -192,7 +193,7 @@ class RegistryService final : public service::Service {
     if (!view.ok()) return Refusal{Code::store_error, view.error().message};
     return Answer{fmt::format(
         R"({{"scope":{{"path":[],"clusters":{{"kafka-cluster":{},"schema-registry-cluster":{}}}}},"id":""}})",
-        http::json_quoted(view->cluster_id()), http::json_quoted(setup_.options.topic.peer_group))};
+        json_quoted(view->cluster_id()), json_quoted(setup_.options.topic.peer_group))};
   }
 
   Outcome describe_instance() const {

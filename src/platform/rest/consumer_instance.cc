@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/json_string.h"
 #include "platform/rest/errors.h"
 #include "platform/rest/json_reader.h"
 #include "wire/messages/offset_commit.h"
@@ -39,7 +40,7 @@ struct ConsumerInstance::Page {
     JsonReader reader;
     size_t bytes = 0;
     for (client::FetchedBatch& batch : batches) {
-      const std::string head = "{\"topic\":" + http::json_quoted(batch.where.topic) + ",\"key\":";
+      const std::string head = "{\"topic\":" + json_quoted(batch.where.topic) + ",\"key\":";
       for (; !batch.records.empty(); batch.records = batch.records.subspan(1)) {
         const client::FetchedRecord& r = batch.records.front();
         bytes += (r.key ? r.key->size() : 0) + (r.value ? r.value->size() : 0);

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
-
 #include "base/text.h"
 #include "platform/rest/errors.h"
 
@@ -15,14 +13,6 @@ Error unfit_member(std::string_view name, std::string_view expected) {
 }
 
 }  // namespace
-
-std::optional<int64_t> parse_integer(std::string_view text, int64_t least, int64_t most) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size() || number < least || number > most)
-    return std::nullopt;
-  return number;
-}
 
 bool has_member(const serde::Json& object, std::string_view name) {
   const serde::Json* member = serde::find_member(object, name);

@@ -9,9 +9,6 @@
 
 namespace millrace::rest {
 
-/// nullopt unless `text` is a decimal number in this range.
-std::optional<int64_t> parse_integer(std::string_view text, int64_t least, int64_t most);
-
 bool has_member(const serde::Json& object, std::string_view name);
 /// The text fits into a string of Kafka's protocol.
 Result<std::string> text_in(const serde::Json& object, std::string_view name,

@@ -1,6 +1,7 @@
 // API v2: produces a list of records. No record is sent unless all of them can be converted.
 #include <fmt/format.h>
 
+#include "base/json_string.h"
 #include "platform/rest/json_reader.h"
 #include "platform/rest/routes.h"
 #include "platform/serde/cpu_budget.h"
@@ -47,7 +48,7 @@ http::Response offsets_response(const Deliveries& deliveries, const Encoder& key
       code = static_cast<int>(is_retriable(delivery.code()) ? Problem::kafka_retriable : Problem::kafka);
     }
     out += fmt::format(R"({{"partition":null,"offset":null,"error_code":{},"error":{}}},)", code,
-                       http::json_quoted(message_of(delivery.error())));
+                       json_quoted(message_of(delivery.error())));
   }
   out.back() = ']';
   out +=

@@ -1,6 +1,7 @@
 // API v3: produces a stream or a batch of records. Each record succeeds or fails by itself.
 #include <fmt/format.h>
 
+#include "base/json_string.h"
 #include "platform/rest/json_reader.h"
 #include "platform/rest/object_splitter.h"
 #include "platform/rest/routes.h"
@@ -22,7 +23,7 @@ struct Receipt {
   std::string members{};  // of its JSON object, without error_code and id
 
   static Receipt of(const Error& error) {
-    return {code_of(error, Version::v3), "\"message\":" + http::json_quoted(message_of(error))};
+    return {code_of(error, Version::v3), "\"message\":" + json_quoted(message_of(error))};
   }
 };
 
@@ -48,9 +49,8 @@ class Round {
 
   /// `done` runs on the loop, with one receipt for each add().
   void send(std::function<void(Receipts)> done) {
-    std::string names =
-        fmt::format(R"("cluster_id":{},"topic_name":{})",
-                    http::json_quoted(call_.request.param("cluster_id")), http::json_quoted(topic_));
+    std::string names = fmt::format(R"("cluster_id":{},"topic_name":{})",
+                                    json_quoted(call_.request.param("cluster_id")), json_quoted(topic_));
     auto complete = [done, head = std::move(names),
                      receipts = std::move(receipts_)](const Result<Deliveries>& results) mutable {
       size_t next = 0;
@@ -113,7 +113,7 @@ class Round {
     fmt::format_to(out, R"(,"{}":{{"type":"{}","size":{})", serde::part_name(part),
                    format_name(encoder.format), data->size());
     if (const auto& writer = encoder.writer) {
-      fmt::format_to(out, R"(,"subject":{},"schema_id":{})", http::json_quoted(writer->subject), writer->id);
+      fmt::format_to(out, R"(,"subject":{},"schema_id":{})", json_quoted(writer->subject), writer->id);
       if (writer->version) fmt::format_to(out, R"(,"schema_version":{})", *writer->version);
     }
     members += '}';
@@ -284,7 +284,7 @@ Status produce_batch(const Call& call, const http::ExchangePtr& exchange) {
   Round round(call);
   std::vector<std::string> ids;
   for (Entry& entry : entries) {
-    ids.push_back(http::json_quoted(entry.id));
+    ids.push_back(json_quoted(entry.id));
     round.add(std::move(entry));
   }
   round.send([exchange, ids](const Receipts& receipts) {

@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
-
 #include "base/text.h"
 #include "io/local_file.h"
 
@@ -23,10 +21,7 @@ std::string Settings::text(std::string_view key, std::string_view otherwise) con
 Result<int64_t> Settings::number(std::string_view key, int64_t otherwise, int64_t least, int64_t most) const {
   const std::optional<std::string> given = find(key);
   if (!given) return otherwise;
-  int64_t value = 0;
-  const char* end = given->data() + given->size();
-  const auto [stop, fault] = std::from_chars(given->data(), end, value);
-  if (fault == std::errc() && stop == end && value >= least && value <= most) return value;
+  if (const auto value = parse_integer(*given, least, most)) return *value;
   return Error(ErrorCode::invalid_config,
                fmt::format("{}: '{}' is not a number from {} to {}", key, *given, least, most));
 }

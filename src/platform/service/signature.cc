@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "base/text.h"
 #include "platform/http/syntax.h"
 #include "security/crypto.h"
 
@@ -24,7 +25,7 @@ bool is_signed(const http::Request& request, std::string_view secret, int64_t wa
                const std::string& own_url) {
   const std::string_view given = request.header(kSignatureHeader);
   const auto signed_ms =
-      static_cast<int64_t>(http::parse_unsigned(given.substr(0, given.find(':'))).value_or(0));
+      static_cast<int64_t>(parse_integer<uint64_t>(given.substr(0, given.find(':'))).value_or(0));
   if (secret.empty() || signed_ms <= wall_ms - kSignatureMs || signed_ms >= wall_ms + kSignatureMs)
     return false;
   const auto expected = signature_header(secret, signed_ms, own_url + request.target, request.body);

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -30,12 +29,10 @@ Result<std::map<std::string, int64_t>> parse_address_limits(std::string_view tex
   for (const std::string_view item : split_list(text)) {
     const size_t colon = item.rfind(':');
     const std::optional<std::string> address = canonical_address(trim(item.substr(0, colon)));
-    const std::string_view digits = trim(item.substr(colon + 1));
-    uint32_t count = 0;
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), count);
-    if (!address || error != std::errc() || end != digits.data() + digits.size())
+    const auto count = parse_integer<uint32_t>(trim(item.substr(colon + 1)));
+    if (!address || !count)
       return Error(ErrorCode::invalid_config, fmt::format("'{:.100}' is not IP_ADDRESS:COUNT", item));
-    limits[*address] = count;
+    limits[*address] = *count;
   }
   return limits;
 }

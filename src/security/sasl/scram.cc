@@ -1,7 +1,5 @@
 #include "security/sasl/scram.h"
 
-#include <charconv>
-
 #include "base/text.h"
 
 namespace millrace::security {
@@ -59,11 +57,7 @@ std::optional<std::pair<ScramMechanism, ScramCredential>> parse_scram_credential
 }
 
 std::optional<int32_t> parse_scram_iterations(std::string_view text) {
-  int32_t count = 0;
-  const char* end = text.data() + text.size();
-  if (std::from_chars(text.data(), end, count).ptr != end) return std::nullopt;
-  if (count < kScramIterationsMin || count > kScramIterationsMax) return std::nullopt;
-  return count;
+  return parse_integer<int32_t>(text, kScramIterationsMin, kScramIterationsMax);
 }
 
 }  // namespace millrace::security

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include "base/json_string.h"
 #include "platform/registry/endpoints.h"
 #include "platform/registry/writer.h"
 #include "support/catch.h"
@@ -56,7 +57,7 @@ class MemoryLog : public SchemaLog {
   /// The id, or the error code. `more` are further members, each after a comma.
   int32_t post(const std::string& subject, std::string_view schema, std::string_view more = "") {
     const std::string answer = run(register_version, {{"subject", subject}},
-                                   fmt::format(R"({{"schema":{}{}}})", http::json_quoted(schema), more));
+                                   fmt::format(R"({{"schema":{}{}}})", json_quoted(schema), more));
     return std::stoi(answer.starts_with('{') ? answer.substr(answer.find("\"id\":") + 5) : answer);
   }
 

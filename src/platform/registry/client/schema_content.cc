@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "base/json_string.h"
 #include "platform/http/message.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/client/subject_name.h"
@@ -85,14 +86,14 @@ std::string content_members(const SchemaContent& content) {
   if (!content.references.empty()) {
     out += R"("references":[)";
     for (const SchemaReference& r : content.references)
-      out += fmt::format(R"({{"name":{},"subject":{},"version":{}}},)", http::json_quoted(r.name),
-                         http::json_quoted(r.subject), r.version);
+      out += fmt::format(R"({{"name":{},"subject":{},"version":{}}},)", json_quoted(r.name),
+                         json_quoted(r.subject), r.version);
     out.back() = ']';
     out += ',';
   }
   if (!content.metadata.empty()) out += fmt::format(R"("metadata":{},)", content.metadata);
   if (!content.rule_set.empty()) out += fmt::format(R"("ruleSet":{},)", content.rule_set);
-  out.append(R"("schema":)").append(http::json_quoted(content.text));
+  out.append(R"("schema":)").append(json_quoted(content.text));
   return out;
 }
 

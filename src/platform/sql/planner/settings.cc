@@ -1,7 +1,5 @@
 #include "platform/sql/planner/settings.h"
 
-#include <charconv>
-
 #include "base/text.h"
 #include "platform/sql/planner/messages.h"
 
@@ -33,11 +31,7 @@ bool plan_flag(const Environment& environment, const std::string& key) {
 }
 
 Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most) {
-  const std::string_view text = trim(property.value);
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error == std::errc() && end == text.data() + text.size() && number >= least && number <= most)
-    return number;
+  if (const auto number = parse_integer(trim(property.value), least, most)) return *number;
   return refusal(property.name.position, "{} must be an integer from {} to {}.", property.name.text, least,
                  most);
 }

@@ -1,6 +1,7 @@
 #include "platform/sql/service/engine.h"
 
 #include <nlohmann/json.hpp>
+#include "base/json_string.h"
 #include "io/posix_random.h"
 #include "platform/blocking/without_exceptions.h"
 #include "platform/service/peers.h"
@@ -170,7 +171,7 @@ Status create_resources(const Prepared& prepared, Caller& caller) {
     if (!caller.schemas()) return no_registry();
     // Not through the client's cache: the subject may have been deleted since.
     const std::string body = fmt::format(R"({{"schemaType":"{}","schema":{}}})",
-                                         serde::format_name(schema.format), http::json_quoted(schema.text));
+                                         serde::format_name(schema.format), json_quoted(schema.text));
     const auto added = caller.registry_client()->call(
         "POST", fmt::format("/subjects/{}/versions", http::percent_encode(schema.subject)), body);
     if (!added.ok())

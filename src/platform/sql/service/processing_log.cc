@@ -1,6 +1,7 @@
 #include "platform/sql/service/processing_log.h"
 
 #include <nlohmann/json.hpp>
+#include "base/json_string.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/service/topics.h"
 #include "platform/sql/syntax/printer.h"
@@ -76,7 +77,7 @@ void ProcessingLog::report(const std::string& query_id, const streams::Problem& 
     const std::lock_guard lock(mutex_);
     if (uint64_t held_back = 0; warnings_.admit(session_.mono_ms(), held_back))
       trace_.warn("query {} could not process offset {} of {}-{}: {}", query_id, problem.offset,
-                  problem.topic, problem.partition, http::json_quoted(message.substr(0, 300)));
+                  problem.topic, problem.partition, json_quoted(message.substr(0, 300)));
   }
   // A query that fails on the entries of this log would otherwise feed itself.
   if (problem.topic == config_.topic) return;
@@ -110,7 +111,7 @@ void ProcessingLog::write(const std::string& logger, size_t type, const Json& de
   if (config_.topic.empty()) return;
   const std::string text =
       fmt::format(R"({{"level":"ERROR","logger":{},"time":{},"message":{{"type":{},"{}":{}}}}})",
-                  http::json_quoted("processing." + logger), session_.wall_ms(), type, kEntryMembers[type],
+                  json_quoted("processing." + logger), session_.wall_ms(), type, kEntryMembers[type],
                   serde::dump_json(details));
   std::vector<client::ProducerRecord> records(1);
   records[0].topic = config_.topic;

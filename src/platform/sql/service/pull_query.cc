@@ -2,6 +2,7 @@
 // internal format, each after its length (int32). The length -1 ends a complete answer.
 #include <nlohmann/json.hpp>
 #include "base/endian.h"
+#include "base/text.h"
 #include "client/partitioner.h"
 #include "platform/http/syntax.h"
 #include "platform/sql/service/cluster.h"
@@ -79,7 +80,7 @@ class TablePull {
 
  private:
   int64_t number(const char* key) const {
-    return static_cast<int64_t>(*http::parse_unsigned(properties_.at(key)));
+    return static_cast<int64_t>(*parse_integer<uint64_t>(properties_.at(key)));
   }
   bool covers(const streams::TableQuery& query, int32_t partition) const {
     return !query.key ||

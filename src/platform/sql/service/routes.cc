@@ -1,6 +1,7 @@
 #include "platform/sql/service/routes.h"
 
 #include <nlohmann/json.hpp>
+#include "base/json_string.h"
 #include "base/metrics.h"
 #include "millrace/version.h"
 #include "platform/sql/service/cluster.h"
@@ -122,7 +123,7 @@ Status run_handler(Engine& engine, Job& job, RouteHandler handler, RouteAccess a
   try {
     return handler(call);
   } catch (const std::exception& failure) {  // as from the JSON library; it must not end the process
-    engine.trace.error("a request failed: {}", http::json_quoted(failure.what()));
+    engine.trace.error("a request failed: {}", json_quoted(failure.what()));
     return Error(ErrorCode::internal, "Internal Server Error");
   }
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
+#include "base/json_string.h"
 #include "platform/serde/json_codec.h"
 #include "platform/sql/expression/values.h"
 #include "security/crypto.h"
@@ -152,7 +153,7 @@ void RowWriter::row(std::span<const Value> values, bool tombstone) {
 void RowWriter::line(std::string text, bool counts) {
   begin();
   if (job_.stopped()) return;
-  job_.write(layout_ == RowLayout::websocket ? http::json_quoted(text) : framed(std::move(text)));
+  job_.write(layout_ == RowLayout::websocket ? json_quoted(text) : framed(std::move(text)));
   if (counts) count_row();
 }
 

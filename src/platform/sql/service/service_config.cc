@@ -43,7 +43,7 @@ Result<std::string> checked_property(const std::string& key, const std::string& 
   constexpr size_t kValueBytesMax = 256;
   const auto is_flag = [](std::string_view text) { return text == "true" || text == "false"; };
   const auto is_number = [](std::string_view text) {
-    return http::parse_unsigned(text).value_or(UINT64_MAX) <= INT64_MAX;
+    return parse_integer<uint64_t>(text).value_or(UINT64_MAX) <= INT64_MAX;
   };
   const std::string usual = default_properties()[key];
   if (value.size() > kValueBytesMax) return bad_statement(key + ": the value is too long");
@@ -240,7 +240,7 @@ Status override_property(SqlSettings& overrides, std::string_view name,
   TRY_ASSIGN(const std::string checked, checked_property(key, *value));
   TRY(runtime_options({{key, checked}}, {}));
   for (const auto& [limited, most] : kSessionRuntimeKeys) {
-    if (most > 0 && key.ends_with(limited) && http::parse_unsigned(checked).value_or(UINT64_MAX) > most)
+    if (most > 0 && key.ends_with(limited) && parse_integer<uint64_t>(checked).value_or(UINT64_MAX) > most)
       return bad_statement(fmt::format("A session can set {} to at most {}.", limited, most));
   }
   overrides[key] = checked;

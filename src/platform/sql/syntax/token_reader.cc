@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
-
 #include "base/text.h"
 #include "base/utf8.h"
 #include "platform/sql/syntax/parser.h"
@@ -132,9 +130,7 @@ std::string TokenReader::string(std::string_view what) {
 int64_t TokenReader::integer(std::string_view what, int64_t least, int64_t most) {
   if (peek().kind != TokenKind::integer) fail_expecting(fmt::format("{} as a whole number", what));
   const Token& token = take();
-  int64_t number = 0;
-  const auto parsed = std::from_chars(token.text.data(), token.text.data() + token.text.size(), number);
-  if (parsed.ec == std::errc() && number >= least && number <= most) return number;
+  if (const auto number = parse_integer(token.text, least, most)) return *number;
   fail(token.position, fmt::format("{} must be from {} to {}", what, least, most));
   return least;
 }
