@@ -19,7 +19,7 @@
 #include "broker/monitoring/broker_metrics.h"
 #include "broker/quorum/generations.h"
 #include "broker/quorum/quorum.h"
-#include "broker/quorum/seat.h"
+#include "broker/quorum/quorum_identity.h"
 #include "broker/request/broker_requests.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/view_publisher.h"
@@ -117,7 +117,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
 Broker::~Broker() {
   // If the broker was never stopped, callbacks that wait for a peer are called now, while all members exist.
   begin_stop();
-  seat_->stop();  // answers that arrive now are ignored
+  identity_->stop();  // answers that arrive now are ignored
   peers_->close();
   env_.disk->watch_failures(nullptr);
 }
@@ -131,18 +131,18 @@ void Broker::build_metadata_parts() {
       std::make_unique<MetadataLedger>(MetadataLedger::Environment{env_.control_loop, env_.disk, env_.clock,
                                                                    env_.random, env_.trace.named("metadata")},
                                        *peers_);
-  seat_ = std::make_unique<Seat>(env_, config_, *host_, *peers_, *ledger_);
+  identity_ = std::make_unique<QuorumIdentity>(env_, config_, *host_, *peers_, *ledger_);
   generations_ = std::make_unique<Generations>(env_, config_, host_->data_directories());
-  quorum_ = std::make_unique<Quorum>(env_, config_, *seat_, *peers_, *ledger_, *generations_);
+  quorum_ = std::make_unique<Quorum>(env_, config_, *identity_, *peers_, *ledger_, *generations_);
   controller_ =
       std::make_unique<ControllerChannel>(*env_.control_loop, config_.node_id, *peers_, *ledger_, *quorum_);
   forwarding_ = std::make_unique<Forwarding>(env_, config_, *views_, *peers_, *ledger_, *quorum_);
 
-  Membership::Events events;
+  BrokerRegistration::Events events;
   events.on_registered = [this](BrokerEpoch epoch, bool first) { on_registered(epoch, first); };
   events.on_started = [this](Status status) { started(std::move(status)); };
-  membership_ = std::make_unique<Membership>(env_, config_, *views_, *host_, *ledger_, *seat_, *controller_,
-                                             std::move(events));
+  membership_ = std::make_unique<BrokerRegistration>(env_, config_, *views_, *host_, *ledger_, *identity_,
+                                                     *controller_, std::move(events));
   reachability_ =
       std::make_unique<Reachability>(env_, config_, *views_, *ledger_, *controller_, *membership_);
   peers_->on_news([this](BrokerId node, link::PeerNews news) { reachability_->on_peer_news(node, news); });
@@ -211,26 +211,26 @@ void Broker::start(std::function<void(Status)> ready) {
     if (config_.has_peers()) report_waiting({}, 0);
     struct Found {
       Status status;
-      Seat::Stored stored;
+      QuorumIdentity::Stored stored;
       std::optional<ledger::GenerationFile> generation;
     };
     auto found = std::make_shared<Found>();
     run_at_start(
         [this, found] {
           found->status = [&]() -> Status {
-            TRY(seat_->check(found->stored));
+            TRY(identity_->check(found->stored));
             TRY_ASSIGN(found->generation, read_generation(*env_.disk, config_.log_dirs));
             const Status opened = host_->data_directories().open(
                 {config_.log_dirs, config_.cluster_id, config_.node_id, config_.write_path});
             env_.disk->watch_failures(
                 [this](const std::string& path, const Error& error) { on_storage_failure(path, error); });
             TRY(opened);
-            return seat_->load(found->stored);
+            return identity_->load(found->stored);
           }();
         },
         [this, found] {
-          seat_->adopt(std::move(found->stored));
-          generations_->adopt(std::move(found->generation), seat_->process());
+          identity_->adopt(std::move(found->stored));
+          generations_->adopt(std::move(found->generation), identity_->process());
           on_directories_open(found->status);
         });
   });
@@ -248,26 +248,26 @@ void Broker::run_at_start(std::function<void()> job, std::function<void()> then)
 
 void Broker::on_directories_open(const Status& status) {
   if (!status.ok()) return started(status);
-  if (const Status prepared = seat_->prepare(); !prepared.ok()) return started(prepared);
-  seat_->find([this](const Status& found) { on_seat_found(found); });
+  if (const Status prepared = identity_->prepare(); !prepared.ok()) return started(prepared);
+  identity_->find([this](const Status& found) { on_identity_found(found); });
 }
 
-void Broker::on_seat_found(const Status& status) {
+void Broker::on_identity_found(const Status& status) {
   if (!status.ok()) return started(status);
   const auto start_log = [this] { quorum_->start(); };
-  // What the other nodes know may still refuse a node that has a seat, so its files stay as they are until then.
-  if (seat_->recorded()) return discover([this, start_log] { recover(start_log); });
+  // What the other nodes know may still refuse a node that has an identity, so its files stay as they are until then.
+  if (identity_->recorded()) return discover([this, start_log] { recover(start_log); });
   recover([this, start_log] { discover(start_log); });
 }
 
 void Broker::recover(std::function<void()> then) {
   auto written = std::make_shared<Status>();
   run_at_start(
-      [this, written, recorded = seat_->recorded()] {
+      [this, written, recorded = identity_->recorded()] {
         *written = host_->recover_directories();
         // After a crash the next start must not take the logs for cleanly closed.
         if (written->ok()) *written = host_->data_directories().begin_serving();
-        if (written->ok() && !recorded) *written = seat_->record();
+        if (written->ok() && !recorded) *written = identity_->record();
       },
       [this, written, then = std::move(then)] {
         if (!written->ok()) return started(*written);
@@ -358,7 +358,7 @@ void Broker::take_offline(const std::string& directory) {
     std::exchange(env_.on_all_directories_failed, nullptr)();
 }
 
-std::string Broker::ailment() const {
+std::string Broker::health_problem() const {
   std::string text;
   for (const auto& state : host_->data_directories().states()) {
     if (state->failed()) text += (text.empty() ? "" : "; ") + state->usable().error().message;
@@ -431,7 +431,7 @@ void Broker::begin_stop() {
 
 void Broker::stop_all(std::function<void(Status)> done) {
   ready_ = nullptr;
-  seat_->stop();
+  identity_->stop();
   membership_->stop();
   ledger_->stop();
   replication_->close();

@@ -22,7 +22,7 @@ class Generations;
 class HandlerContext;
 class Housekeeping;
 class ImageApplier;
-class Membership;
+class BrokerRegistration;
 class MetadataLedger;
 class PartitionHost;
 class Peers;
@@ -31,7 +31,7 @@ class Quorum;
 class Reachability;
 class ReplicaMoves;
 class Replication;
-class Seat;
+class QuorumIdentity;
 class ViewPublisher;
 struct LoopState;
 
@@ -70,7 +70,7 @@ class Broker {
   /// What an unfinished start is waiting for; empty once the broker serves.
   std::string waiting_for() const;
   /// What is wrong with the storage; empty if nothing is.
-  std::string ailment() const;
+  std::string health_problem() const;
   /// Which topics refuse writes on this broker; empty if none does.
   std::string refused_writes() const;
   struct NoController {
@@ -83,7 +83,7 @@ class Broker {
   // These accessors let the simulation check the broker's state.
   const PartitionHost& host() const { return *host_; }
   const MetadataLedger& ledger() const { return *ledger_; }
-  const Membership& membership() const { return *membership_; }
+  const BrokerRegistration& membership() const { return *membership_; }
 
  private:
   struct Closing;
@@ -95,7 +95,7 @@ class Broker {
   // The steps of start(), in order.
   void run_at_start(std::function<void()> job, std::function<void()> then);
   void on_directories_open(const Status& status);
-  void on_seat_found(const Status& status);
+  void on_identity_found(const Status& status);
   void discover(std::function<void()> then);
   void recover(std::function<void()> then);
   void on_leader(BrokerId leader);
@@ -121,12 +121,12 @@ class Broker {
   std::unique_ptr<PartitionHost> host_;
   std::unique_ptr<Peers> peers_;
   std::unique_ptr<MetadataLedger> ledger_;
-  std::unique_ptr<Seat> seat_;
+  std::unique_ptr<QuorumIdentity> identity_;
   std::unique_ptr<Generations> generations_;
   std::unique_ptr<Quorum> quorum_;
   std::unique_ptr<ControllerChannel> controller_;
   std::unique_ptr<Forwarding> forwarding_;
-  std::unique_ptr<Membership> membership_;
+  std::unique_ptr<BrokerRegistration> membership_;
   std::unique_ptr<Reachability> reachability_;
   std::unique_ptr<AutomaticTopics> automatic_topics_;
   std::unique_ptr<ProducerIds> producer_ids_;

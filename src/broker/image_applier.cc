@@ -56,7 +56,7 @@ struct ImageApplier::Change {
 };
 
 ImageApplier::ImageApplier(const BrokerEnvironment& env, const BrokerConfig& config, ViewPublisher& views,
-                           PartitionHost& host, Peers& peers, const Membership& membership,
+                           PartitionHost& host, Peers& peers, const BrokerRegistration& membership,
                            Replication& replication, const ReplicaMoves& moves, Events events)
     : env_(env),
       config_(config),
@@ -491,7 +491,7 @@ void ImageApplier::retry_unopened() {
   next_change();
 }
 
-// The change makes Membership::on_applied() tell the controller where the replica is now.
+// The change makes BrokerRegistration::on_applied() tell the controller where the replica is now.
 void ImageApplier::on_moved(const partition::Partition& partition) {
   auto change = std::make_shared<Change>();
   change->image = views_.newest().image;

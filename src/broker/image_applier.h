@@ -18,7 +18,7 @@
 
 namespace millrace::broker {
 
-class Membership;
+class BrokerRegistration;
 class PartitionHost;
 class Peers;
 class ReplicaMoves;
@@ -35,8 +35,8 @@ class ImageApplier {
   };
 
   ImageApplier(const BrokerEnvironment& env, const BrokerConfig& config, ViewPublisher& views,
-               PartitionHost& host, Peers& peers, const Membership& membership, Replication& replication,
-               const ReplicaMoves& moves, Events events);
+               PartitionHost& host, Peers& peers, const BrokerRegistration& membership,
+               Replication& replication, const ReplicaMoves& moves, Events events);
 
   /// Queues an image; `delta` is what changed since the one before. `published` is called when the view has
   /// been posted to every loop.
@@ -92,7 +92,7 @@ class ImageApplier {
   ViewPublisher& views_;
   PartitionHost& host_;
   Peers& peers_;
-  const Membership& membership_;
+  const BrokerRegistration& membership_;
   Replication& replication_;
   const ReplicaMoves& moves_;
   const Events events_;

@@ -54,7 +54,7 @@ CommandTree tree_of(const CLI::App& app) {
 }
 
 template <class Options>
-concept ReturnsItsError = requires(Options options, Context context) { execute(options, context); };
+concept ReturnsItsError = requires(Options options, CommandContext context) { execute(options, context); };
 
 /// The commands that were added, with their options and the functions that run them.
 class CommandTable final : public Commands {
@@ -75,7 +75,7 @@ class CommandTable final : public Commands {
 
   CLI::App& app() { return app_; }
   /// Its values are set while the command line is parsed.
-  const Context& context() const { return context_; }
+  const CommandContext& context() const { return context_; }
   /// Creates an object that the parser fills in. It exists as long as this table.
   template <class Options, class... Arguments>
   Options& make_options(Arguments... arguments) {
@@ -185,7 +185,7 @@ class CommandTable final : public Commands {
 
   CLI::App& app_;
   std::vector<Leaf> leaves_;
-  Context context_;
+  CommandContext context_;
   std::vector<std::shared_ptr<void>> options_;
 };
 

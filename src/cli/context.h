@@ -6,7 +6,7 @@
 
 namespace millrace::cli {
 
-struct Context {
+struct CommandContext {
   ConnectionOptions connection;
   Output output = Output::text;
   /// How long commands wait for the operation that they have started.

@@ -59,7 +59,7 @@ bool Client::repeat_later(Retry& retry, const Target& target, ErrorCode code, bo
   if (lost_connection(code)) {
     if (target.kind == Target::Kind::broker && view_.broker(target.number) == nullptr)
       return false;  // fenced
-    distrust(target, code);
+    invalidate(target, code);
   } else {
     connections_.note_retriable_error();
   }
@@ -78,7 +78,7 @@ bool Client::repeat_later(Retry& retry, const Target& target, ErrorCode code, bo
   return true;
 }
 
-void Client::distrust(const Target& target, ErrorCode code) {
+void Client::invalidate(const Target& target, ErrorCode code) {
   switch (target.kind) {
     case Target::Kind::leader:
       if (is_temporary(code)) view_.forget_topic(target.name);

@@ -116,7 +116,7 @@ class Client {
   void reach(const Target& target, int64_t deadline_ms, Done<Link> done);
   /// Drops cached metadata of `target` that the error `code` shows to be outdated; the next use requests them
   /// again.
-  void distrust(const Target& target, ErrorCode code);
+  void invalidate(const Target& target, ErrorCode code);
   /// Drops the cached metadata of the topic.
   void forget_topic(const std::string& topic) { view_.forget_topic(topic); }
 
@@ -208,7 +208,7 @@ class Client {
     }
     const ErrorCode code = c->error_of ? c->error_of(*response) : ErrorCode::none;
     if (code != ErrorCode::none) {
-      distrust(c->target, code);
+      invalidate(c->target, code);
       if (is_retriable(code) &&
           repeat_later(c->retry, c->target, code, !c->options.once, [this, c] { attempt(c); })) {
         return;

@@ -111,7 +111,7 @@ class OffsetQuery : public std::enable_shared_from_this<OffsetQuery> {
     topics_.clear();
     for (const auto& [where, timestamp] : missing_) {
       topics_.insert(where.topic);
-      client_.distrust(Target::leader(where.topic, where.partition), ErrorCode::not_leader_or_follower);
+      client_.invalidate(Target::leader(where.topic, where.partition), ErrorCode::not_leader_or_follower);
     }
     client_.loop().call_after(kRoundPauseMs, [self = shared_from_this(), life = client_.life()] {
       if (!life.expired()) self->round();

@@ -168,12 +168,12 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
         change.without(request.id);
         if (!has_directory(p, request.id, known, request.log_dirs)) {
           if (!is_last_copy(p, request.id)) {
-            change.distrust(request.id);
+            change.mark_lossy(request.id);
             change.set_directory(request.id,
                                  request.log_dirs.size() == 1 ? request.log_dirs.front() : Uuid{});
           }
         } else if (damaged.contains(key)) {
-          change.distrust(request.id);
+          change.mark_lossy(request.id);
         } else if (!clean && (unsynced.contains(key) || !rules.of(topic).fsync)) {
           change.drop(request.id);
         }

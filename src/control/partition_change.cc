@@ -67,7 +67,7 @@ PartitionChange& PartitionChange::drop(BrokerId broker) {
   return *this;
 }
 
-PartitionChange& PartitionChange::distrust(BrokerId broker) {
+PartitionChange& PartitionChange::mark_lossy(BrokerId broker) {
   distrusted_.push_back(broker);
   return drop(broker);
 }

@@ -51,7 +51,7 @@ class PartitionChange {
   PartitionChange& drop(BrokerId broker);
   /// Like drop(), for a broker that is known to lack records. In addition, the broker cannot be elected as
   /// the last known leader.
-  PartitionChange& distrust(BrokerId broker);
+  PartitionChange& mark_lossy(BrokerId broker);
 
   /// Sets the data directory of the broker's replica; zero: unknown.
   PartitionChange& set_directory(BrokerId broker, const Uuid& directory);

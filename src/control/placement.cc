@@ -13,14 +13,14 @@
 namespace millrace::control {
 namespace {
 
-struct Seat {
+struct Candidate {
   BrokerId broker;
   std::string rack;
 };
 
 // Orders the brokers so that neighbours are in different racks as far as possible: the first of each rack,
 // the second of each, ...
-std::vector<Seat> interleaved(const meta::Image& image, bool usable) {
+std::vector<Candidate> interleaved(const meta::Image& image, bool usable) {
   std::map<std::string, std::vector<BrokerId>> racks;
   size_t count = 0;
   image.brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
@@ -28,13 +28,13 @@ std::vector<Seat> interleaved(const meta::Image& image, bool usable) {
     racks[b->rack.value_or("")].push_back(id);
     ++count;
   });
-  std::vector<Seat> seats;
-  for (size_t round = 0; seats.size() < count; ++round) {
+  std::vector<Candidate> candidates;
+  for (size_t round = 0; candidates.size() < count; ++round) {
     for (const auto& [rack, brokers] : racks) {
-      if (round < brokers.size()) seats.push_back({brokers[round], rack});
+      if (round < brokers.size()) candidates.push_back({brokers[round], rack});
     }
   }
-  return seats;
+  return candidates;
 }
 
 class Chooser {
@@ -44,11 +44,11 @@ class Chooser {
   bool full() const { return chosen_.size() == wanted_; }
   std::vector<BrokerId> take() { return std::move(chosen_); }
 
-  // Goes through `seats` once, starting at `from`; with `new_racks_only` it skips racks that already have a
+  // Goes through `candidates` once, starting at `from`; with `new_racks_only` it skips racks that already have a
   // replica.
-  void walk(const std::vector<Seat>& seats, size_t from, bool new_racks_only) {
-    for (size_t i = 0; i < seats.size() && !full(); ++i) {
-      const Seat& s = seats[(from + i) % seats.size()];
+  void walk(const std::vector<Candidate>& candidates, size_t from, bool new_racks_only) {
+    for (size_t i = 0; i < candidates.size() && !full(); ++i) {
+      const Candidate& s = candidates[(from + i) % candidates.size()];
       if (contains(chosen_, s.broker)) continue;
       if (new_racks_only && racks_.contains(s.rack)) continue;
       racks_.insert(s.rack);
@@ -101,8 +101,8 @@ Result<std::vector<std::vector<BrokerId>>> place(const meta::Image& image, size_
                                                  int16_t replication_factor, size_t start) {
   ASSERT(replication_factor > 0);
   const auto wanted = static_cast<size_t>(replication_factor);
-  const std::vector<Seat> usable = interleaved(image, true);
-  const std::vector<Seat> resting = interleaved(image, false);
+  const std::vector<Candidate> usable = interleaved(image, true);
+  const std::vector<Candidate> resting = interleaved(image, false);
   if (wanted > usable.size() + resting.size()) {
     return Error(
         ErrorCode::invalid_replication_factor,

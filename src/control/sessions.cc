@@ -150,7 +150,7 @@ void Controller::give_up_damaged(Draft& draft, TopicRules& rules, BrokerId broke
     const bool enough = in_sync.size() >= std::min(meta::min_insync_replicas(rule.min_insync, *p), others);
     if (in_sync.empty() || (!enough && p->leader != broker)) continue;
     PartitionChange change(draft.image(), key.topic, key.partition, rule);
-    if (enough) change.without(broker).distrust(broker);
+    if (enough) change.without(broker).mark_lossy(broker);
     if (!contains(in_sync, p->leader)) change.lead_by_one_of(in_sync);
     auto record = change.lead_anew().build();
     if (!record) continue;

@@ -104,7 +104,7 @@ Status get_all(const Field& in, std::vector<T>& out, Get get) {
   return {};
 }
 
-/// The framing of a file: see QuorumSeat.
+/// The framing of a file: see StoredIdentity.
 Bytes in_two_copies(const Bytes& message) {
   Bytes file;
   for (int copy = 0; copy < 2; ++copy) {
@@ -143,8 +143,8 @@ std::vector<BrokerId> Founding::nodes() const {
   return out;
 }
 
-raft::Membership Founding::membership() const {
-  raft::Membership m;
+raft::VoterSet Founding::membership() const {
+  raft::VoterSet m;
   for (const FoundingVoter& v : voters) {
     m.voters.push_back(v.node);
     if (!v.directory.is_zero()) m.directories.emplace_back(v.node, v.directory);
@@ -156,8 +156,8 @@ bool Founding::names(BrokerId node, const Uuid& directory) const {
   return contains(voters, FoundingVoter{node, directory});
 }
 
-Bytes encode(const QuorumSeat& m) {
-  pb::QuorumSeat out;
+Bytes encode(const StoredIdentity& m) {
+  pb::StoredIdentity out;
   put_founding(m.founding, *out.mutable_founding());
   if (!m.directory.is_zero()) out.set_directory_id(protobuf_uuid(m.directory));
   out.set_begun(m.begun);
@@ -165,11 +165,11 @@ Bytes encode(const QuorumSeat& m) {
   return in_two_copies(protobuf_bytes(out));
 }
 
-Result<QuorumSeat> decode_quorum_seat(ByteView bytes) {
+Result<StoredIdentity> decode_stored_identity(ByteView bytes) {
   if (const Result<ByteView> message = valid_copy(bytes); message.ok()) {
-    pb::QuorumSeat in;
+    pb::StoredIdentity in;
     TRY(parse_into(*message, in));
-    QuorumSeat m;
+    StoredIdentity m;
     TRY(get_founding(in.founding(), m.founding));
     TRY(get_uuid(in.directory_id(), m.directory));
     m.begun = in.begun();
@@ -178,7 +178,7 @@ Result<QuorumSeat> decode_quorum_seat(ByteView bytes) {
   }
   // Older files have no checksum and hold only a Founding. They were written after the metadata log was
   // created.
-  QuorumSeat before;
+  StoredIdentity before;
   pb::Founding in;
   if (bytes.empty() || bytes[0] != kFoundingBegins || !parse_into(bytes, in).ok() ||
       !get_founding(in, before.founding).ok() || before.founding.cluster_id.is_zero())

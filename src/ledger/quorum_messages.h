@@ -30,7 +30,7 @@ inline constexpr auto kForwardApi = static_cast<wire::ApiKey>(wire::kFirstPrivat
 /// visible to clients.
 inline constexpr auto kPublishedApi = static_cast<wire::ApiKey>(wire::kFirstPrivateApi + 5);
 
-/// The file in the first data directory that says how the quorum of this node began (QuorumSeat).
+/// The file in the first data directory that says how the quorum of this node began (StoredIdentity).
 inline constexpr std::string_view kFoundingFile = "quorum-founding";
 
 /// Compares the texts: two names of one host are different.
@@ -67,7 +67,7 @@ struct Founding {
 
   std::vector<BrokerId> nodes() const;
   /// The initial Raft membership: these voters, each with its directory.
-  raft::Membership membership() const;
+  raft::VoterSet membership() const;
   /// Whether `node` is a founding voter with this directory.
   bool names(BrokerId node, const Uuid& directory) const;
   /// The id of this quorum. Unlike a configured cluster id, it is never the same for two quorums.
@@ -80,8 +80,8 @@ struct Founding {
 
 /// A node's role in the quorum, stored outside the metadata log so that the loss of that log is noticed.
 /// The file holds two identical copies; one valid copy is enough. Each copy is a CRC-32C (u32, big-endian)
-/// followed by the QuorumSeat (controller.proto) that it covers.
-struct QuorumSeat {
+/// followed by the StoredIdentity (controller.proto) that it covers.
+struct StoredIdentity {
   Founding founding;
   Uuid directory;      // the node's directory id in the quorum; zero: the data directory's own id
   bool begun = false;  // a metadata log has been created
@@ -94,7 +94,7 @@ struct QuorumSeat {
   }
 };
 
-/// The content of the file quorum-addresses, which is framed like a QuorumSeat.
+/// The content of the file quorum-addresses, which is framed like a StoredIdentity.
 struct KnownAddresses {
   std::vector<NodeAddress> addresses;
 };
@@ -107,7 +107,7 @@ struct Generation {
   int64_t number = 0;
 };
 
-/// The content of a data directory's file `generation`, which is framed like a QuorumSeat.
+/// The content of a data directory's file `generation`, which is framed like a StoredIdentity.
 struct GenerationFile {
   Generation own;
   Uuid directory;  // the data directory that holds the file
@@ -179,7 +179,7 @@ struct PublishedRequest {
 };
 
 Bytes encode(const PublishedRequest& m);
-Bytes encode(const QuorumSeat& m);
+Bytes encode(const StoredIdentity& m);
 Bytes encode(const KnownAddresses& m);
 Bytes encode(const GenerationFile& m);
 Bytes encode(const HelloRequest& m);
@@ -190,7 +190,7 @@ Bytes encode(const ForwardRequest& m);
 Bytes encode(const ForwardReply& m);
 
 // Error of every decode: corrupt.
-Result<QuorumSeat> decode_quorum_seat(ByteView bytes);
+Result<StoredIdentity> decode_stored_identity(ByteView bytes);
 Result<KnownAddresses> decode_known_addresses(ByteView bytes);
 Result<GenerationFile> decode_generation_file(ByteView bytes);
 Result<HelloRequest> decode_hello_request(ByteView bytes);

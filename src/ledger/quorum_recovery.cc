@@ -9,24 +9,24 @@
 namespace millrace::ledger {
 namespace {
 
-constexpr size_t kSeatFileMax = 64 * 1024;
+constexpr size_t kIdentityFileMax = 64 * 1024;
 // Other nodes may be in later terms of the old quorum than the survivor.
 constexpr int64_t kSkippedTerms = 1'000;
 
 }  // namespace
 
-Result<QuorumSeat> read_quorum_seat(io::Disk& disk, const std::string& data_directory) {
+Result<StoredIdentity> read_stored_identity(io::Disk& disk, const std::string& data_directory) {
   const std::string path = io::join_path(data_directory, kFoundingFile);
-  TRY_ASSIGN(const Bytes bytes, disk.read_file(path, kSeatFileMax));
-  Result<QuorumSeat> seat = decode_quorum_seat(bytes);
-  if (!seat.ok()) return Error(ErrorCode::corrupt, path + ": " + seat.error().message);
-  return seat;
+  TRY_ASSIGN(const Bytes bytes, disk.read_file(path, kIdentityFileMax));
+  Result<StoredIdentity> identity = decode_stored_identity(bytes);
+  if (!identity.ok()) return Error(ErrorCode::corrupt, path + ": " + identity.error().message);
+  return identity;
 }
 
-// Until the seat is written, the log names a voter whose directory id no node has, so nothing is elected.
+// Until the identity is written, the log names a voter whose directory id no node has, so nothing is elected.
 Status recover_quorum(io::Disk& disk, const io::Clock& clock, const std::string& data_directory,
                       BrokerId node, const Uuid& voter_directory) {
-  TRY_ASSIGN(const QuorumSeat old, read_quorum_seat(disk, data_directory));
+  TRY_ASSIGN(const StoredIdentity old, read_stored_identity(disk, data_directory));
   const std::string path = io::join_path(data_directory, kMetadataLogDirectory);
   RaftStore store(disk, clock, Trace());
   TRY(store.open(path, true));
@@ -59,7 +59,7 @@ Status recover_quorum(io::Disk& disk, const io::Clock& clock, const std::string&
   TRY(store.append({{from.index + 1, term, raft::EntryKind::membership, membership}}));
   TRY(store.close());
   return disk.replace_file(io::join_path(data_directory, kFoundingFile),
-                           encode(QuorumSeat{founding, voter_directory, true, false}));
+                           encode(StoredIdentity{founding, voter_directory, true, false}));
 }
 
 }  // namespace millrace::ledger

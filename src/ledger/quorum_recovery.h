@@ -17,8 +17,8 @@ namespace millrace::ledger {
 
 inline constexpr std::string_view kMetadataLogDirectory = "__cluster_metadata-0";
 
-/// The seat file of a data directory. Errors: not_found, corrupt, io_error.
-Result<QuorumSeat> read_quorum_seat(io::Disk& disk, const std::string& data_directory);
+/// The identity file of a data directory. Errors: not_found, corrupt, io_error.
+Result<StoredIdentity> read_stored_identity(io::Disk& disk, const std::string& data_directory);
 
 /// Makes `node` the only voter, with the new directory id `voter_directory`. `data_directory` is the first of
 /// its log.dirs; no broker may use it. Blocking. If it is interrupted, call it again. Errors: not_found (no

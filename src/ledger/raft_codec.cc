@@ -21,7 +21,7 @@ Status get_directory(const std::string& in, Uuid& out) {
   return in.empty() || parse_protobuf_uuid(in, out) ? Status() : not_raft("not a directory");
 }
 
-void put_part(const raft::Membership& in, pb::RaftMembership& out) {
+void put_part(const raft::VoterSet& in, pb::RaftMembership& out) {
   for (const raft::NodeId n : in.voters) out.add_voters(n.v);
   for (const raft::NodeId n : in.learners) out.add_learners(n.v);
   for (const auto& [node, directory] : in.directories) {
@@ -31,7 +31,7 @@ void put_part(const raft::Membership& in, pb::RaftMembership& out) {
   }
 }
 
-Status get_part(const pb::RaftMembership& in, raft::Membership& out) {
+Status get_part(const pb::RaftMembership& in, raft::VoterSet& out) {
   for (const int32_t n : in.voters()) out.voters.emplace_back(n);
   for (const int32_t n : in.learners()) out.learners.emplace_back(n);
   for (const pb::RaftVoterDirectory& d : in.directories()) {

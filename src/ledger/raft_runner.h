@@ -30,7 +30,7 @@ class RaftRunner {
   struct Quorum {
     BrokerId self;
     /// Used if the log contains no membership.
-    raft::Membership initial;
+    raft::VoterSet initial;
     /// See raft::Options::may_vote.
     bool may_vote = true;
     Uuid directory;
@@ -103,7 +103,7 @@ class RaftRunner {
   /// DescribeQuorum reports the next four values.
   LogIndex commit_index() const { return raft_->commit_index(); }
   LogIndex end_index() const { return raft_->log().last_index(); }
-  const raft::Membership& membership() const { return raft_->membership(); }
+  const raft::VoterSet& membership() const { return raft_->membership(); }
   std::vector<raft::PeerStatus> peers() const { return raft_->peers(); }
   /// As raft::Raft::led_until_mono_ms; INT64_MIN before start().
   int64_t led_until_mono_ms() const { return raft_ ? raft_->led_until_mono_ms() : INT64_MIN; }

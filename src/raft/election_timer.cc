@@ -18,7 +18,7 @@ void ElectionTimer::reset(int64_t now_ms) {
   deadline_ms_ = now_ms + timeout_ms_ + static_cast<int64_t>(next_random() % spread);
 }
 
-void ElectionTimer::on_campaign(const Membership& membership, int64_t now_ms) {
+void ElectionTimer::on_campaign(const VoterSet& membership, int64_t now_ms) {
   reset(now_ms);
   if (now_ms < hasty_until_ms_) {
     // Try again soon: other voters may not know yet that the leader's process has ended, or may have stood at
@@ -29,7 +29,7 @@ void ElectionTimer::on_campaign(const Membership& membership, int64_t now_ms) {
   }
 }
 
-void ElectionTimer::on_leader_gone(NodeId leader, const Membership& membership, bool may_stand,
+void ElectionTimer::on_leader_gone(NodeId leader, const VoterSet& membership, bool may_stand,
                                    int64_t now_ms) {
   gone_ = leader;
   hasty_until_ms_ = now_ms + timeout_ms_;
@@ -39,7 +39,7 @@ void ElectionTimer::on_leader_gone(NodeId leader, const Membership& membership, 
 }
 
 /// How long this voter waits so that voters with lower ids can stand for election first.
-int64_t ElectionTimer::turn_ms(const Membership& membership) const {
+int64_t ElectionTimer::turn_ms(const VoterSet& membership) const {
   int64_t before = 0;
   for (const NodeId node : membership.voters) before += node < self_ && node != gone_ ? 1 : 0;
   return std::min(before * kTurnMs, timeout_ms_ / 2);

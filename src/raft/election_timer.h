@@ -18,16 +18,16 @@ class ElectionTimer {
   void reset(int64_t now_ms);
   void expire(int64_t now_ms) { deadline_ms_ = now_ms; }
   /// This node starts an election: sets the deadline for the next attempt.
-  void on_campaign(const Membership& membership, int64_t now_ms);
+  void on_campaign(const VoterSet& membership, int64_t now_ms);
 
   /// Call when the leader's process has ended. For one election timeout, the voters use short delays, so that
   /// they start elections in the order of their ids. `may_stand`: this node may be a candidate.
-  void on_leader_gone(NodeId leader, const Membership& membership, bool may_stand, int64_t now_ms);
+  void on_leader_gone(NodeId leader, const VoterSet& membership, bool may_stand, int64_t now_ms);
   /// Ends the period of short delays that on_leader_gone() began.
   void on_leader_found() { hasty_until_ms_ = 0; }
 
  private:
-  int64_t turn_ms(const Membership& membership) const;
+  int64_t turn_ms(const VoterSet& membership) const;
   uint64_t next_random();
 
   const NodeId self_;

@@ -72,8 +72,8 @@ LogIndex EntryLog::newest_at_or_below(LogIndex upto, Term term) const {
   return std::max(i, base_index_);
 }
 
-const Membership& EntryLog::membership_at(LogIndex index) const {
-  const Membership* found = &memberships_.front().second;
+const VoterSet& EntryLog::membership_at(LogIndex index) const {
+  const VoterSet* found = &memberships_.front().second;
   for (const auto& [at, membership] : memberships_) {
     if (at <= index) found = &membership;
   }

@@ -35,16 +35,16 @@ class EntryLog {
   LogIndex newest_at_or_below(LogIndex upto, Term term) const;
 
   /// The membership in force: the newest one in the log, committed or not (thesis 4.1).
-  const Membership& membership() const { return memberships_.back().second; }
+  const VoterSet& membership() const { return memberships_.back().second; }
   LogIndex membership_index() const { return memberships_.back().first; }
   /// The membership as of `index`, which must not be before the base.
-  const Membership& membership_at(LogIndex index) const;
+  const VoterSet& membership_at(LogIndex index) const;
 
  private:
   LogIndex base_index_;
   Term base_term_;
   std::deque<Entry> entries_;
-  std::vector<std::pair<LogIndex, Membership>> memberships_;  // never empty; [0] is as of base_index_
+  std::vector<std::pair<LogIndex, VoterSet>> memberships_;  // never empty; [0] is as of base_index_
 };
 
 }  // namespace millrace::raft

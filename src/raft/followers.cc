@@ -9,7 +9,7 @@
 namespace millrace::raft {
 
 void Followers::refresh(int64_t now_ms) {
-  const Membership& m = log_.membership();
+  const VoterSet& m = log_.membership();
   std::erase_if(progress_, [&m](const auto& p) { return !m.contains(p.first); });
   for (const std::vector<NodeId>* nodes : {&m.voters, &m.learners}) {
     for (const NodeId node : *nodes) {

@@ -1,4 +1,4 @@
-// Membership changes: thesis 4, one server at a time.
+// VoterSet changes: thesis 4, one server at a time.
 #include <algorithm>
 
 #include "base/assert.h"
@@ -23,7 +23,7 @@ Result<LogIndex> Raft::change_membership(ChangeKind kind, NodeId node, Now now, 
   if (log_.membership_index() > commit_ || first_of_term_ > commit_) {
     return Error(ErrorCode::concurrent_transactions, "an earlier change is not committed yet");
   }
-  Membership next = membership();
+  VoterSet next = membership();
   switch (kind) {
     case ChangeKind::add_learner:
       if (node.v < 0 || next.contains(node))

@@ -26,7 +26,7 @@ Result<std::unique_ptr<Raft>> Raft::open(Options options, Restored restored, Now
                    "raft: entry " + std::to_string(e.index.v) + " does not follow the one before");
     }
     if (e.kind == EntryKind::membership) {
-      const Result<Membership> m = decode_membership(e.payload.view());
+      const Result<VoterSet> m = decode_membership(e.payload.view());
       if (!m.ok()) return m.error();
     }
     log.append(std::move(e));

@@ -50,7 +50,7 @@ struct Restored {
   HardState hard_state;
   std::optional<Snapshot> snapshot;
   std::vector<Entry> entries;  // consecutive; may include entries that the snapshot covers
-  Membership initial;          // used if neither the snapshot nor the entries contain a membership
+  VoterSet initial;            // used if neither the snapshot nor the entries contain a membership
 };
 
 enum class ChangeKind : uint8_t { add_learner, promote_learner, remove };
@@ -110,7 +110,7 @@ class Raft {
   LogIndex commit_index() const { return commit_; }
   LogIndex delivered_index() const { return delivered_; }
   const EntryLog& log() const { return log_; }
-  const Membership& membership() const { return log_.membership(); }
+  const VoterSet& membership() const { return log_.membership(); }
   /// The followers' states; empty unless this node leads.
   std::vector<PeerStatus> peers() const { return followers_.statuses(); }
   /// The time until which this node was certainly still the leader: a majority has answered a message sent at

@@ -42,7 +42,7 @@ void put_directories(const std::vector<std::pair<NodeId, Uuid>>& directories, By
   }
 }
 
-bool take_directories(ByteView& rest, Membership& m) {
+bool take_directories(ByteView& rest, VoterSet& m) {
   if (rest.empty()) return true;
   if (rest.size() < 4) return false;
   const auto count = load_be<uint32_t>(rest.data());
@@ -61,27 +61,27 @@ bool take_directories(ByteView& rest, Membership& m) {
 
 }  // namespace
 
-const Uuid* Membership::directory_of(NodeId node) const {
+const Uuid* VoterSet::directory_of(NodeId node) const {
   for (const auto& [n, directory] : directories) {
     if (n == node) return &directory;
   }
   return nullptr;
 }
 
-bool Membership::votes_with(NodeId node, const Uuid& directory) const {
+bool VoterSet::votes_with(NodeId node, const Uuid& directory) const {
   const Uuid* known = directory_of(node);
   return is_voter(node) && (known == nullptr || directory.is_zero() || *known == directory);
 }
 
-bool Membership::is_voter(NodeId node) const {
+bool VoterSet::is_voter(NodeId node) const {
   return std::binary_search(voters.begin(), voters.end(), node);
 }
 
-bool Membership::is_learner(NodeId node) const {
+bool VoterSet::is_learner(NodeId node) const {
   return std::binary_search(learners.begin(), learners.end(), node);
 }
 
-Bytes encode_membership(const Membership& membership) {
+Bytes encode_membership(const VoterSet& membership) {
   Bytes out;
   put_nodes(membership.voters, out);
   put_nodes(membership.learners, out);
@@ -89,8 +89,8 @@ Bytes encode_membership(const Membership& membership) {
   return out;
 }
 
-Result<Membership> decode_membership(ByteView bytes) {
-  Membership m;
+Result<VoterSet> decode_membership(ByteView bytes) {
+  VoterSet m;
   if (!take_nodes(bytes, m.voters) || !take_nodes(bytes, m.learners) || !take_directories(bytes, m) ||
       !bytes.empty() || m.voters.empty()) {
     return Error(ErrorCode::corrupt, "not a membership");

@@ -22,7 +22,7 @@ inline constexpr NodeId kNobody = kNoBroker;
 enum class EntryKind : uint8_t {
   payload = 0,     // data of the state machine
   no_op = 1,       // a new leader's first entry: earlier entries are committed with it
-  membership = 2,  // an encoded Membership, in force as soon as it is in the log
+  membership = 2,  // an encoded VoterSet, in force as soon as it is in the log
 };
 
 struct Entry {
@@ -33,7 +33,7 @@ struct Entry {
 };
 
 /// The nodes that vote and the nodes that only follow. Both lists are sorted, and no node is in both.
-struct Membership {
+struct VoterSet {
   std::vector<NodeId> voters;
   std::vector<NodeId> learners;
   /// For each voter, the id of the directory with its Raft state, if known; sorted by node. A listed voter
@@ -48,17 +48,17 @@ struct Membership {
   bool is_learner(NodeId node) const;
   bool contains(NodeId node) const { return is_voter(node) || is_learner(node); }
   size_t majority() const { return voters.size() / 2 + 1; }
-  bool operator==(const Membership&) const = default;
+  bool operator==(const VoterSet&) const = default;
 };
 
 /// Big-endian:
 ///   count of voters u32 | voters i32 each
 ///   count of learners u32 | learners i32 each
 ///   count of directories u32 | for each: node i32 | directory id 16 bytes     (absent if there are none)
-Bytes encode_membership(const Membership& membership);
+Bytes encode_membership(const VoterSet& membership);
 /// Errors: corrupt (wrong lengths, not sorted, a node twice, no voter, a directory of a node that is no
 /// voter).
-Result<Membership> decode_membership(ByteView bytes);
+Result<VoterSet> decode_membership(ByteView bytes);
 
 /// The state that must survive a crash, besides log and snapshot.
 struct HardState {
@@ -72,7 +72,7 @@ struct HardState {
 struct SnapshotMeta {
   LogIndex index{0};
   Term term{0};
-  Membership membership;
+  VoterSet membership;
 
   bool operator==(const SnapshotMeta&) const = default;
 };

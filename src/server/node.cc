@@ -56,7 +56,7 @@ struct DescriptorShares {
 };
 
 // Data files take precedence over connections: a file that cannot be opened counts as a disk failure.
-DescriptorShares share_descriptors(const ServerConfig& config, io::Host& host, const Neighbourhood& around) {
+DescriptorShares share_descriptors(const ServerConfig& config, io::Host& host, const SharedProcess& around) {
   DescriptorShares shares;
   uint64_t left = host.descriptor_limit() / around.nodes;
   if (!config.service_roles.empty()) {
@@ -79,7 +79,7 @@ size_t request_bytes_max(const ServerConfig& config, size_t nodes) {
 
 /// Retries while the port is taken: the system may have given it to an outgoing connection for a moment.
 template <class Listen>
-auto listen_patiently(const Listen& listen) {
+auto listen_with_retries(const Listen& listen) {
   const auto until = std::chrono::steady_clock::now() + kPortPatience;
   for (;;) {
     auto made = listen();
@@ -92,7 +92,7 @@ auto listen_patiently(const Listen& listen) {
 template <class Listen>
 Status open_listener(const Listener& l, const Listen& listen) {
   const Status opened =
-      listen_patiently([&] { return listen(l.name, io::Endpoint{l.address.host, l.address.port}); });
+      listen_with_retries([&] { return listen(l.name, io::Endpoint{l.address.host, l.address.port}); });
   if (opened.ok()) return {};
   return Error(opened.code(),
                "listener " + l.name + "://" + l.address.to_string() + ": " + opened.error().message);
@@ -128,7 +128,7 @@ http::ServerConfig admin_server_config(const ServerConfig& config, const HostPor
 }  // namespace
 
 // Blocks each loop inside one event until `over` is set.
-struct Node::Standstill {
+struct Node::Suspension {
   std::mutex mutex;
   std::condition_variable moved;
   size_t suspended = 0;
@@ -136,17 +136,17 @@ struct Node::Standstill {
 };
 
 Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storage_lost,
-           Neighbourhood neighbourhood)
+           SharedProcess shared_process)
     : config_(std::move(config)),
-      neighbourhood_(neighbourhood),
+      shared_process_(shared_process),
       on_storage_lost_(std::move(on_storage_lost)),
       recent_log_(sink),
       trace_levels_(&recent_log_, config_.log_level),
       trace_(&trace_levels_, "server", TraceLevel::debug),
-      request_memory_(request_bytes_max(config_, neighbourhood_.nodes)) {
+      request_memory_(request_bytes_max(config_, shared_process_.nodes)) {
   const size_t loop_count = config_.loops != 0 ? config_.loops : host_.cores();
   disk_ = std::make_unique<io::PosixDisk>(io::PosixDiskOptions{
-      share_descriptors(config_, host_, neighbourhood_).files,
+      share_descriptors(config_, host_, shared_process_).files,
       std::clamp(config_.recovery_threads * config_.log_dirs.size(), kDiskThreadsMin, kDiskThreadsMax)});
   control_ = std::make_unique<net::LoopThread>(net::LoopOptions{"control", 0});
   loops_ = std::make_unique<net::LoopGroup>(loop_count, net::LoopOptions{"loop", 0});
@@ -164,7 +164,7 @@ Node::Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storag
   tcp.handshake_loop = [this]() -> net::LoopThread& { return loops_->at(loops_->size() - 1); };
   networks_ = std::make_unique<ListenerNetworks>(
       config_, *control_, tcp, *disk_, trace_.named("net"),
-      neighbourhood_.gated ? std::optional(neighbourhood_.reach) : std::nullopt);
+      shared_process_.gated ? std::optional(shared_process_.reach) : std::nullopt);
 }
 
 Node::~Node() = default;
@@ -334,7 +334,7 @@ void Node::make_server() {
       .in_flight_max = static_cast<size_t>(config_.number("queued.max.requests")),
       .idle_ms_max = config_.number("connections.max.idle.ms"),
   };
-  options.connections_max = share_descriptors(config_, host_, neighbourhood_).clients;
+  options.connections_max = share_descriptors(config_, host_, shared_process_).clients;
   options.internal_connections_max = kInternalConnectionsMax;
   options.sasl = logins_.listeners();
   options.request_memory = &request_memory_;
@@ -380,7 +380,8 @@ Status Node::listen_admin() {
     admin_ = std::move(*started);
     return {};
   };
-  if (config_.value("admin.listener").source != ConfigSource::default_value) return listen_patiently(listen);
+  if (config_.value("admin.listener").source != ConfigSource::default_value)
+    return listen_with_retries(listen);
   // This port is a default, not a setting. If another node on this machine uses it, try the next ones.
   Status listening = listen();
   for (uint16_t i = 1; i < kAdminPortsTried && listening.code() == ErrorCode::already_exists; ++i) {
@@ -410,7 +411,7 @@ http::ServerEnvironment Node::http_environment() {
   return {.trace = trace_,
           .authenticator = authenticator,
           .metrics = http_metrics_,
-          .connections_max = share_descriptors(config_, host_, neighbourhood_).each_service};
+          .connections_max = share_descriptors(config_, host_, shared_process_).each_service};
 }
 
 http::Response Node::health() const {
@@ -428,8 +429,8 @@ http::Response Node::health() const {
     return told(503, "starting",
                 "waiting for " + (has_broker_ ? server_->broker().waiting_for() : "its listeners"));
   }
-  const std::string ailment = server_->broker().ailment();
-  if (!ailment.empty()) return told(503, "storage_failed", ailment);
+  const std::string health_problem = server_->broker().health_problem();
+  if (!health_problem.empty()) return told(503, "storage_failed", health_problem);
   if (const auto alone = server_->broker().no_controller())
     return told(alone->leads ? 200 : 503, "no_controller", alone->reason);
   // Status 200: the broker works, and a restart would not help.
@@ -557,27 +558,27 @@ void Node::kill() {
 }
 
 void Node::pause() {
-  ASSERT(standstill_ == nullptr);
-  standstill_ = std::make_shared<Standstill>();
+  ASSERT(suspension_ == nullptr);
+  suspension_ = std::make_shared<Suspension>();
   const std::vector<io::Loop*> loops = all_loops();
   for (io::Loop* loop : loops) {
-    loop->post([s = standstill_] {
+    loop->post([s = suspension_] {
       std::unique_lock lock(s->mutex);
       ++s->suspended;
       s->moved.notify_all();
       s->moved.wait(lock, [&] { return s->over; });
     });
   }
-  std::unique_lock lock(standstill_->mutex);
-  standstill_->moved.wait(lock, [&] { return standstill_->suspended == loops.size(); });
+  std::unique_lock lock(suspension_->mutex);
+  suspension_->moved.wait(lock, [&] { return suspension_->suspended == loops.size(); });
 }
 
 void Node::resume() {
-  const auto standstill = std::exchange(standstill_, nullptr);
-  if (standstill == nullptr) return;
-  const std::lock_guard lock(standstill->mutex);
-  standstill->over = true;
-  standstill->moved.notify_all();
+  const auto suspension = std::exchange(suspension_, nullptr);
+  if (suspension == nullptr) return;
+  const std::lock_guard lock(suspension->mutex);
+  suspension->over = true;
+  suspension->moved.notify_all();
 }
 
 std::shared_ptr<const broker::View> Node::view(std::chrono::milliseconds timeout) {

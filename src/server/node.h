@@ -33,7 +33,7 @@ namespace millrace::server {
 class SchemaFollower;
 
 /// Settings for a node that shares its process with other nodes.
-struct Neighbourhood {
+struct SharedProcess {
   size_t nodes = 1;  // number of nodes in this process; they share its file descriptors
   /// Whether the node uses a GatedNetwork, which set_reach() and kill() need to block its traffic.
   bool gated = false;
@@ -46,7 +46,7 @@ class Node {
   /// nothing until it is restarted with repaired directories. The callback may set a flag or wake a thread,
   /// but must not stop the node.
   Node(ServerConfig config, TraceSink* sink, std::function<void()> on_storage_lost = nullptr,
-       Neighbourhood neighbourhood = {});
+       SharedProcess shared_process = {});
   ~Node();
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
@@ -102,10 +102,10 @@ class Node {
   void watch_certificates();
   std::vector<std::string> warnings() const;
 
-  struct Standstill;
+  struct Suspension;
 
   const ServerConfig config_;
-  const Neighbourhood neighbourhood_;
+  const SharedProcess shared_process_;
   const std::function<void()> on_storage_lost_;
   RecentLog recent_log_;
   TraceLevels trace_levels_;
@@ -128,7 +128,7 @@ class Node {
   std::unique_ptr<SchemaFollower> schemas_;
   std::atomic<bool> ending_{false};
   std::atomic<bool> killed_{false};
-  std::shared_ptr<Standstill> standstill_;  // while paused
+  std::shared_ptr<Suspension> suspension_;  // while paused
 };
 
 }  // namespace millrace::server

@@ -11,10 +11,10 @@
 
 namespace millrace::share {
 
-struct TopicPartition {
+struct TopicIdPartition {
   Uuid topic_id;
   int32_t partition = 0;
-  auto operator<=>(const TopicPartition&) const = default;
+  auto operator<=>(const TopicIdPartition&) const = default;
 };
 
 /// The numbers are those of Kafka's records and requests.

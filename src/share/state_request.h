@@ -11,7 +11,7 @@ namespace millrace::share {
 
 struct StateKey {
   std::string group;
-  TopicPartition at;
+  TopicIdPartition at;
   auto operator<=>(const StateKey&) const = default;
 
   /// The key of FindCoordinator; its hash selects the partition of __share_group_state.

@@ -31,7 +31,7 @@ ErrorCode Coordinator::check(const Request& request, bool known) const {
                                                         : ErrorCode::invalid_producer_id_mapping;
 }
 
-void Coordinator::handle(Token token, const Request& request, const Context&, Now now, Output& out) {
+void Coordinator::handle(Token token, const Request& request, const RequestContext&, Now now, Output& out) {
   out.needs_barrier = std::holds_alternative<Describe>(request.what);  // tools abort what they are shown
   const auto it = entries_.find(request.id);
   if (const ErrorCode error = check(request, it != entries_.end()); error != ErrorCode::none)
@@ -49,7 +49,7 @@ void Coordinator::handle(Token token, const Request& request, const Context&, No
   schedule(*it);
 }
 
-void Coordinator::handle(Token token, const List& request, const Context&, Now, Output& out) const {
+void Coordinator::handle(Token token, const List& request, const RequestContext&, Now, Output& out) const {
   out.needs_barrier = true;  // a transaction that is not listed counts as hanging
   Response response;
   for (const auto& [id, entry] : entries_) {

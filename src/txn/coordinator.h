@@ -36,8 +36,8 @@ class Coordinator {
   void configure(Settings settings) { settings_ = std::move(settings); }
 
   /// Each token is answered exactly once, in this Output or a later one.
-  void handle(Token token, const Request& request, const Context&, Now now, Output& out);
-  void handle(Token token, const List& request, const Context&, Now now, Output& out) const;
+  void handle(Token token, const Request& request, const RequestContext&, Now now, Output& out);
+  void handle(Token token, const List& request, const RequestContext&, Now now, Output& out) const;
   void on_event(const MarkersWritten& written, Now now, Output& out);
   /// The records of `refused` were not appended, and its markers were not sent.
   void on_refused(const Output& refused, Now now, Output& out);

@@ -80,7 +80,7 @@ inline bool marker_is_done(ErrorCode error) {
 
 // The remaining types are those that ledger/machine_runner.h asks for.
 using Token = Strong<struct TokenTag, uint64_t>;
-struct Context {
+struct RequestContext {
   std::optional<std::string>
       user{};  // whose share of the coordinator pays; nullopt: the request is not limited
 };

@@ -214,7 +214,7 @@ void PlainWriter::answered(int32_t partition, int64_t invoked, const std::vector
   } else {
     (note.outcome == Outcome::fail ? stage_.book.refused : stage_.book.unknown) += count;
     stage_.book.error(acks_ == -1 ? "produce" : "produce (acks=1)", code);
-    client_.distrust(client::Target::leader(topic_.name, partition), ErrorCode::not_leader_or_follower);
+    client_.invalidate(client::Target::leader(topic_.name, partition), ErrorCode::not_leader_or_follower);
   }
   if (--under_way_ == 0 && stopped_) return std::exchange(stopped_, nullptr)();
   const int64_t pause =

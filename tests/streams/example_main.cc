@@ -35,7 +35,7 @@ Formats json_values() {
 }
 
 void red_widgets(TopologyBuilder& builder) {
-  const auto is_red = [](const Record& widget, Context&) {
+  const auto is_red = [](const Record& widget, ProcessorContext&) {
     const Value* colour = widget.value.kind() == serde::Kind::map ? widget.value.find("colour") : nullptr;
     return colour != nullptr && *colour == Value::string("RED");
   };
@@ -55,12 +55,12 @@ std::string_view field_of(const Record& line, int index) {
 }
 
 /// From "movie::title".
-KeyValue parse_movie(const Record& line, Context&) {
+KeyValue parse_movie(const Record& line, ProcessorContext&) {
   return {Value::bytes(as_bytes(field_of(line, 0))), Value::string(field_of(line, 1))};
 }
 
 /// From "user::movie::rating". A bad line gets no key, so the aggregation skips it.
-KeyValue parse_rating(const Record& line, Context&) {
+KeyValue parse_rating(const Record& line, ProcessorContext&) {
   const std::string_view text = field_of(line, 2);
   int rating = 0;
   if (std::from_chars(text.data(), text.data() + text.size(), rating).ec != std::errc()) return {};
@@ -76,13 +76,14 @@ void rated_movies(TopologyBuilder& builder) {
   const Table movies = builder.table({"movies", json}, {"movies-store", json});
 
   const Aggregator count_and_sum{
-      .initial = [](Context& task) { return task.arena().array({Value::integer(0), Value::integer(0)}); },
+      .initial =
+          [](ProcessorContext& task) { return task.arena().array({Value::integer(0), Value::integer(0)}); },
       .add =
-          [](const Record& rating, Value state, Context& task) {
+          [](const Record& rating, Value state, ProcessorContext& task) {
             return task.arena().array({Value::integer(state[0].as_integer() + 1),
                                        Value::integer(state[1].as_integer() + rating.value.as_integer())});
           }};
-  const auto divide = [](const Record& row, Context&) {
+  const auto divide = [](const Record& row, ProcessorContext&) {
     return Value::real(static_cast<double>(row.value[1].as_integer()) /
                        static_cast<double>(row.value[0].as_integer()));
   };
@@ -91,7 +92,7 @@ void rated_movies(TopologyBuilder& builder) {
   const Table averages = builder.project(sums, each_task(divide));
   builder.sink(builder.to_stream(averages), {"average-ratings", json});
 
-  const auto with_title = [](const Record& average, Value title, Context& task) {
+  const auto with_title = [](const Record& average, Value title, ProcessorContext& task) {
     return task.arena().map({Value::string("title"), title, Value::string("rating"), average.value});
   };
   const Table rated = builder.join(averages, movies, {.joiner = each_task(with_title)});

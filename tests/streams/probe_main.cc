@@ -58,12 +58,13 @@ Aggregation aggregation_of(const ProgramStep& s, const Materialized& store) {
                                                    {"sliding", WindowKind::sliding},
                                                    {"session", WindowKind::session}};
   const Mix mix{s.id};
-  Aggregator aggregator{.initial = [](Context&) { return Value::integer(0); },
-                        .add = [mix](const Record& r, Value state, Context&) { return mix(state, r.value); },
-                        .undo = [mix](const Record& r, Value state, Context&) { return mix(r.value, state); },
-                        .merge = [mix](Value first, Value second, Context&) { return mix(first, second); }};
+  Aggregator aggregator{
+      .initial = [](ProcessorContext&) { return Value::integer(0); },
+      .add = [mix](const Record& r, Value state, ProcessorContext&) { return mix(state, r.value); },
+      .undo = [mix](const Record& r, Value state, ProcessorContext&) { return mix(r.value, state); },
+      .merge = [mix](Value first, Value second, ProcessorContext&) { return mix(first, second); }};
   if (s.operation == "aggregate" && s.kind == "-")
-    aggregator.add = [mix](const Record& r, Value state, Context&) {
+    aggregator.add = [mix](const Record& r, Value state, ProcessorContext&) {
       return value_of(mix(state, r.value).as_integer());
     };
   return {store,
@@ -79,23 +80,27 @@ size_t add_join(TopologyBuilder& builder, const ProgramStep& s, size_t left, siz
   const JoinKind kind = s.kind == "inner"  ? JoinKind::inner
                         : s.kind == "left" ? JoinKind::left
                                            : JoinKind::outer;
-  const Joiner joiner = [mix](const Record& r, Value other, Context&) { return mix(r.value, other); };
+  const Joiner joiner = [mix](const Record& r, Value other, ProcessorContext&) {
+    return mix(r.value, other);
+  };
   const Join how{kind, each_task(joiner), store.name, store.formats, store.formats};
   if (s.operation == "window_join")
     return builder.join(Stream{left}, Stream{right}, how, {s.a, s.b, s.grace, s.flag}).node;
   if (s.operation == "lookup_join") return builder.join(Stream{left}, Table{right}, how).node;
   if (s.operation == "table_join") return builder.join(Table{left}, Table{right}, how).node;
-  const Mapper foreign_key = [mix](const Record& r, Context&) { return key_of(mix(r)); };
+  const Mapper foreign_key = [mix](const Record& r, ProcessorContext&) { return key_of(mix(r)); };
   return builder.join(Table{left}, Table{right}, each_task(foreign_key), how, store).node;
 }
 
 size_t add_step(TopologyBuilder& builder, const ProgramStep& s, size_t in, size_t other,
                 const Formats& formats) {
   const Mix mix{s.id};
-  const Predicate keep = [mix](const Record& r, Context&) { return mix(r) % 4 != 0; };
-  const Mapper map = [mix](const Record& r, Context&) { return value_of(mix(r)); };
-  const Rekeyer rekey = [mix](const Record& r, Context&) { return KeyValue{key_of(mix(r)), r.value}; };
-  const FlatMapper expand = [mix](const Record& r, Context& context) {
+  const Predicate keep = [mix](const Record& r, ProcessorContext&) { return mix(r) % 4 != 0; };
+  const Mapper map = [mix](const Record& r, ProcessorContext&) { return value_of(mix(r)); };
+  const Rekeyer rekey = [mix](const Record& r, ProcessorContext&) {
+    return KeyValue{key_of(mix(r)), r.value};
+  };
+  const FlatMapper expand = [mix](const Record& r, ProcessorContext& context) {
     return context.arena()
         .array({r.value, Value::integer(mix(r))})
         .items()

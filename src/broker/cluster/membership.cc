@@ -5,7 +5,7 @@
 
 #include "base/contains.h"
 #include "broker/cluster/controller_channel.h"
-#include "broker/quorum/seat.h"
+#include "broker/quorum/quorum_identity.h"
 #include "broker/request/view_publisher.h"
 #include "broker/storage/partition_host.h"
 #include "control/features.h"
@@ -39,15 +39,16 @@ void report_replicas_not_found(const View& view, control::RegisterBroker& reques
 
 }  // namespace
 
-Membership::Membership(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-                       const PartitionHost& host, MetadataLedger& metadata, const Seat& seat,
-                       ControllerChannel& controller, Events events)
+BrokerRegistration::BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config,
+                                       const ViewPublisher& views, const PartitionHost& host,
+                                       MetadataLedger& metadata, const QuorumIdentity& identity,
+                                       ControllerChannel& controller, Events events)
     : env_(env),
       config_(config),
       views_(views),
       host_(host),
       ledger_(metadata),
-      seat_(seat),
+      identity_(identity),
       controller_(controller),
       events_(std::move(events)),
       hand_over_(*env.control_loop, *env.clock),
@@ -56,7 +57,7 @@ Membership::Membership(const BrokerEnvironment& env, const BrokerConfig& config,
                            controller_.ask(std::move(request), std::move(done));
                          }) {}
 
-void Membership::on_leader(BrokerId leader) {
+void BrokerRegistration::on_leader(BrokerId leader) {
   const bool known = leader != kNoBroker;
   if (known && !lifecycle_) {
     incarnation_ = env_.random->uuid();
@@ -72,33 +73,33 @@ void Membership::on_leader(BrokerId leader) {
 }
 
 // If so, the registration takes no leadership from this broker, as no other broker has a copy of anything.
-bool Membership::is_whole_cluster() const {
-  if (seat_.founding().voters.size() != 1 || !ledger_.leading()) return false;
+bool BrokerRegistration::is_whole_cluster() const {
+  if (identity_.founding().voters.size() != 1 || !ledger_.leading()) return false;
   bool others = false;
   ledger_.controller()->image().brokers().for_each(
       [&](BrokerId id, const meta::BrokerRef&) { others = others || id != config_.node_id; });
   return !others;
 }
 
-bool Membership::is_registered(const meta::Image& image) const {
+bool BrokerRegistration::is_registered(const meta::Image& image) const {
   const meta::Broker* self = image.broker(config_.node_id);
   return self != nullptr && self->incarnation == incarnation_ && !incarnation_.is_zero();
 }
 
-bool Membership::serves() const {
+bool BrokerRegistration::serves() const {
   if (!lifecycle_ || !lifecycle_->waiting_for().empty()) return false;
   const meta::Broker* self = views_.image().broker(config_.node_id);
   return self != nullptr && !self->fenced && is_registered(views_.image());
 }
 
-std::string Membership::waiting_for() const {
+std::string BrokerRegistration::waiting_for() const {
   return lifecycle_ ? lifecycle_->waiting_for() : "a leader of the metadata log";
 }
 
-control::RegisterBroker Membership::registration() const {
+control::RegisterBroker BrokerRegistration::registration() const {
   control::RegisterBroker request;
   request.id = config_.node_id;
-  request.cluster_id = seat_.founding().cluster_id;
+  request.cluster_id = identity_.founding().cluster_id;
   request.incarnation = incarnation_;
   request.endpoints = config_.advertised;
   if (config_.internal) request.endpoints.push_back(*config_.internal);
@@ -121,7 +122,7 @@ control::RegisterBroker Membership::registration() const {
 }
 
 // A node that is the whole quorum is unfenced at once: no other node could serve its partitions.
-void Membership::register_alone() {
+void BrokerRegistration::register_alone() {
   control::RegisterBroker request = registration();
   request.alone = true;
   request.log_dirs = host_.missing().ids_to_register();
@@ -137,7 +138,7 @@ void Membership::register_alone() {
   });
 }
 
-Lifecycle::Links Membership::lifecycle_links() {
+Lifecycle::Links BrokerRegistration::lifecycle_links() {
   Lifecycle::Links links;
   links.register_broker = [this](control::RegisterBroker request, auto done) {
     request.own = ledger_.leading();
@@ -148,7 +149,7 @@ Lifecycle::Links Membership::lifecycle_links() {
   };
   // The survivor of a recovered quorum may have the only copies that are left. If it counted as stopped
   // uncleanly, its partitions with durability=replicated would wait for the lost disks.
-  const std::optional<ledger::Recovery>& recovery = seat_.founding().recovery;
+  const std::optional<ledger::Recovery>& recovery = identity_.founding().recovery;
   const bool survivor = recovery && ledger_.leading() &&
                         ledger_.runner().core()->log().membership_index() == recovery->index + 1;
   links.registration = [this, survivor] {
@@ -176,7 +177,7 @@ Lifecycle::Links Membership::lifecycle_links() {
   return links;
 }
 
-std::vector<control::DamagedReplica> Membership::damaged_replicas() const {
+std::vector<control::DamagedReplica> BrokerRegistration::damaged_replicas() const {
   std::vector<control::DamagedReplica> damaged;
   const auto& states = host_.data_directories().states();
   if (std::none_of(states.begin(), states.end(), [](const auto& s) { return s->damaged(); })) return damaged;
@@ -190,7 +191,7 @@ std::vector<control::DamagedReplica> Membership::damaged_replicas() const {
   return damaged;
 }
 
-void Membership::on_registered(BrokerEpoch epoch) {
+void BrokerRegistration::on_registered(BrokerEpoch epoch) {
   const bool first = broker_epoch_.v < 0;
   broker_epoch_ = epoch;
   directory_reports_.send(config_.node_id, epoch);
@@ -203,7 +204,7 @@ void Membership::on_registered(BrokerEpoch epoch) {
 //
 // A controller in this process answers at once, even if the process was stopped for a while and another node
 // leads by now. So its answer only counts from the last time at which a majority followed it.
-void Membership::on_heard(int64_t asked_mono_ms) {
+void BrokerRegistration::on_heard(int64_t asked_mono_ms) {
   if (ledger_.leading()) asked_mono_ms = std::min(asked_mono_ms, ledger_.runner().led_until_mono_ms());
   const int64_t session_ms = config_.setting_int(views_.image(), "broker.session.timeout.ms");
   const int64_t silence_ms = session_ms + config_.setting_int(views_.image(), "replica.fetch.wait.max.ms");
@@ -217,7 +218,7 @@ void Membership::on_heard(int64_t asked_mono_ms) {
 }
 
 // A broker that has no session, and leads only partitions that are in doubt, is not named to clients.
-void Membership::watch_lease() {
+void BrokerRegistration::watch_lease() {
   if (stopping_) return;
   env_.control_loop->call_after(kLeaseStepMs, [this] { watch_lease(); });
   const Now now = env_.clock->now();
@@ -241,12 +242,12 @@ void Membership::watch_lease() {
   lease_->set_aside(aside);
 }
 
-void Membership::on_applied(const std::vector<Uuid>& topics) {
+void BrokerRegistration::on_applied(const std::vector<Uuid>& topics) {
   hand_over_.on_published();
   report_directories(topics);
 }
 
-void Membership::report_directories(const std::vector<Uuid>& topics) {
+void BrokerRegistration::report_directories(const std::vector<Uuid>& topics) {
   if (!config_.has_peers() || config_.log_dirs.size() < 2 || !is_registered(views_.image())) return;
   std::map<std::string, Uuid> ids;
   for (const DirectoryInfo& d : host_.data_directories().describe()) ids[d.path] = d.id;
@@ -266,7 +267,7 @@ void Membership::report_directories(const std::vector<Uuid>& topics) {
   directory_reports_.send(config_.node_id, broker_epoch_);
 }
 
-bool Membership::can_leave() const {
+bool BrokerRegistration::can_leave() const {
   bool others = false;
   views_.image().brokers().for_each([&](BrokerId id, const meta::BrokerRef& b) {
     others = others || (id != config_.node_id && !b->fenced);
@@ -274,7 +275,7 @@ bool Membership::can_leave() const {
   return lifecycle_ && others && !ledger_.failed();
 }
 
-void Membership::leave(std::function<void()> done) {
+void BrokerRegistration::leave(std::function<void()> done) {
   hand_over_.begin(views_.newest().hosted_partitions(), [this, done = std::move(done)]() mutable {
     lifecycle_->leave(kLeaveTimeoutMs, [this, done = std::move(done)]() mutable {
       hand_over_.end();
@@ -283,7 +284,7 @@ void Membership::leave(std::function<void()> done) {
   });
 }
 
-void Membership::stop() {
+void BrokerRegistration::stop() {
   hand_over_.stop();
   if (lifecycle_) lifecycle_->stop();
   directory_reports_.stop();

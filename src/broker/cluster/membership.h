@@ -19,10 +19,10 @@ namespace millrace::broker {
 class ControllerChannel;
 class MetadataLedger;
 class PartitionHost;
-class Seat;
+class QuorumIdentity;
 class ViewPublisher;
 
-class Membership {
+class BrokerRegistration {
  public:
   struct Events {
     /// Called when a registration takes effect. `first`: it is the first registration of this process.
@@ -32,9 +32,9 @@ class Membership {
     std::function<void(Status)> on_started;
   };
 
-  Membership(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
-             const PartitionHost& host, MetadataLedger& metadata, const Seat& seat,
-             ControllerChannel& controller, Events events);
+  BrokerRegistration(const BrokerEnvironment& env, const BrokerConfig& config, const ViewPublisher& views,
+                     const PartitionHost& host, MetadataLedger& metadata, const QuorumIdentity& identity,
+                     ControllerChannel& controller, Events events);
 
   /// Call it when the metadata log gets a leader or loses it (kNoBroker). The registration begins with the
   /// first leader.
@@ -80,7 +80,7 @@ class Membership {
   const ViewPublisher& views_;
   const PartitionHost& host_;
   MetadataLedger& ledger_;
-  const Seat& seat_;
+  const QuorumIdentity& identity_;
   ControllerChannel& controller_;
   const Events events_;
   const std::shared_ptr<partition::Lease> lease_ = std::make_shared<partition::Lease>();

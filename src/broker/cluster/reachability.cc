@@ -18,7 +18,7 @@ constexpr int64_t kRefusalHoldsMs = 5'000;  // kept this long in case this node 
 
 Reachability::Reachability(const BrokerEnvironment& env, const BrokerConfig& config, ViewPublisher& views,
                            MetadataLedger& metadata, ControllerChannel& controller,
-                           const Membership& membership)
+                           const BrokerRegistration& membership)
     : env_(env),
       config_(config),
       views_(views),

@@ -10,14 +10,14 @@
 namespace millrace::broker {
 
 class ControllerChannel;
-class Membership;
+class BrokerRegistration;
 class MetadataLedger;
 class ViewPublisher;
 
 class Reachability {
  public:
   Reachability(const BrokerEnvironment& env, const BrokerConfig& config, ViewPublisher& views,
-               MetadataLedger& metadata, ControllerChannel& controller, const Membership& membership);
+               MetadataLedger& metadata, ControllerChannel& controller, const BrokerRegistration& membership);
 
   /// A connection to `node` was made, refused or lost.
   void on_peer_news(BrokerId node, link::PeerNews news);
@@ -43,7 +43,7 @@ class Reachability {
   ViewPublisher& views_;
   MetadataLedger& ledger_;
   ControllerChannel& controller_;
-  const Membership& membership_;
+  const BrokerRegistration& membership_;
   std::map<BrokerId, Refusal> refusals_;
   std::map<BrokerId, int64_t> gone_until_;  // when each broker's entry in View::gone expires
   bool stopping_ = false;

@@ -153,7 +153,7 @@ class FetchRun final : public partition::DataWaiter,
   void start() {
     if (by_session_) static_cast<SessionWaiter&>(*session_->waiter).wakes(weak_from_this());
     look_at_all();
-    go_on();
+    advance();
   }
 
   void answer_now() override {
@@ -214,11 +214,11 @@ class FetchRun final : public partition::DataWaiter,
     total_ += e.found.bytes;
     ready_ += e.ready;
     if (satisfied()) look_at_all();
-    if (satisfied() || e.cold_limit > 0 || e.at_rest) go_on();
+    if (satisfied() || e.cold_limit > 0 || e.at_rest) advance();
   }
 
   /// After every look: answers, reads what is cold, or waits.
-  void go_on() {
+  void advance() {
     if (answered_ || reading_ || open_logs() || read_cold()) return;
     if (satisfied() || call_.now().mono_ms >= deadline_ms_) {
       answer();
@@ -234,7 +234,7 @@ class FetchRun final : public partition::DataWaiter,
       }
       if (replica_ >= 0) call_.loop_state().parked_replicas[replica_] = weak_from_this();
       look_at_all();  // for what changed before the watch
-      go_on();
+      advance();
       return;
     }
     if (timer_ == 0) arm_timer();
@@ -266,7 +266,7 @@ class FetchRun final : public partition::DataWaiter,
             self->entries_[o.entry].settled = true;
           }
           self->look_at_all();
-          self->go_on();
+          self->advance();
         });
     return true;
   }
@@ -310,7 +310,7 @@ class FetchRun final : public partition::DataWaiter,
       if (timer_ != 0) loop().cancel(timer_);
       timer_ = loop().call_after(kBudgetStepMs, [self = shared_from_this()] {
         self->timer_ = 0;
-        self->go_on();
+        self->advance();
       });
       return true;
     }
@@ -346,7 +346,7 @@ class FetchRun final : public partition::DataWaiter,
       if (!e.settled && !r.may_exceed) e.cold_in_vain = r.limit;
     }
     look_at_all();
-    go_on();
+    advance();
   }
 
   void resolve(wire::FetchRequest& request) {
@@ -586,7 +586,7 @@ class FetchRun final : public partition::DataWaiter,
       } else if (self->call_.now().mono_ms >= self->deadline_ms_) {
         if (self->reading_) return;  // answered after the read
         self->look_at_all();
-        self->go_on();
+        self->advance();
       } else {
         self->arm_timer();
       }

@@ -215,8 +215,8 @@ void AppendQueue::end_round() {
 
 void AppendQueue::await_partition(const std::shared_ptr<PendingProduce>& pending, Held held) {
   auto kept = std::make_shared<Held>(std::move(held));
-  const auto go_on = [pending, kept](const Status& ready) { append_held(*pending, *kept, ready); };
-  if (kept->partition->gate().wake(loop_, go_on)) go_on({});
+  const auto advance = [pending, kept](const Status& ready) { append_held(*pending, *kept, ready); };
+  if (kept->partition->gate().wake(loop_, advance)) advance({});
 }
 
 // `ready` is an error if the partition's log could not be opened.

@@ -8,7 +8,7 @@
 
 #include "broker/quorum/founding.h"
 #include "broker/quorum/generations.h"
-#include "broker/quorum/seat.h"
+#include "broker/quorum/quorum_identity.h"
 
 namespace millrace::broker {
 namespace {
@@ -26,7 +26,7 @@ constexpr size_t kNodesMax = 10'000;
 
 void Discovery::start(Events events) {
   events_ = std::move(events);
-  stored_ = seat_.stored_addresses();
+  stored_ = identity_.stored_addresses();
   running_ = config_.internal.has_value();
   if (running_ && (peers_.knows_any() || !addresses_to_ask(config_).empty())) {
     // A machine that was given the settings of another advertises the address of that one.
@@ -81,8 +81,9 @@ void Discovery::probe(const io::Endpoint& at, int64_t gap_ms) {
   p.at = at;
   p.asking = true;
   p.asked_ms = now_ms;
-  const ledger::HelloRequest request{config_.node_id, seat_.directory(), seat_.founding().quorum_id(),
-                                     seat_.process(), own_address(),     generations_.known()};
+  const ledger::HelloRequest request{
+      config_.node_id,     identity_.directory(), identity_.founding().quorum_id(),
+      identity_.process(), own_address(),         generations_.known()};
   peers_.ask_address(at, ledger::kHelloApi, ledger::encode(request), kHelloTimeoutMs,
                      [this, at](const Result<MutableByteView>& answer) { on_reply(at, answer); });
 }
@@ -108,7 +109,7 @@ void Discovery::on_reply(const io::Endpoint& at, const Result<MutableByteView>& 
   if (answer.ok()) {
     if (auto reply = ledger::decode_hello_reply(*answer); reply.ok()) p.reply = std::move(*reply);
   }
-  if (p.reply && is_member(*p.reply) && p.reply->process != seat_.process()) {
+  if (p.reply && is_member(*p.reply) && p.reply->process != identity_.process()) {
     if (const Status current = generations_.learn(p.reply->node, p.reply->generations); !current.ok())
       return events_.on_refused(current.error());
     if (p.reply->node != config_.node_id && answered_.size() < kNodesMax) answered_.insert(p.reply->node);
@@ -141,7 +142,7 @@ void Discovery::choose_address(BrokerId node) {
   const Probe* current = at != nullptr ? find(*at) : nullptr;
   if (node == config_.node_id || (at != nullptr && (current == nullptr || current->ended_ms == INT64_MIN)))
     return;
-  const raft::Membership members = membership();
+  const raft::VoterSet members = membership();
   const ledger::HelloReply* there = at != nullptr ? reply_of(node, *at) : nullptr;
   if (there != nullptr && (!members.is_voter(node) || members.votes_with(node, there->directory))) return;
   for (size_t i = 0; hints != hints_.end() && i < hints->second.size(); ++i) {
@@ -156,7 +157,7 @@ void Discovery::choose_address(BrokerId node) {
   if (current == nullptr || !current->reply || !current->reply->founding || is_member(*current->reply))
     return;
   const ledger::Founding& other = *current->reply->founding;
-  const ledger::Founding& own = seat_.founding();
+  const ledger::Founding& own = identity_.founding();
   if (other.replaces(own.quorum_id()) || own.replaces(other.quorum_id())) return;
   trace_.warn("node {} {} ({})", node.v, fault_of(node, members), quorum_key(config_));
   add_hint({node, current->at});
@@ -181,7 +182,7 @@ void Discovery::clear_if_possible() {
 void Discovery::on_hello(const ledger::HelloRequest& request, ledger::HelloReply& reply) {
   if (!running_) return;
   reply.is_duplicate = !cleared_ && twin() != nullptr;
-  if (request.quorum_id != seat_.founding().quorum_id() || request.process == seat_.process()) return;
+  if (request.quorum_id != identity_.founding().quorum_id() || request.process == identity_.process()) return;
   reply.generations = generations_.known();
   if (const Status current = generations_.learn(request.node, request.generations); !current.ok())
     return events_.on_refused(current.error());
@@ -218,7 +219,7 @@ const Discovery::Probe* Discovery::find(const io::Endpoint& at) const {
 }
 
 bool Discovery::is_member(const ledger::HelloReply& reply) const {
-  return reply.founding && reply.founding->quorum_id() == seat_.founding().quorum_id();
+  return reply.founding && reply.founding->quorum_id() == identity_.founding().quorum_id();
 }
 
 const ledger::HelloReply* Discovery::reply_of(BrokerId node, const io::Endpoint& at,
@@ -235,25 +236,25 @@ const Discovery::Probe* Discovery::twin() const {
   const int64_t now_ms = env_.clock->now().mono_ms;
   for (const auto& [address, p] : probes_) {
     if (!p.reply || p.reply->node != config_.node_id || now_ms - p.ended_ms > kRegularGapMs) continue;
-    if (!is_member(*p.reply) || p.reply->process == seat_.process()) continue;
-    if (p.reply->directory == seat_.directory() || seat_.stored_addresses().empty()) return &p;
+    if (!is_member(*p.reply) || p.reply->process == identity_.process()) continue;
+    if (p.reply->directory == identity_.directory() || identity_.stored_addresses().empty()) return &p;
   }
   return nullptr;
 }
 
 const ledger::Founding* Discovery::successor() const {
   for (const auto& [address, p] : probes_) {
-    if (p.reply && p.reply->founding && p.reply->founding->replaces(seat_.founding().quorum_id()))
+    if (p.reply && p.reply->founding && p.reply->founding->replaces(identity_.founding().quorum_id()))
       return &*p.reply->founding;
   }
   return nullptr;
 }
 
-raft::Membership Discovery::membership() const {
-  return raft_.started() ? raft_.membership() : seat_.founding().membership();
+raft::VoterSet Discovery::membership() const {
+  return raft_.started() ? raft_.membership() : identity_.founding().membership();
 }
 
-std::string Discovery::fault_of(BrokerId voter, const raft::Membership& members) const {
+std::string Discovery::fault_of(BrokerId voter, const raft::VoterSet& members) const {
   const io::Endpoint* at = peers_.address_of(voter);
   if (const auto hints = hints_.find(voter); at == nullptr && hints != hints_.end() && !hints->second.empty())
     at = &hints->second.back();
@@ -277,14 +278,14 @@ std::string Discovery::waiting_for() const {
     return fmt::format("the other process with node.id {}, at {}, to end; each node needs its own node.id",
                        config_.node_id.v, to_string(other->at));
   }
-  const raft::Membership members = membership();
+  const raft::VoterSet members = membership();
   std::string faults;
   size_t lost = 0;
   for (const BrokerId voter : members.voters) {
     const bool self = voter == config_.node_id;
     const io::Endpoint* at = peers_.address_of(voter);
     const ledger::HelloReply* reply = at != nullptr ? reply_of(voter, *at) : nullptr;
-    const bool is_lost = !members.votes_with(voter, self    ? seat_.directory()
+    const bool is_lost = !members.votes_with(voter, self    ? identity_.directory()
                                                     : reply ? reply->directory
                                                             : Uuid());
     lost += is_lost ? 1 : 0;
@@ -319,7 +320,7 @@ void Discovery::store_addresses(bool current) {
   const auto written = std::make_shared<bool>(false);
   env_.disk->run(
       *env_.control_loop,
-      [&disk = *env_.disk, path = seat_.path_of(kAddressesFile), known, written] {
+      [&disk = *env_.disk, path = identity_.path_of(kAddressesFile), known, written] {
         *written = disk.replace_file(path, ledger::encode(known)).ok();  // if not: at the next step again
       },
       [this, known, written] {

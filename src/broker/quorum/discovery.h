@@ -25,7 +25,7 @@
 namespace millrace::broker {
 
 class Generations;
-class Seat;
+class QuorumIdentity;
 
 /// In the first data directory (ledger::KnownAddresses).
 inline constexpr std::string_view kAddressesFile = "quorum-addresses";
@@ -40,11 +40,16 @@ class Discovery {
     std::function<void(const Error&)> on_refused;
   };
 
-  Discovery(const BrokerEnvironment& env, const BrokerConfig& config, const Seat& seat, Peers& peers,
-            const ledger::RaftRunner& raft, Generations& generations)
-      : env_(env), config_(config), seat_(seat), peers_(peers), raft_(raft), generations_(generations) {}
+  Discovery(const BrokerEnvironment& env, const BrokerConfig& config, const QuorumIdentity& identity,
+            Peers& peers, const ledger::RaftRunner& raft, Generations& generations)
+      : env_(env),
+        config_(config),
+        identity_(identity),
+        peers_(peers),
+        raft_(raft),
+        generations_(generations) {}
 
-  /// Requires a seat.
+  /// Requires an identity.
   void start(Events events);
   void stop() { running_ = false; }
   /// Sends the requests that are due and stores changed addresses; call it twice a second. `leader`: of the
@@ -94,15 +99,15 @@ class Discovery {
                                      int64_t age_ms_max = INT64_MAX) const;
   /// Another process with this node's id; null if none answers.
   const Probe* twin() const;
-  raft::Membership membership() const;
+  raft::VoterSet membership() const;
   /// Why the voter does not count towards a majority; empty if it does.
-  std::string fault_of(BrokerId voter, const raft::Membership& members) const;
+  std::string fault_of(BrokerId voter, const raft::VoterSet& members) const;
   io::Endpoint own_address() const { return {config_.internal->host, config_.internal->port}; }
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
   const Trace trace_ = env_.trace.named("broker");
-  const Seat& seat_;
+  const QuorumIdentity& identity_;
   Peers& peers_;
   const ledger::RaftRunner& raft_;
   Generations& generations_;

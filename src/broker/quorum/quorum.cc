@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/quorum/generations.h"
-#include "broker/quorum/seat.h"
+#include "broker/quorum/quorum_identity.h"
 #include "ledger/quorum_recovery.h"
 
 namespace millrace::broker {
@@ -24,20 +24,20 @@ constexpr int64_t kVoterChangeTimeoutMs = 10'000;
 
 }  // namespace
 
-Quorum::Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
-               MetadataLedger& metadata, Generations& generations)
+Quorum::Quorum(const BrokerEnvironment& env, const BrokerConfig& config, QuorumIdentity& identity,
+               Peers& peers, MetadataLedger& metadata, Generations& generations)
     : env_(env),
       config_(config),
-      seat_(seat),
+      identity_(identity),
       peers_(peers),
       ledger_(metadata),
       generations_(generations),
-      discovery_(env, config, seat, peers, metadata.runner(), generations) {}
+      discovery_(env, config, identity, peers, metadata.runner(), generations) {}
 
 void Quorum::discover(Events events) {
   if (stopping_) return;
   events_ = std::move(events);
-  seat_.settle();
+  identity_.settle();
   discovery_.start(
       {.on_cleared = events_.on_cleared, .on_refused = [this](const Error& why) { refuse(why); }});
   step();
@@ -60,12 +60,12 @@ void Quorum::refuse(const Error& why) {
 
 void Quorum::start() {
   if (stopping_) return;
-  const ledger::Founding& founding = seat_.founding();
+  const ledger::Founding& founding = identity_.founding();
   MetadataLedger::Start start;
   start.quorum.self = config_.node_id;
   start.quorum.initial = founding.membership();
   start.quorum.may_vote = founding.may_vote;
-  start.quorum.directory = seat_.directory();
+  start.quorum.directory = identity_.directory();
   start.quorum.election_timeout_ms = config_.election_timeout_ms;
   start.quorum.append_bytes_max = config_.metadata_append_bytes;
   start.quorum.heartbeat_ms = std::max<int64_t>(config_.election_timeout_ms / 5, 1);
@@ -109,7 +109,7 @@ void Quorum::hand_over(std::function<void()> done) {
 }
 
 Uuid Quorum::id() const {
-  return seat_.known() ? seat_.founding().quorum_id() : Uuid();
+  return identity_.known() ? identity_.founding().quorum_id() : Uuid();
 }
 
 void Quorum::note_leader(BrokerId leader) {
@@ -132,8 +132,8 @@ bool Quorum::has_leader() const {
 }
 
 std::string Quorum::waiting_for() const {
-  if (!seat_.known()) {
-    const std::string obstacle = seat_.obstacle();
+  if (!identity_.known()) {
+    const std::string obstacle = identity_.obstacle();
     return "the metadata quorum" + (obstacle.empty() ? "" : ": " + obstacle);
   }
   if (has_leader() || ledger_.failed()) return {};
@@ -148,7 +148,7 @@ void Quorum::step() {
   if (!ledger_.failed())
     generations_.step(has_leader(), peers_.knows_any(), [this] { discovery_.ask_voters(); });
   forget_silent_learners();
-  seat_.note_others_vote();
+  identity_.note_others_vote();
   follow_recovery();
   keep_joined();
 }
@@ -165,7 +165,7 @@ void Quorum::follow_recovery() {
   if (std::pair(log.last_term(), log.last_index()) <= std::pair(from.term, from.index)) {
     trace_.warn("the metadata quorum was recovered on node {}: this node follows it, without a vote",
                 survivor.v);
-    return seat_.move_to(*recovered);
+    return identity_.move_to(*recovered);
   }
   refusal_ = fmt::format(
       "the metadata quorum was recovered on node {} from entry {} of term {}, but this node has entry {} of "
@@ -181,7 +181,7 @@ void Quorum::follow_recovery() {
 // removed node is not notified.
 void Quorum::keep_joined() {
   if (!ledger_.runner().started()) return;
-  const raft::Membership& members = ledger_.runner().membership();
+  const raft::VoterSet& members = ledger_.runner().membership();
   const int64_t silent_ms = env_.clock->now().mono_ms - leader_heard_ms_;
   const bool outside = !members.contains(config_.node_id);
   const bool votes = members.is_voter(config_.node_id) && ledger_.runner().may_vote();
@@ -202,11 +202,11 @@ void Quorum::keep_joined() {
   if (ask == kNoBroker && !known.empty()) ask = known[env_.random->next_u64() % known.size()].node;
   if (ask == kNoBroker) return;
   ledger::JoinRequest request;
-  request.cluster_id = seat_.founding().cluster_id;
-  request.quorum_id = seat_.founding().quorum_id();
-  request.directory = seat_.directory();
+  request.cluster_id = identity_.founding().cluster_id;
+  request.quorum_id = identity_.founding().quorum_id();
+  request.directory = identity_.directory();
   request.address = {config_.node_id, {config_.internal->host, config_.internal->port}};
-  request.process = seat_.process();
+  request.process = identity_.process();
   joining_ = true;
   peers_.ask(ask, ledger::kJoinApi, ledger::encode(request), kJoinTimeoutMs,
              [this, ask, term](Result<MutableByteView> answer) {
@@ -240,7 +240,7 @@ void Quorum::on_join_reply(const ledger::JoinReply& reply, BrokerId from, Term t
 void Quorum::forget_silent_learners() {
   if (!ledger_.leading()) return;
   const int64_t now_ms = env_.clock->now().mono_ms;
-  const raft::Membership& members = ledger_.runner().membership();
+  const raft::VoterSet& members = ledger_.runner().membership();
   for (const raft::PeerStatus& p : ledger_.runner().peers()) {
     if (!members.is_learner(p.node) || now_ms - p.last_heard_mono_ms < kLearnerSilenceMs) continue;
     if (ledger_.controller()->image().broker(p.node) != nullptr) continue;
@@ -264,19 +264,19 @@ void Quorum::on_raft_message(raft::Message message) {
 }
 
 ledger::HelloReply Quorum::on_hello(const ledger::HelloRequest& request) {
-  ledger::HelloReply reply = seat_.hello(leader_);
+  ledger::HelloReply reply = identity_.hello(leader_);
   discovery_.on_hello(request, reply);
   reply.format_level_max = meta::kFormatLatest;
   return reply;
 }
 
 ledger::JoinReply Quorum::on_join(const ledger::JoinRequest& request) {
-  if (!seat_.known() || !ledger_.leading()) return {ErrorCode::not_controller, "not the leader", leader_};
-  if (request.cluster_id != seat_.founding().cluster_id) {
-    return {ErrorCode::inconsistent_cluster_id, "this is cluster " + seat_.founding().cluster_id.to_string(),
-            config_.node_id};
+  if (!identity_.known() || !ledger_.leading()) return {ErrorCode::not_controller, "not the leader", leader_};
+  if (request.cluster_id != identity_.founding().cluster_id) {
+    return {ErrorCode::inconsistent_cluster_id,
+            "this is cluster " + identity_.founding().cluster_id.to_string(), config_.node_id};
   }
-  if (!request.quorum_id.is_zero() && request.quorum_id != seat_.founding().quorum_id()) {
+  if (!request.quorum_id.is_zero() && request.quorum_id != identity_.founding().quorum_id()) {
     return {ErrorCode::inconsistent_cluster_id, "this is another quorum, though of the same cluster id",
             config_.node_id};
   }
@@ -348,7 +348,7 @@ Result<QuorumDescription> Quorum::describe() const {
 
 Uuid Quorum::voting_directory(BrokerId node) const {
   if (const Uuid* directory = ledger_.runner().membership().directory_of(node)) return *directory;
-  for (const ledger::FoundingVoter& v : seat_.founding().voters) {
+  for (const ledger::FoundingVoter& v : identity_.founding().voters) {
     if (v.node == node) return v.directory;
   }
   return {};
@@ -357,7 +357,7 @@ Uuid Quorum::voting_directory(BrokerId node) const {
 void Quorum::change_voters(raft::ChangeKind kind, BrokerId node, const Uuid& directory,
                            const std::function<void(Status)>& done) {
   if (!ledger_.leading()) return done(Error(ErrorCode::not_controller, "this node does not lead the log"));
-  const raft::Membership& members = ledger_.runner().membership();
+  const raft::VoterSet& members = ledger_.runner().membership();
   Uuid votes_with;
   if (kind == raft::ChangeKind::promote_learner) {
     if (members.is_voter(node)) return done(Error(ErrorCode::duplicate_voter, "it votes already"));

@@ -1,4 +1,4 @@
-// This node as a member of the metadata quorum, once broker/quorum/seat.h has determined to which quorum it belongs.
+// This node as a member of the metadata quorum, once broker/quorum/quorum_identity.h has determined to which quorum it belongs.
 // The node tracks the leader of the metadata log and sends it join requests. While this node is the leader,
 // it admits and removes other nodes and changes the voters. Runs on the control loop.
 #pragma once
@@ -15,7 +15,7 @@
 
 namespace millrace::broker {
 
-class Seat;
+class QuorumIdentity;
 
 class Quorum {
  public:
@@ -27,10 +27,10 @@ class Quorum {
     std::function<void(const Error&)> on_failure;
   };
 
-  Quorum(const BrokerEnvironment& env, const BrokerConfig& config, Seat& seat, Peers& peers,
+  Quorum(const BrokerEnvironment& env, const BrokerConfig& config, QuorumIdentity& identity, Peers& peers,
          MetadataLedger& metadata, Generations& generations);
 
-  /// Looks for the other nodes (broker/quorum/discovery.h). Seat::record() must have stored the node's membership, at
+  /// Looks for the other nodes (broker/quorum/discovery.h). QuorumIdentity::record() must have stored the node's membership, at
   /// this or an earlier start.
   void discover(Events events);
   /// Starts the metadata log. Call it after Events::on_cleared.
@@ -78,7 +78,7 @@ class Quorum {
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
   const Trace trace_ = env_.trace.named("broker");
-  Seat& seat_;
+  QuorumIdentity& identity_;
   Peers& peers_;
   MetadataLedger& ledger_;
   Generations& generations_;

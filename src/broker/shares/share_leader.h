@@ -38,7 +38,7 @@ class ShareLeader final : public std::enable_shared_from_this<ShareLeader> {
   /// state. Call it for each new session: the offsets of an empty group may have been changed or deleted.
   void confirm();
 
-  const share::TopicPartition& at() const { return key_.at; }
+  const share::TopicIdPartition& at() const { return key_.at; }
   /// False if the leader epoch has ended or the state was fenced. The object is then closed for good.
   bool check();
   bool closed() const { return closed_; }

@@ -22,7 +22,7 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
     const size_t partitions_before = session.partitions.size();
     if (request_.is_fetch) {
       for (const auto& [at, acknowledgements] : request_.partitions) session.partitions.try_emplace(at);
-      for (const share::TopicPartition& at : request_.forgotten) session.partitions.erase(at);
+      for (const share::TopicIdPartition& at : request_.forgotten) session.partitions.erase(at);
     }
     if (session.partitions.size() > kSharePartitionsMax) {
       response_.error = ErrorCode::invalid_request;
@@ -42,18 +42,18 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
     resume();
   }
 
-  void on_ready(const share::TopicPartition& at) override {
-    if (session_->partitions.contains(at)) shared_from_this()->go_on();
+  void on_ready(const share::TopicIdPartition& at) override {
+    if (session_->partitions.contains(at)) shared_from_this()->advance();
   }
 
   void detach() override {
     leave_session();
-    go_on();
+    advance();
   }
 
  private:
   // The topics of a session are checked whenever they are used, because ACLs change.
-  ErrorCode denial(const share::TopicPartition& at) const {
+  ErrorCode denial(const share::TopicIdPartition& at) const {
     if (!request_.client) return ErrorCode::none;
     const meta::Topic* topic = state_.view->image->topic(at.topic_id);
     if (topic == nullptr) return ErrorCode::unknown_topic_id;
@@ -104,11 +104,11 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
 
   void resume() {
     --busy_;
-    go_on();
+    advance();
   }
 
   /// Answers, starts a cold read, or waits.
-  void go_on() {
+  void advance() {
     if (busy_ > 0) return;
     if (session_ == nullptr || request_.demand.any || failed_ || group_denied()) return answer();
     int64_t left_ms = request_.deadline_mono_ms - state_.broker.environment().clock->now().mono_ms;
@@ -123,7 +123,7 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
     if (!place_) place_ = group_->waiting().insert(group_->waiting().end(), this);
     if (timer_ != 0) state_.loop->cancel(timer_);
     timer_ = state_.loop->call_after(left_ms, [weak = weak_from_this()] {
-      if (const auto self = weak.lock()) self->go_on();
+      if (const auto self = weak.lock()) self->advance();
     });
   }
 
@@ -192,16 +192,16 @@ class ShareRun final : public PendingShareFetch, public std::enable_shared_from_
     return true;
   }
 
-  void deliver(const share::TopicPartition& at, ShareDelivery delivery) {
+  void deliver(const share::TopicIdPartition& at, ShareDelivery delivery) {
     if (delivery.acquired.empty()) return;
     request_.bytes_max -= std::min(request_.bytes_max, delivery.records.size());
     response_.partitions[at].delivery = std::move(delivery);
     pass_turn(at);
   }
 
-  void pass_turn(const share::TopicPartition& at) { session_->first = {at.topic_id, at.partition + 1}; }
+  void pass_turn(const share::TopicIdPartition& at) { session_->first = {at.topic_id, at.partition + 1}; }
 
-  void fail(const share::TopicPartition& at, ErrorCode code) {
+  void fail(const share::TopicIdPartition& at, ErrorCode code) {
     response_.partitions[at].fetch_error = code;
     failed_ = true;
   }

@@ -22,10 +22,10 @@ struct ShareRequest {
   ShareSession::Connection connection;
   std::shared_ptr<link::ConnectionContext> client;  // from copy_identity(); null: ACLs are not checked
   bool renews = false;                              // the acknowledgements may include renewals (KIP-1222)
-  std::map<share::TopicPartition, std::vector<share::Acknowledgement>> partitions;
+  std::map<share::TopicIdPartition, std::vector<share::Acknowledgement>> partitions;
 
   bool is_fetch = false;  // `partitions` are added to the session, and the following members are used
-  std::vector<share::TopicPartition> forgotten;
+  std::vector<share::TopicIdPartition> forgotten;
   share::Demand demand;
   size_t bytes_min = 0;
   size_t bytes_max = 0;
@@ -41,7 +41,7 @@ struct ShareResponse {
   ErrorCode error = ErrorCode::none;
   int32_t lock_ms = 0;
   /// Those of the request, and those of the session that have records or an error.
-  std::map<share::TopicPartition, Partition> partitions{};
+  std::map<share::TopicIdPartition, Partition> partitions{};
 };
 
 /// Most partitions in one share session or request.

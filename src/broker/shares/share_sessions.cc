@@ -27,7 +27,7 @@ const ShareSettings& LocalShareGroup::settings() {
   return *settings_;
 }
 
-Result<std::shared_ptr<ShareLeader>> LocalShareGroup::find_leader(const share::TopicPartition& at) {
+Result<std::shared_ptr<ShareLeader>> LocalShareGroup::find_leader(const share::TopicIdPartition& at) {
   if (const auto known = leaders_.find(at); known != leaders_.end() && known->second->check())
     return known->second;
   const meta::Topic* topic = state_.view->image->topic(at.topic_id);
@@ -38,7 +38,7 @@ Result<std::shared_ptr<ShareLeader>> LocalShareGroup::find_leader(const share::T
   return std::shared_ptr<ShareLeader>();
 }
 
-Result<std::shared_ptr<ShareLeader>> LocalShareGroup::leader_for(const share::TopicPartition& at) {
+Result<std::shared_ptr<ShareLeader>> LocalShareGroup::leader_for(const share::TopicIdPartition& at) {
   TRY_ASSIGN(std::shared_ptr<ShareLeader> leader, find_leader(at));
   if (leader) {
     leader->confirm();

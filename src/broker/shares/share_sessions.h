@@ -21,7 +21,7 @@ class PendingShareFetch {
  public:
   virtual ~PendingShareFetch() = default;
   /// The partition `at` may have records, or an error.
-  virtual void on_ready(const share::TopicPartition& at) = 0;
+  virtual void on_ready(const share::TopicIdPartition& at) = 0;
   /// The fetch must acquire nothing more and must not use its session again.
   virtual void detach() = 0;
 };
@@ -35,8 +35,8 @@ struct ShareSession {
   Connection connection;
   int32_t next_epoch = 0;
   /// Null until LocalShareGroup::leader_for() succeeds.
-  std::map<share::TopicPartition, std::shared_ptr<ShareLeader>> partitions;
-  share::TopicPartition first;  // the next fetch begins here, so that the partitions take turns
+  std::map<share::TopicIdPartition, std::shared_ptr<ShareLeader>> partitions;
+  share::TopicIdPartition first;  // the next fetch begins here, so that the partitions take turns
   std::shared_ptr<PendingShareFetch> fetch;
 };
 
@@ -49,9 +49,9 @@ class LocalShareGroup final : public std::enable_shared_from_this<LocalShareGrou
   const ShareSettings& settings();
   /// The share-partition, or null if it is not loaded. Errors: unknown_topic_id, unknown_topic_or_partition,
   /// not_leader_or_follower, kafka_storage_error.
-  Result<std::shared_ptr<ShareLeader>> find_leader(const share::TopicPartition& at);
+  Result<std::shared_ptr<ShareLeader>> find_leader(const share::TopicIdPartition& at);
   /// Like find_leader(), for a session that begins to use the share-partition. Loads it if necessary.
-  Result<std::shared_ptr<ShareLeader>> leader_for(const share::TopicPartition& at);
+  Result<std::shared_ptr<ShareLeader>> leader_for(const share::TopicIdPartition& at);
 
   /// The fetches that wait for records, the oldest first.
   using Waiting = std::list<PendingShareFetch*>;
@@ -65,7 +65,7 @@ class LocalShareGroup final : public std::enable_shared_from_this<LocalShareGrou
   const std::string id_;
   std::shared_ptr<const meta::Image> image_;  // the source of settings_
   std::shared_ptr<const ShareSettings> settings_;
-  std::map<share::TopicPartition, std::shared_ptr<ShareLeader>> leaders_;
+  std::map<share::TopicIdPartition, std::shared_ptr<ShareLeader>> leaders_;
   std::map<std::string, ShareSession> sessions_;  // by member id
   Waiting waiting_;
 };

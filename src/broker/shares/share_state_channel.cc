@@ -17,7 +17,7 @@ void send_states(LoopState& state, BrokerId to, AskedStates list) {
   Request message;
   message.group_id = list.front().request.key.group;
   for (const ShareStateChannel::Asked& a : list) {
-    const share::TopicPartition& at = a.request.key.at;
+    const share::TopicIdPartition& at = a.request.key.at;
     if (message.topics.empty() || message.topics.back().topic_id != at.topic_id)
       message.topics.emplace_back().topic_id = at.topic_id;
     auto& p = message.topics.back().partitions.emplace_back();

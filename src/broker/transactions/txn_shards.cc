@@ -10,7 +10,7 @@ namespace millrace::broker {
 namespace {
 
 using TxnRunner =
-    ledger::MachineRunner<txn::Coordinator, txn::Token, txn::Output, txn::Context, txn::Response>;
+    ledger::MachineRunner<txn::Coordinator, txn::Token, txn::Output, txn::RequestContext, txn::Response>;
 
 }  // namespace
 
@@ -56,15 +56,15 @@ void ask_txn_coordinator(const SharedCall& call, txn::Request request, TxnDone d
       ask_txn_coordinator(call, {again.id, again.what, *id}, then);
     });
   };
-  txn::Context context;
+  txn::RequestContext context;
   // A transaction can always be ended.
   if (!std::holds_alternative<txn::End>(request.what)) context.user = budget_user(*call);
   ask_runner(call->loop(), *runner, std::move(request), std::move(context), std::move(on_answer));
 }
 
 void list_transactions(const SharedCall& call, const RunnerRef& runner, txn::List request, TxnDone done) {
-  ask_runner(call->loop(), std::static_pointer_cast<TxnRunner>(runner), std::move(request), txn::Context(),
-             [then = std::move(done)](TxnRunner::Answer answer) {
+  ask_runner(call->loop(), std::static_pointer_cast<TxnRunner>(runner), std::move(request),
+             txn::RequestContext(), [then = std::move(done)](TxnRunner::Answer answer) {
                then(answer.ok() ? std::move(*answer) : txn::Response{answer.code()});
              });
 }

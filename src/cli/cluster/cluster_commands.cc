@@ -9,7 +9,7 @@
 
 namespace millrace::cli {
 
-ExitCode run(const ClusterInfo&, const Context& context) {
+ExitCode run(const ClusterInfo&, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const auto view = (*session)->metadata(std::nullopt);
@@ -60,7 +60,7 @@ ExitCode run(const ClusterInfo&, const Context& context) {
   return printed.ok() ? ExitCode::ok : fail(printed.error());
 }
 
-ExitCode run(const ClusterDirs&, const Context& context) {
+ExitCode run(const ClusterDirs&, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const auto brokers = read_brokers(**session);

@@ -20,20 +20,20 @@ constexpr int64_t kSilentMs = 5'000;  // a voter that runs fetches several times
 /// A command that is being carried out, with its deadline.
 struct Work {
   Session& session;
-  const Context& context;
+  const CommandContext& context;
   int64_t began_ms;
   int64_t deadline_ms;
 
-  Work(Session& s, const Context& c)
+  Work(Session& s, const CommandContext& c)
       : session(s), context(c), began_ms(s.mono_ms()), deadline_ms(began_ms + c.wait_ms) {}
 
   bool over() const { return session.mono_ms() >= deadline_ms; }
   double seconds() const { return static_cast<double>(session.mono_ms() - began_ms) / 1000.0; }
   Result<client::ClusterState> state() const {
-    return patiently(session, deadline_ms, [this] { return read_cluster(session); });
+    return with_retries(session, deadline_ms, [this] { return read_cluster(session); });
   }
   Result<client::QuorumState> quorum() const {
-    return patiently(session, deadline_ms, [this] { return read_quorum(session); });
+    return with_retries(session, deadline_ms, [this] { return read_quorum(session); });
   }
 };
 
@@ -59,7 +59,7 @@ int64_t copies_in(const std::vector<client::PartitionMove>& plan) {
   return out;
 }
 
-ExitCode say(const Context& context, const Json& json, const std::string& text) {
+ExitCode say(const CommandContext& context, const Json& json, const std::string& text) {
   const Status printed = print(context.output == Output::json ? render_json(json) : text);
   return printed.ok() ? ExitCode::ok : fail(printed.error());
 }
@@ -126,7 +126,7 @@ Drained empty_broker(Work& work, int32_t node, int32_t at_once) {
   }
 }
 
-ExitCode show_plan(const Context& context, const std::vector<client::PartitionMove>& plan,
+ExitCode show_plan(const CommandContext& context, const std::vector<client::PartitionMove>& plan,
                    const client::Layout& layout) {
   const std::map<int32_t, client::BrokerLoad> before = loads_of(layout);
   const std::map<int32_t, client::BrokerLoad> then = loads_of(after(layout, plan));
@@ -163,7 +163,7 @@ Status ask_once(Work& work, Request request) {
       return Error(error_from_wire(answer.error_code), answer.error_message.value_or(""));
     return true;
   };
-  const auto done = patiently(work.session, work.deadline_ms, ask);
+  const auto done = with_retries(work.session, work.deadline_ms, ask);
   return done.ok() ? Status() : Status(done.error());
 }
 
@@ -190,7 +190,7 @@ Status add_voter(Work& work, const client::QuorumReplica& observer) {
 
 }  // namespace
 
-ExitCode run(const ClusterDrain& options, const Context& context) {
+ExitCode run(const ClusterDrain& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   Work work(**session, context);
@@ -214,7 +214,7 @@ ExitCode run(const ClusterDrain& options, const Context& context) {
 }
 
 // The vote is removed while the node still runs, so that the quorum never depends on a node that is gone.
-ExitCode run(const ClusterDecommission& options, const Context& context) {
+ExitCode run(const ClusterDecommission& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   Work work(**session, context);
@@ -243,7 +243,7 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
   bool told = false;
   while (registered) {
     const auto brokers =
-        patiently(work.session, work.deadline_ms, [&] { return read_brokers(work.session); });
+        with_retries(work.session, work.deadline_ms, [&] { return read_brokers(work.session); });
     if (!brokers.ok()) return stopped_by(brokers.error());
     const auto at = brokers->find(options.node);
     if (at == brokers->end() || !at->second.alive) break;
@@ -284,7 +284,7 @@ ExitCode run(const ClusterDecommission& options, const Context& context) {
                   drained.moved, voter != nullptr ? ", no longer a voter" : "", work.seconds()));
 }
 
-ExitCode run(const ClusterRebalance& options, const Context& context) {
+ExitCode run(const ClusterRebalance& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   Work work(**session, context);
@@ -325,7 +325,7 @@ ExitCode run(const ClusterRebalance& options, const Context& context) {
 
 // Two steps, each committed before the next: remove the lost directory, then add the new one once it has
 // caught up. In one step, a vote that the lost directory gave could be given again.
-ExitCode run(const ClusterReplace& options, const Context& context) {
+ExitCode run(const ClusterReplace& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   Work work(**session, context);

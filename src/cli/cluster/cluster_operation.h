@@ -25,9 +25,9 @@ struct ClusterReplace {
   int32_t node = -1;
 };
 
-ExitCode run(const ClusterDrain& options, const Context& context);
-ExitCode run(const ClusterDecommission& options, const Context& context);
-ExitCode run(const ClusterRebalance& options, const Context& context);
-ExitCode run(const ClusterReplace& options, const Context& context);
+ExitCode run(const ClusterDrain& options, const CommandContext& context);
+ExitCode run(const ClusterDecommission& options, const CommandContext& context);
+ExitCode run(const ClusterRebalance& options, const CommandContext& context);
+ExitCode run(const ClusterReplace& options, const CommandContext& context);
 
 }  // namespace millrace::cli

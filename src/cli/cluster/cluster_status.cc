@@ -156,14 +156,14 @@ Table quorum_table(const client::QuorumState& quorum) {
 
 }  // namespace
 
-ExitCode run(const ClusterStatus&, const Context& context) {
+ExitCode run(const ClusterStatus&, const CommandContext& context) {
   auto opened = Session::open(context.connection);
   if (!opened.ok()) return fail(opened.error());
   Session& session = **opened;
   const int64_t deadline = session.mono_ms() + context.connection.timeout_ms;
-  const auto state = patiently(session, deadline, [&] { return read_cluster(session); });
+  const auto state = with_retries(session, deadline, [&] { return read_cluster(session); });
   if (!state.ok()) return fail(state.error());
-  const auto quorum = patiently(session, deadline, [&] { return read_quorum(session); });
+  const auto quorum = with_retries(session, deadline, [&] { return read_quorum(session); });
   if (!quorum.ok()) return fail(quorum.error());
   const auto min_isr = min_isrs(session, state->view);
   if (!min_isr.ok()) return fail(min_isr.error());

@@ -11,7 +11,7 @@
 namespace millrace::cli {
 namespace {
 
-Status show_features(const Context& context) {
+Status show_features(const CommandContext& context) {
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   TRY_ASSIGN(auto brokers, client::read_brokers(*session));
   std::erase_if(brokers, [](const auto& entry) { return !entry.second.alive; });
@@ -45,7 +45,7 @@ Status show_features(const Context& context) {
   return print(table.render(context.output));
 }
 
-Status finalize_format(const ClusterFinalize& options, const Context& context) {
+Status finalize_format(const ClusterFinalize& options, const CommandContext& context) {
   if (!options.dry_run) TRY(confirm(options.yes, "finalizing the upgrade"));
   TRY_ASSIGN(const std::unique_ptr<Session> session, Session::open(context.connection));
   wire::UpdateFeaturesRequest request;
@@ -63,12 +63,12 @@ Status finalize_format(const ClusterFinalize& options, const Context& context) {
 
 }  // namespace
 
-ExitCode run(const ClusterFeatures&, const Context& context) {
+ExitCode run(const ClusterFeatures&, const CommandContext& context) {
   const Status shown = show_features(context);
   return shown.ok() ? ExitCode::ok : fail(shown.error());
 }
 
-ExitCode run(const ClusterFinalize& options, const Context& context) {
+ExitCode run(const ClusterFinalize& options, const CommandContext& context) {
   const Status done = finalize_format(options, context);
   return done.ok() ? ExitCode::ok : fail(done.error());
 }

@@ -546,7 +546,7 @@ Result<ExitCode> recover_quorum(io::Disk& disk, const DiskRecoverQuorum& options
 }
 
 template <class Work>
-ExitCode on_this_disk(const Context& context, Work work) {
+ExitCode on_this_disk(const CommandContext& context, Work work) {
   io::PosixDisk disk({.descriptors_max = 256, .threads = 1});
   std::string out;
   const Result<ExitCode> code = work(disk, context.output, out);
@@ -557,19 +557,19 @@ ExitCode on_this_disk(const Context& context, Work work) {
 
 }  // namespace
 
-ExitCode run(const VerifyDisk& options, const Context& context) {
+ExitCode run(const VerifyDisk& options, const CommandContext& context) {
   return on_this_disk(context,
                       [&](io::Disk& d, Output o, std::string& s) { return verify_disk(d, options, o, s); });
 }
-ExitCode run(const DiskRepair& options, const Context& context) {
+ExitCode run(const DiskRepair& options, const CommandContext& context) {
   return on_this_disk(
       context, [&](io::Disk& d, Output o, std::string& s) { return repair_partition(d, options, o, s); });
 }
-ExitCode run(const DiskAdopt& options, const Context& context) {
+ExitCode run(const DiskAdopt& options, const CommandContext& context) {
   return on_this_disk(
       context, [&](io::Disk& d, Output o, std::string& s) { return adopt_partition(d, options, o, s); });
 }
-ExitCode run(const DiskRecoverQuorum& options, const Context& context) {
+ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context) {
   return on_this_disk(
       context, [&](io::Disk& d, Output o, std::string& s) { return recover_quorum(d, options, o, s); });
 }

@@ -41,10 +41,10 @@ struct DiskRecoverQuorum {
 };
 
 /// Exit code `damaged` if any damage is found.
-ExitCode run(const VerifyDisk& options, const Context& context);
-ExitCode run(const DiskRepair& options, const Context& context);
-ExitCode run(const DiskAdopt& options, const Context& context);
-ExitCode run(const DiskRecoverQuorum& options, const Context& context);
+ExitCode run(const VerifyDisk& options, const CommandContext& context);
+ExitCode run(const DiskRepair& options, const CommandContext& context);
+ExitCode run(const DiskAdopt& options, const CommandContext& context);
+ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context);
 
 // These functions run three of the commands on a given io::Disk, so that tests can call them. `out` gets the
 // text for standard output.

@@ -138,7 +138,7 @@ Json decode_metadata_entry(const record::OptionalBytes& key, const record::Optio
     case raft::EntryKind::no_op:
       return {{"kind", "no_op"}};
     case raft::EntryKind::membership: {
-      const Result<raft::Membership> membership = raft::decode_membership(*value);
+      const Result<raft::VoterSet> membership = raft::decode_membership(*value);
       if (!membership.ok()) return {{"kind", "membership"}, {"error", membership.error().message}};
       Json out{{"kind", "membership"},
                {"voters", ids_json(membership->voters)},

@@ -20,7 +20,7 @@ using client::TopicPartition;
 
 }  // namespace
 
-ExitCode run(const GroupList& options, const Context& context) {
+ExitCode run(const GroupList& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const auto groups = list_groups(**session, options.state);
@@ -38,7 +38,7 @@ ExitCode run(const GroupList& options, const Context& context) {
   return printed.ok() ? ExitCode::ok : fail(printed.error());
 }
 
-ExitCode run(const GroupDescribe& options, const Context& context) {
+ExitCode run(const GroupDescribe& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   ExitCode code = ExitCode::ok;
@@ -134,7 +134,7 @@ ExitCode run(const GroupDescribe& options, const Context& context) {
   return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
 }
 
-ExitCode run(const GroupDelete& options, const Context& context) {
+ExitCode run(const GroupDelete& options, const CommandContext& context) {
   if (const Status s = confirm(options.yes, "deleting groups"); !s.ok()) return fail(s.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
@@ -259,7 +259,7 @@ Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const Gr
 
 }  // namespace
 
-ExitCode run(const GroupResetOffsets& options, const Context& context) {
+ExitCode run(const GroupResetOffsets& options, const CommandContext& context) {
   const int ways = (options.to_earliest ? 1 : 0) + (options.to_latest ? 1 : 0) +
                    (options.to_offset >= 0 ? 1 : 0) + (options.to_timestamp.empty() ? 0 : 1) +
                    (options.shifts ? 1 : 0);

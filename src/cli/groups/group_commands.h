@@ -33,9 +33,9 @@ struct GroupResetOffsets {
   bool yes = false;
 };
 
-ExitCode run(const GroupList& options, const Context& context);
-ExitCode run(const GroupDescribe& options, const Context& context);
-ExitCode run(const GroupDelete& options, const Context& context);
-ExitCode run(const GroupResetOffsets& options, const Context& context);
+ExitCode run(const GroupList& options, const CommandContext& context);
+ExitCode run(const GroupDescribe& options, const CommandContext& context);
+ExitCode run(const GroupDelete& options, const CommandContext& context);
+ExitCode run(const GroupResetOffsets& options, const CommandContext& context);
 
 }  // namespace millrace::cli

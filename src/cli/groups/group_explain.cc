@@ -200,7 +200,7 @@ LagExplanation explain_lag(GroupReading first, const GroupReading& second,
   return out;
 }
 
-Status explain_group(const GroupExplain& options, const Context& context) {
+Status explain_group(const GroupExplain& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(GroupReading first, read_group_lag(*session, options.group));
   progress(fmt::format("watching the group for {} s", options.seconds));
@@ -227,7 +227,7 @@ Status explain_group(const GroupExplain& options, const Context& context) {
 
 }  // namespace
 
-ExitCode run(const GroupExplain& options, const Context& context) {
+ExitCode run(const GroupExplain& options, const CommandContext& context) {
   const Status done = explain_group(options, context);
   return done.ok() ? ExitCode::ok : fail(done.error());
 }

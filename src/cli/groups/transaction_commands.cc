@@ -221,7 +221,7 @@ Result<Table> abort_by_marker(Session& session, const TopicPartition& where, int
 }
 
 /// Connects and prints the table that `make` returns. In text output, `if_empty` replaces an empty table.
-ExitCode print_table_of(const Context& context, std::string_view if_empty,
+ExitCode print_table_of(const CommandContext& context, std::string_view if_empty,
                         const std::function<Result<Table>(Session&)>& make) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
@@ -237,7 +237,7 @@ ExitCode print_table_of(const Context& context, std::string_view if_empty,
 
 }  // namespace
 
-ExitCode run(const TransactionList& options, const Context& context) {
+ExitCode run(const TransactionList& options, const CommandContext& context) {
   return print_table_of(context, "no transactional ids found", [&](Session& session) -> Result<Table> {
     wire::ListTransactionsRequest request;
     request.state_filters = options.states;
@@ -251,7 +251,7 @@ ExitCode run(const TransactionList& options, const Context& context) {
   });
 }
 
-ExitCode run(const TransactionDescribe& options, const Context& context) {
+ExitCode run(const TransactionDescribe& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   ExitCode code = ExitCode::ok;
@@ -293,7 +293,7 @@ ExitCode run(const TransactionDescribe& options, const Context& context) {
   return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
 }
 
-ExitCode run(const TransactionAbort& options, const Context& context) {
+ExitCode run(const TransactionAbort& options, const CommandContext& context) {
   if (options.id.empty() == options.topic.empty()) {
     return fail(Error(ErrorCode::invalid_argument,
                       "specify either a transactional id, or --topic, --partition and --start-offset"));
@@ -306,7 +306,7 @@ ExitCode run(const TransactionAbort& options, const Context& context) {
   });
 }
 
-ExitCode run(const TransactionFindHanging& options, const Context& context) {
+ExitCode run(const TransactionFindHanging& options, const CommandContext& context) {
   return print_table_of(context, "no transaction hangs", [&](Session& session) -> Result<Table> {
     TRY_ASSIGN(const client::ClusterView view,
                session.metadata(options.topics.empty() ? std::nullopt : std::optional(options.topics)));

@@ -27,9 +27,9 @@ struct TransactionFindHanging {
   std::vector<std::string> topics;  // empty: all topics, including the internal ones
 };
 
-ExitCode run(const TransactionList& options, const Context& context);
-ExitCode run(const TransactionDescribe& options, const Context& context);
-ExitCode run(const TransactionAbort& options, const Context& context);
-ExitCode run(const TransactionFindHanging& options, const Context& context);
+ExitCode run(const TransactionList& options, const CommandContext& context);
+ExitCode run(const TransactionDescribe& options, const CommandContext& context);
+ExitCode run(const TransactionAbort& options, const CommandContext& context);
+ExitCode run(const TransactionFindHanging& options, const CommandContext& context);
 
 }  // namespace millrace::cli

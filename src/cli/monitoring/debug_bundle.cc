@@ -75,7 +75,7 @@ std::string tar_entry(const std::string& name, const std::string& content, int64
 /// A part that cannot be collected is noted in errors.txt, and does not stop the others.
 class BundleContents {
  public:
-  explicit BundleContents(Context context) : context_(std::move(context)) {
+  explicit BundleContents(CommandContext context) : context_(std::move(context)) {
     context_.output = Output::json;
     context_.connection.timeout_ms = std::min<int64_t>(context_.connection.timeout_ms, 5'000);
   }
@@ -174,7 +174,7 @@ class BundleContents {
     return values;
   }
 
-  Context context_;
+  CommandContext context_;
   std::map<std::string, std::string> files_;
   bool interrupted_ = false;
 };
@@ -196,7 +196,7 @@ Status write_bundle(const std::string& path, const BundleContents& contents, int
 
 }  // namespace
 
-ExitCode run(const DebugBundle& options, const Context& context) {
+ExitCode run(const DebugBundle& options, const CommandContext& context) {
   const int64_t wall_ms = io::PosixClock().now().wall_ms;
   std::string path = fmt::format("millrace-debug-{:.19}.tar.gz", utc_time(wall_ms));
   std::erase(path, ':');  // tar takes the text before a colon for a host name

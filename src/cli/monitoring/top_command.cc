@@ -164,7 +164,7 @@ std::string top_screen(const BrokerReadings& before, const BrokerReadings& after
   return output == Output::json ? render_json_line(json) : text;
 }
 
-Status show_top(const Top& options, const Context& context) {
+Status show_top(const Top& options, const CommandContext& context) {
   const bool live = options.count == 0 && ::isatty(STDOUT_FILENO) == 1;
   const std::string clear = live && context.output == Output::text ? "\x1b[H\x1b[J" : "";
   TRY_ASSIGN(const auto session, Session::open(context.connection));
@@ -181,7 +181,7 @@ Status show_top(const Top& options, const Context& context) {
 
 }  // namespace
 
-ExitCode run(const Top& options, const Context& context) {
+ExitCode run(const Top& options, const CommandContext& context) {
   const Status shown = show_top(options, context);
   return shown.ok() || shown.code() == ErrorCode::cancelled ? ExitCode::ok : fail(shown.error());
 }

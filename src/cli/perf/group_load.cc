@@ -157,7 +157,7 @@ Result<Json> measure(Session& session, const PerfGroup& options) {
 
 }  // namespace
 
-ExitCode run(const PerfGroup& options, const Context& context) {
+ExitCode run(const PerfGroup& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const Result<Json> report = measure(**session, options);

@@ -30,7 +30,7 @@ ExitCode give(const Json& report, const std::string& text, const std::string& js
 
 }  // namespace
 
-ExitCode run(const PerfLoad& options, const Context& context) {
+ExitCode run(const PerfLoad& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   LoadOptions how = options.run;
@@ -59,7 +59,7 @@ ExitCode run(const PerfLoad& options, const Context& context) {
   return ExitCode::ok;
 }
 
-ExitCode run(const PerfConnections& options, const Context& context) {
+ExitCode run(const PerfConnections& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const auto view = (*session)->metadata(std::vector<std::string>{});

@@ -164,7 +164,7 @@ Result<bool> at_end(Session& session, Reading& reading, const std::optional<Offs
 /// Appends a record as the user wants to see it. False if the record is skipped.
 using RecordRenderer = std::function<Result<bool>(client::ConsumedRecord&, std::string& out)>;
 
-Result<RecordRenderer> make_renderer(const Consume& options, const Context& context) {
+Result<RecordRenderer> make_renderer(const Consume& options, const CommandContext& context) {
   TRY_ASSIGN(const RecordFormat format, RecordFormat::parse(options.format));
   TRY_ASSIGN(const RecordDecoder decode, make_record_decoder(options.schemas, context));
   return RecordRenderer(
@@ -225,7 +225,7 @@ Status read_all(const Consume& options, const RecordRenderer& render, Session& s
 
 }  // namespace
 
-ExitCode run(const Consume& options, const Context& context) {
+ExitCode run(const Consume& options, const CommandContext& context) {
   const auto render = make_renderer(options, context);
   if (!render.ok()) return fail(render.error());
   auto session = Session::open(context.connection);

@@ -22,6 +22,6 @@ struct Consume {
   bool skip_invalid = false;  // records that cannot be read with a schema
 };
 
-ExitCode run(const Consume& options, const Context& context);
+ExitCode run(const Consume& options, const CommandContext& context);
 
 }  // namespace millrace::cli

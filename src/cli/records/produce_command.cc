@@ -181,7 +181,7 @@ Status feed_whole(const Produce& options, Feed& feed, int descriptor) {
   return feed.add(std::move(r));
 }
 
-Result<client::ProducerOptions> producer_options(const Produce& options, const Context& context) {
+Result<client::ProducerOptions> producer_options(const Produce& options, const CommandContext& context) {
   client::ProducerOptions p;
   TRY_ASSIGN(p.codec, record::parse_codec(options.compression));
   if (options.acks == "all" || options.acks == "-1") {
@@ -230,7 +230,7 @@ Result<client::ProducerRecord> record_of_line(const Produce& options, std::strin
   return r;
 }
 
-ExitCode run(const Produce& options, const Context& context) {
+ExitCode run(const Produce& options, const CommandContext& context) {
   const auto p = producer_options(options, context);
   if (!p.ok()) return fail(p.error());
   const auto encode = make_record_encoder(options.schemas, options.topic, context);

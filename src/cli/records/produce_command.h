@@ -30,7 +30,7 @@ struct Produce {
   RecordSchemas schemas;
 };
 
-ExitCode run(const Produce& options, const Context& context);
+ExitCode run(const Produce& options, const CommandContext& context);
 
 /// The record for one line, given without its newline. Errors: invalid_argument (no key separator).
 Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line);

@@ -21,7 +21,7 @@ Result<http::Credentials> cluster_login_for_http(const client::ClientProperties&
   return http::Credentials{Kind::bearer, "", token};
 }
 
-Result<std::unique_ptr<registry::Client>> open_registry(const Context& context) {
+Result<std::unique_ptr<registry::Client>> open_registry(const CommandContext& context) {
   TRY_ASSIGN(const client::ClientProperties properties, read_client_properties(context.connection));
   registry::ClientConfig config;
   if (!properties.registry_urls.empty()) config.urls = properties.registry_urls;

@@ -15,7 +15,7 @@ Result<http::Credentials> cluster_login_for_http(const client::ClientProperties&
                                                  std::string_view urls);
 
 /// Does not connect yet. Errors: those of read_client_properties().
-Result<std::unique_ptr<registry::Client>> open_registry(const Context& context);
+Result<std::unique_ptr<registry::Client>> open_registry(const CommandContext& context);
 
 /// An error of the registry's client, changed so that fail() gives no advice about brokers.
 Error registry_error(const Error& error);

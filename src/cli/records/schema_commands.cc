@@ -334,7 +334,7 @@ class SchemaTool {
 
 }  // namespace
 
-Status execute(const SchemaCommand& options, const Context& context) {
+Status execute(const SchemaCommand& options, const CommandContext& context) {
   TRY_ASSIGN(const auto remote, open_registry(context));
   const Status done = SchemaTool(options, context.output, *remote).run();
   return done.ok() ? done : registry_error(done.error());

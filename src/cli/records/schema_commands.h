@@ -33,6 +33,6 @@ struct SchemaCommand {
 };
 
 /// `check` fails with policy_violation if the registry would refuse the schema as incompatible.
-Status execute(const SchemaCommand& options, const Context& context);
+Status execute(const SchemaCommand& options, const CommandContext& context);
 
 }  // namespace millrace::cli

@@ -63,7 +63,7 @@ Status decode_record_part(registry::Client& remote, serde::RecordPart part,
 }  // namespace
 
 Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
-                                          const Context& context) {
+                                          const CommandContext& context) {
   TRY_ASSIGN(std::vector<registry::SchemaChoice> choices, schema_choices(schemas));
   TRY_ASSIGN(const auto remote, open_registry(context));
   std::vector<std::pair<serde::RecordPart, registry::RecordWriter>> writers;
@@ -89,7 +89,7 @@ Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const st
   });
 }
 
-Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const Context& context) {
+Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const CommandContext& context) {
   TRY_ASSIGN(const std::vector<registry::SchemaChoice> choices, schema_choices(schemas));
   TRY_ASSIGN(const std::shared_ptr<registry::Client> remote, open_registry(context));
   std::vector<std::pair<serde::RecordPart, serde::ParsedSchemaPtr>> parts;

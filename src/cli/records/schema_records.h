@@ -27,11 +27,11 @@ struct RecordSchemas {
 using RecordEncoder = std::function<Status(client::ProducerRecord&)>;
 /// Registers schema files under the topic's subjects. "registry" selects the latest version.
 Result<RecordEncoder> make_record_encoder(const RecordSchemas& schemas, const std::string& topic,
-                                          const Context& context);
+                                          const CommandContext& context);
 
 /// Replaces key and value by JSON. Errors: invalid_record, and those of the registry.
 using RecordDecoder = std::function<Status(client::ConsumedRecord&)>;
 /// Each record is read with the schema that it names. A file or an id applies to records that name none.
-Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const Context& context);
+Result<RecordDecoder> make_record_decoder(const RecordSchemas& schemas, const CommandContext& context);
 
 }  // namespace millrace::cli

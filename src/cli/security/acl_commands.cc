@@ -134,7 +134,7 @@ Result<std::set<Acl>> remove_acls(Session& session, const std::vector<AclFilter>
 
 }  // namespace
 
-Status execute(const AclCommand& options, const Context& context) {
+Status execute(const AclCommand& options, const CommandContext& context) {
   TRY_ASSIGN(const std::vector<AclFilter> filters, chosen_filters(options));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   const auto perform = [&] {

@@ -30,6 +30,6 @@ struct AclCommand {
   bool yes = false;
 };
 
-Status execute(const AclCommand& options, const Context& context);
+Status execute(const AclCommand& options, const CommandContext& context);
 
 }  // namespace millrace::cli

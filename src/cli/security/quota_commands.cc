@@ -23,7 +23,7 @@ Cell entity_cell(const security::QuotaEntity& entity, std::string_view type) {
 
 }  // namespace
 
-Status execute(const QuotaChange& options, const Context& context) {
+Status execute(const QuotaChange& options, const CommandContext& context) {
   if (options.entity.empty())
     return Error(ErrorCode::invalid_argument, "specify --user, --client-id, --ip or one of their defaults");
   wire::AlterClientQuotasRequest request;
@@ -53,7 +53,7 @@ Status execute(const QuotaChange& options, const Context& context) {
   return {};
 }
 
-Status execute(const QuotaList& options, const Context& context) {
+Status execute(const QuotaList& options, const CommandContext& context) {
   wire::DescribeClientQuotasRequest request;
   for (const auto& [type, name] : options.entity) {
     auto& component = request.components.emplace_back();

@@ -19,7 +19,7 @@ struct QuotaList {
   security::QuotaEntity entity;  // selects the entities that have all of these parts
 };
 
-Status execute(const QuotaChange& options, const Context& context);
-Status execute(const QuotaList& options, const Context& context);
+Status execute(const QuotaChange& options, const CommandContext& context);
+Status execute(const QuotaList& options, const CommandContext& context);
 
 }  // namespace millrace::cli

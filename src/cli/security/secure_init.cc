@@ -352,7 +352,7 @@ Status prepare_first_run(const std::string& root, const ClusterPlan& plan, const
 
 }  // namespace
 
-Status execute(const SecureInit& options, const Context&) {
+Status execute(const SecureInit& options, const CommandContext&) {
   std::string root = absolute_path(options.folder);
   root.erase(root.find_last_not_of('/') + 1);
   // These characters have a meaning in properties files, in lists or in ${file:...}.

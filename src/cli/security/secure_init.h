@@ -21,6 +21,6 @@ struct SecureInit {
   bool services = false;  // registry, REST proxy and SQL server; stays in force for later runs
 };
 
-Status execute(const SecureInit& options, const Context& context);
+Status execute(const SecureInit& options, const CommandContext& context);
 
 }  // namespace millrace::cli

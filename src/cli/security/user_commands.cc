@@ -92,7 +92,7 @@ Status store_password(Session& session, const std::string& user, const std::stri
 
 }  // namespace
 
-Status execute(const UserPassword& options, const Context& context) {
+Status execute(const UserPassword& options, const CommandContext& context) {
   const bool generated = options.password_file.empty();
   TRY_ASSIGN(const std::string password,
              generated ? random_password() : read_password(options.password_file));
@@ -117,7 +117,7 @@ Status execute(const UserPassword& options, const Context& context) {
   return done;
 }
 
-Status execute(const UserDelete& options, const Context& context) {
+Status execute(const UserDelete& options, const CommandContext& context) {
   TRY(confirm(options.yes, "deleting the user " + options.name));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const ScramUsers users, describe_users(*session));
@@ -132,7 +132,7 @@ Status execute(const UserDelete& options, const Context& context) {
   return {};
 }
 
-Status execute(const UserList&, const Context& context) {
+Status execute(const UserList&, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const ScramUsers users, describe_users(*session));
   Table table({{"user", "USER"}, {"mechanism", "MECHANISM"}, {"iterations", "ITERATIONS"}});

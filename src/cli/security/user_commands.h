@@ -20,8 +20,8 @@ struct UserDelete {
 };
 struct UserList {};
 
-Status execute(const UserPassword& options, const Context& context);
-Status execute(const UserDelete& options, const Context& context);
-Status execute(const UserList& options, const Context& context);
+Status execute(const UserPassword& options, const CommandContext& context);
+Status execute(const UserDelete& options, const CommandContext& context);
+Status execute(const UserList& options, const CommandContext& context);
 
 }  // namespace millrace::cli

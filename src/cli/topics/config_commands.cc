@@ -49,7 +49,7 @@ Status check_named_once(const client::ConfigResource& r) {
   return {};
 }
 
-Status change_log_levels(const LogLevel& options, const Context& context) {
+Status change_log_levels(const LogLevel& options, const CommandContext& context) {
   const std::string level = upper_case(options.level);
   TRY_ASSIGN(const auto session, Session::open(context.connection));
   TRY_ASSIGN(const auto brokers, read_brokers(*session));
@@ -74,12 +74,12 @@ Status change_log_levels(const LogLevel& options, const Context& context) {
 
 }  // namespace
 
-ExitCode run(const LogLevel& options, const Context& context) {
+ExitCode run(const LogLevel& options, const CommandContext& context) {
   const Status done = change_log_levels(options, context);
   return done.ok() ? ExitCode::ok : fail(done.error());
 }
 
-ExitCode run(const ConfigGet& options, const Context& context) {
+ExitCode run(const ConfigGet& options, const CommandContext& context) {
   if (const Status named = check_named_once(options.resource); !named.ok()) return fail(named.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
@@ -124,7 +124,7 @@ Status alter_configs(Session& session, const client::ConfigResource& resource,
 namespace {
 
 ExitCode alter_and_tell(const client::ConfigResource& resource, const std::vector<std::string>& set,
-                        const std::vector<std::string>& unset, bool dry_run, const Context& context) {
+                        const std::vector<std::string>& unset, bool dry_run, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const Status done = alter_configs(**session, resource, set, unset, dry_run);
@@ -143,13 +143,13 @@ void mention_unknown_keys(const ConfigSet& options) {
 
 }  // namespace
 
-ExitCode run(const ConfigSet& options, const Context& context) {
+ExitCode run(const ConfigSet& options, const CommandContext& context) {
   const ExitCode done = alter_and_tell(options.resource, options.pairs, {}, options.dry_run, context);
   if (done == ExitCode::ok) mention_unknown_keys(options);
   return done;
 }
 
-ExitCode run(const ConfigUnset& options, const Context& context) {
+ExitCode run(const ConfigUnset& options, const CommandContext& context) {
   return alter_and_tell(options.resource, {}, options.keys, options.dry_run, context);
 }
 

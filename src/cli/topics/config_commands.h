@@ -31,10 +31,10 @@ struct LogLevel {
   int32_t broker = -1;  // -1: all brokers that are alive
 };
 
-ExitCode run(const LogLevel& options, const Context& context);
-ExitCode run(const ConfigGet& options, const Context& context);
-ExitCode run(const ConfigSet& options, const Context& context);
-ExitCode run(const ConfigUnset& options, const Context& context);
+ExitCode run(const LogLevel& options, const CommandContext& context);
+ExitCode run(const ConfigGet& options, const CommandContext& context);
+ExitCode run(const ConfigSet& options, const CommandContext& context);
+ExitCode run(const ConfigUnset& options, const CommandContext& context);
 
 /// IncrementalAlterConfigs for one resource; `topic alter` uses it, too.
 Status alter_configs(Session& session, const client::ConfigResource& resource,

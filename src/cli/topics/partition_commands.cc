@@ -41,14 +41,14 @@ Result<std::vector<TopicPartition>> partitions_named(Session& session,
   return out;
 }
 
-ExitCode show(const Table& table, const Context& context, ExitCode code) {
+ExitCode show(const Table& table, const CommandContext& context, ExitCode code) {
   const Status printed = print(table.render(context.output));
   return code == ExitCode::ok && !printed.ok() ? fail(printed.error()) : code;
 }
 
-ExitCode cancel(Session& session, const PartitionReassign& options, const Context& context) {
+ExitCode cancel(Session& session, const PartitionReassign& options, const CommandContext& context) {
   const int64_t deadline = session.mono_ms() + context.wait_ms;
-  const auto moves = patiently(session, deadline, [&] { return read_moves(session); });
+  const auto moves = with_retries(session, deadline, [&] { return read_moves(session); });
   if (!moves.ok()) return fail(moves.error());
   std::vector<TopicPartition> chosen;
   std::vector<TopicPartition> throttled;  // may be throttled
@@ -90,7 +90,7 @@ ExitCode cancel(Session& session, const PartitionReassign& options, const Contex
 
 }  // namespace
 
-ExitCode run(const PartitionReassign& options, const Context& context) {
+ExitCode run(const PartitionReassign& options, const CommandContext& context) {
   std::map<TopicPartition, std::vector<int32_t>> targets;
   if (!options.cancel) {
     if (options.moves.empty())
@@ -113,7 +113,7 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
   if (options.cancel) return cancel(session, options, context);
 
   const int64_t deadline = session.mono_ms() + context.wait_ms;
-  const auto state = patiently(session, deadline, [&] { return read_cluster(session); });
+  const auto state = with_retries(session, deadline, [&] { return read_cluster(session); });
   if (!state.ok()) return fail(state.error());
   std::vector<client::PartitionMove> moves;
   for (const auto& [partition, to] : targets) {
@@ -169,7 +169,7 @@ ExitCode run(const PartitionReassign& options, const Context& context) {
   return show(table, context, code);
 }
 
-ExitCode run(const PartitionElect& options, const Context& context) {
+ExitCode run(const PartitionElect& options, const CommandContext& context) {
   if (options.unclean) {
     if (options.partitions.empty())
       return fail(Error(ErrorCode::invalid_argument, "--unclean can lose records: name the partitions"));
@@ -188,7 +188,7 @@ ExitCode run(const PartitionElect& options, const Context& context) {
   const int64_t deadline = session.mono_ms() + context.wait_ms;
   auto elections = elect_leaders(session, which, options.unclean, deadline);
   if (!elections.ok()) return fail(elections.error());
-  const auto state = patiently(session, deadline, [&] { return session.metadata(std::nullopt); });
+  const auto state = with_retries(session, deadline, [&] { return session.metadata(std::nullopt); });
   if (!state.ok()) return fail(state.error());
   std::sort(elections->begin(), elections->end(),
             [](const client::Election& a, const client::Election& b) { return a.partition < b.partition; });
@@ -213,12 +213,12 @@ ExitCode run(const PartitionElect& options, const Context& context) {
   return show(table, context, code);
 }
 
-ExitCode run(const PartitionList& options, const Context& context) {
+ExitCode run(const PartitionList& options, const CommandContext& context) {
   auto opened = Session::open(context.connection);
   if (!opened.ok()) return fail(opened.error());
   Session& session = **opened;
   const auto state =
-      patiently(session, session.mono_ms() + context.wait_ms, [&] { return read_cluster(session); });
+      with_retries(session, session.mono_ms() + context.wait_ms, [&] { return read_cluster(session); });
   if (!state.ok()) return fail(state.error());
   std::vector<Column> columns{
       {"topic", "TOPIC"}, {"partition", "PARTITION"}, {"leader", "LEADER"}, {"replicas", "REPLICAS"},

@@ -28,8 +28,8 @@ struct PartitionList {
   bool leaderless = false;
 };
 
-ExitCode run(const PartitionReassign& options, const Context& context);
-ExitCode run(const PartitionElect& options, const Context& context);
-ExitCode run(const PartitionList& options, const Context& context);
+ExitCode run(const PartitionReassign& options, const CommandContext& context);
+ExitCode run(const PartitionElect& options, const CommandContext& context);
+ExitCode run(const PartitionList& options, const CommandContext& context);
 
 }  // namespace millrace::cli

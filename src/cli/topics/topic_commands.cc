@@ -41,7 +41,7 @@ int64_t replication_factor(const client::TopicInfo& topic) {
 
 }  // namespace
 
-ExitCode run(const TopicCreate& options, const Context& context) {
+ExitCode run(const TopicCreate& options, const CommandContext& context) {
   wire::CreateTopicsRequest request;
   request.validate_only = options.dry_run;
   request.timeout_ms = static_cast<int32_t>(context.connection.timeout_ms);
@@ -90,7 +90,7 @@ ExitCode run(const TopicCreate& options, const Context& context) {
   return finish(outcome.code, print(table.render(context.output)));
 }
 
-ExitCode run(const TopicList& options, const Context& context) {
+ExitCode run(const TopicList& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   const auto view = (*session)->metadata(std::nullopt);
@@ -112,7 +112,7 @@ ExitCode run(const TopicList& options, const Context& context) {
   return finish(ExitCode::ok, print(table.render(context.output)));
 }
 
-ExitCode run(const TopicDescribe& options, const Context& context) {
+ExitCode run(const TopicDescribe& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   Outcome outcome;
@@ -203,7 +203,7 @@ ExitCode run(const TopicDescribe& options, const Context& context) {
   return finish(outcome.code, print(context.output == Output::json ? render_json(all) : text));
 }
 
-ExitCode run(const TopicAlter& options, const Context& context) {
+ExitCode run(const TopicAlter& options, const CommandContext& context) {
   if (options.set.empty() && options.unset.empty()) {
     return fail(Error(ErrorCode::invalid_argument, "specify what to change: --set key=value or --unset key"));
   }
@@ -215,7 +215,7 @@ ExitCode run(const TopicAlter& options, const Context& context) {
   return done.ok() ? ExitCode::ok : fail_about("topic " + options.name, done.error());
 }
 
-ExitCode run(const TopicDelete& options, const Context& context) {
+ExitCode run(const TopicDelete& options, const CommandContext& context) {
   if (const Status s = confirm(options.yes, "deleting topics"); !s.ok()) return fail(s.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
@@ -245,7 +245,7 @@ ExitCode run(const TopicDelete& options, const Context& context) {
   return finish(outcome.code, print(table.render(context.output)));
 }
 
-ExitCode run(const TopicAddPartitions& options, const Context& context) {
+ExitCode run(const TopicAddPartitions& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
   wire::CreatePartitionsRequest request;
@@ -271,7 +271,7 @@ ExitCode run(const TopicAddPartitions& options, const Context& context) {
   return ExitCode::ok;
 }
 
-ExitCode run(const TopicDeleteRecords& options, const Context& context) {
+ExitCode run(const TopicDeleteRecords& options, const CommandContext& context) {
   if (const Status s = confirm(options.yes, "deleting records"); !s.ok()) return fail(s.error());
   const auto before = parse_offset_spec(options.before, 0);
   if (!before.ok()) return fail(before.error());

@@ -46,12 +46,12 @@ struct TopicDeleteRecords {
   bool yes = false;
 };
 
-ExitCode run(const TopicCreate& options, const Context& context);
-ExitCode run(const TopicList& options, const Context& context);
-ExitCode run(const TopicDescribe& options, const Context& context);
-ExitCode run(const TopicAlter& options, const Context& context);
-ExitCode run(const TopicDelete& options, const Context& context);
-ExitCode run(const TopicAddPartitions& options, const Context& context);
-ExitCode run(const TopicDeleteRecords& options, const Context& context);
+ExitCode run(const TopicCreate& options, const CommandContext& context);
+ExitCode run(const TopicList& options, const CommandContext& context);
+ExitCode run(const TopicDescribe& options, const CommandContext& context);
+ExitCode run(const TopicAlter& options, const CommandContext& context);
+ExitCode run(const TopicDelete& options, const CommandContext& context);
+ExitCode run(const TopicAddPartitions& options, const CommandContext& context);
+ExitCode run(const TopicDeleteRecords& options, const CommandContext& context);
 
 }  // namespace millrace::cli

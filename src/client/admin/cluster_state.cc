@@ -69,7 +69,7 @@ const QuorumReplica* QuorumState::observer(int32_t node) const {
   return at == observers.end() ? nullptr : &*at;
 }
 
-bool is_passing(ErrorCode code) {
+bool is_transient(ErrorCode code) {
   switch (code) {
     case ErrorCode::closed:
     case ErrorCode::timed_out:

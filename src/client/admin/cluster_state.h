@@ -70,15 +70,15 @@ Result<OngoingMoves> read_moves(Session& session);
 Result<QuorumState> read_quorum(Session& session);
 
 /// Whether the error is temporary, as during a change of controller, so that a retry may soon succeed.
-bool is_passing(ErrorCode code);
+bool is_transient(ErrorCode code);
 
-/// Calls `f`, which returns a Result. Retries after temporary errors (is_passing()) until `deadline_mono_ms`.
+/// Calls `f`, which returns a Result. Retries after temporary errors (is_transient()) until `deadline_mono_ms`.
 template <class F>
-auto patiently(Session& session, int64_t deadline_mono_ms, F f) -> decltype(f()) {
+auto with_retries(Session& session, int64_t deadline_mono_ms, F f) -> decltype(f()) {
   constexpr int64_t kAgainMs = 200;
   while (true) {
     auto result = f();
-    if (result.ok() || !is_passing(result.code()) || session.mono_ms() >= deadline_mono_ms) return result;
+    if (result.ok() || !is_transient(result.code()) || session.mono_ms() >= deadline_mono_ms) return result;
     if (Status paused = session.pause(kAgainMs); !paused.ok()) return std::move(paused).error();
   }
 }

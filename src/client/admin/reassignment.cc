@@ -116,7 +116,7 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
   while (true) {
     const int64_t asked_ms = session.mono_ms();
     TRY_ASSIGN(const ClusterState state,
-               patiently(session, limits.deadline_mono_ms, [&] { return read_cluster(session, topics); }));
+               with_retries(session, limits.deadline_mono_ms, [&] { return read_cluster(session, topics); }));
     for (Item& item : items) look_at(item, state, session.mono_ms());
     std::vector<Item*> next;
     size_t moving = count(Stage::moving);
@@ -128,7 +128,7 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
     }
     if (!next.empty() && session.mono_ms() < limits.deadline_mono_ms) {
       const auto said = alter(session, next, false);
-      if (!said.ok() && !is_passing(said.code())) return said.error();
+      if (!said.ok() && !is_transient(said.code())) return said.error();
       for (Item* item : next) {
         if (!said.ok()) continue;
         const auto at = said->find(item->partition);
@@ -136,7 +136,7 @@ Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>&
           item->stage = Stage::moving;
         } else if (at->second.code == ErrorCode::unknown_topic_or_partition) {
           item->stage = Stage::done;
-        } else if (!is_passing(at->second.code)) {
+        } else if (!is_transient(at->second.code)) {
           item->stage = Stage::failed;
           item->error = at->second;
         }
@@ -170,8 +170,8 @@ Result<std::vector<std::pair<TopicPartition, Error>>> cancel_moves(
     items.push_back({nullptr, p});
     all.push_back(&items.back());
   }
-  TRY_ASSIGN(const auto said, patiently(session, session.mono_ms() + session.timeout_ms(),
-                                        [&] { return alter(session, all, true); }));
+  TRY_ASSIGN(const auto said, with_retries(session, session.mono_ms() + session.timeout_ms(),
+                                           [&] { return alter(session, all, true); }));
   std::vector<std::pair<TopicPartition, Error>> out;
   for (const TopicPartition& p : partitions) {
     const auto at = said.find(p);
@@ -207,7 +207,7 @@ Result<std::vector<Election>> elect_leaders(Session& session,
     }
     return out;
   };
-  return patiently(session, deadline_mono_ms, ask);
+  return with_retries(session, deadline_mono_ms, ask);
 }
 
 }  // namespace millrace::client

@@ -29,7 +29,7 @@ struct MoveReport {
 
 /// Starts the moves in order and waits for them. A topic that is deleted meanwhile counts as
 /// done. `progress` gets a status line repeatedly, and an empty one at the end.
-/// Errors: cancelled, and errors for which is_passing() is false.
+/// Errors: cancelled, and errors for which is_transient() is false.
 Result<MoveReport> carry_out(Session& session, const std::vector<PartitionMove>& moves,
                              const MoveLimits& limits,
                              const std::function<void(const std::string&)>& progress);

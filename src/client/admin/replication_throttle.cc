@@ -37,7 +37,7 @@ void alter_key(Alter& request, int8_t type, const std::string& name, const char*
 
 Status send_alter(Session& session, const Alter& request) {
   if (request.resources.empty()) return {};
-  TRY_ASSIGN(const auto answer, patiently(session, session.mono_ms() + session.timeout_ms(), [&] {
+  TRY_ASSIGN(const auto answer, with_retries(session, session.mono_ms() + session.timeout_ms(), [&] {
                return session.call<Alter>(Target::any(), Alter(request));
              }));
   for (const auto& r : answer.responses) {

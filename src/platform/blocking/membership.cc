@@ -2,14 +2,15 @@
 
 namespace millrace::blocking {
 
-Membership::Membership(Session& session, client::MembershipOptions options, client::GroupProtocol protocol)
+BlockingMembership::BlockingMembership(Session& session, client::MembershipOptions options,
+                                       client::GroupProtocol protocol)
     : session_(session),
       client_(session.new_client()),
       membership_(std::make_unique<client::Membership>(*client_, std::move(options), std::move(protocol))) {
   session_.on_loop([this] { membership_->start(); });
 }
 
-Membership::~Membership() {
+BlockingMembership::~BlockingMembership() {
   const auto leave = [this](client::Done<void> done) { membership_->leave([done] { done({}); }); };
   (void)session_.wait<void>(leave, false);  // cannot fail
   session_.on_loop([this] {
@@ -18,7 +19,7 @@ Membership::~Membership() {
   });
 }
 
-void Membership::rejoin() {
+void BlockingMembership::rejoin() {
   session_.on_loop([this] { membership_->rejoin(); });
 }
 

@@ -6,12 +6,12 @@
 
 namespace millrace::blocking {
 
-class Membership {
+class BlockingMembership {
  public:
   /// Starts to join. The functions of `protocol` run on the session's loop, so they must make no blocking call.
-  Membership(Session& session, client::MembershipOptions options, client::GroupProtocol protocol);
+  BlockingMembership(Session& session, client::MembershipOptions options, client::GroupProtocol protocol);
   /// Leaves the group, which takes at most 3 s. No function of the protocol runs afterwards.
-  ~Membership();
+  ~BlockingMembership();
 
   /// See client::Membership::rejoin().
   void rejoin();

@@ -28,7 +28,7 @@ size_t memory_of(const Fields& fields) {
 
 }  // namespace
 
-Call::Call(Connection& connection, StreamId id, Request request)
+ServerCall::ServerCall(Connection& connection, StreamId id, Request request)
     : connection_(connection),
       front_(connection.front()),
       mailbox_(front_.mailbox()),
@@ -38,13 +38,13 @@ Call::Call(Connection& connection, StreamId id, Request request)
       request_(std::move(request)),
       waiting_since_ms_(begun_ns_ / 1'000'000) {}
 
-Call::~Call() {
+ServerCall::~ServerCall() {
   mailbox_->request_bytes -= held_bytes_;
 }
 
 // From the headers to the handler.
 
-void Call::start(bool has_body) {
+void ServerCall::start(bool has_body) {
   input_.ended = !has_body;
   const ServerConfig& config = front_.config();
   if (std::ranges::count(request_.headers, "host", &Fields::value_type::first) > 1)
@@ -55,7 +55,7 @@ void Call::start(bool has_body) {
   if (is_preflight(request_)) return send_whole({204});
   Router::Match match = front_.router().match(request_);
   route_ = match.route;
-  if (!hold(sizeof(Call) + request_.target.size() + memory_of(request_.headers) +
+  if (!hold(sizeof(ServerCall) + request_.target.size() + memory_of(request_.headers) +
             memory_of(request_.path_params) + memory_of(request_.query_params)))
     return;
   const bool certified =
@@ -64,7 +64,7 @@ void Call::start(bool has_body) {
   log_in(std::move(match));
 }
 
-void Call::log_in(Router::Match match) {
+void ServerCall::log_in(Router::Match match) {
   request_.credentials = parse_credentials(front_.config(), request_.header("authorization"));
   if (request_.credentials.kind == Credentials::Kind::none) return challenge();
   front_.logins().check(request_, [this, self = shared_from_this(), match](const Result<Identity>& identity) {
@@ -76,7 +76,7 @@ void Call::log_in(Router::Match match) {
   });
 }
 
-void Call::challenge() {
+void ServerCall::challenge() {
   Fields headers;
   const std::string realm = " realm=" + json_quoted(front_.api().name);
   if (front_.config().basic_login) headers.emplace_back("www-authenticate", "Basic" + realm);
@@ -84,7 +84,7 @@ void Call::challenge() {
   refuse(401, "Unauthorized", headers);
 }
 
-void Call::admit(const Router::Match& match) {
+void ServerCall::admit(const Router::Match& match) {
   if (route_ == nullptr) {
     if (match.status == 405) return refuse(405, "HTTP 405 Method Not Allowed", {{"allow", match.allowed}});
     return refuse(match.status, match.status == 404 ? "HTTP 404 Not Found" : "The URL is malformed");
@@ -109,14 +109,14 @@ void Call::admit(const Router::Match& match) {
   collect_body();
 }
 
-bool Call::hold(size_t bytes) {
+bool ServerCall::hold(size_t bytes) {
   held_bytes_ += bytes;
   if ((mailbox_->request_bytes += bytes) <= front_.limits().memory_bytes_max) return true;
   refuse(503, "The requests in progress exceed http.memory.max.bytes");
   return false;
 }
 
-void Call::on_body(std::string_view piece, bool last) {
+void ServerCall::on_body(std::string_view piece, bool last) {
   if (!hold(piece.size())) return;
   input_.bytes += piece;
   input_.ended = last;
@@ -124,7 +124,7 @@ void Call::on_body(std::string_view piece, bool last) {
   feed_reader();
 }
 
-std::optional<std::string> Call::take_input() {
+std::optional<std::string> ServerCall::take_input() {
   const size_t before = input_.bytes.size();
   std::string piece;
   if (input_.gunzip) {
@@ -145,7 +145,7 @@ std::optional<std::string> Call::take_input() {
   return piece;
 }
 
-void Call::collect_body() {
+void ServerCall::collect_body() {
   while (auto piece = take_input()) {
     if (piece->empty()) return input_.ended ? dispatch() : void();
     if (request_.body.size() + piece->size() > front_.limits().body_bytes_max)
@@ -157,7 +157,7 @@ void Call::collect_body() {
   }
 }
 
-void Call::feed_reader() {
+void ServerCall::feed_reader() {
   if (!input_.reader) return;
   auto piece = take_input();
   if (!piece) return;
@@ -167,7 +167,7 @@ void Call::feed_reader() {
   guarded([&] { std::exchange(input_.reader, nullptr)(std::move(*piece), last); });
 }
 
-void Call::read(std::function<void(std::string, bool)> got) {
+void ServerCall::read(std::function<void(std::string, bool)> got) {
   post([this, reader = std::move(got)]() mutable {
     input_.reader = std::move(reader);
     waiting_since_ms_ = front_.now_ms();
@@ -175,7 +175,7 @@ void Call::read(std::function<void(std::string, bool)> got) {
   });
 }
 
-void Call::dispatch() {
+void ServerCall::dispatch() {
   stage_ = Stage::handler;
   waiting_since_ms_ = front_.now_ms();
   if (route_->blocking) return offload(route_->blocking);
@@ -185,20 +185,20 @@ void Call::dispatch() {
   });
 }
 
-void Call::offload(Handler handler) {
+void ServerCall::offload(Handler handler) {
   const bool queued = front_.runtime().handlers([this, self = shared_from_this(), run = std::move(handler)] {
     if (!closed_) guarded([&] { respond(run(request_)); });
   });
   if (!queued) refuse(503, "More than request.queue.capacity requests are waiting");
 }
 
-void Call::post(std::function<void()> f) {
+void ServerCall::post(std::function<void()> f) {
   mailbox_->post([self = shared_from_this(), run = std::move(f)] {
     if (!self->closed_) run();
   });
 }
 
-void Call::guarded(const std::function<void()>& f) {
+void ServerCall::guarded(const std::function<void()>& f) {
   try {
     f();
   } catch (const std::exception& failure) {
@@ -211,17 +211,17 @@ void Call::guarded(const std::function<void()>& f) {
 
 // The response.
 
-void Call::respond(Response response) {
+void ServerCall::respond(Response response) {
   post([this, whole = compressed(std::move(response))]() mutable {
     if (output_.status == 0) send_whole(std::move(whole));
   });
 }
 
-void Call::respond_blocking(Handler handler) {
+void ServerCall::respond_blocking(Handler handler) {
   post([this, run = std::move(handler)]() mutable { offload(std::move(run)); });
 }
 
-Response Call::compressed(Response response) const {
+Response ServerCall::compressed(Response response) const {
   if (!compression_ || response.body.size() < kCompressBytesMin || response.body.size() > kCompressBytesMax)
     return response;
   response.headers.emplace_back("vary", "accept-encoding");
@@ -232,7 +232,7 @@ Response Call::compressed(Response response) const {
   return response;
 }
 
-void Call::send_whole(Response response) {
+void ServerCall::send_whole(Response response) {
   send_head(response, Framing::Body::sized);
   if (closed_) return;
   output_.body_bytes = response.body.size();
@@ -240,7 +240,7 @@ void Call::send_whole(Response response) {
   connection_.framing().send_body(id_, std::move(response.body), true);
 }
 
-void Call::send_head(Response& head, Framing::Body body) {
+void ServerCall::send_head(Response& head, Framing::Body body) {
   Fields& headers = head.headers;
   for (auto& header : headers) header.first = lower_case(header.first);
   std::erase_if(headers, [](const auto& h) {
@@ -266,7 +266,7 @@ void Call::send_head(Response& head, Framing::Body body) {
   connection_.framing().send_head(id_, head.status, headers, body);
 }
 
-void Call::begin(Response head) {
+void ServerCall::begin(Response head) {
   std::string first = std::exchange(head.body, {});
   post([this, head]() mutable {
     if (output_.status == 0) send_head(head, Framing::Body::streamed);
@@ -274,7 +274,7 @@ void Call::begin(Response head) {
   write(std::move(first));
 }
 
-bool Call::write(std::string piece) {
+bool ServerCall::write(std::string piece) {
   const size_t size = piece.size();
   const size_t ahead = output_.backlog_bytes.fetch_add(size);
   if (size > 0) {
@@ -288,31 +288,31 @@ bool Call::write(std::string piece) {
   return !closed_ && ahead + size <= kWindowBytes;
 }
 
-void Call::on_sent() {
+void ServerCall::on_sent() {
   if ((output_.backlog_bytes -= std::exchange(output_.framed_bytes, 0)) > kWindowBytes) return;
   wake_writers();
   for (const auto& ready : std::exchange(output_.waiting, {})) guarded(ready);
 }
 
-void Call::when_writable(std::function<void()> ready) {
+void ServerCall::when_writable(std::function<void()> ready) {
   post([this, callback = std::move(ready)] {
     if (output_.backlog_bytes <= kWindowBytes) return guarded(callback);
     output_.waiting.push_back(callback);
   });
 }
 
-bool Call::wait_writable() {
+bool ServerCall::wait_writable() {
   std::unique_lock lock(writable_mutex_);
   writable_.wait(lock, [this] { return closed_ || output_.backlog_bytes <= kWindowBytes; });
   return !closed_;
 }
 
-void Call::wake_writers() {
+void ServerCall::wake_writers() {
   const std::lock_guard lock(writable_mutex_);
   writable_.notify_all();
 }
 
-void Call::end() {
+void ServerCall::end() {
   post([this] {
     if (output_.status == 0) return send_whole({});
     close();
@@ -322,7 +322,7 @@ void Call::end() {
 
 // The end.
 
-void Call::check_deadline(int64_t now_ms) {
+void ServerCall::check_deadline(int64_t now_ms) {
   const int64_t waited_ms = now_ms - waiting_since_ms_;
   const Limits& limits = front_.limits();
   if (stage_ == Stage::body || input_.reader) {
@@ -333,7 +333,7 @@ void Call::check_deadline(int64_t now_ms) {
   }
 }
 
-void Call::refuse(int status, std::string_view why, const Fields& headers) {
+void ServerCall::refuse(int status, std::string_view why, const Fields& headers) {
   if (closed_) return;
   if (output_.status != 0) {
     output_.status = status;
@@ -345,14 +345,14 @@ void Call::refuse(int status, std::string_view why, const Fields& headers) {
   send_whole(std::move(response));
 }
 
-void Call::on_close(std::function<void()> closed) {
+void ServerCall::on_close(std::function<void()> closed) {
   mailbox_->post([this, self = shared_from_this(), callback = std::move(closed)] {
     if (closed_) return guarded(callback);
     on_close_.push_back(callback);
   });
 }
 
-void Call::close() {
+void ServerCall::close() {
   if (closed_.exchange(true)) return;
   front_.record(request_, route_, output_.status != 0 ? output_.status : kClientLeft, output_.body_bytes,
                 begun_ns_);

@@ -9,10 +9,10 @@
 
 namespace millrace::http {
 
-class Call final : public Exchange, public std::enable_shared_from_this<Call> {
+class ServerCall final : public Exchange, public std::enable_shared_from_this<ServerCall> {
  public:
-  Call(Connection& connection, StreamId id, Request request);
-  ~Call() override;
+  ServerCall(Connection& connection, StreamId id, Request request);
+  ~ServerCall() override;
 
   // For the framing and the connection.
   void start(bool has_body);

@@ -30,17 +30,17 @@ size_t Connection::on_bytes(MutableByteView bytes) {
   return framing_->receive(text);
 }
 
-std::shared_ptr<Call> Connection::add_call(StreamId id, Request request) {
+std::shared_ptr<ServerCall> Connection::add_call(StreamId id, Request request) {
   request.peer = stream_->peer().host;
   request.tls = tls_;
   if (std::string name = stream_->certified_name(); !name.empty()) {
     request.principal = security::Principal::user(name);
     request.credentials = {Credentials::Kind::certificate, std::move(name)};
   }
-  return calls_[id] = std::make_shared<Call>(*this, id, std::move(request));
+  return calls_[id] = std::make_shared<ServerCall>(*this, id, std::move(request));
 }
 
-std::shared_ptr<Call> Connection::call(StreamId id) const {
+std::shared_ptr<ServerCall> Connection::call(StreamId id) const {
   const auto found = calls_.find(id);
   return found != calls_.end() ? found->second : nullptr;
 }

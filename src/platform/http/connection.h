@@ -7,7 +7,7 @@
 
 namespace millrace::http {
 
-class Call;
+class ServerCall;
 
 class Connection final : private io::StreamHandler {
  public:
@@ -30,9 +30,9 @@ class Connection final : private io::StreamHandler {
   Front& front() { return front_; }
   Framing& framing() { return *framing_; }
   io::Stream& stream() { return *stream_; }
-  std::shared_ptr<Call> add_call(StreamId id, Request request);
+  std::shared_ptr<ServerCall> add_call(StreamId id, Request request);
   /// Null if the call has closed.
-  std::shared_ptr<Call> call(StreamId id) const;
+  std::shared_ptr<ServerCall> call(StreamId id) const;
   void remove_call(StreamId id);
   /// Also reports Framing::buffered_bytes(); `bytes` may be empty for that.
   void send(std::string bytes);
@@ -50,7 +50,7 @@ class Connection final : private io::StreamHandler {
   const std::unique_ptr<io::Stream> stream_;
   const bool tls_;
   std::unique_ptr<Framing> framing_;  // null before the first bytes
-  std::map<StreamId, std::shared_ptr<Call>> calls_;
+  std::map<StreamId, std::shared_ptr<ServerCall>> calls_;
   int64_t idle_since_ms_;
   int64_t deadline_ms_ = kNoDeadline;  // applies while the connection is idle
   uint64_t given_bytes_ = 0;           // to the stream, in total

@@ -32,7 +32,7 @@ class Framing {
   virtual void send_continue(StreamId id) = 0;
   /// With Body::none this completes the response.
   virtual void send_head(StreamId id, int status, const Fields& headers, Body body) = 0;
-  /// Call::on_sent() follows when all pieces have left.
+  /// ServerCall::on_sent() follows when all pieces have left.
   virtual void send_body(StreamId id, std::string piece, bool last) = 0;
   /// Ends a response so that the client sees that it is incomplete.
   virtual void abort(StreamId id) = 0;

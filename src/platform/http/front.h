@@ -1,7 +1,7 @@
 // A server without its sockets and threads: the connections and what they share. Tests and the fuzzer drive it
 // with streams in memory. Used and destroyed on its loop.
 //
-//   io::Stream -> Connection -> Framing (HTTP/1.1 or HTTP/2) -> Call (one request) -> the route's handler
+//   io::Stream -> Connection -> Framing (HTTP/1.1 or HTTP/2) -> ServerCall (one request) -> the route's handler
 #pragma once
 
 #include <unordered_map>

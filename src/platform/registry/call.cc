@@ -44,14 +44,14 @@ Refusal subject_not_found(const std::string& subject) {
   return {Code::subject_not_found, fmt::format("Subject '{}' not found.", subject)};
 }
 
-std::string Call::qualified(std::string_view name) const {
+std::string RegistryCall::qualified(std::string_view name) const {
   std::string_view context = http::find_field(request.path_params, "context").value_or("");
   take_prefix(context, ":");
   take_prefix(context, ".");
   return resolve_subject(name, std::string(":.").append(context));
 }
 
-std::string Call::follow_alias(const std::string& name) const {
+std::string RegistryCall::follow_alias(const std::string& name) const {
   const std::string* config =
       split_subject(name).name.empty() ? nullptr : store.setting(Setting::config, name);
   if (config == nullptr || config->find(R"("alias")") == std::string::npos) return name;
@@ -59,7 +59,7 @@ std::string Call::follow_alias(const std::string& name) const {
   return alias.empty() ? name : resolve_subject(alias, name);
 }
 
-Checked<int32_t> Call::version_number() const {
+Checked<int32_t> RegistryCall::version_number() const {
   const std::string text = request.param("version");
   const int32_t number =
       lower_case(text) == "latest" ? kLatestVersion : parse_integer<int32_t>(text).value_or(0);
@@ -68,7 +68,7 @@ Checked<int32_t> Call::version_number() const {
                  fmt::format("The version '{}' is not valid: use 1 to 2147483647, or \"latest\".", text)};
 }
 
-Checked<const Version*> Call::version(bool deleted) const {
+Checked<const Version*> RegistryCall::version(bool deleted) const {
   TRY_ASSIGN(const int32_t number, version_number());
   const std::string name = subject();
   if (!has_subject(name, deleted)) return subject_not_found(name);
@@ -78,11 +78,11 @@ Checked<const Version*> Call::version(bool deleted) const {
   return Refusal{Code::version_not_found, fmt::format("Version {} not found.", number)};
 }
 
-bool Call::has_subject(const std::string& name, bool deleted) const {
+bool RegistryCall::has_subject(const std::string& name, bool deleted) const {
   return deleted ? !store.versions(name).empty() : store.version(name, kLatestVersion) != nullptr;
 }
 
-Checked<serde::Json> Call::body() const {
+Checked<serde::Json> RegistryCall::body() const {
   Result<serde::Json> parsed = serde::parse_json(request.body, {.depth_max = 32, .values_max = 50'000});
   if (!parsed.ok())
     return Refusal{Code::bad_request, "The body is not valid JSON: " + parsed.error().message};
@@ -90,7 +90,7 @@ Checked<serde::Json> Call::body() const {
   return std::move(*parsed);
 }
 
-serde::Json Call::config_of(const std::string& name) const {
+serde::Json RegistryCall::config_of(const std::string& name) const {
   serde::Json config;
   config["compatibilityLevel"] = policy.compatibility;
   for (const std::string& owner : scopes_of(name)) {
@@ -99,7 +99,7 @@ serde::Json Call::config_of(const std::string& name) const {
   return config;
 }
 
-Mode Call::mode_of(const std::string& name) const {
+Mode RegistryCall::mode_of(const std::string& name) const {
   Mode mode =
       stored_mode(store, "") == Mode::read_only_override ? Mode::read_only_override : Mode::read_write;
   for (const std::string& owner : scopes_of(name)) {
@@ -108,14 +108,14 @@ Mode Call::mode_of(const std::string& name) const {
   return mode;
 }
 
-Checked<> Call::check_writable(const std::string& name) const {
+Checked<> RegistryCall::check_writable(const std::string& name) const {
   const Mode mode = mode_of(name);
   if (mode != Mode::read_only && mode != Mode::read_only_override) return {};
   return Refusal{Code::not_permitted,
                  fmt::format("{} is in read-only mode", name.empty() ? "The registry" : "Subject " + name)};
 }
 
-Checked<> Call::check_storable(const std::string& name) const {
+Checked<> RegistryCall::check_storable(const std::string& name) const {
   if (!is_valid_subject(name))
     return Refusal{Code::invalid_subject, fmt::format("The subject '{}' is not valid.", bounded_text(name))};
   if (store.bytes() < policy.store_bytes_max || name.empty()) return {};
@@ -123,7 +123,7 @@ Checked<> Call::check_storable(const std::string& name) const {
                  "The registry is full: delete schemas permanently, or raise store.max.bytes."};
 }
 
-Checked<ContentPtr> Call::formatted(const std::string& name, const Version& found) const {
+Checked<ContentPtr> RegistryCall::formatted(const std::string& name, const Version& found) const {
   if (found.content->format != serde::Format::protobuf || request.query("format") != "serialized")
     return found.content;
   const Result<serde::ParsedSchemaPtr> parsed = store.parse(*found.content, name);
@@ -134,7 +134,7 @@ Checked<ContentPtr> Call::formatted(const std::string& name, const Version& foun
   return ContentPtr(std::move(content));
 }
 
-Outcome Call::describe(const std::string& name, const Version& found, std::string_view more) const {
+Outcome RegistryCall::describe(const std::string& name, const Version& found, std::string_view more) const {
   TRY_ASSIGN(const ContentPtr content, formatted(name, found));
   return Answer{fmt::format(R"({{"subject":{},"version":{},"id":{},"guid":"{}",{}{}{}}})", json_quoted(name),
                             found.number, found.id, serde::tag_text(found.guid), more,

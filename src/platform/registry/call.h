@@ -21,7 +21,7 @@ std::optional<Mode> mode_from_name(std::string_view name);
 
 Refusal subject_not_found(const std::string& subject);
 
-struct Call {
+struct RegistryCall {
   const Store& store;
   const Policy& policy;
   const http::Request& request;

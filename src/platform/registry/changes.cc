@@ -24,18 +24,18 @@ std::string password_key(const blocking::Session& session, const std::string& to
 }
 
 /// The subject whose rights the change needs.
-std::string changed_subject(const Endpoint& endpoint, const Call& call) {
+std::string changed_subject(const Endpoint& endpoint, const RegistryCall& call) {
   return endpoint.action == Action::add || endpoint.action == Action::remove ? call.subject() : call.scope();
 }
 
 /// The changes that put lost schemas back. They come before the loss is accepted, while consumers still wait.
-bool restores(const Endpoint& endpoint, const Call& call) {
+bool restores(const Endpoint& endpoint, const RegistryCall& call) {
   if (endpoint.run == accept_loss || endpoint.run == put_mode || endpoint.run == delete_mode) return true;
   return (endpoint.run == register_version || endpoint.run == delete_version) &&
          call.mode_of(call.subject()) == Mode::importing;
 }
 
-Outcome run_change(const Endpoint& endpoint, const Call& call) {
+Outcome run_change(const Endpoint& endpoint, const RegistryCall& call) {
   Outcome outcome = endpoint.run(call);
   if (outcome.ok() && !outcome->records.empty() && !restores(endpoint, call)) TRY(check_no_loss(call.store));
   return outcome;
@@ -113,7 +113,7 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
   if (current.ok() && earlier && lacks_loss(*store, *earlier)) {
     if (const Status s = topic_.record_loss(*store); !s.ok()) return after_error(s.error(), true);
   }
-  const Call call{*store, options_.policy, request};
+  const RegistryCall call{*store, options_.policy, request};
   Outcome outcome = run_change(endpoint, call);
   // Producers register their schema at each start. If it exists, that needs no right, writer or broker.
   const bool unchanged = outcome.ok() && outcome->records.empty();
@@ -144,7 +144,7 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
   return commit(endpoint, call, std::move(outcome).value());
 }
 
-Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Answer answer) {
+Changes::Attempt Changes::commit(const Endpoint& endpoint, const RegistryCall& call, Answer answer) {
   if (const Status prepared = topic_.prepare_for_writes(); !prepared.ok())
     return after_error(prepared.error(), true);
   const std::lock_guard lock(mutex_);
@@ -155,7 +155,7 @@ Changes::Attempt Changes::commit(const Endpoint& endpoint, const Call& call, Ans
   const Result<StorePtr> base = writer_.acquire(call.store.claim().term, *lost_term);
   if (!base.ok()) return after_error(base.error(), true);
   if (base->get() != &call.store) {
-    const Call again{**base, call.policy, call.request};
+    const RegistryCall again{**base, call.policy, call.request};
     if (changed_subject(endpoint, again) != changed_subject(endpoint, call))
       return Refusal{Code::timeout, "The subject's alias has changed."};
     Outcome outcome = run_change(endpoint, again);
@@ -183,7 +183,7 @@ bool Changes::can_forward(const WriterClaim& claim, const http::Request& request
 }
 
 std::optional<Changes::Attempt> Changes::forward(const WriterClaim& claim, const Endpoint& endpoint,
-                                                 const Call& call) {
+                                                 const RegistryCall& call) {
   http::ClientRequest copy{.method = "POST",
                            .url = claim.url + std::string(kForwardedPath),
                            .body = encode_forwarded(endpoint, changed_subject(endpoint, call), call.request),

@@ -49,10 +49,11 @@ class Changes {
                          const std::string* permitted);
   Attempt attempt(const Endpoint& endpoint, const http::Request& request, const std::string* permitted);
   /// `answer` is the endpoint's result for `call`.
-  Attempt commit(const Endpoint& endpoint, const Call& call, Answer answer);
+  Attempt commit(const Endpoint& endpoint, const RegistryCall& call, Answer answer);
   bool can_forward(const WriterClaim& claim, const http::Request& request) const;
   /// nullopt if the writer has refused the signature.
-  std::optional<Attempt> forward(const WriterClaim& claim, const Endpoint& endpoint, const Call& call);
+  std::optional<Attempt> forward(const WriterClaim& claim, const Endpoint& endpoint,
+                                 const RegistryCall& call);
 
   blocking::Session& session_;
   SchemasTopic& topic_;

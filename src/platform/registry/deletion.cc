@@ -39,7 +39,7 @@ Checked<std::vector<Record>> purge_versions(const Store& store, const Store::Use
   return records;
 }
 
-Outcome delete_version(const Call& call) {
+Outcome delete_version(const RegistryCall& call) {
   const std::string subject = call.subject();
   TRY_ASSIGN(const Version* found, call.version(true));
   TRY(call.check_writable(subject));
@@ -65,7 +65,7 @@ Outcome delete_version(const Call& call) {
   return answer;
 }
 
-Outcome delete_subject(const Call& call) {
+Outcome delete_subject(const RegistryCall& call) {
   const std::string subject = call.subject();
   const bool permanent = call.request.flag("permanent");
   if (!call.has_subject(subject, true)) return subject_not_found(subject);
@@ -97,7 +97,7 @@ Outcome delete_subject(const Call& call) {
   return answer;
 }
 
-Outcome delete_context(const Call& call) {
+Outcome delete_context(const RegistryCall& call) {
   const std::string scope = call.scope();
   const std::string context(split_subject(scope).context);
   if (context == kDefaultContext)

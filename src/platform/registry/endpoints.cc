@@ -7,16 +7,16 @@
 namespace millrace::registry {
 namespace {
 
-Outcome get_root(const Call&) {
+Outcome get_root(const RegistryCall&) {
   return Answer{"{}"};
 }
-Outcome get_types(const Call&) {
+Outcome get_types(const RegistryCall&) {
   return Answer{R"(["JSON","PROTOBUF","AVRO"])"};
 }
-Outcome get_release(const Call&) {
+Outcome get_release(const RegistryCall&) {
   return Answer{fmt::format(R"({{"version":"{}","commitId":"millrace"}})", kVersion)};
 }
-Outcome get_deployment(const Call&) {
+Outcome get_deployment(const RegistryCall&) {
   return Answer{R"({"attributes":[]})"};
 }
 

@@ -19,7 +19,7 @@ struct Endpoint {
   std::string_view method;
   std::string_view path;
   Action action;
-  Outcome (*run)(const Call&);
+  Outcome (*run)(const RegistryCall&);
   std::string_view summary;
   std::string_view query{};  ///< the parameters, separated by commas
 
@@ -31,44 +31,44 @@ struct Endpoint {
 std::span<const Endpoint> endpoints();
 
 // queries.cc
-Outcome list_subjects(const Call& call);
-Outcome list_versions(const Call& call);
-Outcome get_version(const Call& call);
-Outcome get_version_text(const Call& call);
-Outcome list_referrers(const Call& call);
-Outcome find_by_metadata(const Call& call);
-Outcome list_schemas(const Call& call);
-Outcome get_by_id(const Call& call);
-Outcome get_text_by_id(const Call& call);
-Outcome list_subjects_of_id(const Call& call);
-Outcome list_versions_of_id(const Call& call);
-Outcome get_by_guid(const Call& call);
-Outcome list_ids_of_guid(const Call& call);
-Outcome list_contexts(const Call& call);
+Outcome list_subjects(const RegistryCall& call);
+Outcome list_versions(const RegistryCall& call);
+Outcome get_version(const RegistryCall& call);
+Outcome get_version_text(const RegistryCall& call);
+Outcome list_referrers(const RegistryCall& call);
+Outcome find_by_metadata(const RegistryCall& call);
+Outcome list_schemas(const RegistryCall& call);
+Outcome get_by_id(const RegistryCall& call);
+Outcome get_text_by_id(const RegistryCall& call);
+Outcome list_subjects_of_id(const RegistryCall& call);
+Outcome list_versions_of_id(const RegistryCall& call);
+Outcome get_by_guid(const RegistryCall& call);
+Outcome list_ids_of_guid(const RegistryCall& call);
+Outcome list_contexts(const RegistryCall& call);
 
 // registration.cc
-Outcome register_version(const Call& call);
-Outcome look_up_version(const Call& call);
-Outcome test_compatibility(const Call& call);
-Outcome change_tags(const Call& call);
+Outcome register_version(const RegistryCall& call);
+Outcome look_up_version(const RegistryCall& call);
+Outcome test_compatibility(const RegistryCall& call);
+Outcome change_tags(const RegistryCall& call);
 
 // deletion.cc
-Outcome delete_version(const Call& call);
-Outcome delete_subject(const Call& call);
-Outcome delete_context(const Call& call);
+Outcome delete_version(const RegistryCall& call);
+Outcome delete_subject(const RegistryCall& call);
+Outcome delete_context(const RegistryCall& call);
 /// The records that delete these versions permanently. Refused if another version refers to one of them.
 Checked<std::vector<Record>> purge_versions(const Store& store, const Store::Uses& places);
 
 // history.cc
-Outcome get_history(const Call& call);
-Outcome accept_loss(const Call& call);
+Outcome get_history(const RegistryCall& call);
+Outcome accept_loss(const RegistryCall& call);
 
 // subject_settings.cc
-Outcome get_config(const Call& call);
-Outcome put_config(const Call& call);
-Outcome delete_config(const Call& call);
-Outcome get_mode(const Call& call);
-Outcome put_mode(const Call& call);
-Outcome delete_mode(const Call& call);
+Outcome get_config(const RegistryCall& call);
+Outcome put_config(const RegistryCall& call);
+Outcome delete_config(const RegistryCall& call);
+Outcome get_mode(const RegistryCall& call);
+Outcome put_mode(const RegistryCall& call);
+Outcome delete_mode(const RegistryCall& call);
 
 }  // namespace millrace::registry

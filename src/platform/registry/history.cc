@@ -72,11 +72,11 @@ Checked<> check_no_loss(const Store& store) {
                   store.history().loss)};
 }
 
-Outcome get_history(const Call& call) {
+Outcome get_history(const RegistryCall& call) {
   return Answer{history_json(call.store, call.store.history())};
 }
 
-Outcome accept_loss(const Call& call) {
+Outcome accept_loss(const RegistryCall& call) {
   const std::optional<int32_t> highest =
       parse_integer<int32_t>(call.request.query("highestId").value_or("0"));
   if (!highest || *highest < 0 || *highest == INT32_MAX)

@@ -69,6 +69,8 @@ class [[nodiscard]] Checked {
     ASSERT(!ok());
     return *refusal_;
   }
+  /// For TRY.
+  const Refusal& release_error() const { return error(); }
 
  private:
   T value_{};

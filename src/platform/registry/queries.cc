@@ -16,7 +16,7 @@ namespace {
 /// A JSON array of the items that the parameters `offset` and `limit` select.
 class Page {
  public:
-  explicit Page(const Call& call)
+  explicit Page(const RegistryCall& call)
       : skip_(parse_integer<int32_t>(call.request.query("offset").value_or("")).value_or(0)),
         left_(parse_integer<int32_t>(call.request.query("limit").value_or("")).value_or(-1)) {
     if (left_ <= 0) left_ = INT32_MAX;
@@ -41,11 +41,11 @@ class Page {
   std::string text_ = "[";
 };
 
-bool is_listed(const Call& call, bool deleted) {
+bool is_listed(const RegistryCall& call, bool deleted) {
   return call.request.flag("deletedOnly") ? deleted : !deleted || call.request.flag("deleted");
 }
 
-std::vector<std::string> query_values(const Call& call, std::string_view name) {
+std::vector<std::string> query_values(const RegistryCall& call, std::string_view name) {
   std::vector<std::string> values;
   for (const auto& [key, value] : call.request.query_params) {
     if (key == name) values.push_back(value);
@@ -53,13 +53,13 @@ std::vector<std::string> query_values(const Call& call, std::string_view name) {
   return values;
 }
 
-std::string subject_prefix(const Call& call) {
+std::string subject_prefix(const RegistryCall& call) {
   return call.qualified(
       call.request.query("subjectPrefix").value_or(call.request.param("context").empty() ? ":*:" : ""));
 }
 
-/// The member schemaTags for Call::describe(), if the parameter findTags asks for it.
-std::string found_tags(const Call& call, const Version& version) {
+/// The member schemaTags for RegistryCall::describe(), if the parameter findTags asks for it.
+std::string found_tags(const RegistryCall& call, const Version& version) {
   const std::vector<std::string> wanted = query_values(call, "findTags");
   if (wanted.empty()) return {};
   serde::Json found = serde::Json::array();
@@ -101,7 +101,7 @@ const SubjectVersion* use_in_context(const Store::Uses& uses, std::string_view c
 
 /// A version with the path's id. Each context has its own ids, and the parameter `subject` selects the context.
 /// A subject without a context also finds subjects of the same name in other contexts.
-Checked<const SubjectVersion*> place_of_id(const Call& call) {
+Checked<const SubjectVersion*> place_of_id(const RegistryCall& call) {
   const std::optional<int32_t> id = parse_integer<int32_t>(call.request.param("id"));
   if (!id) return Refusal{Code::not_found, "The id is not a number."};
   const Store::Uses& uses = call.store.uses(*id);
@@ -118,7 +118,7 @@ Checked<const SubjectVersion*> place_of_id(const Call& call) {
   return Refusal{Code::schema_not_found, fmt::format("Schema {} not found", *id)};
 }
 
-Checked<std::vector<SubjectVersion>> places_of_id(const Call& call) {
+Checked<std::vector<SubjectVersion>> places_of_id(const RegistryCall& call) {
   TRY_ASSIGN(const SubjectVersion* first, place_of_id(call));
   std::vector<SubjectVersion> places;
   for (const SubjectVersion& place : call.store.uses(call.store.at(*first).id)) {
@@ -129,7 +129,7 @@ Checked<std::vector<SubjectVersion>> places_of_id(const Call& call) {
   return places;
 }
 
-Checked<const Store::Uses*> places_of_guid(const Call& call) {
+Checked<const Store::Uses*> places_of_guid(const RegistryCall& call) {
   const std::string text = call.request.param("guid");
   const std::optional<Uuid> guid = serde::guid_from_text(text);
   if (guid && !call.store.uses(*guid).empty()) return &call.store.uses(*guid);
@@ -138,7 +138,7 @@ Checked<const Store::Uses*> places_of_guid(const Call& call) {
 
 }  // namespace
 
-Outcome list_subjects(const Call& call) {
+Outcome list_subjects(const RegistryCall& call) {
   Page page(call);
   for (const std::string& subject : call.store.subjects(subject_prefix(call))) {
     if (is_listed(call, !call.has_subject(subject, false))) page.add(json_quoted(subject));
@@ -146,7 +146,7 @@ Outcome list_subjects(const Call& call) {
   return page.finish();
 }
 
-Outcome list_versions(const Call& call) {
+Outcome list_versions(const RegistryCall& call) {
   const std::string subject = call.subject();
   if (!call.has_subject(subject, is_listed(call, true))) return subject_not_found(subject);
   Page page(call);
@@ -157,18 +157,18 @@ Outcome list_versions(const Call& call) {
   return page.finish();
 }
 
-Outcome get_version(const Call& call) {
+Outcome get_version(const RegistryCall& call) {
   TRY_ASSIGN(const Version* version, call.version(call.request.flag("deleted")));
   return call.describe(call.subject(), *version, found_tags(call, *version));
 }
 
-Outcome get_version_text(const Call& call) {
+Outcome get_version_text(const RegistryCall& call) {
   TRY_ASSIGN(const Version* version, call.version(call.request.flag("deleted")));
   TRY_ASSIGN(const ContentPtr content, call.formatted(call.subject(), *version));
   return Answer{content->text};
 }
 
-Outcome list_referrers(const Call& call) {
+Outcome list_referrers(const RegistryCall& call) {
   TRY_ASSIGN(const Version* version, call.version(true));
   std::set<int32_t> ids;
   for (const SubjectVersion& place : call.store.referrers({call.subject(), version->number})) {
@@ -179,7 +179,7 @@ Outcome list_referrers(const Call& call) {
   return page.finish();
 }
 
-Outcome find_by_metadata(const Call& call) {
+Outcome find_by_metadata(const RegistryCall& call) {
   const std::string subject = call.subject();
   if (!call.has_subject(subject, is_listed(call, true))) return subject_not_found(subject);
   const std::vector<std::string> keys = query_values(call, "key");
@@ -197,7 +197,7 @@ Outcome find_by_metadata(const Call& call) {
   return Refusal{Code::schema_not_found, "Schema not found"};
 }
 
-Outcome list_schemas(const Call& call) {
+Outcome list_schemas(const RegistryCall& call) {
   const std::string prefix = subject_prefix(call);
   std::map<std::string, serde::Json> aliases;  // of each subject to list
   for (std::string& subject : call.store.subjects(prefix))
@@ -225,7 +225,7 @@ Outcome list_schemas(const Call& call) {
   return page.finish();
 }
 
-Outcome get_by_id(const Call& call) {
+Outcome get_by_id(const RegistryCall& call) {
   TRY_ASSIGN(const SubjectVersion* place, place_of_id(call));
   const Version& version = call.store.at(*place);
   std::string more = found_tags(call, version);
@@ -234,13 +234,13 @@ Outcome get_by_id(const Call& call) {
   return call.describe(place->subject, version, more);
 }
 
-Outcome get_text_by_id(const Call& call) {
+Outcome get_text_by_id(const RegistryCall& call) {
   TRY_ASSIGN(const SubjectVersion* place, place_of_id(call));
   TRY_ASSIGN(const ContentPtr content, call.formatted(place->subject, call.store.at(*place)));
   return Answer{content->text};
 }
 
-Outcome list_subjects_of_id(const Call& call) {
+Outcome list_subjects_of_id(const RegistryCall& call) {
   TRY_ASSIGN(const std::vector<SubjectVersion> places, places_of_id(call));
   Page page(call);
   for (size_t i = 0; i < places.size(); ++i) {
@@ -249,7 +249,7 @@ Outcome list_subjects_of_id(const Call& call) {
   return page.finish();
 }
 
-Outcome list_versions_of_id(const Call& call) {
+Outcome list_versions_of_id(const RegistryCall& call) {
   TRY_ASSIGN(const std::vector<SubjectVersion> places, places_of_id(call));
   Page page(call);
   for (const SubjectVersion& place : places)
@@ -257,14 +257,14 @@ Outcome list_versions_of_id(const Call& call) {
   return page.finish();
 }
 
-Outcome get_by_guid(const Call& call) {
+Outcome get_by_guid(const RegistryCall& call) {
   TRY_ASSIGN(const Store::Uses* places, places_of_guid(call));
   const SubjectVersion* near = use_in_context(*places, split_subject(call.scope()).context);
   const SubjectVersion& place = near != nullptr ? *near : *places->begin();
   return call.describe(place.subject, call.store.at(place));
 }
 
-Outcome list_ids_of_guid(const Call& call) {
+Outcome list_ids_of_guid(const RegistryCall& call) {
   TRY_ASSIGN(const Store::Uses* places, places_of_guid(call));
   std::set<std::pair<std::string_view, int32_t>> ids;
   for (const SubjectVersion& place : *places)
@@ -275,7 +275,7 @@ Outcome list_ids_of_guid(const Call& call) {
   return page.finish();
 }
 
-Outcome list_contexts(const Call& call) {
+Outcome list_contexts(const RegistryCall& call) {
   Page page(call);
   for (const std::string& context : call.store.contexts()) page.add(json_quoted(context));
   return page.finish();

@@ -56,7 +56,7 @@ void inherit_contract(Proposal& p, const Version* latest) {
   c.rule_set = merge_rule_sets(c.rule_set, configured(canonical_rule_set, "overrideRuleSet"));
 }
 
-Checked<Proposal> read_proposal(const Call& call, const serde::Json& body) {
+Checked<Proposal> read_proposal(const RegistryCall& call, const serde::Json& body) {
   Proposal p;
   p.budget.emplace(std::chrono::milliseconds(call.policy.comparison_ms_max));
   p.subject = call.subject();
@@ -149,7 +149,7 @@ Verdict judge_proposal(const Store& store, const Proposal& p, const Version* onl
                              serde::string_member(p.config, "compatibilityPolicy") == "LENIENT", *p.budget);
 }
 
-Checked<> check_admissible(const Call& call, const Proposal& p) {
+Checked<> check_admissible(const RegistryCall& call, const Proposal& p) {
   const SubjectName parts = split_subject(p.subject);
   if (parts.name.empty() || parts.context == ".__GLOBAL")
     return Refusal{Code::invalid_subject, fmt::format("The subject '{}' is not valid.", p.subject)};
@@ -223,7 +223,7 @@ Checked<int32_t> choose_id(const Store& store, const Proposal& p, const Uuid& gu
   return store.highest_id(context) + 1;
 }
 
-Outcome register_proposal(const Call& call, Proposal p) {
+Outcome register_proposal(const RegistryCall& call, Proposal p) {
   const Store& store = call.store;
   const Version* named = store.version(p.subject, p.version);
   const auto eligible = [&](const Version& v) {
@@ -277,13 +277,13 @@ Checked<> edit_tags(serde::Json& changes, bool add, serde::Json& tags) {
 
 }  // namespace
 
-Outcome register_version(const Call& call) {
+Outcome register_version(const RegistryCall& call) {
   TRY_ASSIGN(const serde::Json body, call.body());
   TRY_ASSIGN(Proposal proposal, read_proposal(call, body));
   return register_proposal(call, std::move(proposal));
 }
 
-Outcome look_up_version(const Call& call) {
+Outcome look_up_version(const RegistryCall& call) {
   const bool deleted = call.request.flag("deleted");
   TRY_ASSIGN(const serde::Json body, call.body());
   if (!call.has_subject(call.subject(), deleted)) return subject_not_found(call.subject());
@@ -294,7 +294,7 @@ Outcome look_up_version(const Call& call) {
   return call.describe(proposal.subject, *found);
 }
 
-Outcome test_compatibility(const Call& call) {
+Outcome test_compatibility(const RegistryCall& call) {
   const Version* only = nullptr;
   if (!call.request.param("version").empty()) {
     TRY_ASSIGN(const int32_t number, call.version_number());
@@ -315,7 +315,7 @@ Outcome test_compatibility(const Call& call) {
   return Answer{serde::dump_json(answer)};
 }
 
-Outcome change_tags(const Call& call) {
+Outcome change_tags(const RegistryCall& call) {
   TRY_ASSIGN(const Version* base, call.version(false));
   TRY_ASSIGN(serde::Json body, call.body());
   TRY_ASSIGN(const SchemaContent given, requested_content(body));

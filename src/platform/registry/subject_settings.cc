@@ -61,7 +61,7 @@ Checked<Json> config_value(std::string_view name, ConfigType type, const Json& v
   return Refusal{Code::bad_request, fmt::format("'{}' has an invalid value.", name)};
 }
 
-bool asks_for_inherited(const Call& call) {
+bool asks_for_inherited(const RegistryCall& call) {
   return call.request.param("subject").empty() || call.scope().empty() ||
          call.request.flag("defaultToGlobal");
 }
@@ -70,13 +70,13 @@ std::string mode_json(Mode mode) {
   return fmt::format(R"({{"mode":"{}"}})", mode_name(mode));
 }
 
-Checked<> check_mode_mutable(const Call& call) {
+Checked<> check_mode_mutable(const RegistryCall& call) {
   if (call.policy.mode_mutable) return {};
   return Refusal{Code::not_permitted, "Modes cannot be changed, because mode.mutability is false."};
 }
 
 /// `inherited` is the answer if nothing is stored for a context.
-Outcome delete_setting(const Call& call, Setting setting, std::string inherited) {
+Outcome delete_setting(const RegistryCall& call, Setting setting, std::string inherited) {
   const std::string scope = call.scope();
   if (const std::string* stored = call.store.setting(setting, scope))
     return Answer{*stored, {SettingRecord{setting, scope, ""}}};
@@ -101,7 +101,7 @@ Checked<std::vector<Record>> clear_for_import(const Store& store, const std::str
 
 }  // namespace
 
-Outcome get_config(const Call& call) {
+Outcome get_config(const RegistryCall& call) {
   const std::string scope = call.scope();
   if (asks_for_inherited(call)) return Answer{serde::dump_json(call.config_of(scope))};
   if (const std::string* stored = call.store.setting(Setting::config, scope)) return Answer{*stored};
@@ -109,7 +109,7 @@ Outcome get_config(const Call& call) {
                  fmt::format("Subject '{}' does not have subject-level compatibility configured", scope)};
 }
 
-Outcome put_config(const Call& call) {
+Outcome put_config(const RegistryCall& call) {
   const std::string scope = call.scope();
   TRY_ASSIGN(const Json body, call.body());
   TRY(call.check_storable(scope));
@@ -133,12 +133,12 @@ Outcome put_config(const Call& call) {
   return Answer{serde::dump_json(accepted), {SettingRecord{Setting::config, scope, text}}};
 }
 
-Outcome delete_config(const Call& call) {
+Outcome delete_config(const RegistryCall& call) {
   TRY(call.check_writable(call.scope()));
   return delete_setting(call, Setting::config, serde::dump_json(call.config_of(call.scope())));
 }
 
-Outcome get_mode(const Call& call) {
+Outcome get_mode(const RegistryCall& call) {
   const std::string scope = call.scope();
   if (asks_for_inherited(call) || call.store.setting(Setting::mode, scope) != nullptr)
     return Answer{mode_json(call.mode_of(scope))};
@@ -146,7 +146,7 @@ Outcome get_mode(const Call& call) {
                  fmt::format("Subject '{}' does not have subject-level mode configured", scope)};
 }
 
-Outcome put_mode(const Call& call) {
+Outcome put_mode(const RegistryCall& call) {
   const std::string scope = call.scope();
   TRY_ASSIGN(const Json body, call.body());
   TRY(call.check_storable(scope));
@@ -162,7 +162,7 @@ Outcome put_mode(const Call& call) {
   return answer;
 }
 
-Outcome delete_mode(const Call& call) {
+Outcome delete_mode(const RegistryCall& call) {
   const std::string scope = call.scope();
   TRY(check_mode_mutable(call));
   TRY_ASSIGN(Answer answer, delete_setting(call, Setting::mode, mode_json(call.mode_of(scope))));

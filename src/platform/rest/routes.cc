@@ -11,7 +11,7 @@ constexpr size_t kQueuedRequestsMax = 10'000;
 
 }  // namespace
 
-Result<Json> Call::body() const {
+Result<Json> ProxyCall::body() const {
   if (trim(request.body).empty()) return Json::object();
   Result<Json> parsed = serde::parse_json(request.body, {.bytes_max = kControlBodyBytesMax});
   if (!parsed.ok()) return problem(Problem::bad_request, "Invalid JSON: " + parsed.error().message);
@@ -20,17 +20,17 @@ Result<Json> Call::body() const {
   return parsed;
 }
 
-Result<int32_t> Call::index(std::string_view name) const {
+Result<int32_t> ProxyCall::index(std::string_view name) const {
   const std::optional<int64_t> number = parse_integer(request.param(name), 0, INT32_MAX);
   if (!number) return problem(Problem::not_found, std::string(name) + " must be a number");
   return static_cast<int32_t>(*number);
 }
 
-Result<client::ClusterView> Call::brokers() const {
+Result<client::ClusterView> ProxyCall::brokers() const {
   return session().metadata(std::vector<std::string>());
 }
 
-Result<client::TopicInfo> Call::topic() const {
+Result<client::TopicInfo> ProxyCall::topic() const {
   const std::string name = request.param("topic_name");
   TRY_ASSIGN(const client::ClusterView view, session().metadata(std::vector{name}));
   if (const client::TopicInfo* found = view.topic(name)) return *found;
@@ -39,7 +39,7 @@ Result<client::TopicInfo> Call::topic() const {
   return Error(ErrorCode::unknown_topic_or_partition, "Topic not found.");
 }
 
-Result<client::PartitionInfo> Call::partition() const {
+Result<client::PartitionInfo> ProxyCall::partition() const {
   TRY_ASSIGN(const int32_t id, index("partition_id"));
   TRY_ASSIGN(const client::TopicInfo info, topic());
   if (const client::PartitionInfo* found = info.partition(id)) return *found;
@@ -47,7 +47,7 @@ Result<client::PartitionInfo> Call::partition() const {
                  "Partition not found.");
 }
 
-Result<std::pair<int64_t, int64_t>> Call::offset_range() const {
+Result<std::pair<int64_t, int64_t>> ProxyCall::offset_range() const {
   TRY_ASSIGN(const client::PartitionInfo info, partition());
   const client::TopicPartition where{request.param("topic_name"), info.id};
   const auto offset_at = [&](int64_t time) -> Result<int64_t> {
@@ -69,7 +69,7 @@ http::Response json_response(const Json& body, int status) {
 }
 
 void Routes::add(const char* method, const std::string& path, const char* summary,
-                 Answer (*handler)(const Call&), std::vector<std::string> query) {
+                 Answer (*handler)(const ProxyCall&), std::vector<std::string> query) {
   const auto run = [&proxy = proxy_, handler](const http::Request& request) {
     const auto caller = proxy.admit(request);
     Answer answer = caller.ok() ? handler({proxy, request, *caller}) : caller.error();

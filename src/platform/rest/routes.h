@@ -10,7 +10,7 @@ using serde::Json;
 using Answer = Result<http::Response>;
 
 /// A request that Proxy::admit() has accepted.
-struct Call {
+struct ProxyCall {
   Proxy& proxy;
   const http::Request& request;
   std::shared_ptr<Caller> caller;
@@ -37,13 +37,13 @@ inline http::Response no_content() {
 class Routes {
  public:
   /// Responds now or later, unless it returns an error.
-  using Deferred = Status (*)(const Call& call, const http::ExchangePtr& exchange);
+  using Deferred = Status (*)(const ProxyCall& call, const http::ExchangePtr& exchange);
 
   explicit Routes(Proxy& proxy) : proxy_(proxy) {}
 
   /// `handler` runs on the server's pool and may block.
-  void add(const char* method, const std::string& path, const char* summary, Answer (*handler)(const Call&),
-           std::vector<std::string> query = {});
+  void add(const char* method, const std::string& path, const char* summary,
+           Answer (*handler)(const ProxyCall&), std::vector<std::string> query = {});
   /// `handler` runs on a worker. A request with a body is refused while too many records wait.
   void add_deferred(const char* method, const std::string& path, const char* summary, Deferred handler,
                     std::vector<std::string> query = {});

@@ -14,13 +14,13 @@ constexpr int64_t kReadWaitMsMax = 60'000;
 constexpr size_t kInstanceNameBytesMax = 255;
 constexpr int64_t kPatternBytesMax = 256 << 10;  // compiled
 
-InstanceName instance_name(const Call& call) {
+InstanceName instance_name(const ProxyCall& call) {
   return {call.request.principal.text, call.request.param("group"), call.request.param("instance")};
 }
 
 /// Makes a route's handler from one that needs the instance and the body.
 template <Answer (*handler)(ConsumerInstance&, const Json&)>
-Answer with_instance(const Call& call) {
+Answer with_instance(const ProxyCall& call) {
   TRY_ASSIGN(const auto instance, call.proxy.instances().find(instance_name(call)));
   TRY_ASSIGN(const Json body, call.body());
   return handler(*instance, body);
@@ -80,7 +80,7 @@ Status override_config(const Json& body, InstanceConfig& config) {
   return {};
 }
 
-Answer create_instance(const Call& call) {
+Answer create_instance(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   InstanceConfig config = call.proxy.config().instance;
   if (const Status read = override_config(body, config); !read.ok())
@@ -103,7 +103,7 @@ Answer create_instance(const Call& call) {
   return json_response({{"instance_id", name.name}, {"base_uri", call.proxy.base_url(call.request) + path}});
 }
 
-Answer delete_instance(const Call& call) {
+Answer delete_instance(const ProxyCall& call) {
   TRY_ASSIGN(const auto instance, call.proxy.instances().find(instance_name(call)));
   (void)instance->unsubscribe();  // if the automatic commit fails, records are read again
   call.proxy.instances().remove(instance_name(call));
@@ -209,7 +209,7 @@ Answer seek_to(ConsumerInstance& instance, const Json& body) {
   return nothing_unless_failed(instance.seek(offsets));
 }
 
-Status read_records(const Call& call, const http::ExchangePtr& exchange) {
+Status read_records(const ProxyCall& call, const http::ExchangePtr& exchange) {
   TRY_ASSIGN(const auto instance, call.proxy.instances().find(instance_name(call)));
   if (call.request.method != "GET") return problem(Problem::bad_request, "HEAD would discard records");
   const InstanceConfig& config = instance->config();

@@ -20,14 +20,14 @@ Json v2_partitions(const client::TopicInfo& topic) {
   return out;
 }
 
-Answer v2_list_brokers(const Call& call) {
+Answer v2_list_brokers(const ProxyCall& call) {
   TRY_ASSIGN(const client::ClusterView view, call.brokers());
   Json ids = Json::array();
   for (const auto& [id, broker] : view.brokers()) ids.push_back(id);
   return json_response({{"brokers", ids}});
 }
 
-Answer v2_list_topics(const Call& call) {
+Answer v2_list_topics(const ProxyCall& call) {
   TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::nullopt));
   Json names = Json::array();
   for (const auto& [name, topic] : view.topics()) {
@@ -36,7 +36,7 @@ Answer v2_list_topics(const Call& call) {
   return json_response(names);
 }
 
-Answer v2_get_topic(const Call& call) {
+Answer v2_get_topic(const ProxyCall& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   TRY_ASSIGN(const auto described, client::describe_configs(call.session(), {.topic = topic.name}));
   Json configs = Json::object();
@@ -44,17 +44,17 @@ Answer v2_get_topic(const Call& call) {
   return json_response({{"name", topic.name}, {"configs", configs}, {"partitions", v2_partitions(topic)}});
 }
 
-Answer v2_list_partitions(const Call& call) {
+Answer v2_list_partitions(const ProxyCall& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   return json_response(v2_partitions(topic));
 }
 
-Answer v2_get_partition(const Call& call) {
+Answer v2_get_partition(const ProxyCall& call) {
   TRY_ASSIGN(const client::PartitionInfo partition, call.partition());
   return json_response(v2_partition(partition));
 }
 
-Answer v2_get_offsets(const Call& call) {
+Answer v2_get_offsets(const ProxyCall& call) {
   TRY_ASSIGN(const auto range, call.offset_range());
   return json_response({{"beginning_offset", range.first}, {"end_offset", range.second}});
 }
@@ -64,7 +64,7 @@ Answer v2_get_offsets(const Call& call) {
 void add_v2_metadata(Routes& routes) {
   const std::string topic = "/topics/{topic_name}";
   routes.add("GET", "/", "Check that the proxy runs",
-             [](const Call&) -> Answer { return json_response(Json::object()); });
+             [](const ProxyCall&) -> Answer { return json_response(Json::object()); });
   routes.add("GET", "/brokers", "List broker ids", v2_list_brokers);
   routes.add("GET", "/topics", "List topic names", v2_list_topics);
   routes.add("GET", topic, "Get a topic", v2_get_topic);

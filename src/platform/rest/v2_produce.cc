@@ -9,7 +9,7 @@
 namespace millrace::rest {
 namespace {
 
-Result<Encoder> v2_encoder(const Call& call, EmbeddedFormat format, const RecordList& list,
+Result<Encoder> v2_encoder(const ProxyCall& call, EmbeddedFormat format, const RecordList& list,
                            serde::RecordPart part) {
   if (!has_schema(format)) return Encoder{format};
   const bool is_key = part == serde::RecordPart::key;
@@ -56,7 +56,7 @@ http::Response offsets_response(const Deliveries& deliveries, const Encoder& key
   return response;
 }
 
-Status v2_produce(const Call& call, const http::ExchangePtr& exchange) {
+Status v2_produce(const ProxyCall& call, const http::ExchangePtr& exchange) {
   const auto format = format_of_media_type(call.request.media_type());
   if (!format)
     return problem(Problem::unsupported_media_type,

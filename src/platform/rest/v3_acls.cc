@@ -36,7 +36,7 @@ Result<security::Acl> acl_in(const Json& fields) {
   return acl;
 }
 
-Json acl_resource(const Call& call, const security::Acl& acl) {
+Json acl_resource(const ProxyCall& call, const security::Acl& acl) {
   const Json fields = {{"resource_type", name_of(acl.resource_type)},
                        {"resource_name", acl.resource_name},
                        {"pattern_type", name_of(acl.pattern_type)},
@@ -53,7 +53,7 @@ Json acl_resource(const Call& call, const security::Acl& acl) {
   return out;
 }
 
-Answer search_or_delete_acls(const Call& call) {
+Answer search_or_delete_acls(const ProxyCall& call) {
   const bool deletes = call.request.method == "DELETE";
   Json fields = Json::object();
   for (const auto& [name, value] : call.request.query_params) {
@@ -71,7 +71,7 @@ Answer search_or_delete_acls(const Call& call) {
                  : list_response(call, kAclKind, std::move(items));
 }
 
-Answer post_acl(const Call& call) {
+Answer post_acl(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   TRY_ASSIGN(const security::Acl acl, acl_in(body));
   TRY(client::create_acls(call.session(), {acl}));
@@ -80,7 +80,7 @@ Answer post_acl(const Call& call) {
       .headers = {{"location", acl_resource(call, acl)["metadata"]["self"].get<std::string>()}}};
 }
 
-Answer post_acls(const Call& call) {
+Answer post_acls(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   TRY_ASSIGN(const auto items, list_in(body, "data"));
   if (items.empty()) return problem(Problem::unprocessable, "data must not be empty");

@@ -2,7 +2,7 @@
 
 namespace millrace::rest {
 
-Address Address::of_cluster(const Call& call, const std::string& id) {
+Address Address::of_cluster(const ProxyCall& call, const std::string& id) {
   return {id, call.proxy.base_url(call.request) + "/v3/clusters/" + http::percent_encode(id),
           "crn:///kafka=" + id};
 }
@@ -23,13 +23,13 @@ Json Address::resource(const std::string& kind, const Json& fields) const {
   return out;
 }
 
-http::Response list_response(const Call& call, const std::string& kind, Resources items) {
+http::Response list_response(const ProxyCall& call, const std::string& kind, Resources items) {
   const Json metadata = {{"self", call.proxy.base_url(call.request) + call.request.target},
                          {"next", nullptr}};
   return json_response({{"kind", kind + "List"}, {"metadata", metadata}, {"data", std::move(items)}});
 }
 
-Answer item_response(const Call& call, const Resources& items) {
+Answer item_response(const ProxyCall& call, const Resources& items) {
   const http::Fields& params = call.request.path_params;
   for (const Json& item : items) {
     const auto matches = [&](const auto& param) {

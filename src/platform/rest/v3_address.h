@@ -12,8 +12,10 @@ struct Address {
   std::string url;
   std::string crn;
 
-  static Address of_cluster(const Call& call, const std::string& id);
-  static Address of_cluster(const Call& call) { return of_cluster(call, call.request.param("cluster_id")); }
+  static Address of_cluster(const ProxyCall& call, const std::string& id);
+  static Address of_cluster(const ProxyCall& call) {
+    return of_cluster(call, call.request.param("cluster_id"));
+  }
 
   /// Adds "/NOUNs/ID" to the URL and "/NOUN=ID" to the name.
   Address item(const std::string& noun, const std::string& id) const;
@@ -32,18 +34,18 @@ struct Address {
 using Resources = std::vector<Json>;
 
 /// The answer to a request for a collection. `kind` is that of its items.
-http::Response list_response(const Call& call, const std::string& kind, Resources items);
+http::Response list_response(const ProxyCall& call, const std::string& kind, Resources items);
 /// The item whose members equal the path parameters of the same names.
-Answer item_response(const Call& call, const Resources& items);
+Answer item_response(const ProxyCall& call, const Resources& items);
 
 /// Make the handlers for a collection, and for one of its items, from a function that lists the items.
-template <Result<Resources> (*items)(const Call&), const char* kKind>
-Answer list_of(const Call& call) {
+template <Result<Resources> (*items)(const ProxyCall&), const char* kKind>
+Answer list_of(const ProxyCall& call) {
   TRY_ASSIGN(Resources all, items(call));
   return list_response(call, kKind, std::move(all));
 }
-template <Result<Resources> (*items)(const Call&)>
-Answer one_of(const Call& call) {
+template <Result<Resources> (*items)(const ProxyCall&)>
+Answer one_of(const ProxyCall& call) {
   TRY_ASSIGN(const Resources all, items(call));
   return item_response(call, all);
 }

@@ -18,7 +18,7 @@ constexpr char kPartitionKind[] = "KafkaPartition";
 constexpr char kReplicaKind[] = "KafkaReplica";
 constexpr char kReassignmentKind[] = "KafkaReassignment";
 
-Result<Resources> cluster_resources(const Call& call) {
+Result<Resources> cluster_resources(const ProxyCall& call) {
   TRY_ASSIGN(const client::ClusterView view, call.brokers());
   const Address at = Address::of_cluster(call, view.cluster_id());
   const int32_t controller = view.controller_id();
@@ -33,7 +33,7 @@ Result<Resources> cluster_resources(const Call& call) {
                       {"partition_reassignments", at.link("/topics/-/partitions/-/reassignment")}}));
 }
 
-Result<Resources> broker_resources(const Call& call) {
+Result<Resources> broker_resources(const ProxyCall& call) {
   TRY_ASSIGN(const client::ClusterView view, call.brokers());
   Resources out;
   for (const auto& [id, broker] : view.brokers()) {
@@ -56,7 +56,7 @@ struct TopicSummary {
   security::Operations allowed = 0;
 };
 
-Json topic_resource(const Call& call, const TopicSummary& topic) {
+Json topic_resource(const ProxyCall& call, const TopicSummary& topic) {
   Json operations = Json::array();
   for (int i = 0; i <= static_cast<int>(security::Operation::two_phase_commit); ++i) {
     const auto operation = static_cast<security::Operation>(i);
@@ -74,7 +74,7 @@ Json topic_resource(const Call& call, const TopicSummary& topic) {
 }
 
 /// {topic_name}, or all topics but the internal ones.
-Result<Resources> topic_resources(const Call& call) {
+Result<Resources> topic_resources(const ProxyCall& call) {
   const std::string name = call.request.param("topic_name");
   wire::MetadataRequest request;
   request.allow_auto_topic_creation = false;
@@ -112,7 +112,7 @@ Status read_assignments(const Json& given, wire::CreateTopicsRequest::CreatableT
   return {};
 }
 
-Answer post_topic(const Call& call) {
+Answer post_topic(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   wire::CreateTopicsRequest request;
   request.timeout_ms = static_cast<int32_t>(call.session().timeout_ms());
@@ -141,7 +141,7 @@ Answer post_topic(const Call& call) {
   return response;
 }
 
-Answer add_partitions(const Call& call) {
+Answer add_partitions(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   TRY_ASSIGN(const int64_t count, integer_in(body, "partitions_count", 1, INT32_MAX));
   TRY_ASSIGN(const client::TopicInfo before, call.topic());
@@ -157,13 +157,13 @@ Answer add_partitions(const Call& call) {
   return json_response(topic_resource(call, {before.name, count, replicas, before.internal}));
 }
 
-Answer remove_topic(const Call& call) {
+Answer remove_topic(const ProxyCall& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   TRY(client::delete_topic(call.session(), topic.name));
   return no_content();
 }
 
-Result<Resources> partition_resources(const Call& call) {
+Result<Resources> partition_resources(const ProxyCall& call) {
   TRY_ASSIGN(const client::TopicInfo topic, call.topic());
   Resources out;
   for (const client::PartitionInfo& p : topic.partitions) {
@@ -178,7 +178,7 @@ Result<Resources> partition_resources(const Call& call) {
   return out;
 }
 
-Answer get_offset_range(const Call& call) {
+Answer get_offset_range(const ProxyCall& call) {
   TRY_ASSIGN(const int32_t id, call.index("partition_id"));
   TRY_ASSIGN(const auto range, call.offset_range());
   const std::string topic = call.request.param("topic_name");
@@ -189,7 +189,7 @@ Answer get_offset_range(const Call& call) {
                                                                  {"latest_offset", range.second}}));
 }
 
-Json replica_resource(const Call& call, const std::string& topic, const client::PartitionInfo& p,
+Json replica_resource(const ProxyCall& call, const std::string& topic, const client::PartitionInfo& p,
                       int32_t broker) {
   const Address cluster = Address::of_cluster(call);
   const Address at = cluster.partition({topic, p.id}).item("replica", broker);
@@ -201,7 +201,7 @@ Json replica_resource(const Call& call, const std::string& topic, const client::
                                     {"broker", cluster.item("broker", broker).link()}});
 }
 
-Result<Resources> replicas_of_partition(const Call& call) {
+Result<Resources> replicas_of_partition(const ProxyCall& call) {
   TRY_ASSIGN(const client::PartitionInfo p, call.partition());
   Resources out;
   for (const int32_t id : p.replicas)
@@ -209,7 +209,7 @@ Result<Resources> replicas_of_partition(const Call& call) {
   return out;
 }
 
-Result<Resources> replicas_of_broker(const Call& call) {
+Result<Resources> replicas_of_broker(const ProxyCall& call) {
   TRY_ASSIGN(const int32_t id, call.index("broker_id"));
   TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::nullopt));
   if (view.broker(id) == nullptr) return problem(Problem::not_found, "Broker not found.");
@@ -222,7 +222,7 @@ Result<Resources> replicas_of_broker(const Call& call) {
   return out;
 }
 
-Result<Resources> reassignment_resources(const Call& call) {
+Result<Resources> reassignment_resources(const ProxyCall& call) {
   const std::string topic = call.request.param("topic_name");
   TRY_ASSIGN(const client::OngoingMoves moves, client::read_moves(call.session()));
   Resources out;

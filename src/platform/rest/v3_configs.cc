@@ -22,7 +22,7 @@ std::string_view source_name(int8_t source) {
 }
 
 /// The topic or broker in the path, which must exist; else the defaults.
-Result<client::ConfigResource> config_owner(const Call& call) {
+Result<client::ConfigResource> config_owner(const ProxyCall& call) {
   if (!call.request.param("topic_name").empty()) {
     TRY_ASSIGN(const client::TopicInfo topic, call.topic());
     return client::ConfigResource{.topic = topic.name};
@@ -34,7 +34,7 @@ Result<client::ConfigResource> config_owner(const Call& call) {
   return client::ConfigResource{.broker = id};
 }
 
-Status append_configs(const Call& call, const client::ConfigResource& owner, Resources& out) {
+Status append_configs(const ProxyCall& call, const client::ConfigResource& owner, Resources& out) {
   TRY_ASSIGN(const auto described, client::describe_configs(call.session(), owner));
   const Address cluster = Address::of_cluster(call);
   for (const auto& c : described.configs) {
@@ -65,21 +65,21 @@ Status append_configs(const Call& call, const client::ConfigResource& owner, Res
   return {};
 }
 
-Result<Resources> config_resources(const Call& call) {
+Result<Resources> config_resources(const ProxyCall& call) {
   TRY_ASSIGN(const client::ConfigResource owner, config_owner(call));
   Resources out;
   TRY(append_configs(call, owner, out));
   return out;
 }
 
-Result<Resources> configs_of_all_brokers(const Call& call) {
+Result<Resources> configs_of_all_brokers(const ProxyCall& call) {
   TRY_ASSIGN(const client::ClusterView view, call.brokers());
   Resources out;
   for (const auto& [id, broker] : view.brokers()) TRY(append_configs(call, {.broker = id}, out));
   return out;
 }
 
-Result<Resources> configs_of_all_topics(const Call& call) {
+Result<Resources> configs_of_all_topics(const ProxyCall& call) {
   constexpr size_t kConfigsMax = 100'000;
   TRY_ASSIGN(const client::ClusterView view, call.session().metadata(std::nullopt));
   Resources out;
@@ -95,7 +95,7 @@ Result<Resources> configs_of_all_topics(const Call& call) {
   return out;
 }
 
-Answer change_config(const Call& call) {
+Answer change_config(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   TRY_ASSIGN(const client::ConfigResource owner, config_owner(call));
   // The defaults list only the keys that are set, so their names cannot be checked.
@@ -108,7 +108,7 @@ Answer change_config(const Call& call) {
   return no_content();
 }
 
-Answer alter_configs(const Call& call) {
+Answer alter_configs(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   if (!has_member(body, "data")) return problem(Problem::unprocessable, "data must be set");
   TRY_ASSIGN(const auto items, list_in(body, "data"));
@@ -130,7 +130,7 @@ Answer alter_configs(const Call& call) {
 
 void add_v3_configs(Routes& routes) {
   const std::string cluster = kClusterPath;
-  const auto add_owner = [&](const std::string& path, Answer (*list)(const Call&)) {
+  const auto add_owner = [&](const std::string& path, Answer (*list)(const ProxyCall&)) {
     routes.add("GET", path, "List configs", list);
     routes.add("POST", path + ":alter", "Change several configs", alter_configs);
     routes.add("GET", path + "/{name}", "Get a config", one_of<config_resources>);

@@ -15,12 +15,12 @@ struct NamedGroup : client::GroupDescription {
   Address at;
 };
 
-Result<NamedGroup> named_group(const Call& call, const std::string& id) {
+Result<NamedGroup> named_group(const ProxyCall& call, const std::string& id) {
   TRY_ASSIGN(client::GroupDescription group, client::describe_group(call.session(), id));
   return NamedGroup{std::move(group), id, Address::of_cluster(call).item("consumer-group", id)};
 }
 
-Result<NamedGroup> group_in_path(const Call& call) {
+Result<NamedGroup> group_in_path(const ProxyCall& call) {
   return named_group(call, call.request.param("consumer_group_id"));
 }
 
@@ -34,7 +34,7 @@ std::string state_constant(std::string_view state) {
   return upper_case(out);
 }
 
-Result<Resources> group_resources(const Call& call) {
+Result<Resources> group_resources(const ProxyCall& call) {
   const std::string wanted = call.request.param("consumer_group_id");
   TRY_ASSIGN(const auto listed, client::list_groups(call.session()));
   Resources out;
@@ -60,7 +60,7 @@ Result<Resources> group_resources(const Call& call) {
   return out;
 }
 
-Result<Resources> consumer_resources(const Call& call) {
+Result<Resources> consumer_resources(const ProxyCall& call) {
   TRY_ASSIGN(const NamedGroup group, group_in_path(call));
   Resources out;
   for (const auto& member : group.members) {
@@ -78,7 +78,7 @@ Address lag_address(const NamedGroup& group, const client::TopicPartition& where
   return group.at.item("lag", where.topic).item("partition", where.partition);
 }
 
-Result<Resources> assignment_resources(const Call& call) {
+Result<Resources> assignment_resources(const ProxyCall& call) {
   TRY_ASSIGN(const NamedGroup group, group_in_path(call));
   const std::string id = call.request.param("consumer_id");
   const auto member = std::find_if(group.members.begin(), group.members.end(),
@@ -100,7 +100,7 @@ Result<Resources> assignment_resources(const Call& call) {
 }
 
 /// The partitions with a committed offset, the largest lag first. Never empty.
-Result<Resources> lag_resources(const Call& call) {
+Result<Resources> lag_resources(const ProxyCall& call) {
   TRY_ASSIGN(const NamedGroup group, group_in_path(call));
   Offsets wanted;
   for (const auto& [where, committed] : group.offsets) {
@@ -131,7 +131,7 @@ Result<Resources> lag_resources(const Call& call) {
   return out;
 }
 
-Answer get_lag_summary(const Call& call) {
+Answer get_lag_summary(const ProxyCall& call) {
   TRY_ASSIGN(const Resources lags, lag_resources(call));
   int64_t total = 0;
   for (const Json& one : lags) total += one["lag"].get<int64_t>();

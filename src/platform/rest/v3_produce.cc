@@ -32,7 +32,7 @@ using Receipts = std::vector<Receipt>;
 /// Converts records and sends them together. Runs on a worker.
 class Round {
  public:
-  explicit Round(const Call& call)
+  explicit Round(const ProxyCall& call)
       : call_(call),
         topic_(call.request.param("topic_name")),
         now_ms_(call.session().wall_ms()),
@@ -120,7 +120,7 @@ class Round {
     return {};
   }
 
-  const Call& call_;
+  const ProxyCall& call_;
   const std::string topic_;
   const int64_t now_ms_;
   const std::string now_;
@@ -184,7 +184,7 @@ class RecordStream : public std::enable_shared_from_this<RecordStream> {
   Status convert(std::string_view piece, bool last) {
     if (exchange_->is_closed()) return {};
     TRY_ASSIGN(const auto caller, proxy_.admit(exchange_->request()));
-    const Call call{proxy_, exchange_->request(), caller};
+    const ProxyCall call{proxy_, exchange_->request(), caller};
     Round round(call);
     splitter_.append(piece);
     input_ended_ = last;
@@ -279,7 +279,7 @@ void produce_stream(Proxy& proxy, const http::ExchangePtr& exchange) {
   proxy.loop().post([stream = std::make_shared<RecordStream>(proxy, exchange)] { stream->proceed(); });
 }
 
-Status produce_batch(const Call& call, const http::ExchangePtr& exchange) {
+Status produce_batch(const ProxyCall& call, const http::ExchangePtr& exchange) {
   TRY_ASSIGN(std::vector<Entry> entries, JsonReader().batch(call.request.body));
   Round round(call);
   std::vector<std::string> ids;

@@ -24,14 +24,14 @@ StoreKind store_kind_for(const Windows& windows) {
 
 }  // namespace
 
-size_t Graph::add(std::string_view kind, std::vector<size_t> parents, decltype(Node::make) make) {
+size_t Graph::add(std::string_view kind, std::vector<size_t> parents, decltype(ProcessorNode::make) make) {
   const size_t index = nodes.size();
   require(index < kNodesMax, "the topology has too many operators");
-  Node node{
+  ProcessorNode node{
       .name = fmt::format("{}-{}", kind, index), .parents = std::move(parents), .make = std::move(make)};
   for (size_t side = 0; side < node.parents.size(); ++side) {
     ASSERT(node.parents[side] < index);
-    Node& parent = nodes[node.parents[side]];
+    ProcessorNode& parent = nodes[node.parents[side]];
     parent.children.push_back({index, side});
     if (side == 0) node.windows = parent.windows;
     require(store_kind_for(node.windows) == store_kind_for(parent.windows),
@@ -93,7 +93,7 @@ std::string Graph::internal_name(std::string_view name) const {
 }
 
 void Graph::request_old_values(size_t table) {
-  Node& node = nodes[table];
+  ProcessorNode& node = nodes[table];
   if (std::exchange(node.sends_old_values, true) || !node.derived) return;
   for (const size_t parent : node.parents) request_old_values(parent);
 }
@@ -133,7 +133,7 @@ TopologyBuilder::~TopologyBuilder() = default;
 
 Result<TopologyPtr> TopologyBuilder::build() {
   ASSERT(graph_ != nullptr);
-  std::vector<Node>& nodes = graph_->nodes;
+  std::vector<ProcessorNode>& nodes = graph_->nodes;
   graph_->require(!nodes.empty(), "the topology has no source");
   TRY(graph_->status);
   for (size_t i = nodes.size(); i-- > 0;) {

@@ -15,7 +15,7 @@ struct Setup;
 inline constexpr size_t kNodesMax = 1000;
 
 /// Nodes are indexes into Graph::nodes, where a node comes after all that it depends on.
-struct Node {
+struct ProcessorNode {
   struct Edge {
     size_t child;
     size_t side;  ///< the index of this node in the child's parents
@@ -51,7 +51,7 @@ struct Graph {
   };
 
   /// The new node has the key of its parents.
-  size_t add(std::string_view kind, std::vector<size_t> parents, decltype(Node::make) make);
+  size_t add(std::string_view kind, std::vector<size_t> parents, decltype(ProcessorNode::make) make);
   size_t add_source(size_t topic, Source source);
   /// `keep_partition`: writes to Record::partition instead of the partition of the key.
   size_t add_sink(size_t parent, size_t topic, Sink sink, bool keep_partition = false);
@@ -72,7 +72,7 @@ struct Graph {
   void require_durations(std::initializer_list<int64_t> durations_ms);
 
   std::string application_id{};
-  std::vector<Node> nodes{};
+  std::vector<ProcessorNode> nodes{};
   std::vector<Topic> topics{};
   std::vector<Store> stores{};
   std::vector<std::set<size_t>> copartitioned{};

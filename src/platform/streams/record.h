@@ -63,7 +63,7 @@ struct Formats {
 };
 
 /// The task, as its functions see it.
-class Context {
+class ProcessorContext {
  public:
   /// For results. It can be another one in the next call.
   serde::Arena& arena() { return *arena_; }
@@ -71,7 +71,7 @@ class Context {
   virtual void report(std::string_view step, const Error& error) = 0;
 
  protected:
-  ~Context() = default;
+  ~ProcessorContext() = default;
   /// Returns the arena that was in use.
   serde::Arena& use_arena(serde::Arena& next) { return *std::exchange(arena_, &next); }
 
@@ -98,27 +98,28 @@ struct KeyValue {
 
 // The functions of a stream also get records with a null key or value. Those of a table never do, and they
 // must be deterministic, because they are called again for old values and for lookups.
-using Predicate = std::function<bool(const Record&, Context&)>;
-using Mapper = std::function<Value(const Record&, Context&)>;
-using FlatMapper = std::function<std::span<const Value>(const Record&, Context&)>;
-using Rekeyer = std::function<KeyValue(const Record&, Context&)>;
-using Action = std::function<void(const Record&, Context&)>;
+using Predicate = std::function<bool(const Record&, ProcessorContext&)>;
+using Mapper = std::function<Value(const Record&, ProcessorContext&)>;
+using FlatMapper = std::function<std::span<const Value>(const Record&, ProcessorContext&)>;
+using Rekeyer = std::function<KeyValue(const Record&, ProcessorContext&)>;
+using Action = std::function<void(const Record&, ProcessorContext&)>;
 /// `left` has the key and the left value. The value of a missing side is null.
-using Joiner = std::function<Value(const Record& left, Value right, Context&)>;
+using Joiner = std::function<Value(const Record& left, Value right, ProcessorContext&)>;
 /// Milliseconds since 1970. After an error or a negative result, the record is reported and skipped.
-using TimestampExtractor = std::function<Result<int64_t>(const Record&, Context&)>;
+using TimestampExtractor = std::function<Result<int64_t>(const Record&, ProcessorContext&)>;
 
 /// Sets the key and the value of `out`, and may change its timestamp; the other members are set. `key` is without
 /// its window. The error INVALID_RECORD skips the record; any other fails the task.
-using SourceReader = std::function<Status(OptionalBytes key, OptionalBytes value, Record& out, Context&)>;
+using SourceReader =
+    std::function<Status(OptionalBytes key, OptionalBytes value, Record& out, ProcessorContext&)>;
 
 /// Folds the records of a key into a state. A null state deletes the key.
 struct Aggregator {
-  using Step = std::function<Value(const Record&, Value state, Context&)>;
-  std::function<Value(Context&)> initial{};
+  using Step = std::function<Value(const Record&, Value state, ProcessorContext&)>;
+  std::function<Value(ProcessorContext&)> initial{};
   Step add{};
-  Step undo{};                                                        ///< needed for tables
-  std::function<Value(Value first, Value second, Context&)> merge{};  ///< needed for session windows
+  Step undo{};                                                                 ///< needed for tables
+  std::function<Value(Value first, Value second, ProcessorContext&)> merge{};  ///< needed for session windows
   bool needs_value =
       false;  ///< false: as in Kafka Streams, `add` gets records without a value in most windows
 };

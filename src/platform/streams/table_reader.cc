@@ -13,7 +13,7 @@ TableReader::TableReader(const Topology& topology, StoreLocation location, Table
   const size_t changelog = topology.sub_topologies[location.sub_topology].changelogs[location.store];
   for (const Graph::Store& store : topology.graph->stores) {
     if (store.changelog != changelog) continue;
-    const Node& node = topology.graph->nodes[store.node];
+    const ProcessorNode& node = topology.graph->nodes[store.node];
     window_size_ms_ = node.windows.size_ms;
     timed_by_end_ = node.timed_by_end;
   }

@@ -66,7 +66,7 @@ class GraphTask final : public Task, private OperatorContext {
     const std::vector<size_t>& topics = topology_->sub_topologies[sub_topology].inputs;
     operators_.resize(graph.nodes.size());
     for (size_t i = 0; i < graph.nodes.size(); ++i) {
-      const Node& node = graph.nodes[i];
+      const ProcessorNode& node = graph.nodes[i];
       if (node.sub_topology != sub_topology) continue;
       operators_[i] = node.make({graph, node, partition, *this, state, operators_});
       if (!node.source) continue;

@@ -30,7 +30,7 @@ struct OutputRecord {
 
 enum class ProblemKind : uint8_t { deserialization, processing, serialization };
 
-/// A record that was skipped, or a Context::report(). The views are valid during TaskOutput::report().
+/// A record that was skipped, or a ProcessorContext::report(). The views are valid during TaskOutput::report().
 struct Problem {
   ProblemKind kind = ProblemKind::processing;
   std::string_view step{};

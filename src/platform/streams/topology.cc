@@ -13,7 +13,7 @@ namespace {
 
 /// Nodes are in one sub-topology if they pass records, read each other's stores or read the same topic.
 /// Returns the number of sub-topologies.
-size_t number_sub_topologies(std::vector<Node>& nodes) {
+size_t number_sub_topologies(std::vector<ProcessorNode>& nodes) {
   std::vector<size_t> link(nodes.size());  // union-find; the root of a set is its first node
   std::iota(link.begin(), link.end(), size_t{0});
   const auto root = [&](size_t node) {
@@ -80,7 +80,7 @@ void derive_open_counts(const Topology& topology, PartitionCounts& counts) {
   }
 }
 
-std::string describe_node(const Graph& graph, const Node& node) {
+std::string describe_node(const Graph& graph, const ProcessorNode& node) {
   const auto append = [](std::string& list, const std::string& name) {
     list.append(list.empty() ? "" : ", ").append(name);
   };
@@ -90,7 +90,7 @@ std::string describe_node(const Graph& graph, const Node& node) {
     while (graph.nodes[table].stores.empty()) table = graph.nodes[table].parents.front();
     append(stores, graph.stores[graph.nodes[table].stores.front()].spec.name);
   }
-  for (const Node::Edge& edge : node.children) append(children, graph.nodes[edge.child].name);
+  for (const ProcessorNode::Edge& edge : node.children) append(children, graph.nodes[edge.child].name);
   for (const size_t parent : node.parents) append(parents, graph.nodes[parent].name);
   if (children.empty()) append(children, "none");
   if (!node.topic) {
@@ -111,7 +111,7 @@ TopologyPtr make_topology(std::unique_ptr<Graph> graph) {
   topology->topics = graph->topics;
   topology->needs_transactions = graph->needs_transactions;
   topology->sub_topologies.resize(number_sub_topologies(graph->nodes));
-  for (const Node& node : graph->nodes) {
+  for (const ProcessorNode& node : graph->nodes) {
     SubTopology& sub = topology->sub_topologies[node.sub_topology];
     std::vector<size_t>& topics = node.source ? sub.inputs : sub.outputs;
     if (node.topic && !contains(topics, *node.topic)) topics.push_back(*node.topic);
@@ -164,7 +164,7 @@ std::string Topology::describe() const {
   std::string text = "Topologies:\n";
   for (size_t sub = 0; sub < sub_topologies.size(); ++sub) {
     text += fmt::format("   Sub-topology: {}\n", sub);
-    for (const Node& node : graph->nodes) {
+    for (const ProcessorNode& node : graph->nodes) {
       if (node.sub_topology == sub) text += describe_node(*graph, node);
     }
     text += '\n';

@@ -273,16 +273,16 @@ Result<ServerConfig> EmbeddedCluster::config_of(const Slot& slot) const {
 
 Status EmbeddedCluster::launch(Slot& slot) {
   TRY_ASSIGN(ServerConfig config, config_of(slot));
-  Neighbourhood neighbourhood;
-  neighbourhood.nodes = slots_.size();
-  neighbourhood.gated = true;
-  neighbourhood.reach = slot.reach;
+  SharedProcess shared_process;
+  shared_process.nodes = slots_.size();
+  shared_process.gated = true;
+  shared_process.reach = slot.reach;
   const SignalsBlocked blocked;
   slot.sink.silent = false;
   slot.paused = false;
   slot.error.clear();
   slot.give_up = false;
-  slot.node = std::make_unique<Node>(std::move(config), &slot.sink, nullptr, neighbourhood);
+  slot.node = std::make_unique<Node>(std::move(config), &slot.sink, nullptr, shared_process);
   slot.started = {};
   slot.outcome = slot.started.get_future().share();
   slot.starter = std::thread(

@@ -40,7 +40,7 @@ void ClientProcess::kill() {
 
 void ClientProcess::note_answer(const client::Target& target, wire::ApiKey api, ErrorCode code) {
   world_.count(std::string(wire::api_name(api)).append(": ").append(error_name(code)));
-  if (code != ErrorCode::none) client().distrust(target, code);
+  if (code != ErrorCode::none) client().invalidate(target, code);
 }
 
 bool pick_partition(World& world, Dice& dice, std::string& topic, int32_t& partition) {

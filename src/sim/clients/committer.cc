@@ -125,7 +125,7 @@ void SimCommitter::commit(const std::string& group, bool expires) {
             for (const auto& p : topic.partitions) codes.push_back(error_from_wire(p.error_code));
           }
         }
-        for (const ErrorCode code : codes) client().distrust(client::Target::coordinator(group), code);
+        for (const ErrorCode code : codes) client().invalidate(client::Target::coordinator(group), code);
         end_write(operation, codes);
         const check::Outcome outcome = world_.recorder.operation(operation).outcome;
         for (const Place& place : places) {
@@ -186,7 +186,7 @@ void SimCommitter::delete_offsets(const std::string& group) {
                                     std::vector<ErrorCode> codes;
                                     if (response.ok()) {
                                       codes.push_back(error_from_wire(response->error_code));
-                                      client().distrust(client::Target::coordinator(group), codes.front());
+                                      client().invalidate(client::Target::coordinator(group), codes.front());
                                       for (const auto& topic : response->topics) {
                                         for (const auto& p : topic.partitions)
                                           codes.push_back(error_from_wire(p.error_code));
@@ -214,7 +214,7 @@ void SimCommitter::delete_group(const std::string& group) {
                                         codes.push_back(error_from_wire(result.error_code));
                                     }
                                     for (const ErrorCode code : codes)
-                                      client().distrust(client::Target::coordinator(group), code);
+                                      client().invalidate(client::Target::coordinator(group), code);
                                     end_write(operation, codes);
                                     if (world_.recorder.operation(operation).outcome == check::Outcome::ok)
                                       world_.meet(rare("group-deleted"));

@@ -184,7 +184,7 @@ void SimMember::commit() {
                 world_.count("commit: " + std::string(error_name(code)));
                 if (code == ErrorCode::illegal_generation || code == ErrorCode::unknown_member_id)
                   world_.meet(rare("commit-of-old-member"));
-                client().distrust(client::Target::coordinator(group_), code);
+                client().invalidate(client::Target::coordinator(group_), code);
               }
             }
           }

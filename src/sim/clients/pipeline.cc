@@ -161,7 +161,7 @@ void SimPipeline::all_answered() {
                                    name_, place, answers));
   }
   const ErrorCode first = batches_.front()->answer;
-  client().distrust(client::Target::leader(batches_.front()->topic, batches_.front()->partition), first);
+  client().invalidate(client::Target::leader(batches_.front()->topic, batches_.front()->partition), first);
   if (clock_.now().mono_ms >= deadline_ms_) return give_up();
   later(dice_.between(20, 300), [this] { send_all(); });
 }

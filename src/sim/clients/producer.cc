@@ -118,7 +118,7 @@ void SimProducer::answered(Result<wire::ProduceResponse> response) {
     if (idempotent_) note_acknowledged(world_, b, base);
     return end(acks_ == -1 ? check::Outcome::ok : check::Outcome::info, base);
   }
-  client().distrust(target, code);
+  client().invalidate(target, code);
   const bool hopeless = code == ErrorCode::out_of_order_sequence_number ||
                         code == ErrorCode::unknown_producer_id || code == ErrorCode::invalid_producer_epoch ||
                         code == ErrorCode::message_too_large || code == ErrorCode::record_list_too_large ||

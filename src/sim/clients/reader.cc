@@ -180,7 +180,8 @@ void SimReader::answered(int32_t broker, Recorder::Id operation, const std::vect
     session = Session();
     for (const Place& place : places) {
       preferred_.erase(place);
-      client().distrust(client::Target::leader(place.first, place.second), ErrorCode::not_leader_or_follower);
+      client().invalidate(client::Target::leader(place.first, place.second),
+                          ErrorCode::not_leader_or_follower);
     }
   };
   if (!response.ok() || response->error_code != 0) {
@@ -238,7 +239,7 @@ void SimReader::take(int32_t broker, const Place& place, const wire::FetchRespon
     }
     not_before_ms_[place] = clock_.now().mono_ms + kPauseAfterErrorMs;
     preferred_.erase(place);
-    client().distrust(client::Target::leader(place.first, place.second), code);
+    client().invalidate(client::Target::leader(place.first, place.second), code);
     return;
   }
   if (data.preferred_read_replica >= 0) {

@@ -131,7 +131,7 @@ void SimRetained::send() {
           batches_[r->responses[0].partition_responses[0].base_offset] = batch;
         } else {
           if (!check::says_nothing_stored(code)) doubtful_bytes_ += batch.bytes;
-          client().distrust(leader, code);
+          client().invalidate(leader, code);
         }
         next();
       });

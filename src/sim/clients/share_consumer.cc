@@ -86,7 +86,7 @@ void SimShareConsumer::step() {
     by_leader[p == nullptr ? -1 : p->leader].insert(partition);
   }
   const client::Target leaders = client::Target::leader(kTopic, 0);
-  if (by_leader.erase(-1) > 0) client().distrust(leaders, ErrorCode::leader_not_available);
+  if (by_leader.erase(-1) > 0) client().invalidate(leaders, ErrorCode::leader_not_available);
   if (by_leader.empty()) return next();
   const auto chosen = *std::next(by_leader.begin(), static_cast<std::ptrdiff_t>(turn_++ % by_leader.size()));
   // Connects first: the rules have to count every recorded fetch without a response as a possible delivery.
@@ -94,7 +94,7 @@ void SimShareConsumer::step() {
                  [this, leaders, chosen, life = client().life()](const auto& link) {
                    if (life.expired()) return;
                    if (!link.ok()) {
-                     client().distrust(leaders, ErrorCode::leader_not_available);
+                     client().invalidate(leaders, ErrorCode::leader_not_available);
                      return next();
                    }
                    begin_exchange(chosen.first, chosen.second);

@@ -267,7 +267,7 @@ class ClusterRun {
   }
 
   /// What keeps the cluster from being healthy; empty: nothing.
-  std::string ailment() {
+  std::string health_problem() {
     for (const auto& node : nodes_) {
       if (node->state() != SimNode::State::serving)
         return fmt::format("node {} does not serve", node->id().v);
@@ -408,7 +408,7 @@ class ClusterRun {
     return await([this] {
       if (accidents_->in_progress()) return std::string("a mistake does not end");
       const bool in_doubt = world_.scheduler.now_us() < world_.votes_in_doubt_until_us;
-      return in_doubt ? std::string("the voters still change") : ailment();
+      return in_doubt ? std::string("the voters still change") : health_problem();
     });
   }
 
@@ -442,7 +442,7 @@ class ClusterRun {
     int64_t until = world_.scheduler.now_us() + kLivenessUs;
     std::string ill;
     const bool whole = run_until(until, [&] {
-      ill = ailment();
+      ill = health_problem();
       if (ill.empty() && (!admin_->idle() || world_.scheduler.now_us() < world_.votes_in_doubt_until_us))
         ill = "what was asked for before may still come";
       return ill.empty();
@@ -462,7 +462,7 @@ class ClusterRun {
     until = world_.scheduler.now_us() + kLivenessUs;
     if (!run_until(until,
                    [&] {
-                     ill = ailment();
+                     ill = health_problem();
                      return ill.empty() && group_settled();
                    }) &&
         !failed())

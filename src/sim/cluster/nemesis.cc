@@ -385,11 +385,11 @@ void Nemesis::disk_error(SimNode& node) {
     d.syncs_until_error = 1 + dice_.below(40);
     note("disk error", fmt::format("{}: the {}th sync", d.root, d.syncs_until_error));
   } else {
-    d.errors[static_cast<size_t>(Call::write)] = 20'000;
+    d.errors[static_cast<size_t>(DiskCall::write)] = 20'000;
     note("disk error", fmt::format("{}: writes", d.root));
   }
   in_a_while([this, &node, &d] {
-    d.errors[static_cast<size_t>(Call::write)] = d.syncs_until_error = 0;
+    d.errors[static_cast<size_t>(DiskCall::write)] = d.syncs_until_error = 0;
     const bool met = node.disk().errors_met();
     if (!met) return;
     // The machine is repaired.
@@ -410,7 +410,8 @@ void Nemesis::disk_full(SimNode& node) {
     const auto state = node.broker().host().data_directories().state_of(d.root);
     if (!state || !state->full()) return;
     world_.scheduler.at(world_.scheduler.now_us() + 3'000'000, kFaultEvent, [this, &node, life] {
-      if (node.life() == life && node.state() == SimNode::State::serving && node.broker().ailment().empty())
+      if (node.life() == life && node.state() == SimNode::State::serving &&
+          node.broker().health_problem().empty())
         world_.meet(rare("disk-full-resumed"));
     });
   });

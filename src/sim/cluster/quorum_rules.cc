@@ -51,7 +51,7 @@ std::string VoteMemory::look(const std::vector<QuorumVoter>& nodes) {
     const bool as_elected = before == n.core->membership().voters ||
                             log.term_at(std::max(log.membership_index(), log.base_index())) != n.core->term();
     leaderships_.try_emplace(n.core->term(),
-                             Leadership{n.id, as_elected ? n.core->membership() : raft::Membership(), {}});
+                             Leadership{n.id, as_elected ? n.core->membership() : raft::VoterSet(), {}});
   }
   while (leaderships_.size() > kLeadershipsKept) leaderships_.erase(leaderships_.begin());
   for (auto& [term, leadership] : leaderships_) {
@@ -80,7 +80,7 @@ std::string incomplete_candidate(const std::vector<QuorumVoter>& nodes, LogIndex
   for (const QuorumVoter& candidate : voters) {
     const raft::EntryLog& log = candidate.core->log();
     if (log.base_index() >= newest || log.term_at(newest) == term) continue;
-    const raft::Membership& asked = candidate.core->membership();
+    const raft::VoterSet& asked = candidate.core->membership();
     const auto supporters = std::count_if(voters.begin(), voters.end(), [&](const QuorumVoter& voter) {
       if (!asked.is_voter(voter.id)) return false;
       const raft::EntryLog& theirs = voter.core->log();

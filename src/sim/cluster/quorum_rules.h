@@ -35,7 +35,7 @@ class VoteMemory {
  private:
   struct Leadership {
     BrokerId leader;
-    raft::Membership members;
+    raft::VoterSet members;
     std::set<BrokerId> deniers;
   };
   std::map<Term, Leadership> leaderships_;                 // only the newest terms are kept

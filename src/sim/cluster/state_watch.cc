@@ -150,7 +150,7 @@ void StateWatch::note_drain(const meta::Image& image) {
   world_.draining = -1;
 }
 
-void StateWatch::note_membership(const raft::Membership& now, int64_t index) {
+void StateWatch::note_membership(const raft::VoterSet& now, int64_t index) {
   if (index <= membership_at_) return;
   if (membership_at_ >= 0) {
     for (const raft::NodeId id : members_of_quorum_.voters) {

@@ -52,7 +52,7 @@ class StateWatch {
   /// Adds a compacted partition to World::stale if this replica lags by at least half of delete.retention.ms.
   /// Such a replica may miss a tombstone.
   void note_stale(const Place& place, const partition::Offsets& offsets);
-  void note_membership(const raft::Membership& now, int64_t index);
+  void note_membership(const raft::VoterSet& now, int64_t index);
   void note_drain(const meta::Image& image);
   void note_coordinator(const meta::Image& was, const meta::Image& is);
 
@@ -62,7 +62,7 @@ class StateWatch {
   std::shared_ptr<const meta::Image> image_;  // the newest seen
   std::set<int32_t> fenced_;
   std::map<int32_t, Quorum> quorums_;
-  raft::Membership members_of_quorum_;
+  raft::VoterSet members_of_quorum_;
   int64_t membership_at_ = -1;
   raft::NodeId controller_ = raft::kNobody;
   int64_t controller_term_ = 0;

@@ -235,7 +235,7 @@ void StorageFaults::break_disk() {
       break;
     }
     case 4: {
-      const std::array calls{Call::create, Call::rename, Call::make, Call::write};
+      const std::array calls{DiskCall::create, DiskCall::rename, DiskCall::make, DiskCall::write};
       const auto call = static_cast<size_t>(calls[dice_.index(calls.size())]);
       device.no_space[call] = 200'000;
       report_.say("{}: calls of kind {} find no room", device.root, call);
@@ -284,8 +284,9 @@ void StorageFaults::break_start() {
       if (read_flips_) return flip_on_the_way(device);
       [[fallthrough]];
     default:
-      device.no_space[static_cast<size_t>(Call::create)] = device.no_space[static_cast<size_t>(Call::write)] =
-          device.no_space[static_cast<size_t>(Call::rename)] = 50'000;
+      device.no_space[static_cast<size_t>(DiskCall::create)] =
+          device.no_space[static_cast<size_t>(DiskCall::write)] =
+              device.no_space[static_cast<size_t>(DiskCall::rename)] = 50'000;
       report_.say("{} is almost full", device.root);
       break;
   }

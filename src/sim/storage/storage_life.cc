@@ -410,7 +410,7 @@ void StorageSim::open_slot(Slot& slot) {
   }
   slot.ref = std::move(*opened);
   slot.moved_from = {};
-  if (slot.cut_unseen && faults_.device_of(slot.path).no_space[static_cast<size_t>(Call::write)] > 0)
+  if (slot.cut_unseen && faults_.device_of(slot.path).no_space[static_cast<size_t>(DiskCall::write)] > 0)
     slot.torn_indexes = true;
   if (plan->create && slot.model.promised > slot.model.log_start && slot.model.promised > 0 &&
       plan->log_start.v < slot.model.promised) {

@@ -109,7 +109,7 @@ class SimDisk::SimFile final : public io::File {
   Result<io::DirectFile> open_direct(io::DirectWrites writes) override {
     if (is_dead()) return dead();
     if (!disk_.direct_writes) return Error(ErrorCode::invalid_argument, path_ + ": no direct writes");
-    if (std::optional<Error> error = disk_.refuses(Call::open, inode_->device(), path_)) return *error;
+    if (std::optional<Error> error = disk_.refuses(DiskCall::open, inode_->device(), path_)) return *error;
     return io::DirectFile{std::make_shared<SimFile>(disk_, path_, inode_, writes), FileContent::kSector};
   }
   Result<std::unique_ptr<io::Mapping>> map() override {
@@ -201,14 +201,15 @@ Error SimDisk::refused(const std::string& path, std::string_view what) const {
   return error;
 }
 
-std::optional<Error> SimDisk::refuses(Call call, size_t device, const std::string& path, bool needs_space) {
+std::optional<Error> SimDisk::refuses(DiskCall call, size_t device, const std::string& path,
+                                      bool needs_space) {
   if (devices_.empty()) return std::nullopt;
   const Device& d = devices_[device];
   const auto i = static_cast<size_t>(call);
   if (d.dead || dice_.per_million(d.errors[i])) {
     ++counters.refused[i];
-    if (call == Call::write) ++counters.write_errors;
-    errors_met_ = errors_met_ || call == Call::write;
+    if (call == DiskCall::write) ++counters.write_errors;
+    errors_met_ = errors_met_ || call == DiskCall::write;
     return refused(path, "input/output error");
   }
   if (needs_space && dice_.per_million(d.no_space[i])) {
@@ -279,7 +280,7 @@ Status SimDisk::write(Inode& inode, const std::string& path, uint64_t position,
   if (bytes.empty()) return {};
   Device& device = devices_[inode.device()];
   const bool reserved = position + bytes.size() <= inode.content().reserved();
-  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, !reserved)) {
+  if (std::optional<Error> error = refuses(DiskCall::write, inode.device(), path, !reserved)) {
     if (error->code == ErrorCode::no_space) {
       ++counters.short_writes;
       errors_met_ = true;
@@ -329,7 +330,7 @@ Status SimDisk::write_direct(Inode& inode, const std::string& path, uint64_t pos
 Status SimDisk::store_mapped(Inode& inode, const std::string& path, uint64_t position, ByteView bytes) {
   ASSERT(position + bytes.size() <= inode.content().data().size());
   if (!powered()) return no_power(path);
-  if (std::optional<Error> error = refuses(Call::write, inode.device(), path, false)) return *error;
+  if (std::optional<Error> error = refuses(DiskCall::write, inode.device(), path, false)) return *error;
   ++counters.mapped_stores;
   store(inode, {position, to_bytes(bytes), false});
   return {};
@@ -342,7 +343,7 @@ bool SimDisk::reserve(Inode& inode, const std::string& path, uint64_t size) {
   const Device& device = devices_[inode.device()];
   const uint64_t growth = size - std::min<uint64_t>(size, inode.content().data().size());
   if (device.dead || growth > device.capacity - std::min(device.capacity, device.used) ||
-      dice_.per_million(device.no_space[static_cast<size_t>(Call::write)]))
+      dice_.per_million(device.no_space[static_cast<size_t>(DiskCall::write)]))
     return false;
   inode.content().reserve(size);
   return true;
@@ -350,7 +351,7 @@ bool SimDisk::reserve(Inode& inode, const std::string& path, uint64_t size) {
 
 Status SimDisk::truncate(Inode& inode, const std::string& path, uint64_t size) {
   if (!powered()) return no_power(path);
-  if (std::optional<Error> error = refuses(Call::truncate, inode.device(), path)) return *error;
+  if (std::optional<Error> error = refuses(DiskCall::truncate, inode.device(), path)) return *error;
   if (bugs.skip_truncate && path.ends_with(".log")) return {};
   if (const Bytes& data = inode.content().data();
       bugs.keep_zeros && path.ends_with(".log") && size < data.size() &&
@@ -367,7 +368,7 @@ Status SimDisk::sync(Inode& inode, const std::string& path) {
   if (bugs.skip_tail_index_sync && path.ends_with(log::kTailIndexName)) return {};
   Device& device = devices_[inode.device()];
   const bool chosen = device.syncs_until_error > 0 && --device.syncs_until_error == 0;
-  std::optional<Error> error = refuses(Call::sync, inode.device(), path);
+  std::optional<Error> error = refuses(DiskCall::sync, inode.device(), path);
   if (chosen || error) {
     ++counters.sync_errors;
     errors_met_ = true;
@@ -387,7 +388,7 @@ Result<size_t> SimDisk::read(Inode& inode, const std::string& path, uint64_t pos
   const bool from_medium = !bugs.cold_unverified && !inode.content().is_cached(position, count);
   const Device& device = devices_[inode.device()];
   if (from_medium) {
-    if (std::optional<Error> error = refuses(Call::read, inode.device(), path)) {
+    if (std::optional<Error> error = refuses(DiskCall::read, inode.device(), path)) {
       ++counters.read_errors;
       return *error;
     }
@@ -548,10 +549,10 @@ Result<std::shared_ptr<io::File>> SimDisk::open(const std::string& path, io::Ope
     const std::shared_ptr<Inode> directory = find(io::parent_path(path));
     if (!directory || !directory->is_directory()) return Error(ErrorCode::not_found, path);
     if (!powered()) return Error(ErrorCode::io_error, path + ": power is out");
-    if (std::optional<Error> error = refuses(Call::create, device_of(path), path)) return *error;
+    if (std::optional<Error> error = refuses(DiskCall::create, device_of(path), path)) return *error;
     inode = std::make_shared<Inode>(false, device_of(path));
     directory->change({Inode::NameChange::Kind::create, leaf_of(path), {}, inode});
-  } else if (std::optional<Error> error = refuses(Call::open, inode->device(), path)) {
+  } else if (std::optional<Error> error = refuses(DiskCall::open, inode->device(), path)) {
     return *error;
   }
   return std::shared_ptr<io::File>(std::make_shared<SimFile>(*this, path, inode));
@@ -563,7 +564,7 @@ Status SimDisk::rename(const std::string& from, const std::string& to) {
   ASSERT(io::parent_path(from) == io::parent_path(to));
   if (!find(from)) return Error(ErrorCode::not_found, from);
   if (!powered()) return no_power(from);
-  if (std::optional<Error> error = refuses(Call::rename, device_of(from), from)) return *error;
+  if (std::optional<Error> error = refuses(DiskCall::rename, device_of(from), from)) return *error;
   if (bugs.keep_old_epochs && to.ends_with("/leader-epoch-checkpoint") && find(to)) return {};
   if (bugs.keep_old_checkpoints && to.find("-offset-checkpoint") != std::string::npos && find(to)) return {};
   if (const std::shared_ptr<Inode> old = find(to)) give_back(*old);
@@ -578,7 +579,7 @@ Status SimDisk::remove(const std::string& path) {
   if (inode->is_directory()) return Error(ErrorCode::io_error, path + " is a directory");
   if (bugs.keep_clean_marker && path.ends_with("cleanshutdown")) return {};
   if (!powered()) return no_power(path);
-  if (std::optional<Error> error = refuses(Call::remove, inode->device(), path)) return *error;
+  if (std::optional<Error> error = refuses(DiskCall::remove, inode->device(), path)) return *error;
   give_back(*inode);
   find(io::parent_path(path))->change({Inode::NameChange::Kind::remove, leaf_of(path), {}, nullptr});
   return {};
@@ -604,7 +605,7 @@ Status SimDisk::make_directories(const std::string& path) {
     const std::string part = path.substr(0, slash);
     if (!find(part)) {
       if (!powered()) return no_power(path);
-      if (std::optional<Error> error = refuses(Call::make, device_of(path), path)) return *error;
+      if (std::optional<Error> error = refuses(DiskCall::make, device_of(path), path)) return *error;
       auto made = std::make_shared<Inode>(true, device_of(path));
       find(io::parent_path(part))
           ->change({Inode::NameChange::Kind::create, leaf_of(part), {}, std::move(made)});
@@ -618,7 +619,7 @@ Status SimDisk::sync_directory(const std::string& path) {
   const std::shared_ptr<Inode> directory = find(path);
   if (!directory) return Error(ErrorCode::not_found, path);
   if (bugs.skip_directory_sync) return {};
-  if (std::optional<Error> error = refuses(Call::sync_directory, device_of(path), path)) return *error;
+  if (std::optional<Error> error = refuses(DiskCall::sync_directory, device_of(path), path)) return *error;
   directory->sync_names();
   return {};
 }
@@ -627,7 +628,7 @@ Result<std::vector<io::DirectoryEntry>> SimDisk::list(const std::string& path) {
   if (power_out_) return Error(ErrorCode::io_error, path + ": power is out");
   const std::shared_ptr<Inode> directory = find(path);
   if (!directory || !directory->is_directory()) return Error(ErrorCode::not_found, path);
-  if (std::optional<Error> error = refuses(Call::list, device_of(path), path)) return *error;
+  if (std::optional<Error> error = refuses(DiskCall::list, device_of(path), path)) return *error;
   std::vector<io::DirectoryEntry> out;
   for (const auto& [name, child] : directory->children()) out.push_back({name, child->is_directory()});
   return out;

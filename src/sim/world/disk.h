@@ -182,7 +182,8 @@ class SimDisk final : public io::Disk {
   Status sync(Inode& inode, const std::string& path);
   Result<size_t> read(Inode& inode, const std::string& path, uint64_t position, MutableByteView out);
   /// The error with which the device refuses the call; nullopt if the call may proceed.
-  std::optional<Error> refuses(Call call, size_t device, const std::string& path, bool needs_space = true);
+  std::optional<Error> refuses(DiskCall call, size_t device, const std::string& path,
+                               bool needs_space = true);
   /// Counts a change to the medium. False: power is out, and the change must not happen.
   bool powered();
   size_t device_of(const std::string& path) const;

@@ -8,7 +8,7 @@
 namespace millrace::sim {
 
 /// The calls that a device can refuse.
-enum class Call : uint8_t {
+enum class DiskCall : uint8_t {
   open,
   create,
   rename,

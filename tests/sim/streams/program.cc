@@ -49,7 +49,7 @@ Bag bag_in(Value value) {
   return value.is_null() ? Bag() : bag_of(value.as_string());
 }
 
-Value value_of(const Bag& bag, Context& context) {
+Value value_of(const Bag& bag, ProcessorContext& context) {
   return context.arena().bytes(as_bytes(text_of(bag)));
 }
 
@@ -168,7 +168,7 @@ class Generator {
                                 : roll < 75 ? enriched_stream()
                                 : roll < 85 ? changes(aggregated_table())
                                             : changes(joined_tables());
-    const Mapper vary = [variant](const Record& r, Context& context) {
+    const Mapper vary = [variant](const Record& r, ProcessorContext& context) {
       return variant.empty() || r.value.is_null() ? r.value
                                                   : value_of(plus(bag_in(r.value), variant), context);
     };
@@ -201,14 +201,14 @@ class Generator {
   template <class Node>
   Flow<Node> filtered(const Flow<Node>& in) {
     say("filter");
-    const Predicate predicate = [](const Record& r, Context&) { return passes(bag_in(r.value)); };
+    const Predicate predicate = [](const Record& r, ProcessorContext&) { return passes(bag_in(r.value)); };
     return each_row(builder_.filter(in.node, each_task(predicate)), in.compute,
                     [](Row row) { return passes(row.value) ? Rows{row} : Rows{}; });
   }
 
   Flow<Stream> multiplied(const Flow<Stream>& in) {
     say("flat-map");
-    const FlatMapper mapper = [](const Record& r, Context& context) -> std::span<const Value> {
+    const FlatMapper mapper = [](const Record& r, ProcessorContext& context) -> std::span<const Value> {
       std::vector<Value> values;
       for (const Bag& bag : copies(bag_in(r.value))) values.push_back(value_of(bag, context));
       return context.arena().copy(values);
@@ -221,7 +221,7 @@ class Generator {
   }
 
   static Rekeyer rekeyer() {
-    return [](const Record& r, Context& context) {
+    return [](const Record& r, ProcessorContext& context) {
       return KeyValue{context.arena().bytes(as_bytes(new_key(bag_in(r.value)))), r.value};
     };
   }
@@ -269,7 +269,7 @@ class Generator {
     const Flow<Stream> in = multiplied(source("a"));
     say(large ? "large-result" : "slow-results");
     program_.oddity = large ? Program::Oddity::large_result : Program::Oddity::slow_results;
-    const Mapper mapper = [large, work = work_](const Record& r, Context& context) {
+    const Mapper mapper = [large, work = work_](const Record& r, ProcessorContext& context) {
       const int number = first(bag_in(r.value));
       if (!large && number % kCopy == kOddNumber) work();
       if (!large || number != kOddNumber) return r.value;
@@ -282,16 +282,16 @@ class Generator {
 
   Aggregation bags() const {
     const auto step = [](int sign) {
-      return [sign](const Record& r, Value state, Context& context) {
+      return [sign](const Record& r, Value state, ProcessorContext& context) {
         return value_of(plus(bag_in(state), bag_in(r.value), sign), context);
       };
     };
     const Aggregator aggregator{
-        .initial = [](Context& context) { return value_of({}, context); },
+        .initial = [](ProcessorContext& context) { return value_of({}, context); },
         .add = step(1),
         .undo = step(-1),
         .merge = [](Value a, Value b,
-                    Context& context) { return value_of(plus(bag_in(a), bag_in(b)), context); }};
+                    ProcessorContext& context) { return value_of(plus(bag_in(a), bag_in(b)), context); }};
     return {.store = {"bags", formats_}, .input = formats_.value, .aggregator = each_task(aggregator)};
   }
 
@@ -333,7 +333,7 @@ class Generator {
   Join join(bool may_be_outer) {
     const size_t kind = dice_.index(may_be_outer ? 3 : 2);
     say(std::array{"inner-join", "left-join", "outer-join"}[kind]);
-    const Joiner joiner = [](const Record& left, Value right, Context& context) {
+    const Joiner joiner = [](const Record& left, Value right, ProcessorContext& context) {
       return value_of(plus(bag_in(left.value), bag_in(right)), context);
     };
     return {static_cast<JoinKind>(kind), each_task(joiner), "join", formats_, formats_};
@@ -368,7 +368,9 @@ class Generator {
     if (foreign) say("foreign-key");
     const Join how = join(!foreign);
     const Flow<Table> right = table("u");
-    const Mapper foreign_key = [](const Record& r, Context& context) { return rekeyer()(r, context).key; };
+    const Mapper foreign_key = [](const Record& r, ProcessorContext& context) {
+      return rekeyer()(r, context).key;
+    };
     return {foreign ? builder_.join(left.node, right.node, each_task(foreign_key), how, {"joined", formats_})
                     : builder_.join(left.node, right.node, how),
             [left, right, how, foreign](const Inputs& inputs) {

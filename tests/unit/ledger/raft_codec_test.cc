@@ -15,7 +15,7 @@ raft::Message raft_message(decltype(raft::Message::body) body) {
   return {raft::NodeId(1), raft::NodeId(2), Term(7), std::move(body), 15};
 }
 
-const raft::Membership kThree{
+const raft::VoterSet kThree{
     {raft::NodeId(1), raft::NodeId(2)}, {raft::NodeId(3)}, {{raft::NodeId(2), Uuid{{4, 2}}}}};
 
 }  // namespace
@@ -100,50 +100,50 @@ TEST_CASE("a raft message names the directories of its sender and of the candida
   CHECK(std::get<raft::VoteReply>(back->body).candidate_directory == Uuid{{5}});
 }
 
-TEST_CASE("a seat in the quorum survives its file, and any flipped bit of it") {
-  const QuorumSeat seat{
+TEST_CASE("a stored identity survives its file, and any flipped bit of it") {
+  const StoredIdentity identity{
       {Uuid{{1}}, {{BrokerId(1), Uuid{{2}}}, {BrokerId(2), Uuid{{3}}}}, false}, Uuid{{4}}, true};
-  const Bytes file = encode(seat);
-  const Result<QuorumSeat> read = decode_quorum_seat(file);
+  const Bytes file = encode(identity);
+  const Result<StoredIdentity> read = decode_stored_identity(file);
   REQUIRE(read.ok());
-  CHECK(read->founding == seat.founding);
-  CHECK(read->directory == seat.directory);
+  CHECK(read->founding == identity.founding);
+  CHECK(read->directory == identity.directory);
   CHECK(read->begun);
   CHECK_FALSE(read->others_vote.has_value());
   for (size_t bit = 0; bit < file.size() * 8; ++bit) {
     Bytes flipped = file;
     flipped[bit / 8] = static_cast<uint8_t>(flipped[bit / 8] ^ (1u << (bit % 8)));
-    const Result<QuorumSeat> again = decode_quorum_seat(flipped);
+    const Result<StoredIdentity> again = decode_stored_identity(flipped);
     REQUIRE(again.ok());
-    CHECK(again->founding == seat.founding);
+    CHECK(again->founding == identity.founding);
     // The other copy, too.
     const size_t twin = (bit / 8 + file.size() / 2) % file.size();
     flipped[twin] = static_cast<uint8_t>(flipped[twin] ^ 1u);
-    CHECK_FALSE(decode_quorum_seat(flipped).ok());
+    CHECK_FALSE(decode_stored_identity(flipped).ok());
   }
-  CHECK_FALSE(decode_quorum_seat({}).ok());
+  CHECK_FALSE(decode_stored_identity({}).ok());
 }
 
 TEST_CASE("who votes alone: as founded, until the metadata log says something else") {
-  QuorumSeat seat{{Uuid{{1}}, {{BrokerId(1), Uuid{{2}}}}, true}, {}, true};
-  CHECK(seat.votes_alone(BrokerId(1)));
-  CHECK_FALSE(seat.votes_alone(BrokerId(2)));
+  StoredIdentity identity{{Uuid{{1}}, {{BrokerId(1), Uuid{{2}}}}, true}, {}, true};
+  CHECK(identity.votes_alone(BrokerId(1)));
+  CHECK_FALSE(identity.votes_alone(BrokerId(2)));
   for (const bool others : {true, false}) {
-    seat.others_vote = others;
-    const Result<QuorumSeat> read = decode_quorum_seat(encode(seat));
+    identity.others_vote = others;
+    const Result<StoredIdentity> read = decode_stored_identity(encode(identity));
     REQUIRE(read.ok());
     CHECK(read->votes_alone(BrokerId(1)) == !others);
   }
 }
 
-TEST_CASE("a seat of before there were checksums is read") {
+TEST_CASE("an identity of before there were checksums is read") {
   millrace::internal::v1::Founding old;
   old.set_cluster_id(std::string(16, 'c'));
   auto* voter = old.add_voters();
   voter->set_node_id(1);
   voter->set_directory_id(std::string(16, 'd'));
   old.set_may_vote(true);
-  const Result<QuorumSeat> read = decode_quorum_seat(as_bytes(old.SerializeAsString()));
+  const Result<StoredIdentity> read = decode_stored_identity(as_bytes(old.SerializeAsString()));
   REQUIRE(read.ok());
   CHECK(read->founding.may_vote);
   CHECK(read->begun);

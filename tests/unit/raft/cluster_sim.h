@@ -35,7 +35,7 @@ struct SimOptions {
 class ClusterSim {
  public:
   explicit ClusterSim(SimOptions options) : options_(std::move(options)), random_(options_.seed) {
-    Membership m;
+    VoterSet m;
     for (int i = 1; i <= options_.voters; ++i) m.voters.emplace_back(i);
     for (int i = 1; i <= options_.learners; ++i) m.learners.emplace_back(options_.voters + i);
     initial_ = m;
@@ -369,12 +369,12 @@ class ClusterSim {
     require(e.index == committed() + 1, "commits with a gap");
     committed_[e.index] = {e.term, text(e)};
     // Some membership that was in force when it committed has it on a majority of its disks.
-    const Membership& m = by.raft->log().membership_at(std::max(e.index, by.raft->log().base_index()));
+    const VoterSet& m = by.raft->log().membership_at(std::max(e.index, by.raft->log().base_index()));
     bool backed = backed_by_majority(m, e);
     if (!backed) backed = backed_by_majority(by.raft->membership(), e);
     require(backed, "committed without a majority of disks at " + std::to_string(e.index.v));
   }
-  bool backed_by_majority(const Membership& m, const Entry& e) const {
+  bool backed_by_majority(const VoterSet& m, const Entry& e) const {
     size_t holders = 0;
     for (const NodeId v : m.voters) {
       if (nodes_.contains(v) && holds_durably(nodes_.at(v), e)) ++holders;
@@ -443,7 +443,7 @@ class ClusterSim {
   int64_t now_ms_ = 0;
   uint64_t order_ = 0;
   uint64_t last_value_ = 0;
-  Membership initial_;
+  VoterSet initial_;
   std::map<NodeId, Node> nodes_;
   std::map<NodeId, int> groups_;
   std::priority_queue<Event, std::vector<Event>, std::greater<>> events_;

@@ -45,7 +45,7 @@ size_t appends_with_entries(const Output& out, int to) {
 }  // namespace
 
 TEST_CASE("memberships survive encoding, and damage is noticed") {
-  const Membership m{{NodeId(1), NodeId(2), NodeId(7)}, {NodeId(3)}};
+  const VoterSet m{{NodeId(1), NodeId(2), NodeId(7)}, {NodeId(3)}};
   const Bytes bytes = encode_membership(m);
   CHECK(decode_membership(bytes).value() == m);
   for (size_t n = 0; n < bytes.size(); ++n)
@@ -62,8 +62,7 @@ TEST_CASE("memberships survive encoding, and damage is noticed") {
 }
 
 TEST_CASE("the directories of voters survive encoding, and damage is noticed") {
-  const Membership m{
-      {NodeId(1), NodeId(2), NodeId(7)}, {NodeId(3)}, {{NodeId(2), {{5}}}, {NodeId(7), {{6}}}}};
+  const VoterSet m{{NodeId(1), NodeId(2), NodeId(7)}, {NodeId(3)}, {{NodeId(2), {{5}}}, {NodeId(7), {{6}}}}};
   const Bytes bytes = encode_membership(m);
   CHECK(decode_membership(bytes).value() == m);
   CHECK(*m.directory_of(NodeId(7)) == Uuid{{6}});
@@ -312,7 +311,7 @@ TEST_CASE("a follower commits no further than the log is known to agree") {
 }
 
 TEST_CASE("a membership that is cut from the log is no longer in force") {
-  const Membership four{{NodeId(1), NodeId(2), NodeId(3)}, {NodeId(4)}};
+  const VoterSet four{{NodeId(1), NodeId(2), NodeId(3)}, {NodeId(4)}};
   Restored restored;
   restored.hard_state.term = Term(2);
   restored.entries = {plain_entry(1, 1),
@@ -323,7 +322,7 @@ TEST_CASE("a membership that is cut from the log is no longer in force") {
   s[1].step(
       {NodeId(2), NodeId(1), Term(2), AppendRequest{LogIndex(1), Term(1), LogIndex(0), {plain_entry(2, 2)}}},
       s.now());
-  CHECK(s[1].membership() == Membership{{NodeId(1), NodeId(2), NodeId(3)}, {}});
+  CHECK(s[1].membership() == VoterSet{{NodeId(1), NodeId(2), NodeId(3)}, {}});
 }
 
 TEST_CASE("a vote is not looked at while the leader is heard, unless the leader wishes it") {

@@ -180,7 +180,7 @@ TEST_CASE("membership changes under fire") {
     sim.run(5000);
     for (int i = 0; i < 14; ++i) {
       if (const NodeId l = sim.leader(); l != kNobody) {
-        const Membership m = sim.raft(l).membership();
+        const VoterSet m = sim.raft(l).membership();
         bool done = false;
         if (!m.learners.empty() && sim.chance(0.6)) {
           done = sim.change(l, ChangeKind::promote_learner, m.learners.front()).ok();

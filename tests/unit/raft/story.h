@@ -166,7 +166,7 @@ class Story {
   }
 
   Options options_;
-  Membership initial_;
+  VoterSet initial_;
   std::map<int, std::unique_ptr<Raft>> nodes_;
   std::deque<Message> queue_;
   std::set<int> isolated_;

@@ -254,7 +254,7 @@ TEST_CASE("story: a new voter comes as a learner, an old one leaves, the leader 
   s.add(3);
   REQUIRE(s[1].change_membership(ChangeKind::add_learner, NodeId(3), s.now()).ok());
   s.settle();
-  CHECK(s[1].membership() == Membership{{NodeId(1), NodeId(2)}, {NodeId(3)}});
+  CHECK(s[1].membership() == VoterSet{{NodeId(1), NodeId(2)}, {NodeId(3)}});
   REQUIRE(s[1].change_membership(ChangeKind::promote_learner, NodeId(3), s.now()).ok());
   s.settle();
   s.forget();
@@ -277,7 +277,7 @@ TEST_CASE("story: a new voter comes as a learner, an old one leaves, the leader 
 3->1 t1 has 4
 )");
   CHECK_FALSE(s[1].leads());
-  CHECK(s[2].membership() == Membership{{NodeId(2), NodeId(3)}, {}});
+  CHECK(s[2].membership() == VoterSet{{NodeId(2), NodeId(3)}, {}});
   s.pass(1000);
   s.time_out(3);
   s.settle();

@@ -38,7 +38,7 @@ class ExpressionRig {
   Value let(const std::string& name, std::string_view text) {
     auto expression = compile(parse(text), scope);
     if (!expression) FAIL(text << ": " << expression.error().message);
-    Context context(row, arena);
+    RowContext context(row, arena);
     set_column(name, expression->type(), arena.clone(*expression->evaluate(context)));
     return row.back();
   }
@@ -48,7 +48,7 @@ class ExpressionRig {
     if (!compiled) return "refused: " + compiled.error().message;
     Expression copy = *compiled;
     Arena scratch;
-    Context context(row, scratch, cost_max);
+    RowContext context(row, scratch, cost_max);
     context.confines_failures = true;
     const Result<Value> value = copy.evaluate(context);
     if (!value || !context.has_confined_failure()) return outcome(copy.type(), value);
@@ -71,7 +71,7 @@ class ExpressionRig {
     const serde::Schema& schema = type.to_schema(pool)->non_null();
     if (value.kind() != schema.kind()) return false;
     if (value.kind() == serde::Kind::integer) return serde::in_range(schema.type, value.as_integer());
-    if (Context context({}, arena); type.id() == TypeId::decimal)
+    if (RowContext context({}, arena); type.id() == TypeId::decimal)
       return to_decimal_type(value, type, context) == value;
     if (type.id() == TypeId::structure && value.items().size() != type.fields().size()) return false;
     for (size_t i = 0; type.is_nested() && i < value.items().size(); ++i) {

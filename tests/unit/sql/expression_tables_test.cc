@@ -74,14 +74,14 @@ class ExpressionTables {
       for (size_t i = first; i < end; ++i) {
         const size_t place = undo ? end - 1 - (i - first) : i;
         rig_.row.back() = rows[place];
-        Context context(rig_.row, arena);
+        RowContext context(rig_.row, arena);
         context.offset = static_cast<int64_t>(place);
         state = *(undo ? call->undo(state, context) : call->add(state, context));
       }
       CHECK(rig_.has_type(state, call->state_type()));
       return state;
     };
-    Context no_row({}, arena);
+    RowContext no_row({}, arena);
     const auto result_of = [&](Value state) {
       return rig_.outcome(call->type(), call->result(state, no_row));
     };

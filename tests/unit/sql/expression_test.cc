@@ -45,7 +45,7 @@ ast::Expression random_call(ExpressionRig& rig, const Function& function, std::m
 Value add_numbers(Aggregate& call, Value state, int64_t first, int64_t end, Arena& arena) {
   for (int64_t number = first; number < end; ++number) {
     const Value x = Value::integer(number);
-    Context context({&x, 1}, arena);
+    RowContext context({&x, 1}, arena);
     context.offset = number;
     state = *call.add(state, context);
   }
@@ -70,7 +70,7 @@ TEST_CASE("expressions with extreme arguments fail or give a value of their type
         compiled += expression.ok();
         rig.outcome(expression, 10'000);
       } else if (auto aggregate = compile_aggregate(call, rig.scope)) {
-        Context context(rig.row, rig.arena);
+        RowContext context(rig.row, rig.arena);
         if (aggregate->can_undo()) rig.outcome(aggregate->state_type(), aggregate->undo({}, context));
         const Value state = *aggregate->add({}, context);
         rig.outcome(aggregate->type(), aggregate->result(*aggregate->merge(state, state, context), context));
@@ -110,7 +110,7 @@ TEST_CASE("expressions can be copied and used again after a failure") {
   auto original = compile(rig.parse("REGEXP_EXTRACT(p, UCASE('ab'))"), rig.scope);
   Expression copy = *original;
   *original = Expression();
-  Context context(rig.row, rig.arena);
+  RowContext context(rig.row, rig.arena);
   CHECK(copy.evaluate(context).code() == ErrorCode::invalid_record);
   for (const char* pattern : {"A", "A", "B"}) {
     rig.row[0] = Value::string(pattern);
@@ -123,7 +123,7 @@ TEST_CASE("expressions that aggregate keep bounded states") {
   rig.let("X", "0");
   rig.scope.collect_list_limit = 3;
   rig.scope.collect_set_limit = 2;
-  Context context({}, rig.arena);
+  RowContext context({}, rig.arena);
   // The later session has the lower offsets.
   const auto merged = [&](std::string_view text, int64_t half) {
     Aggregate call = *compile_aggregate(rig.parse(text), rig.scope);
@@ -149,7 +149,7 @@ TEST_CASE("expressions estimate large distinct counts") {
     arena.reset();
     state = add_numbers(call, arena.clone(state), 100 * hundred, 100 * hundred + 100, arena);
   }
-  Context context({}, rig.arena);
+  RowContext context({}, rig.arena);
   CHECK(state.as_bytes().size() == 32 << 10);
   CHECK(std::abs(call.result(state, context)->as_integer() - 20'000) < 1000);
 }

@@ -32,7 +32,7 @@ Result<std::string> run_user_case(const UserCase& given, FunctionRegistry regist
   const auto compile_call = given.kind == MILLRACE_SQL_TABLE ? compile_table_function : compile;
   TRY_ASSIGN(Expression expression, compile_call(*parse_expression(given.expression), {&registry}));
   Arena arena;
-  Context context({}, arena);
+  RowContext context({}, arena);
   TRY_ASSIGN(const Value value, expression.evaluate(context));
   std::string text;
   append_value_text(expression.type(), value, text);

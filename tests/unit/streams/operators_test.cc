@@ -17,12 +17,12 @@ TopologyPtr joined_streams(JoinKind kind, JoinWindow window) {
 }
 
 PerTask<Predicate> is_short() {
-  return each_task([](const Record& r, Context&) { return r.value.as_string().size() < 3; });
+  return each_task([](const Record& r, ProcessorContext&) { return r.value.as_string().size() < 3; });
 }
 
 TEST_CASE("operators: merge, filter, flat map and a new key") {
   Builder b;
-  const FlatMapper twice = [](const Record& r, Context& context) {
+  const FlatMapper twice = [](const Record& r, ProcessorContext& context) {
     return context.arena().array({r.value, r.key}).items();
   };
   const Stream first = b.filter(b.events("a"), is_short());

@@ -54,7 +54,7 @@ TEST_CASE("task: merges its inputs by timestamp, a table first, and waits for an
 }
 
 TEST_CASE("task: a reader's timestamp orders the records; each source of a topic gets them") {
-  const SourceReader reader = [](OptionalBytes, OptionalBytes value, Record& out, Context& context) {
+  const SourceReader reader = [](OptionalBytes, OptionalBytes value, Record& out, ProcessorContext& context) {
     out.value = context.arena().string(as_text(*value));
     out.timestamp_ms = value->front() - '0';
     return Status();

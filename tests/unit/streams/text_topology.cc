@@ -25,11 +25,11 @@ std::string_view shown(Value value) {
   return value.is_null() ? "-" : value.as_string();
 }
 
-Value appended(Value first, Value second, Context& context) {
+Value appended(Value first, Value second, ProcessorContext& context) {
   return context.arena().string(fmt::format("{}{}", shown(first), shown(second)));
 }
 
-Value initial_of(const Record& input, Context&) {
+Value initial_of(const Record& input, ProcessorContext&) {
   return shown(input.value).starts_with('_') ? Value() : Value::string(shown(input.value).substr(0, 1));
 }
 
@@ -42,11 +42,11 @@ Formats formats() {
 }
 
 Aggregation concatenation(const std::string& store, Windows windows, Emit emit) {
-  Aggregator aggregator{.initial = [](Context&) { return Value::string(""); }, .merge = appended};
-  aggregator.add = [](const Record& input, Value state, Context& context) {
+  Aggregator aggregator{.initial = [](ProcessorContext&) { return Value::string(""); }, .merge = appended};
+  aggregator.add = [](const Record& input, Value state, ProcessorContext& context) {
     return appended(state, input.value, context);
   };
-  aggregator.undo = [](const Record& input, Value state, Context& context) {
+  aggregator.undo = [](const Record& input, Value state, ProcessorContext& context) {
     std::string rest(state.as_string());
     return context.arena().string(rest.erase(rest.find(shown(input.value)), shown(input.value).size()));
   };
@@ -54,14 +54,14 @@ Aggregation concatenation(const std::string& store, Windows windows, Emit emit) 
 }
 
 Join pairing(JoinKind kind) {
-  const Joiner joiner = [](const Record& left, Value right, Context& context) {
+  const Joiner joiner = [](const Record& left, Value right, ProcessorContext& context) {
     return context.arena().string(fmt::format("{}/{}", shown(left.value), shown(right)));
   };
   return {kind, each_task(joiner), "j", formats(), formats()};
 }
 
 PerTask<Rekeyer> by_initial() {
-  return each_task([](const Record& input, Context& context) {
+  return each_task([](const Record& input, ProcessorContext& context) {
     return KeyValue{initial_of(input, context), input.value};
   });
 }
@@ -71,7 +71,7 @@ PerTask<Mapper> initial() {
 }
 
 TopologyPtr Builder::show(Stream result) {
-  const Mapper print = [](const Record& r, Context& context) {
+  const Mapper print = [](const Record& r, ProcessorContext& context) {
     const std::string window =
         r.window == Window{} ? "" : fmt::format("[{},{}]", r.window.start_ms, r.window.end_ms);
     return context.arena().string(fmt::format("{}{}={}", shown(r.key), window, shown(r.value)));

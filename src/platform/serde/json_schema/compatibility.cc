@@ -15,25 +15,25 @@ constexpr size_t kStepsPerPair = 16;  // which also bounds the memory of the ver
 constexpr int kComparisonDepthMax = 500;
 constexpr size_t kFindingsMax = 100;
 
-bool allows_all(const Node* node) {
+bool allows_all(const SchemaNode* node) {
   return term_of(node).form == Form::anything;
 }
-bool allows_none(const Node* node) {
+bool allows_none(const SchemaNode* node) {
   return term_of(node).form == Form::nothing;
 }
-bool is_absent_or_true(const Node* node) {
+bool is_absent_or_true(const SchemaNode* node) {
   return !node || *node->source == Value::boolean(true);
 }
-bool has_default(const Node* node) {
+bool has_default(const SchemaNode* node) {
   return node && (node->find("default") || has_default(node->ref));
 }
 
 // The schema of undeclared properties or items; nullptr if they are not restricted.
-const Node* rest_of(const Node* additional, const Node* unevaluated) {
+const SchemaNode* rest_of(const SchemaNode* additional, const SchemaNode* unevaluated) {
   return !is_absent_or_true(additional) ? additional : allows_all(unevaluated) ? nullptr : unevaluated;
 }
 
-bool is_open(const Node::Object& object) {
+bool is_open(const SchemaNode::Object& object) {
   return object.pattern_properties.empty() && !rest_of(object.additional, object.unevaluated);
 }
 
@@ -41,7 +41,7 @@ class Comparison {
  public:
   explicit Comparison(Policy policy) : strict_(policy == Policy::strict) {}
 
-  std::vector<Incompatibility> run(const Node* writer, const Node* reader) {
+  std::vector<Incompatibility> run(const SchemaNode* writer, const SchemaNode* reader) {
     compare(writer, reader);
     if (!spend(0)) return {{"SCHEMA_TOO_COMPLEX", "#/", "the schemas are too complex to be compared"}};
     return std::move(findings_);
@@ -110,7 +110,9 @@ class Comparison {
     return compatible;
   }
 
-  bool compare(const Node* writer, const Node* reader) { return compare(term_of(writer), term_of(reader)); }
+  bool compare(const SchemaNode* writer, const SchemaNode* reader) {
+    return compare(term_of(writer), term_of(reader));
+  }
 
   // A pair counts as compatible while it is compared, which ends cycles. If it then fails, the successes
   // since its start may rest on that assumption and are forgotten. Failures are final.
@@ -172,7 +174,7 @@ class Comparison {
       if (!is_bytes(writer) || !is_bytes(reader)) report_forms("TYPE_CHANGED", writer, reader);
       return;
     }
-    const Node &written = *writer.node, &read = *reader.node;
+    const SchemaNode &written = *writer.node, &read = *reader.node;
     if (writer.form == Form::enumeration) compare_enums(*written.enumeration, *read.enumeration);
     if (writer.form == Form::constant && spend_on(*written.constant) && written.constant != read.constant) {
       report("ENUM_ARRAY_CHANGED", "the reader has another const", "const");
@@ -252,7 +254,7 @@ class Comparison {
     }
   }
 
-  void compare_bounds(const Node& writer, const Node& reader, Types types) {
+  void compare_bounds(const SchemaNode& writer, const SchemaNode& reader, Types types) {
     for (const Bound& bound : reader.bounds) {
       const Limit& limit = *bound.limit;
       if (!(limit.types & types)) continue;
@@ -287,8 +289,8 @@ class Comparison {
   }
 
   // For the keywords that describe undeclared properties or items.
-  void compare_rest(std::string_view keyword, std::string_view rule, const Node* writer, const Node* reader,
-                    bool may_restrict = false) {
+  void compare_rest(std::string_view keyword, std::string_view rule, const SchemaNode* writer,
+                    const SchemaNode* reader, bool may_restrict = false) {
     if (is_absent_or_true(reader) || allows_none(writer)) return;
     const Inside inside(this, {keyword});
     const bool closes = allows_none(reader);
@@ -301,20 +303,21 @@ class Comparison {
   }
 
   // The schema for an undeclared property of an object that is not open, or nullptr if there is none.
-  const Node* cover_of(const Node::Object& object, std::string_view name) {
+  const SchemaNode* cover_of(const SchemaNode::Object& object, std::string_view name) {
     for (const auto& [pattern, schema] : object.pattern_properties) {
       const size_t steps = pattern->can_match() ? 1 + static_cast<size_t>(pattern->cost(name)) /
                                                           (kMatchCostMax / kComparisonStepsMax)
                                                 : kComparisonStepsMax;
       if (!spend(steps) || pattern->is_found_in(name)) return schema;
     }
-    const Node* rest = rest_of(object.additional, object.unevaluated);
+    const SchemaNode* rest = rest_of(object.additional, object.unevaluated);
     return allows_none(rest) ? nullptr : rest;
   }
 
-  void check_removed_property(std::string_view name, const Node* schema, const Node::Object& reader) {
+  void check_removed_property(std::string_view name, const SchemaNode* schema,
+                              const SchemaNode::Object& reader) {
     if (is_open(reader) || allows_none(schema)) return;
-    if (const Node* cover = cover_of(reader, name)) {
+    if (const SchemaNode* cover = cover_of(reader, name)) {
       if (compare(schema, cover)) return;
       report("PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
              "the reader lacks it, and its schema for other properties does not fit");
@@ -324,10 +327,10 @@ class Comparison {
     }
   }
 
-  void check_added_property(std::string_view name, const Node* schema, bool required,
-                            const Node::Object& writer) {
+  void check_added_property(std::string_view name, const SchemaNode* schema, bool required,
+                            const SchemaNode::Object& writer) {
     if (is_open(writer) && allows_all(schema)) return;
-    if (const Node* cover = cover_of(writer, name); cover && !compare(cover, schema)) {
+    if (const SchemaNode* cover = cover_of(writer, name); cover && !compare(cover, schema)) {
       report("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
              "the writer lacks it, and its schema for other properties does not fit");
     }
@@ -343,7 +346,7 @@ class Comparison {
     }
   }
 
-  void compare_objects(const Node::Object& writer, const Node::Object& reader) {
+  void compare_objects(const SchemaNode::Object& writer, const SchemaNode::Object& reader) {
     for (const auto& [name, schema] : writer.properties) {
       if (!spend_on(name)) return;
       const auto read = reader.properties.find(name);
@@ -371,7 +374,7 @@ class Comparison {
                  !strict_);
   }
 
-  void compare_dependencies(const Node::Object& writer, const Node::Object& reader) {
+  void compare_dependencies(const SchemaNode::Object& writer, const SchemaNode::Object& reader) {
     for (const auto& [name, needed] : reader.dependent_required) {
       if (!spend_on(name)) return;
       const Inside inside(this, {"dependencies", name});
@@ -396,10 +399,11 @@ class Comparison {
     }
   }
 
-  void compare_tuple_item(const Node::Array& writer, const Node::Array& reader, size_t index) {
+  void compare_tuple_item(const SchemaNode::Array& writer, const SchemaNode::Array& reader, size_t index) {
     const bool added = index >= writer.prefix_items.size(), removed = index >= reader.prefix_items.size();
-    const Node* written = added ? rest_of(writer.items, writer.unevaluated) : writer.prefix_items[index];
-    const Node* read = removed ? rest_of(reader.items, reader.unevaluated) : reader.prefix_items[index];
+    const SchemaNode* written =
+        added ? rest_of(writer.items, writer.unevaluated) : writer.prefix_items[index];
+    const SchemaNode* read = removed ? rest_of(reader.items, reader.unevaluated) : reader.prefix_items[index];
     const std::string position = std::to_string(index);
     const Inside inside(this, {"items", position});
     if (!written && !allows_all(read)) {
@@ -412,7 +416,7 @@ class Comparison {
     }
   }
 
-  void compare_arrays(const Node::Array& writer, const Node::Array& reader) {
+  void compare_arrays(const SchemaNode::Array& writer, const SchemaNode::Array& reader) {
     const size_t positions = std::max(writer.prefix_items.size(), reader.prefix_items.size());
     for (size_t i = 0; i < positions && spend(1); ++i) compare_tuple_item(writer, reader, i);
     if (positions > 0) {

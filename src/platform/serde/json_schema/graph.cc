@@ -92,7 +92,7 @@ class Compiler {
  private:
   struct Place {
     const Resource* resource = nullptr;
-    const Node* node = nullptr;
+    const SchemaNode* node = nullptr;
     std::string_view label{};  // the property, keyword or reference that led here, for messages
   };
 
@@ -179,11 +179,11 @@ class Compiler {
   }
 
   // Queues the node if it is new. nullptr after an error.
-  const Node* node_of(const Value* source, const Resource* enclosing, std::string_view label) {
+  const SchemaNode* node_of(const Value* source, const Resource* enclosing, std::string_view label) {
     if (!within(graph_.nodes.size(), kSubschemasMax, "subschemas")) return nullptr;
     Place& place = places_[source];
     if (!place.node) {
-      Node& node = *graph_.nodes.emplace_back(std::make_unique<Node>());
+      SchemaNode& node = *graph_.nodes.emplace_back(std::make_unique<SchemaNode>());
       node.source = source;
       node.resource = place.resource ? place.resource : enclosing;
       place = {node.resource, &node, label};
@@ -204,7 +204,7 @@ class Compiler {
     return position < parent->items().size() ? &parent->items()[position] : nullptr;
   }
 
-  const Node* resolve(std::string_view reference) {
+  const SchemaNode* resolve(std::string_view reference) {
     std::string_view fragment = reference;
     const Resource* resource = node_->resource;
     if (const std::string_view uri = take_until(fragment, '#'); !uri.empty()) {
@@ -236,7 +236,7 @@ class Compiler {
   void check_ref_chains() {
     for (const auto& start : graph_.nodes) {
       node_ = start.get();
-      const Node* end = node_;
+      const SchemaNode* end = node_;
       for (int i = 0; end && i < kRefChainMax; ++i)
         end = end->ref ? end->ref : end->dynamic_anchor ? nullptr : end->dynamic_ref;
       if (end)
@@ -256,7 +256,7 @@ class Compiler {
     return nullptr;
   }
 
-  const Node* subschema(std::string_view keyword) {
+  const SchemaNode* subschema(std::string_view keyword) {
     const Value* value = get(keyword, kObject | kBoolean);
     return value ? node_of(value, node_->resource, keyword) : nullptr;
   }
@@ -374,7 +374,7 @@ class Compiler {
     if (node_->multiple_of && number_of(*node_->multiple_of) <= 0) fail("\"multipleOf\" must be positive");
   }
 
-  void read_object(Node::Object& object) {
+  void read_object(SchemaNode::Object& object) {
     reading_for_ = kObject;
     for (const auto& [name, value] : members("properties"))
       object.properties[name] = node_of(value, node_->resource, name);
@@ -398,7 +398,7 @@ class Compiler {
     }
   }
 
-  void read_array(Node::Array& array) {
+  void read_array(SchemaNode::Array& array) {
     reading_for_ = kArray;
     const Value* items = node_->find("items");
     if (items && items->kind() == Kind::array) {
@@ -422,13 +422,13 @@ class Compiler {
   int64_t pattern_bytes_left_ = kPatternMemoryMax;
   size_t constants_bytes_ = 0;
   size_t values_ = 0;
-  Node* node_ = nullptr;   // the one that is being read
-  Types reading_for_ = 0;  // the types that the current keywords apply to
+  SchemaNode* node_ = nullptr;  // the one that is being read
+  Types reading_for_ = 0;       // the types that the current keywords apply to
 };
 
 }  // namespace
 
-std::string_view Node::text(std::string_view keyword) const {
+std::string_view SchemaNode::text(std::string_view keyword) const {
   return string_or_empty(find(keyword));
 }
 

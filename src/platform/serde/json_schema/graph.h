@@ -29,9 +29,9 @@ struct Bound {
   long double number;
 };
 
-struct Node;
-using Nodes = std::vector<const Node*>;
-using NamedNodes = std::map<std::string_view, const Node*>;
+struct SchemaNode;
+using Nodes = std::vector<const SchemaNode*>;
+using NamedNodes = std::map<std::string_view, const SchemaNode*>;
 using Names = std::set<std::string_view>;
 
 /// A document, or a subschema with a base URI of its own.
@@ -44,30 +44,30 @@ struct Resource {
 };
 
 /// One subschema. The members have the names of their keywords in draft 2020-12.
-struct Node {
+struct SchemaNode {
   struct Object {
     NamedNodes properties;
-    std::vector<std::pair<const Pattern*, const Node*>> pattern_properties;
-    const Node* additional = nullptr;
-    const Node* unevaluated = nullptr;
-    const Node* property_names = nullptr;
+    std::vector<std::pair<const Pattern*, const SchemaNode*>> pattern_properties;
+    const SchemaNode* additional = nullptr;
+    const SchemaNode* unevaluated = nullptr;
+    const SchemaNode* property_names = nullptr;
     Names required;
     std::map<std::string_view, Names> dependent_required;
     NamedNodes dependent_schemas;
   };
   struct Array {
     Nodes prefix_items;
-    const Node* items = nullptr;  ///< those after the prefix
-    const Node* unevaluated = nullptr;
-    const Node* contains = nullptr;
+    const SchemaNode* items = nullptr;  ///< those after the prefix
+    const SchemaNode* unevaluated = nullptr;
+    const SchemaNode* contains = nullptr;
     bool unique_items = false;
   };
 
   const Value* source = nullptr;
   std::vector<Member> keywords;  ///< of `source`, sorted
   const Resource* resource = nullptr;
-  const Node* ref = nullptr;
-  const Node* dynamic_ref = nullptr;               ///< the target unless an enclosing resource has the anchor
+  const SchemaNode* ref = nullptr;
+  const SchemaNode* dynamic_ref = nullptr;         ///< the target unless an enclosing resource has the anchor
   std::optional<std::string_view> dynamic_anchor;  ///< absent if the target is fixed
 
   Types types = kAllTypes;                           ///< 0 for the schema `false`
@@ -81,10 +81,10 @@ struct Node {
   Array array;
 
   Nodes all_of, any_of, one_of;
-  const Node* negated = nullptr;
-  const Node* condition = nullptr;
-  const Node* if_true = nullptr;
-  const Node* if_false = nullptr;
+  const SchemaNode* negated = nullptr;
+  const SchemaNode* condition = nullptr;
+  const SchemaNode* if_true = nullptr;
+  const SchemaNode* if_false = nullptr;
 
   const Value* find(std::string_view keyword) const { return find_sorted(keywords, keyword); }
   /// Empty unless the keyword has a string.
@@ -95,9 +95,9 @@ struct Node {
 struct Graph {
   Arena arena;
   std::vector<std::unique_ptr<Resource>> resources;
-  std::vector<std::unique_ptr<Node>> nodes;
+  std::vector<std::unique_ptr<SchemaNode>> nodes;
   std::map<std::string_view, Pattern> patterns;
-  const Node* root = nullptr;
+  const SchemaNode* root = nullptr;
 };
 
 /// `draft` applies if "$schema" names none. PARSE_ERROR or LIMIT_EXCEEDED.

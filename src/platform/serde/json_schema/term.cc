@@ -3,7 +3,7 @@
 namespace millrace::serde::json_schema {
 namespace {
 
-std::vector<Term> typed_terms(const Node* node, Types types) {
+std::vector<Term> typed_terms(const SchemaNode* node, Types types) {
   std::vector<Term> terms;
   for (const Types type : {kNull, kBoolean, kNumber, kString, kArray, kObject}) {
     if (types & type) terms.push_back({node, Form::typed, types & type});
@@ -12,7 +12,7 @@ std::vector<Term> typed_terms(const Node* node, Types types) {
 }
 
 // All but the references.
-std::vector<Term> own_terms(const Node* node) {
+std::vector<Term> own_terms(const SchemaNode* node) {
   std::vector<Term> terms = typed_terms(node, node->types == kAllTypes ? node->constrained : node->types);
   if (node->types != kAllTypes && terms.size() > 1) terms.assign(1, {node, Form::any_of, 0, true});
   if (node->enumeration) terms.push_back({node, Form::enumeration});
@@ -27,7 +27,7 @@ std::vector<Term> own_terms(const Node* node) {
 
 }  // namespace
 
-Term term_of(const Node* node) {
+Term term_of(const SchemaNode* node) {
   if (!node) return {node, Form::anything};
   if (node->types == 0) return {node, Form::nothing};
   const std::vector<Term> terms = own_terms(node);
@@ -37,21 +37,21 @@ Term term_of(const Node* node) {
 }
 
 std::vector<Term> parts_of(Term combination, size_t& steps) {
-  const Node* node = combination.node;
+  const SchemaNode* node = combination.node;
   const Form form = combination.form;
   std::vector<Term> parts;
   if (combination.is_implicit) {
     if (form == Form::any_of) return typed_terms(node, node->types);
     parts = own_terms(node);
-    for (const Node* target : {node->ref, node->dynamic_ref}) {
+    for (const SchemaNode* target : {node->ref, node->dynamic_ref}) {
       if (target) parts.push_back(term_of(target));
     }
     return parts;
   }
   std::set<std::string> seen;
-  for (const Node* part : form == Form::all_of   ? node->all_of
-                          : form == Form::any_of ? node->any_of
-                                                 : node->one_of) {
+  for (const SchemaNode* part : form == Form::all_of   ? node->all_of
+                                : form == Form::any_of ? node->any_of
+                                                       : node->one_of) {
     steps += weight_of(*part->source) / 4;
     if (seen.insert(identity_of(*part->source)).second) parts.push_back(term_of(part));
   }

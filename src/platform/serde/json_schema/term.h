@@ -20,7 +20,7 @@ enum class Form : uint8_t {
 };
 
 struct Term {
-  const Node* node;
+  const SchemaNode* node;
   Form form;
   Types types = 0;           ///< of Form::typed: one type
   bool is_implicit = false;  ///< a combination that stands for several keywords or types
@@ -30,7 +30,7 @@ struct Term {
 };
 
 /// The term for all of a subschema, after references. nullptr is Form::anything.
-Term term_of(const Node* node);
+Term term_of(const SchemaNode* node);
 /// The distinct parts of a combination. Adds an estimate of the work to `steps`.
 std::vector<Term> parts_of(Term combination, size_t& steps);
 /// For messages: "string", "enum", "oneOf".

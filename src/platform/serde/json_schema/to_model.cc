@@ -21,19 +21,19 @@ struct Conjunction {
   Types types = kAllTypes;
   bool is_complete = true;
 
-  void add(const Node* node) {
+  void add(const SchemaNode* node) {
     if (!node || contains(nodes, node)) return;
     is_complete = is_complete && nodes.size() + node->all_of.size() < kConjunctsMax && !node->dynamic_ref;
     if (!is_complete) return;
     nodes.push_back(node);
     types &= node->types;
     add(node->ref);
-    for (const Node* part : node->all_of) add(part);
+    for (const SchemaNode* part : node->all_of) add(part);
   }
 
-  const Node* with(std::string_view keyword) const {
+  const SchemaNode* with(std::string_view keyword) const {
     const auto found =
-        std::ranges::find_if(nodes, [&](const Node* node) { return node->find(keyword) != nullptr; });
+        std::ranges::find_if(nodes, [&](const SchemaNode* node) { return node->find(keyword) != nullptr; });
     return found == nodes.end() ? nullptr : *found;
   }
 
@@ -42,7 +42,7 @@ struct Conjunction {
   }
 
   std::optional<int32_t> parameter(std::string_view key, int32_t min, int32_t max) const {
-    const Node* node = with("connect.parameters");
+    const SchemaNode* node = with("connect.parameters");
     const Value parameters = node ? *node->find("connect.parameters") : Value();
     const Value* value = parameters.kind() == Kind::map ? parameters.find(key) : nullptr;
     if (!value || value->kind() != Kind::string) return std::nullopt;
@@ -53,7 +53,7 @@ struct Conjunction {
   }
 };
 
-int64_t connect_index(const Node* node) {
+int64_t connect_index(const SchemaNode* node) {
   const Value* index = node->find("connect.index");
   return index && index->kind() == Kind::integer ? index->as_integer() : INT64_MAX;
 }
@@ -62,7 +62,7 @@ class ModelReader {
  public:
   explicit ModelReader(SchemaPool& pool) : pool_(pool), any_(pool.primitive(Type::any)) {}
 
-  Result<const Schema*> run(const Node* root) {
+  Result<const Schema*> run(const SchemaNode* root) {
     const Schema* schema = convert(root);
     // The fields are read from a queue, so only records are part of cycles.
     for (size_t i = 0; i < records_.size() && spend(0); ++i) {
@@ -81,7 +81,7 @@ class ModelReader {
     return std::string(spend(sizeof(Field) + text.size()) ? text : "");
   }
 
-  const Schema* convert(const Node* node) {
+  const Schema* convert(const SchemaNode* node) {
     while (node && node->ref && !node->constrained && node->types == kAllTypes && node->all_of.empty())
       node = node->ref;
     if (!node || depth_ >= kValueDepthMax || !spend(sizeof(Field))) return any_;
@@ -98,15 +98,15 @@ class ModelReader {
   std::vector<const Schema*> branches_of(const Conjunction& all) {
     std::vector<const Schema*> branches;
     Types types = all.types;
-    if (const Node* node = all.with("oneOf") ? all.with("oneOf") : all.with("anyOf");
+    if (const SchemaNode* node = all.with("oneOf") ? all.with("oneOf") : all.with("anyOf");
         node && (types & (kObject | kArray))) {
       if (all.with("properties")) return {};  // the alternatives can add more
-      for (const Node* branch : node->one_of.empty() ? node->any_of : node->one_of)
+      for (const SchemaNode* branch : node->one_of.empty() ? node->any_of : node->one_of)
         branches.push_back(convert(branch));
       spend(branches.size());
       return branches;
     }
-    if (const Node* node = all.with("enum"); node && node->enumeration) {
+    if (const SchemaNode* node = all.with("enum"); node && node->enumeration) {
       Types listed = 0;
       for (const Value item : node->find("enum")->items()) listed |= type_of(item);
       spend(node->find("enum")->items().size());
@@ -162,7 +162,7 @@ class ModelReader {
         schema.type = narrow;
     }
     if (wanted == "bytes") {
-      if (const Node* node = all.with("connect.parameters"))
+      if (const SchemaNode* node = all.with("connect.parameters"))
         spend(weight_of(*node->find("connect.parameters")));
       const auto size = type == kString ? all.parameter(kSizeParameter, 0, INT32_MAX) : std::nullopt;
       schema.type = size ? Type::fixed : Type::bytes;
@@ -180,7 +180,7 @@ class ModelReader {
       if (const auto scale = all.parameter(kScaleParameter, -kDecimalDigitsMax, kDecimalDigitsMax))
         schema.scale = static_cast<int16_t>(*scale);
     }
-    const Node* listing = all.with("enum");
+    const SchemaNode* listing = all.with("enum");
     if (schema.type != Type::string || schema.logical != Logical::none || !listing || !listing->enumeration)
       return;
     schema.type = Type::enumeration;
@@ -192,8 +192,8 @@ class ModelReader {
   }
 
   void read_array(const Conjunction& all, Schema& schema) {
-    const Node* node = all.with("items");
-    const Node* items = node && node->array.prefix_items.empty() ? node->array.items : nullptr;
+    const SchemaNode* node = all.with("items");
+    const SchemaNode* items = node && node->array.prefix_items.empty() ? node->array.items : nullptr;
     const bool is_map = items && items->array.prefix_items.size() == 2 && all.text("connect.type") == "map";
     schema.type = is_map ? Type::map : Type::array;
     if (is_map) schema.key = convert(items->array.prefix_items[0]);
@@ -206,17 +206,17 @@ class ModelReader {
       records_.emplace_back(&schema, all);
       return;
     }
-    const Node* node = all.with("patternProperties") ? nullptr : all.with("additionalProperties");
+    const SchemaNode* node = all.with("patternProperties") ? nullptr : all.with("additionalProperties");
     schema.type = Type::map;
     schema.key = pool_.primitive(Type::string);
     schema.element = convert(node ? node->object.additional : nullptr);
   }
 
   void add_fields(Schema& record, const Conjunction& all) {
-    using Declared = std::pair<std::string_view, const Node*>;
+    using Declared = std::pair<std::string_view, const SchemaNode*>;
     std::vector<Declared> declared;
     Names seen;
-    for (const Node* node : all.nodes) {
+    for (const SchemaNode* node : all.nodes) {
       if (node->object.properties.empty()) continue;
       const Value in_order = *node->find("properties");
       for (size_t i = 0; i < in_order.items().size() && spend(sizeof(Declared)); i += 2) {
@@ -232,8 +232,9 @@ class ModelReader {
       Field& field = record.fields.emplace_back(Field{.name = copy(name), .schema = convert(node)});
       if (node->find("description")) field.doc = copy(node->text("description"));
       if (const Value* value = node->find("default")) defaults_.emplace_back(&field, value);
-      if (std::ranges::any_of(
-              all.nodes, [&field](const Node* part) { return part->object.required.contains(field.name); }))
+      if (std::ranges::any_of(all.nodes, [&field](const SchemaNode* part) {
+            return part->object.required.contains(field.name);
+          }))
         continue;
       field.omit_null = !field.schema->nullable() || field.schema == any_;
       field.schema = pool_.optional(field.schema);
@@ -254,7 +255,7 @@ class ModelReader {
 
   SchemaPool& pool_;
   const Schema* const any_;
-  std::map<const Node*, const Schema*> converted_;  // `any_` while a node is converted
+  std::map<const SchemaNode*, const Schema*> converted_;  // `any_` while a node is converted
   std::vector<std::pair<Schema*, Conjunction>> records_;
   std::vector<std::pair<Field*, const Value*>> defaults_;
   size_t bytes_ = 0;  // an estimate of memory and work

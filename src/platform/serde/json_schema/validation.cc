@@ -25,7 +25,7 @@ class Validator {
                     kStepsPerByte * text_bytes),
         match_cost_left_(kMatchCostMax + kMatchCostPerByte * text_bytes) {}
 
-  Status run(const Node& root, Value instance) {
+  Status run(const SchemaNode& root, Value instance) {
     const bool valid = check(root, instance);
     if (!undecided_.empty()) return Error(ErrorCode::invalid_record, undecided_);
     return valid ? Status() : error_;
@@ -64,7 +64,7 @@ class Validator {
   }
 
   // A check whose failure is not the value's error.
-  bool attempt(const Node& node, Value value, Evaluated* outer = nullptr) {
+  bool attempt(const SchemaNode& node, Value value, Evaluated* outer = nullptr) {
     ++trials_;
     const bool valid = check(node, value, outer);
     --trials_;
@@ -72,7 +72,7 @@ class Validator {
   }
 
   // On success, adds what was evaluated to `outer`.
-  bool check(const Node& node, Value value, Evaluated* outer = nullptr) {
+  bool check(const SchemaNode& node, Value value, Evaluated* outer = nullptr) {
     if (!spend(1)) return false;
     if (scopes_.size() >= kValidationDepthMax) return give_up("subschemas are nested too deeply");
     const Types type =
@@ -83,9 +83,9 @@ class Validator {
                           : "the schema does not allow it";
       });
     }
-    const Node* rest = type == kObject  ? node.object.unevaluated
-                       : type == kArray ? node.array.unevaluated
-                                        : nullptr;
+    const SchemaNode* rest = type == kObject  ? node.object.unevaluated
+                             : type == kArray ? node.array.unevaluated
+                                              : nullptr;
     Evaluated evaluated;
     if (rest || (outer && !outer->empty()))
       evaluated.resize(value.items().size() / (type == kObject ? 2 : 1));
@@ -103,20 +103,20 @@ class Validator {
   }
 
   // Checks a member of an object or an item of an array.
-  bool check_child(const Node& node, Value parent, size_t index, Evaluated& evaluated) {
+  bool check_child(const SchemaNode& node, Value parent, size_t index, Evaluated& evaluated) {
     if (!evaluated.empty()) evaluated[index] = true;
     if (parent.kind() == Kind::array) return check(node, parent[index]) || refuse_in(std::to_string(index));
     return check(node, parent[2 * index + 1]) || refuse_in(parent[2 * index].as_string());
   }
 
-  bool check_unevaluated(const Node& node, Value parent, Evaluated& evaluated) {
+  bool check_unevaluated(const SchemaNode& node, Value parent, Evaluated& evaluated) {
     for (size_t i = 0; i < evaluated.size(); ++i) {
       if (!evaluated[i] && !check_child(node, parent, i, evaluated)) return false;
     }
     return true;
   }
 
-  bool check_constants(const Node& node, Value value) {
+  bool check_constants(const SchemaNode& node, Value value) {
     if (!node.enumeration && !node.constant) return true;
     const std::string identity = identity_of(value);
     if (!spend(weight_of(value))) return false;
@@ -127,9 +127,9 @@ class Validator {
            refuse([] { return "is not a value of the enum"; });
   }
 
-  bool check_references(const Node& node, Value value, Evaluated& evaluated) {
+  bool check_references(const SchemaNode& node, Value value, Evaluated& evaluated) {
     if (node.ref && !check(*node.ref, value, &evaluated)) return false;
-    const Node* target = node.dynamic_ref;
+    const SchemaNode* target = node.dynamic_ref;
     for (size_t i = 0;
          node.dynamic_anchor && i < scopes_.size() && spend(1 + node.dynamic_anchor->size() / 64); ++i) {
       const auto found = scopes_[i]->dynamic_anchors.find(*node.dynamic_anchor);
@@ -140,8 +140,8 @@ class Validator {
     return !target || check(*target, value, &evaluated);
   }
 
-  bool check_combinators(const Node& node, Value value, Evaluated& evaluated) {
-    for (const Node* part : node.all_of) {
+  bool check_combinators(const SchemaNode& node, Value value, Evaluated& evaluated) {
+    for (const SchemaNode* part : node.all_of) {
       if (!check(*part, value, &evaluated)) return false;
     }
     if (!check_alternatives(node.any_of, false, value, evaluated) ||
@@ -150,7 +150,7 @@ class Validator {
     if (node.negated && attempt(*node.negated, value))
       return refuse([] { return "matches the schema of \"not\""; });
     if (!node.condition) return true;
-    const Node* branch = attempt(*node.condition, value, &evaluated) ? node.if_true : node.if_false;
+    const SchemaNode* branch = attempt(*node.condition, value, &evaluated) ? node.if_true : node.if_false;
     return !branch || check(*branch, value, &evaluated);
   }
 
@@ -158,11 +158,13 @@ class Validator {
     if (branches.empty()) return true;
     if (!spend(branches.size() / 8)) return false;
     // If the type leaves one branch, as for an optional field, its error is the most useful one.
-    const auto admits = [type = type_of(value)](const Node* branch) { return (branch->types & type) != 0; };
+    const auto admits = [type = type_of(value)](const SchemaNode* branch) {
+      return (branch->types & type) != 0;
+    };
     if (std::ranges::count_if(branches, admits) == 1)
       return check(**std::ranges::find_if(branches, admits), value, &evaluated);
     size_t matched = 0;
-    for (const Node* branch : branches) {
+    for (const SchemaNode* branch : branches) {
       if (attempt(*branch, value, &evaluated)) ++matched;
       if (matched > 0 && !only_one && evaluated.empty()) break;
     }
@@ -173,7 +175,7 @@ class Validator {
     });
   }
 
-  bool check_bounds(const Node& node, Types types, long double number, bool contained = false) {
+  bool check_bounds(const SchemaNode& node, Types types, long double number, bool contained = false) {
     for (const Bound& bound : node.bounds) {
       const Limit& limit = *bound.limit;
       if (limit.types != types || limit.counts_contained != contained) continue;
@@ -184,7 +186,7 @@ class Validator {
     return true;
   }
 
-  bool check_content(const Node& node, Value value, Evaluated& evaluated) {
+  bool check_content(const SchemaNode& node, Value value, Evaluated& evaluated) {
     if (value.kind() == Kind::map)
       return check_names(node, value, evaluated) && check_members(node.object, value, evaluated);
     if (value.kind() == Kind::array)
@@ -197,7 +199,7 @@ class Validator {
     return check_bounds(node, kNumber, number_of(value));
   }
 
-  bool check_string(const Node& node, std::string_view text) {
+  bool check_string(const SchemaNode& node, std::string_view text) {
     const auto code_points = std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; });
     if (!check_bounds(node, kString, static_cast<long double>(code_points))) return false;
     return !node.pattern || matches(*node.pattern, text) || refuse([&] {
@@ -213,11 +215,11 @@ class Validator {
     return true;
   }
 
-  bool check_names(const Node& node, Value value, Evaluated& evaluated) {
+  bool check_names(const SchemaNode& node, Value value, Evaluated& evaluated) {
     for (size_t i = 0; i < value.items().size(); i += 2) {
       if (!spend(weight_of(value[i]))) return false;
     }
-    const Node::Object& object = node.object;
+    const SchemaNode::Object& object = node.object;
     const std::vector<Member> members = sorted_members(value);
     // Parsers disagree on which of them counts, so consumers could see another value than the validated one.
     if (2 * members.size() != value.items().size())
@@ -238,7 +240,7 @@ class Validator {
     return true;
   }
 
-  bool check_members(const Node::Object& object, Value value, Evaluated& evaluated) {
+  bool check_members(const SchemaNode::Object& object, Value value, Evaluated& evaluated) {
     for (size_t i = 0; i < value.items().size() / 2 && spend(0); ++i) {
       const std::string_view name = value[2 * i].as_string();
       const auto property = object.properties.find(name);
@@ -254,12 +256,12 @@ class Validator {
     return true;
   }
 
-  bool check_items(const Node& node, Value value, Evaluated& evaluated) {
-    const Node::Array& array = node.array;
+  bool check_items(const SchemaNode& node, Value value, Evaluated& evaluated) {
+    const SchemaNode::Array& array = node.array;
     const size_t count = value.items().size();
     if (!check_bounds(node, kArray, static_cast<long double>(count))) return false;
     for (size_t i = 0; i < count; ++i) {
-      const Node* schema = i < array.prefix_items.size() ? array.prefix_items[i] : array.items;
+      const SchemaNode* schema = i < array.prefix_items.size() ? array.prefix_items[i] : array.items;
       if (!schema) break;
       if (!check_child(*schema, value, i, evaluated)) return false;
     }
@@ -271,7 +273,7 @@ class Validator {
     return true;
   }
 
-  bool check_contains(const Node& node, Value value, Evaluated& evaluated) {
+  bool check_contains(const SchemaNode& node, Value value, Evaluated& evaluated) {
     if (!node.array.contains) return true;
     const Draft draft = node.resource->draft;
     size_t matched = 0;

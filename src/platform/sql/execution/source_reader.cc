@@ -169,13 +169,13 @@ class InputReader {
 streams::SourceReader make_source_reader(const PlanInput& input, const SchemasPtr& schemas) {
   return [reader = std::make_shared<InputReader>(input, schemas)](
              record::OptionalBytes key, record::OptionalBytes value, streams::Record& out,
-             streams::Context& task) { return reader->read(key, value, out, task.arena()); };
+             streams::ProcessorContext& task) { return reader->read(key, value, out, task.arena()); };
 }
 
 streams::TimestampExtractor make_sink_timestamp(const Source& sink) {
   const std::optional<size_t> index = SqlType::structure(sink.value.columns).find(sink.timestamp_column);
   return [index, column = TimestampColumn(sink)](const streams::Record& in,
-                                                 streams::Context&) -> Result<int64_t> {
+                                                 streams::ProcessorContext&) -> Result<int64_t> {
     if (!index || in.value.is_null()) return in.timestamp_ms;
     return column.read(in.value[*index]);
   };

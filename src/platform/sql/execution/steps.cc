@@ -12,7 +12,7 @@ namespace {
 
 using SharedCodec = std::shared_ptr<RowCodec>;  // a std::function must be copyable
 
-Value value_or_report(const Result<Value>& result, std::string_view step, streams::Context& task,
+Value value_or_report(const Result<Value>& result, std::string_view step, streams::ProcessorContext& task,
                       Value fallback = {}) {
   if (result) return *result;
   task.report(step, result.error());
@@ -20,12 +20,13 @@ Value value_or_report(const Result<Value>& result, std::string_view step, stream
 }
 
 void report_formula(const Formula& formula, std::string_view step, const Error& error,
-                    streams::Context& task) {
+                    streams::ProcessorContext& task) {
   task.report(step, {error.code, fmt::format("Error computing expression {}: {}", bounded_text(formula.sql),
                                              error.message)});
 }
 
-Value compute_formula(Formula& formula, std::string_view step, Context& row, streams::Context& task) {
+Value compute_formula(Formula& formula, std::string_view step, RowContext& row,
+                      streams::ProcessorContext& task) {
   row.confines_failures = true;
   const Result<Value> result = formula.expression.evaluate(row);
   if (row.has_confined_failure()) report_formula(formula, step, row.take_confined_failure(), task);
@@ -35,8 +36,8 @@ Value compute_formula(Formula& formula, std::string_view step, Context& row, str
 }
 
 std::span<Value> compute_formulas(std::span<Formula> formulas, std::string_view step, Value input,
-                                  streams::Context& task) {
-  Context row(input.items(), task.arena());
+                                  streams::ProcessorContext& task) {
+  RowContext row(input.items(), task.arena());
   const std::span<Value> results = task.arena().values(formulas.size());
   for (size_t i = 0; i < formulas.size(); ++i) results[i] = compute_formula(formulas[i], step, row, task);
   return results;
@@ -48,7 +49,7 @@ class KeyBytes {
   explicit KeyBytes(const Encoding& encoding)
       : codec_(make_codec(encoding, nullptr)), primitive_(encoding.format == DataFormat::kafka) {}
 
-  Value write(std::span<const Value> columns, streams::Context& task) {
+  Value write(std::span<const Value> columns, streams::ProcessorContext& task) {
     if (columns.empty() || (columns.size() == 1 && columns[0].is_null())) return {};
     if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
     buffer_.clear();
@@ -57,7 +58,7 @@ class KeyBytes {
   }
 
   /// Empty for NULL.
-  std::span<const Value> read(Value key, streams::Context& task) {
+  std::span<const Value> read(Value key, streams::ProcessorContext& task) {
     const Value columns =
         key.is_null() ? key : value_or_report(codec_->decode(key.as_bytes(), task.arena()), "Key", task);
     return columns.is_null() ? std::span<const Value>() : columns.items();
@@ -89,7 +90,7 @@ class ConvertedKeyWriter final : public streams::Serde {
 };
 
 /// A row that has only the timestamp and the window of the record.
-std::span<Value> timed_row(const streams::Record& in, size_t width, streams::Context& task) {
+std::span<Value> timed_row(const streams::Record& in, size_t width, streams::ProcessorContext& task) {
   const std::span<Value> row = task.arena().values(width);
   row[kRowTimeSlot] = Value::integer(in.timestamp_ms);
   row[kWindowStartSlot] = Value::integer(in.window.start_ms);
@@ -102,21 +103,22 @@ void scatter_columns(std::span<const Value> columns, const std::vector<size_t>& 
 }
 
 streams::Aggregator::Step make_aggregate_step(std::vector<Aggregate> aggregates,
-                                              Result<Value> (Aggregate::*update)(Value, Context&)) {
-  return [aggregates, update](const streams::Record& in, Value state, streams::Context& task) mutable {
-    Context row(in.value.items(), task.arena());
-    row.offset = in.offset;
-    row.confines_failures = true;
-    const std::span<Value> next = task.arena().values(aggregates.size());
-    for (size_t i = 0; i < next.size(); ++i) {
-      next[i] = value_or_report((aggregates[i].*update)(state[i], row), "Aggregate", task, state[i]);
-      if (row.has_confined_failure()) task.report("Aggregate", row.take_confined_failure());
-    }
-    return Value::record(next);
-  };
+                                              Result<Value> (Aggregate::*update)(Value, RowContext&)) {
+  return
+      [aggregates, update](const streams::Record& in, Value state, streams::ProcessorContext& task) mutable {
+        RowContext row(in.value.items(), task.arena());
+        row.offset = in.offset;
+        row.confines_failures = true;
+        const std::span<Value> next = task.arena().values(aggregates.size());
+        for (size_t i = 0; i < next.size(); ++i) {
+          next[i] = value_or_report((aggregates[i].*update)(state[i], row), "Aggregate", task, state[i]);
+          if (row.has_confined_failure()) task.report("Aggregate", row.take_confined_failure());
+        }
+        return Value::record(next);
+      };
 }
 
-class StoreRowReader final : private streams::Context {
+class StoreRowReader final : private streams::ProcessorContext {
  public:
   StoreRowReader(const QueryPlan& table, const QueryPlan& pull)
       : stored_(make_codec(
@@ -150,16 +152,17 @@ class StoreRowReader final : private streams::Context {
 
   void add_filter(const std::optional<Formula>& condition) {
     if (!condition) return;
-    steps_.push_back([holds = make_filter(*condition)](const streams::Record& in, streams::Context& task) {
-      return holds(in, task) ? in.value : Value();
-    });
+    steps_.push_back(
+        [holds = make_filter(*condition)](const streams::Record& in, streams::ProcessorContext& task) {
+          return holds(in, task) ? in.value : Value();
+        });
   }
 
   /// The row that a reader of the table's topic would get. Its key columns are first.
   void add_table_row(const QueryPlan& table) {
     steps_.push_back([key = KeyBytes(table.key), timestamp = make_sink_timestamp(*table.sink),
-                      width = kFirstColumnSlot + table.columns.size()](const streams::Record& in,
-                                                                       streams::Context& task) mutable {
+                      width = kFirstColumnSlot + table.columns.size()](
+                         const streams::Record& in, streams::ProcessorContext& task) mutable {
       const std::span<Value> row = timed_row(in, width, task);
       std::ranges::copy(key.read(in.key, task), row.subspan(kFirstColumnSlot).begin());
       std::ranges::copy_backward(in.value.items(), row.end());
@@ -175,9 +178,9 @@ class StoreRowReader final : private streams::Context {
 }  // namespace
 
 streams::Predicate make_filter(const Formula& condition) {
-  return [formula = condition](const streams::Record& in, streams::Context& task) mutable {
+  return [formula = condition](const streams::Record& in, streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return false;
-    Context row(in.value.items(), task.arena());
+    RowContext row(in.value.items(), task.arena());
     const Value result = compute_formula(formula, "Filter", row, task);
     return !result.is_null() && result.as_boolean();
   };
@@ -185,7 +188,8 @@ streams::Predicate make_filter(const Formula& condition) {
 
 streams::Mapper make_projection(const QueryPlan& plan) {
   const bool unwrapped = plan.sink && !plan.sink->value.wrapped;
-  return [formulas = plan.projection, unwrapped](const streams::Record& in, streams::Context& task) mutable {
+  return [formulas = plan.projection, unwrapped](const streams::Record& in,
+                                                 streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return Value();
     const std::span<Value> columns = compute_formulas(formulas, "Project", in.value, task);
     return unwrapped && columns[0].is_null() ? Value() : Value::record(columns);
@@ -194,7 +198,7 @@ streams::Mapper make_projection(const QueryPlan& plan) {
 
 streams::FlatMapper make_table_functions(const QueryPlan& plan) {
   return [calls = plan.table_functions](const streams::Record& in,
-                                        streams::Context& task) mutable -> std::span<const Value> {
+                                        streams::ProcessorContext& task) mutable -> std::span<const Value> {
     if (in.value.is_null()) return {};
     const std::span<Value> lists = compute_formulas(calls, "FlatMap", in.value, task);
     size_t count = 0;
@@ -219,7 +223,8 @@ streams::FlatMapper make_table_functions(const QueryPlan& plan) {
 }
 
 streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding) {
-  return [columns, key = KeyBytes(encoding)](const streams::Record& in, streams::Context& task) mutable {
+  return [columns, key = KeyBytes(encoding)](const streams::Record& in,
+                                             streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return Value();
     const std::span<Value> values = compute_formulas(columns, "Key", in.value, task);
     return std::ranges::any_of(values, &Value::is_null) ? Value() : key.write(values, task);
@@ -229,13 +234,13 @@ streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding)
 streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before) {
   return [columns = *plan.partition_by, from_key = plan.partition_from_key, old_key = KeyBytes(before),
           new_key = KeyBytes(plan.key), key_slots = slots_of(*plan.inputs[0].source, serde::RecordPart::key),
-          width = plan.row.size()](const streams::Record& in, streams::Context& task) mutable {
+          width = plan.row.size()](const streams::Record& in, streams::ProcessorContext& task) mutable {
     if (!in.value.is_null())
       return new_key.write(compute_formulas(columns, "PartitionBy", in.value, task), task);
     // Never after a join or a table function.
     const std::span<Value> slots = task.arena().values(width);
     scatter_columns(old_key.read(in.key, task), key_slots, slots);
-    Context row(slots, task.arena());
+    RowContext row(slots, task.arena());
     const std::span<Value> values = task.arena().values(columns.size());
     for (size_t i = 0; i < values.size(); ++i) {
       if (from_key[i]) values[i] = compute_formula(columns[i], "PartitionBy", row, task);
@@ -246,7 +251,7 @@ streams::Mapper make_partition_key(const QueryPlan& plan, const Encoding& before
 
 streams::Mapper make_key_converter(const Encoding& from, const Encoding& to) {
   return [old_key = KeyBytes(from), new_key = KeyBytes(to)](const streams::Record& in,
-                                                            streams::Context& task) mutable {
+                                                            streams::ProcessorContext& task) mutable {
     return new_key.write(old_key.read(in.key, task), task);
   };
 }
@@ -258,7 +263,8 @@ std::unique_ptr<streams::Serde> make_key_writer(const Encoding& from, const Enco
 
 streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t right_width) {
   return [=, exchanged = join.kind == ast::JoinKind::right, fills_key = join.fills_key_slot,
-          key = KeyBytes(join.key)](const streams::Record& in, Value other, streams::Context& task) mutable {
+          key = KeyBytes(join.key)](const streams::Record& in, Value other,
+                                    streams::ProcessorContext& task) mutable {
     const Value left = exchanged ? other : in.value;
     const Value right = exchanged ? in.value : other;
     const std::span<Value> row = task.arena().values(left_width + right_width + 1);
@@ -272,12 +278,14 @@ streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t righ
 streams::Aggregator make_aggregator(const PlanGrouping& grouping) {
   const size_t count = grouping.aggregates.size();
   streams::Aggregator aggregator{.needs_value = true};
-  aggregator.initial = [count](streams::Context& task) { return Value::record(task.arena().values(count)); };
+  aggregator.initial = [count](streams::ProcessorContext& task) {
+    return Value::record(task.arena().values(count));
+  };
   aggregator.add = make_aggregate_step(grouping.aggregates, &Aggregate::add);
   aggregator.undo = make_aggregate_step(grouping.aggregates, &Aggregate::undo);
   aggregator.merge = [aggregates = grouping.aggregates](Value first, Value second,
-                                                        streams::Context& task) mutable {
-    Context no_row({}, task.arena());
+                                                        streams::ProcessorContext& task) mutable {
+    RowContext no_row({}, task.arena());
     const std::span<Value> merged = task.arena().values(aggregates.size());
     for (size_t i = 0; i < merged.size(); ++i)
       merged[i] =
@@ -290,11 +298,11 @@ streams::Aggregator make_aggregator(const PlanGrouping& grouping) {
 streams::Mapper make_group_row(const QueryPlan& plan) {
   return [aggregates = plan.grouping->aggregates, fills_key = plan.grouping->fills_key_slots,
           key = KeyBytes(plan.key), first = kFirstColumnSlot + plan.key.columns.size()](
-             const streams::Record& in, streams::Context& task) mutable {
+             const streams::Record& in, streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return Value();
     const std::span<Value> row = timed_row(in, first + aggregates.size(), task);
     if (fills_key) std::ranges::copy(key.read(in.key, task), &row[kFirstColumnSlot]);
-    Context no_row({}, task.arena());
+    RowContext no_row({}, task.arena());
     for (size_t i = 0; i < aggregates.size(); ++i)
       row[first + i] = value_or_report(aggregates[i].result(in.value[i], no_row), "Aggregate", task);
     return Value::record(row);
@@ -304,7 +312,7 @@ streams::Mapper make_group_row(const QueryPlan& plan) {
 streams::Action make_row_output(const QueryPlan& plan, RowCallback on_row) {
   return [on_row, table = plan.table, slots = plan.key_slots, key = KeyBytes(plan.key),
           width = kFirstColumnSlot + plan.key.columns.size()](const streams::Record& in,
-                                                              streams::Context& task) mutable {
+                                                              streams::ProcessorContext& task) mutable {
     if (!in.value.is_null()) return on_row(in.value.items(), false);
     if (!table) return;
     const std::span<Value> known = timed_row(in, width, task);

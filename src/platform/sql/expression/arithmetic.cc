@@ -25,7 +25,7 @@ double calculate_real(Arithmetic operation, double a, double b) {
   return operation == Arithmetic::divide ? a / b : std::fmod(a, b);
 }
 
-Value calculate_decimal(Arithmetic operation, Value a, Value b, int32_t scale, Context& context) {
+Value calculate_decimal(Arithmetic operation, Value a, Value b, int32_t scale, RowContext& context) {
   if (operation == Arithmetic::add) return add_decimals(a, b, context);
   if (operation == Arithmetic::subtract) return subtract_decimals(a, b, context);
   if (operation == Arithmetic::multiply) return multiply_decimals(a, b, context);
@@ -53,7 +53,7 @@ SqlType arithmetic_type(Arithmetic operation, const SqlType& a, const SqlType& b
   return SqlType::decimal(whole + scale, scale);
 }
 
-Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, Context& context) {
+Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, RowContext& context) {
   if (result.id() == TypeId::real) return Value::real(calculate_real(operation, a.as_real(), b.as_real()));
   const bool exact = result.id() == TypeId::decimal;
   if (operation >= Arithmetic::divide &&
@@ -64,7 +64,7 @@ Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, C
   return wrap_integer(calculate_bits(operation, a.as_integer(), b.as_integer()), result.id());
 }
 
-Value negate_number(Value number, const SqlType& type, Context& context) {
+Value negate_number(Value number, const SqlType& type, RowContext& context) {
   if (type.id() == TypeId::real) return Value::real(-number.as_real());
   return calculate(Arithmetic::subtract, zero_of(type), number, type, context);
 }

@@ -11,8 +11,8 @@ enum class Arithmetic : uint8_t { add, subtract, multiply, divide, modulo };
 SqlType arithmetic_type(Arithmetic operation, const SqlType& a, const SqlType& b);
 /// `a` and `b` are not NULL and are stored like values of `result`. Integers wrap around. Division by zero
 /// fails, except for DOUBLE.
-Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, Context& context);
-Value negate_number(Value number, const SqlType& type, Context& context);
+Value calculate(Arithmetic operation, Value a, Value b, const SqlType& result, RowContext& context);
+Value negate_number(Value number, const SqlType& type, RowContext& context);
 Value zero_of(const SqlType& type);
 
 }  // namespace millrace::sql

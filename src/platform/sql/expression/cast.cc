@@ -15,7 +15,7 @@
 namespace millrace::sql {
 namespace {
 
-Value cast_number(Value number, const SqlType& to, Context& context) {
+Value cast_number(Value number, const SqlType& to, RowContext& context) {
   if (number.kind() == serde::Kind::real) {
     if (to.id() == TypeId::decimal)
       return to_decimal_type(real_to_decimal(number.as_real(), context), to, context);
@@ -31,7 +31,7 @@ Value cast_number(Value number, const SqlType& to, Context& context) {
 }
 
 /// NULL if `text` is no value of the type.
-Value read_as(std::string_view text, const SqlType& to, Context& context) {
+Value read_as(std::string_view text, const SqlType& to, RowContext& context) {
   if (to.id() == TypeId::boolean) return Value::boolean(parse_boolean(text).value_or(false));
   if (to.is_temporal()) {
     const auto parsed = parse_temporal(to.id(), text);
@@ -60,7 +60,7 @@ std::optional<size_t> source_of_item(const SqlType& from, const SqlType& to, siz
   return to.id() == TypeId::structure ? from.find(to.fields()[index].name) : index;
 }
 
-Value cast_nested(Value value, const SqlType& from, const SqlType& to, Context& context) {
+Value cast_nested(Value value, const SqlType& from, const SqlType& to, RowContext& context) {
   const size_t count = to.id() == TypeId::structure ? to.fields().size() : value.items().size();
   if (!context.charge(count * sizeof(Value))) return {};
   const auto items = context.arena.values(count);
@@ -89,7 +89,7 @@ bool can_cast(const SqlType& from, const SqlType& to) {
   return true;
 }
 
-Value cast_value(Value value, const SqlType& from, const SqlType& to, Context& context) {
+Value cast_value(Value value, const SqlType& from, const SqlType& to, RowContext& context) {
   if (value.is_null()) return value;
   if (to.is_nested()) return cast_nested(value, from, to, context);
   if (from.id() == to.id() && to.id() != TypeId::decimal) return value;

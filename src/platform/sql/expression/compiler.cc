@@ -35,7 +35,7 @@ Error missing_field(Position position, const SqlType& type, std::string_view nam
 
 }  // namespace
 
-Status Compiler::build(const ast::Expression& syntax, Node& node) {
+Status Compiler::build(const ast::Expression& syntax, ExpressionNode& node) {
   ++node_count_;
   folding_cost_left_ += kFoldingCostPerNode + 8 * syntax.text.size();
   if (syntax.kind <= ExpressionKind::time_unit) return build_literal(syntax, node);
@@ -57,7 +57,7 @@ Status Compiler::build(const ast::Expression& syntax, Node& node) {
   return {};
 }
 
-Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, Node& node) {
+Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, ExpressionNode& node) {
   if (!constructs(syntax, type)) {
     TRY(build(syntax, node));
     return coerce(node, type, syntax.position);
@@ -78,7 +78,7 @@ Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, No
   return {};
 }
 
-Status Compiler::build_literal(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_literal(const ast::Expression& syntax, ExpressionNode& node) {
   const auto set = [&](Value value, const SqlType& type) {
     node.is_constant = true;
     node.constant = value;
@@ -107,7 +107,7 @@ Status Compiler::build_literal(const ast::Expression& syntax, Node& node) {
   }
 }
 
-Status Compiler::build_variable(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_variable(const ast::Expression& syntax, ExpressionNode& node) {
   for (node.index = variables_.size(); node.index-- > 0;) {
     if (variables_[node.index].name != syntax.text) continue;
     node.evaluator = evaluators::variable;
@@ -117,7 +117,7 @@ Status Compiler::build_variable(const ast::Expression& syntax, Node& node) {
   return error_at(syntax.position, fmt::format("the lambda variable {} cannot be used here", syntax.text));
 }
 
-Status Compiler::build_operator(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_operator(const ast::Expression& syntax, ExpressionNode& node) {
   using evaluators::comparison, evaluators::kEqual, evaluators::kGreater, evaluators::kLess;
   node.operands.resize(syntax.operands.size());
   for (size_t i = 0; i < node.operands.size(); ++i) TRY(build(syntax.operands[i], node.operands[i]));
@@ -181,7 +181,7 @@ Status Compiler::build_operator(const ast::Expression& syntax, Node& node) {
   }
 }
 
-Status Compiler::build_field(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_field(const ast::Expression& syntax, ExpressionNode& node) {
   const SqlType& base = node.operands[0].type;
   const auto place = base.find(syntax.text);
   if (!place) return missing_field(syntax.position, base, syntax.text);
@@ -191,7 +191,7 @@ Status Compiler::build_field(const ast::Expression& syntax, Node& node) {
   return {};
 }
 
-Status Compiler::build_subscript(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_subscript(const ast::Expression& syntax, ExpressionNode& node) {
   const SqlType& base = node.operands[0].type;
   if (base.id() != TypeId::array && base.id() != TypeId::map) {
     return error_at(syntax.position, fmt::format("[] needs an ARRAY or a MAP, not {}{}", base.to_string(),
@@ -203,7 +203,7 @@ Status Compiler::build_subscript(const ast::Expression& syntax, Node& node) {
                 syntax.operands[1].position);
 }
 
-Status Compiler::build_cast(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_cast(const ast::Expression& syntax, ExpressionNode& node) {
   TRY_ASSIGN(node.type, resolve_type(*syntax.type, scope_.custom_types));
   node.evaluator = evaluators::cast_as_part;
   const SqlType& from = node.operands[0].type;
@@ -216,7 +216,7 @@ Status Compiler::build_cast(const ast::Expression& syntax, Node& node) {
                   fmt::format("cannot cast {} to {}{}", from.to_string(), node.type.to_string(), hint));
 }
 
-Status Compiler::build_constructor(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_constructor(const ast::Expression& syntax, ExpressionNode& node) {
   const size_t count = node.operands.size();
   node.evaluator = evaluators::construct;
   if (syntax.kind == ExpressionKind::array) {
@@ -234,7 +234,7 @@ Status Compiler::build_constructor(const ast::Expression& syntax, Node& node) {
   return {};
 }
 
-Status Compiler::build_case(const ast::Expression& syntax, Node& node) {
+Status Compiler::build_case(const ast::Expression& syntax, ExpressionNode& node) {
   const bool simple = syntax.kind == ExpressionKind::simple_case;
   const size_t first = simple ? 1 : 0, last = node.operands.size() - 1;
   std::vector<size_t> conditions = operand_places(first, last, 2),
@@ -252,9 +252,9 @@ Status Compiler::build_case(const ast::Expression& syntax, Node& node) {
   return {};
 }
 
-Status Compiler::build_arithmetic(const ast::Expression& syntax, Node& node) {
-  Node& a = node.operands.front();
-  Node& b = node.operands.back();
+Status Compiler::build_arithmetic(const ast::Expression& syntax, ExpressionNode& node) {
+  ExpressionNode& a = node.operands.front();
+  ExpressionNode& b = node.operands.back();
   if (a.type.id() == TypeId::null) convert(a, b.type);
   if (b.type.id() == TypeId::null) convert(b, a.type);
   node.type = a.type;
@@ -262,7 +262,7 @@ Status Compiler::build_arithmetic(const ast::Expression& syntax, Node& node) {
     node.evaluator = evaluators::add_strings;
     return {};
   }
-  for (const Node& operand : node.operands) {
+  for (const ExpressionNode& operand : node.operands) {
     if (operand.type.is_numeric()) continue;
     return error_at(syntax.position,
                     fmt::format("arithmetic needs numbers, not {}; see {}", operand.type.to_string(),
@@ -275,19 +275,19 @@ Status Compiler::build_arithmetic(const ast::Expression& syntax, Node& node) {
   node.evaluator = evaluators::arithmetic;
   node.index = static_cast<size_t>(syntax.kind) - static_cast<size_t>(ExpressionKind::add);  // the same order
   node.type = arithmetic_type(static_cast<Arithmetic>(node.index), a.type, b.type);
-  for (Node& operand : node.operands)
+  for (ExpressionNode& operand : node.operands)
     convert(operand, node.type.id() == TypeId::decimal ? as_decimal_type(operand.type) : node.type);
   return {};
 }
 
-Status Compiler::build_comparison(const ast::Expression& syntax, Node& node, Node::Evaluator evaluator,
-                                  size_t outcomes) {
+Status Compiler::build_comparison(const ast::Expression& syntax, ExpressionNode& node,
+                                  ExpressionNode::Evaluator evaluator, size_t outcomes) {
   for (const ast::Expression& operand : syntax.operands) {
     if (evaluator == evaluators::comparison && operand.kind == ExpressionKind::null_literal)
       return error_at(syntax.position, "a comparison with NULL is never true; use IS NULL or IS NOT NULL");
   }
   bool has_number = false;
-  for (const Node& operand : node.operands) has_number |= operand.type.is_numeric();
+  for (const ExpressionNode& operand : node.operands) has_number |= operand.type.is_numeric();
   TRY_ASSIGN(const SqlType type, unify(syntax, node, operand_places(0, node.operands.size())));
   const bool orders = outcomes != evaluators::kEqual && outcomes != ~evaluators::kEqual;
   if (orders && has_number && !type.is_numeric())  // as strings, 10 would be less than 9
@@ -300,8 +300,8 @@ Status Compiler::build_comparison(const ast::Expression& syntax, Node& node, Nod
   return {};
 }
 
-Status Compiler::build_predicate(const ast::Expression& syntax, Node& node, Node::Evaluator evaluator,
-                                 TypeId operand_type) {
+Status Compiler::build_predicate(const ast::Expression& syntax, ExpressionNode& node,
+                                 ExpressionNode::Evaluator evaluator, TypeId operand_type) {
   for (size_t i = 0; i < node.operands.size(); ++i)
     TRY(coerce(node.operands[i], operand_type, syntax.operands[i].position));
   node.evaluator = evaluator;

@@ -7,52 +7,53 @@
 
 namespace millrace::sql {
 
-/// Each step gets the syntax and the Node that it completes.
+/// Each step gets the syntax and the node that it completes.
 class Compiler {
  public:
   explicit Compiler(const Scope& scope) : scope_(scope) {}
 
-  Status build(const ast::Expression& syntax, Node& node);
-  Status build_as(const ast::Expression& syntax, const SqlType& type, Node& node);
-  Status build_call(const ast::Expression& syntax, FunctionKind kind, Node& node);
-  Expression finish(Node root) { return {std::move(root), constants_, variable_count_}; }
+  Status build(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_as(const ast::Expression& syntax, const SqlType& type, ExpressionNode& node);
+  Status build_call(const ast::Expression& syntax, FunctionKind kind, ExpressionNode& node);
+  Expression finish(ExpressionNode root) { return {std::move(root), constants_, variable_count_}; }
 
  private:
   // compiler.cc. Except in the first three, the operands are already built.
-  Status build_literal(const ast::Expression& syntax, Node& node);
-  Status build_variable(const ast::Expression& syntax, Node& node);
-  Status build_operator(const ast::Expression& syntax, Node& node);
-  Status build_field(const ast::Expression& syntax, Node& node);
-  Status build_subscript(const ast::Expression& syntax, Node& node);
-  Status build_cast(const ast::Expression& syntax, Node& node);
-  Status build_constructor(const ast::Expression& syntax, Node& node);
-  Status build_case(const ast::Expression& syntax, Node& node);
-  Status build_arithmetic(const ast::Expression& syntax, Node& node);
-  Status build_comparison(const ast::Expression& syntax, Node& node, Node::Evaluator evaluator,
-                          size_t outcomes);
-  Status build_predicate(const ast::Expression& syntax, Node& node, Node::Evaluator evaluator,
-                         TypeId operand_type);
+  Status build_literal(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_variable(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_operator(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_field(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_subscript(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_cast(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_constructor(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_case(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_arithmetic(const ast::Expression& syntax, ExpressionNode& node);
+  Status build_comparison(const ast::Expression& syntax, ExpressionNode& node,
+                          ExpressionNode::Evaluator evaluator, size_t outcomes);
+  Status build_predicate(const ast::Expression& syntax, ExpressionNode& node,
+                         ExpressionNode::Evaluator evaluator, TypeId operand_type);
 
   // compiler_calls.cc
   struct Candidate;
-  bool match(const ast::Expression& syntax, const Node& node, Candidate& candidate);
+  bool match(const ast::Expression& syntax, const ExpressionNode& node, Candidate& candidate);
   Status build_lambda(const ast::Expression& syntax, const TypePattern& pattern, TypeVariables& types,
-                      Node& node);
-  Status bind(const ast::Expression& syntax, const Candidate& chosen, Node& node);
+                      ExpressionNode& node);
+  Status bind(const ast::Expression& syntax, const Candidate& chosen, ExpressionNode& node);
 
   // compiler_conversions.cc
   /// Replaces a node whose operands are constants by its value, unless that fails or is large.
-  void fold(Node& node);
+  void fold(ExpressionNode& node);
   /// Needs can_cast().
-  void convert(Node& node, const SqlType& type);
+  void convert(ExpressionNode& node, const SqlType& type);
   /// The implicit conversion.
-  Status coerce(Node& node, const SqlType& type, Position position);
+  Status coerce(ExpressionNode& node, const SqlType& type, Position position);
   /// The value of a constant in another type, if no information is lost.
-  std::optional<Value> constant_as(const Node& node, const SqlType& type);
+  std::optional<Value> constant_as(const ExpressionNode& node, const SqlType& type);
   /// The type that a constant can have beside values of `other`.
-  SqlType adapted_type(const Node& node, const SqlType& other);
+  SqlType adapted_type(const ExpressionNode& node, const SqlType& other);
   /// Converts the operands at `places` to their common type.
-  Result<SqlType> unify(const ast::Expression& syntax, Node& node, const std::vector<size_t>& places);
+  Result<SqlType> unify(const ast::Expression& syntax, ExpressionNode& node,
+                        const std::vector<size_t>& places);
 
   const Scope& scope_;
   std::shared_ptr<Arena> constants_ = std::make_shared<Arena>();

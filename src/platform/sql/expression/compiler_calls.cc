@@ -59,7 +59,7 @@ Error unknown_function(const ast::Expression& syntax, const FunctionRegistry& fu
                  suggest_name(wanted, names));
 }
 
-Error no_overload(const ast::Expression& syntax, const Node& node, const Function& function) {
+Error no_overload(const ast::Expression& syntax, const ExpressionNode& node, const Function& function) {
   std::string given, accepted;
   for (size_t i = 0; i < node.operands.size() && given.size() < 1000; ++i) {
     if (i > 0) given += ", ";
@@ -80,7 +80,7 @@ struct Compiler::Candidate {
   int distance = 0;
 };
 
-Status Compiler::build_call(const ast::Expression& syntax, FunctionKind kind, Node& node) {
+Status Compiler::build_call(const ast::Expression& syntax, FunctionKind kind, ExpressionNode& node) {
   const Function* function = scope_.functions->find(syntax.text);
   if (function == nullptr) return unknown_function(syntax, *scope_.functions);
   if (function->kind != kind) {
@@ -105,14 +105,14 @@ Status Compiler::build_call(const ast::Expression& syntax, FunctionKind kind, No
   return bind(syntax, best, node);
 }
 
-bool Compiler::match(const ast::Expression& syntax, const Node& node, Candidate& candidate) {
+bool Compiler::match(const ast::Expression& syntax, const ExpressionNode& node, Candidate& candidate) {
   auto patterns = candidate.overload->signature.patterns_for(node.operands.size());
   if (!patterns) return false;
   candidate.patterns = std::move(*patterns);
   // A constant string can stand for a date or time, so the other arguments set the variables first.
   for (const bool strings : {false, true}) {
     for (size_t i = 0; i < node.operands.size(); ++i) {
-      const Node& operand = node.operands[i];
+      const ExpressionNode& operand = node.operands[i];
       const TypePattern& pattern = *candidate.patterns[i];
       if ((operand.is_constant && operand.type.id() == TypeId::string) != strings) continue;
       if (is_lambda(syntax.operands[i]) != (pattern.form == TypePattern::Form::lambda)) return false;
@@ -130,7 +130,7 @@ bool Compiler::match(const ast::Expression& syntax, const Node& node, Candidate&
 }
 
 Status Compiler::build_lambda(const ast::Expression& syntax, const TypePattern& pattern, TypeVariables& types,
-                              Node& node) {
+                              ExpressionNode& node) {
   const TypePattern& result = pattern.parts.back();
   const ast::Expression& body_syntax = syntax.operands[0];
   const size_t nodes_before = node_count_;
@@ -142,7 +142,7 @@ Status Compiler::build_lambda(const ast::Expression& syntax, const TypePattern& 
     return error_at(syntax.position, "lambdas are nested too deeply");
   variable_count_ = std::max(variable_count_, variables_.size());
 
-  Node& body = node.operands.emplace_back();
+  ExpressionNode& body = node.operands.emplace_back();
   TRY(build(body_syntax, body));
   node.constant = Value::integer(static_cast<int64_t>((node_count_ - nodes_before) * sizeof(Value)));
   types.match(result, body.type);  // coerce() reports a conflict
@@ -157,7 +157,7 @@ Status Compiler::build_lambda(const ast::Expression& syntax, const TypePattern& 
     node.type = types.substitute(result);
     for (size_t i = 0; i < syntax.names.size(); ++i)
       variables_[node.index + i].type = types.substitute(pattern.parts[i]);
-    body = Node();
+    body = ExpressionNode();
     TRY(build(body_syntax, body));
     // A DECIMAL would grow with every further round. Digits after the point are not dropped without a CAST.
     const SqlType widest = with_more_digits(node.type, serde::kDecimalDigitsMax);
@@ -167,13 +167,13 @@ Status Compiler::build_lambda(const ast::Expression& syntax, const TypePattern& 
   return coerce(body, node.type, body_syntax.position);
 }
 
-Status Compiler::bind(const ast::Expression& syntax, const Candidate& chosen, Node& node) {
+Status Compiler::bind(const ast::Expression& syntax, const Candidate& chosen, ExpressionNode& node) {
   auto binding = std::make_shared<Binding>();
   binding->name = syntax.text;
   binding->implementation = chosen.overload->implementation;
   binding->data = chosen.overload->data;
   for (size_t i = 0; i < node.operands.size(); ++i) {
-    Node& operand = node.operands[i];
+    ExpressionNode& operand = node.operands[i];
     if (operand.evaluator == evaluators::call) operand.evaluator = evaluators::call_as_part;
     if (operand.evaluator == evaluators::field) operand.evaluator = evaluators::field_as_part;
     if (!is_lambda(syntax.operands[i]))

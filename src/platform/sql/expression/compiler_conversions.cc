@@ -15,7 +15,7 @@ namespace millrace::sql {
 namespace {
 
 /// NULL if `value` is not a number.
-Value exact_number(Value value, Context& context) {
+Value exact_number(Value value, RowContext& context) {
   if (value.kind() == serde::Kind::integer) return Value::decimal(value.as_integer(), 0);
   if (value.kind() == serde::Kind::real) return real_to_decimal(value.as_real(), context);
   if (value.kind() != serde::Kind::string) return value;
@@ -23,7 +23,7 @@ Value exact_number(Value value, Context& context) {
   return number ? *number : Value();
 }
 
-Error type_conflict(Position position, const SqlType& expected, const Node& found) {
+Error type_conflict(Position position, const SqlType& expected, const ExpressionNode& found) {
   std::string value;
   if (found.is_constant) append_value_text(found.type, found.constant, value.append(" "));
   return error_at(position,
@@ -34,13 +34,13 @@ Error type_conflict(Position position, const SqlType& expected, const Node& foun
 
 }  // namespace
 
-void Compiler::fold(Node& node) {
+void Compiler::fold(ExpressionNode& node) {
   if (node.binding && node.binding->implementation.varies) return;
-  for (const Node& operand : node.operands) {
+  for (const ExpressionNode& operand : node.operands) {
     if (!operand.is_constant) return;
   }
-  Context context({}, *constants_, std::min(folding_cost_left_, kRowCostMax));
-  Node folded;
+  RowContext context({}, *constants_, std::min(folding_cost_left_, kRowCostMax));
+  ExpressionNode folded;
   folded.is_constant = true;
   folded.type = node.type;
   folded.constant = node.evaluate(context);
@@ -52,14 +52,14 @@ void Compiler::fold(Node& node) {
   folding_cost_left_ = context.cost_left();
 }
 
-void Compiler::convert(Node& node, const SqlType& type) {
+void Compiler::convert(ExpressionNode& node, const SqlType& type) {
   if (node.type == type) return;
   // Evaluators read the type of their node, so only leaves can simply be given another one.
   if (node.evaluator == nullptr && node.type.id() == TypeId::integer && type.id() == TypeId::bigint) {
     node.type = type;
     return;
   }
-  Node cast;
+  ExpressionNode cast;
   cast.evaluator = evaluators::cast;
   cast.type = type;
   cast.operands.push_back(std::move(node));
@@ -67,7 +67,7 @@ void Compiler::convert(Node& node, const SqlType& type) {
   fold(node);
 }
 
-Status Compiler::coerce(Node& node, const SqlType& type, Position position) {
+Status Compiler::coerce(ExpressionNode& node, const SqlType& type, Position position) {
   if (common_type(type, node.type) == type) {
     convert(node, type);
     return {};
@@ -79,7 +79,7 @@ Status Compiler::coerce(Node& node, const SqlType& type, Position position) {
   return {};
 }
 
-std::optional<Value> Compiler::constant_as(const Node& node, const SqlType& type) {
+std::optional<Value> Compiler::constant_as(const ExpressionNode& node, const SqlType& type) {
   if (!node.is_constant || node.type.is_nested()) return std::nullopt;
   Value value = node.constant;
   if (value.kind() == serde::Kind::string) {
@@ -90,7 +90,7 @@ std::optional<Value> Compiler::constant_as(const Node& node, const SqlType& type
     }
   }
   if (!can_cast(node.type, type) || node.type.is_temporal()) return std::nullopt;
-  Context context({}, *constants_);
+  RowContext context({}, *constants_);
   if (!value.is_null() && type.is_numeric() && type.id() != TypeId::real) {
     const Value exact = exact_number(value, context);
     if (exact.is_null()) return std::nullopt;
@@ -103,27 +103,27 @@ std::optional<Value> Compiler::constant_as(const Node& node, const SqlType& type
   return value;
 }
 
-SqlType Compiler::adapted_type(const Node& node, const SqlType& other) {
+SqlType Compiler::adapted_type(const ExpressionNode& node, const SqlType& other) {
   if (node.constant.kind() != serde::Kind::string) return other;
   if (other.id() == TypeId::date) {
     const auto unix_ms = parse_temporal(TypeId::timestamp, trim(node.constant.as_string()));
     if (unix_ms && convert_temporal(*unix_ms, TypeId::timestamp, TypeId::time) != 0) return TypeId::timestamp;
   } else if (other.is_numeric() && !constant_as(node, other)) {
     if (constant_as(node, TypeId::bigint)) return TypeId::bigint;
-    Context context({}, *constants_);
+    RowContext context({}, *constants_);
     if (const Value exact = exact_number(node.constant, context); !exact.is_null())
       return type_of_decimal(exact);
   }
   return other;
 }
 
-Result<SqlType> Compiler::unify(const ast::Expression& syntax, Node& node,
+Result<SqlType> Compiler::unify(const ast::Expression& syntax, ExpressionNode& node,
                                 const std::vector<size_t>& places) {
   SqlType type;
   // Constants adapt to the other operands, so they come last. Dates and times do not become strings.
   for (const bool adaptable : {false, true}) {
     for (const size_t i : places) {
-      const Node& operand = node.operands[i];
+      const ExpressionNode& operand = node.operands[i];
       if ((operand.is_constant && operand.type.id() <= TypeId::string) != adaptable) continue;
       auto common = common_type(type, operand.type);
       if (!common && adaptable) common = common_type(type, adapted_type(operand, type));

@@ -2,12 +2,12 @@
 
 namespace millrace::sql {
 
-Value Context::fail(std::string_view message) {
+Value RowContext::fail(std::string_view message) {
   if (!failed()) error_ = std::make_unique<std::string>(message);
   return {};
 }
 
-void Context::confine_failure() {
+void RowContext::confine_failure() {
   constexpr size_t kFailureCost = 512;  // for its message; a lambda can fail for each item
   if (!confines_failures || exhausted_) return;
   auto message = std::move(error_);
@@ -15,12 +15,12 @@ void Context::confine_failure() {
   charge(kFailureCost);
 }
 
-Error Context::take_confined_failure() {
+Error RowContext::take_confined_failure() {
   const auto message = std::move(confined_);
   return {ErrorCode::invalid_record, std::move(*message)};
 }
 
-bool Context::charge_for(Value value) {
+bool RowContext::charge_for(Value value) {
   constexpr size_t kWideDecimalByteCost = 64;  // its arithmetic and its text are quadratic
   switch (value.kind()) {
     case serde::Kind::string:
@@ -38,13 +38,13 @@ bool Context::charge_for(Value value) {
   }
 }
 
-Error Context::take_error() {
+Error RowContext::take_error() {
   exhausted_ = false;
   const auto message = std::move(error_);
   return {ErrorCode::invalid_record, std::move(*message)};
 }
 
-bool Context::exhaust() {
+bool RowContext::exhaust() {
   if (!std::exchange(exhausted_, true)) error_.reset();  // that failure might have been confined
   fail("the expressions need too much time or memory for this row");
   return false;

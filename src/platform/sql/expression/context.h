@@ -1,4 +1,4 @@
-// Context: what the expressions of one row share while they are evaluated. Cheap to create.
+// RowContext: what the expressions of one row share while they are evaluated. Cheap to create.
 #pragma once
 
 #include "platform/sql/expression/type.h"
@@ -8,10 +8,10 @@ namespace millrace::sql {
 /// Bounds the time and memory for one row. A byte that a function reads or creates costs 1, a Value 16.
 inline constexpr size_t kRowCostMax = 64 << 20;
 
-class Context {
+class RowContext {
  public:
   /// `columns` must have the types that the Scope has declared.
-  Context(std::span<const Value> columns, Arena& memory, size_t cost_max = kRowCostMax)
+  RowContext(std::span<const Value> columns, Arena& memory, size_t cost_max = kRowCostMax)
       : row(columns), arena(memory), cost_left_(cost_max) {}
 
   /// Fails the current expression; the first message is kept. Returns NULL. Messages go to the processing

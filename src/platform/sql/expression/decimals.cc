@@ -70,7 +70,7 @@ class Unscaled {
     return big_ || b.big_ || small_ == INT64_MIN ? compute('/', b) : small_ / b.small_;
   }
 
-  Value to_value(int scale, Context& context) const {
+  Value to_value(int scale, RowContext& context) const {
     if (!big_) return Value::decimal(small_, static_cast<int16_t>(scale));
     const int size = BN_num_bits(big_.get()) / 8 + 1;
     const auto bytes = context.arena.allocate(static_cast<size_t>(size));
@@ -150,40 +150,40 @@ int compare_decimals(Value a, Value b) {
   return (at_scale(a, scale) - at_scale(b, scale)).sign();
 }
 
-Value add_decimals(Value a, Value b, Context& context) {
+Value add_decimals(Value a, Value b, RowContext& context) {
   const int scale = std::max(a.scale(), b.scale());
   return (at_scale(a, scale) + at_scale(b, scale)).to_value(scale, context);
 }
 
-Value subtract_decimals(Value a, Value b, Context& context) {
+Value subtract_decimals(Value a, Value b, RowContext& context) {
   const int scale = std::max(a.scale(), b.scale());
   return (at_scale(a, scale) - at_scale(b, scale)).to_value(scale, context);
 }
 
-Value multiply_decimals(Value a, Value b, Context& context) {
+Value multiply_decimals(Value a, Value b, RowContext& context) {
   return (Unscaled(a) * Unscaled(b)).to_value(a.scale() + b.scale(), context);
 }
 
-Value divide_decimals(Value a, Value b, int32_t scale, Context& context) {
+Value divide_decimals(Value a, Value b, int32_t scale, RowContext& context) {
   const int divisor_scale = std::max<int>(b.scale(), a.scale() - scale);
   return rounded_quotient(at_scale(a, scale + divisor_scale), at_scale(b, divisor_scale), Rounding::half_up)
       .to_value(scale, context);
 }
 
-Value decimal_remainder(Value a, Value b, Context& context) {
+Value decimal_remainder(Value a, Value b, RowContext& context) {
   const int scale = std::max(a.scale(), b.scale());
   const Unscaled x = at_scale(a, scale), y = at_scale(b, scale);
   return (x - x / y * y).to_value(scale, context);
 }
 
-Value round_decimal(Value decimal, int64_t places, Rounding rounding, Context& context) {
+Value round_decimal(Value decimal, int64_t places, Rounding rounding, RowContext& context) {
   if (places >= decimal.scale()) return decimal;
   if (places < -serde::kDecimalDigitsMax) return Value::decimal(0, 0);
   const auto scale = static_cast<int>(places);
   return rescaled(decimal, scale, rounding).to_value(scale, context);
 }
 
-Value to_decimal_type(Value decimal, const SqlType& type, Context& context) {
+Value to_decimal_type(Value decimal, const SqlType& type, RowContext& context) {
   if (decimal.is_null()) return {};
   const Value result = rescaled(decimal, type.scale(), Rounding::half_up).to_value(type.scale(), context);
   if (result.is_null() || (!result.is_wide_decimal() && type.precision() > kSmallDigitsMax)) return result;
@@ -209,14 +209,14 @@ double decimal_to_real(Value decimal) {
   return std::strtod(serde::decimal_to_text(decimal).c_str(), nullptr);
 }
 
-Value real_to_decimal(double number, Context& context) {
+Value real_to_decimal(double number, RowContext& context) {
   if (!std::isfinite(number)) return context.fail("a DECIMAL cannot be NaN or infinite");
   char text[32];
   const char* end = std::to_chars(text, std::end(text), number, std::chars_format::scientific).ptr;
   return *serde::decimal_from_text({text, static_cast<size_t>(end - text)}, context.arena);
 }
 
-uint64_t decimal_to_bits(Value decimal, Context& context) {
+uint64_t decimal_to_bits(Value decimal, RowContext& context) {
   const Value whole = rescaled(decimal, 0, Rounding::down).to_value(0, context);
   if (whole.is_wide_decimal()) return load_be<uint64_t>(whole.as_bytes().last(sizeof(uint64_t)).data());
   return whole.is_null() ? 0 : static_cast<uint64_t>(whole.unscaled());

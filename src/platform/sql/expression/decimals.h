@@ -16,26 +16,26 @@ enum class Rounding : uint8_t {
 
 int compare_decimals(Value a, Value b);
 
-Value add_decimals(Value a, Value b, Context& context);
-Value subtract_decimals(Value a, Value b, Context& context);
-Value multiply_decimals(Value a, Value b, Context& context);
+Value add_decimals(Value a, Value b, RowContext& context);
+Value subtract_decimals(Value a, Value b, RowContext& context);
+Value multiply_decimals(Value a, Value b, RowContext& context);
 // For these two, `b` is not zero.
 /// Rounds half up.
-Value divide_decimals(Value a, Value b, int32_t scale, Context& context);
+Value divide_decimals(Value a, Value b, int32_t scale, RowContext& context);
 /// Has the sign of `a`.
-Value decimal_remainder(Value a, Value b, Context& context);
+Value decimal_remainder(Value a, Value b, RowContext& context);
 
 /// Keeps at most `places` digits after the point; a negative number rounds to tens, hundreds and so on.
-Value round_decimal(Value decimal, int64_t places, Rounding rounding, Context& context);
+Value round_decimal(Value decimal, int64_t places, Rounding rounding, RowContext& context);
 /// Rounds half up to the scale of `type`, and fails if its precision is exceeded. NULL stays NULL.
-Value to_decimal_type(Value decimal, const SqlType& type, Context& context);
+Value to_decimal_type(Value decimal, const SqlType& type, RowContext& context);
 /// The narrowest type that holds the number with its scale.
 SqlType type_of_decimal(Value decimal);
 
 double decimal_to_real(Value decimal);
 /// The shortest decimal that reads back as `number`. Fails for NaN and infinity.
-Value real_to_decimal(double number, Context& context);
+Value real_to_decimal(double number, RowContext& context);
 /// The low 64 bits of the part before the point.
-uint64_t decimal_to_bits(Value decimal, Context& context);
+uint64_t decimal_to_bits(Value decimal, RowContext& context);
 
 }  // namespace millrace::sql

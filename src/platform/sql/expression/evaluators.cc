@@ -11,19 +11,19 @@
 namespace millrace::sql::evaluators {
 namespace {
 
-Value operand(Node& node, size_t i, Context& context) {
+Value operand(ExpressionNode& node, size_t i, RowContext& context) {
   return node.operands[i].evaluate(context);
 }
 
 /// For an operand whose size determines the work or the size of the result.
-Value charged_operand(Node& node, size_t i, Context& context) {
+Value charged_operand(ExpressionNode& node, size_t i, RowContext& context) {
   const Value value = operand(node, i, context);
   return context.charge_for(value) ? value : Value();
 }
 
 /// Computes a part of an expression that is NULL if it fails, while the rest continues.
 template <class Compute>
-Value part(Context& context, const Compute& compute) {
+Value part(RowContext& context, const Compute& compute) {
   if (context.failed()) return {};  // an earlier failure does not belong to this part
   const Value value = compute();
   if (!context.failed()) return value;
@@ -37,7 +37,7 @@ size_t outcome_of_numbers(T a, T b) {
 }
 
 /// 0 if a value is NULL, so that every comparison is false.
-size_t outcome(Value a, Value b, Context& context) {
+size_t outcome(Value a, Value b, RowContext& context) {
   if (a.is_null() || b.is_null()) return 0;
   if (a.kind() == serde::Kind::integer) return outcome_of_numbers(a.as_integer(), b.as_integer());
   if (a.kind() == serde::Kind::real) return outcome_of_numbers(a.as_real(), b.as_real());
@@ -50,7 +50,7 @@ bool is_boolean(Value value, bool truth) {
 
 /// After a mismatch only the last % takes one more character, so the time is at most quadratic.
 bool matches_like(std::string_view text, std::string_view pattern, std::string_view escape,
-                  Context& context) {
+                  RowContext& context) {
   std::string_view retry_text, retry_pattern;
   while (context.charge(2)) {
     if (!pattern.empty()) {
@@ -78,23 +78,23 @@ bool matches_like(std::string_view text, std::string_view pattern, std::string_v
 
 }  // namespace
 
-Value variable(Node& node, Context& context) {
+Value variable(ExpressionNode& node, RowContext& context) {
   return context.variables[node.index];
 }
 
-Value lambda(Node& node, Context& context) {
+Value lambda(ExpressionNode& node, RowContext& context) {
   if (context.failed() || !context.charge(static_cast<size_t>(node.constant.as_integer()))) return {};
   return charged_operand(node, 0, context);
 }
 
-Value call(Node& node, Context& context) {
+Value call(ExpressionNode& node, RowContext& context) {
   const Implementation& implementation = node.binding->implementation;
   if (!implementation.lazy && !load_arguments(node, context)) return {};
-  Call running(node, context);
+  FunctionCall running(node, context);
   return implementation.body(running);
 }
 
-bool load_arguments(Node& node, Context& context) {
+bool load_arguments(ExpressionNode& node, RowContext& context) {
   for (size_t i = 0; i < node.operands.size(); ++i) {
     if (node.operands[i].evaluator == lambda) continue;
     node.arguments[i] = charged_operand(node, i, context);
@@ -103,12 +103,12 @@ bool load_arguments(Node& node, Context& context) {
   return !context.failed();
 }
 
-Value field(Node& node, Context& context) {
+Value field(ExpressionNode& node, RowContext& context) {
   const Value record = operand(node, 0, context);
   return record.is_null() ? record : record[node.index];
 }
 
-Value subscript(Node& node, Context& context) {
+Value subscript(ExpressionNode& node, RowContext& context) {
   const Value base = operand(node, 0, context), key = operand(node, 1, context);
   if (base.is_null() || key.is_null()) return {};
   if (base.kind() == serde::Kind::map) {
@@ -120,7 +120,7 @@ Value subscript(Node& node, Context& context) {
   return index >= 0 && index < size ? base[static_cast<size_t>(index)] : Value();
 }
 
-Value construct(Node& node, Context& context) {
+Value construct(ExpressionNode& node, RowContext& context) {
   const auto items = context.arena.values(node.operands.size());
   for (size_t i = 0; i < items.size(); ++i)
     items[i] = part(context, [&] { return charged_operand(node, i, context); });
@@ -128,23 +128,23 @@ Value construct(Node& node, Context& context) {
   return node.type.id() == TypeId::array ? Value::array(items) : Value::record(items);
 }
 
-Value cast(Node& node, Context& context) {
+Value cast(ExpressionNode& node, RowContext& context) {
   return cast_value(charged_operand(node, 0, context), node.operands[0].type, node.type, context);
 }
 
-Value call_as_part(Node& node, Context& context) {
+Value call_as_part(ExpressionNode& node, RowContext& context) {
   return part(context, [&] { return call(node, context); });
 }
 
-Value field_as_part(Node& node, Context& context) {
+Value field_as_part(ExpressionNode& node, RowContext& context) {
   return part(context, [&] { return field(node, context); });
 }
 
-Value cast_as_part(Node& node, Context& context) {
+Value cast_as_part(ExpressionNode& node, RowContext& context) {
   return part(context, [&] { return cast(node, context); });
 }
 
-Value searched_case(Node& node, Context& context) {
+Value searched_case(ExpressionNode& node, RowContext& context) {
   const size_t last = node.operands.size() - 1;
   for (size_t i = 0; i < last; i += 2) {
     if (is_boolean(operand(node, i, context), true)) return operand(node, i + 1, context);
@@ -152,7 +152,7 @@ Value searched_case(Node& node, Context& context) {
   return operand(node, last, context);
 }
 
-Value simple_case(Node& node, Context& context) {
+Value simple_case(ExpressionNode& node, RowContext& context) {
   const size_t last = node.operands.size() - 1;
   const Value value = operand(node, 0, context);
   for (size_t i = 1; i < last; i += 2) {
@@ -161,18 +161,18 @@ Value simple_case(Node& node, Context& context) {
   return operand(node, last, context);
 }
 
-Value negate(Node& node, Context& context) {
+Value negate(ExpressionNode& node, RowContext& context) {
   const Value number = operand(node, 0, context);
   return number.is_null() ? number : negate_number(number, node.type, context);
 }
 
-Value arithmetic(Node& node, Context& context) {
+Value arithmetic(ExpressionNode& node, RowContext& context) {
   const Value a = operand(node, 0, context), b = operand(node, 1, context);
   if (a.is_null() || b.is_null()) return {};
   return calculate(static_cast<Arithmetic>(node.index), a, b, node.type, context);
 }
 
-Value add_strings(Node& node, Context& context) {
+Value add_strings(ExpressionNode& node, RowContext& context) {
   const Value a = charged_operand(node, 0, context), b = charged_operand(node, 1, context);
   if (a.is_null() || b.is_null()) return {};
   const ByteView x = a.as_bytes(), y = b.as_bytes();
@@ -181,23 +181,23 @@ Value add_strings(Node& node, Context& context) {
   return Value::string(as_text(sum));
 }
 
-Value comparison(Node& node, Context& context) {
+Value comparison(ExpressionNode& node, RowContext& context) {
   const Value a = operand(node, 0, context), b = operand(node, 1, context);
   return Value::boolean((outcome(a, b, context) & node.index) != 0);
 }
 
-Value is_distinct(Node& node, Context& context) {
+Value is_distinct(ExpressionNode& node, RowContext& context) {
   const Value a = operand(node, 0, context), b = charged_operand(node, 1, context);
   return Value::boolean(!equal_values(a, b));
 }
 
-Value between(Node& node, Context& context) {
+Value between(ExpressionNode& node, RowContext& context) {
   const Value value = operand(node, 0, context);
   return Value::boolean((outcome(value, operand(node, 1, context), context) & (kGreater | kEqual)) != 0 &&
                         (outcome(value, operand(node, 2, context), context) & (kLess | kEqual)) != 0);
 }
 
-Value in_list(Node& node, Context& context) {
+Value in_list(ExpressionNode& node, RowContext& context) {
   const Value value = operand(node, 0, context);
   for (size_t i = 1; i < node.operands.size(); ++i) {
     if (outcome(value, operand(node, i, context), context) == kEqual) return Value::boolean(true);
@@ -205,18 +205,18 @@ Value in_list(Node& node, Context& context) {
   return Value::boolean(false);
 }
 
-Value is_null(Node& node, Context& context) {
+Value is_null(ExpressionNode& node, RowContext& context) {
   return Value::boolean(operand(node, 0, context).is_null());
 }
 
-Value like(Node& node, Context& context) {
+Value like(ExpressionNode& node, RowContext& context) {
   const Value text = operand(node, 0, context), pattern = operand(node, 1, context);
   if (text.is_null() || pattern.is_null()) return {};
   return Value::boolean(
       matches_like(text.as_string(), pattern.as_string(), node.constant.as_string(), context));
 }
 
-Value connective(Node& node, Context& context) {
+Value connective(ExpressionNode& node, RowContext& context) {
   const bool decisive = node.index != 0;
   const Value a = operand(node, 0, context);
   if (is_boolean(a, decisive)) return a;
@@ -224,7 +224,7 @@ Value connective(Node& node, Context& context) {
   return is_boolean(b, !decisive) ? a : b;
 }
 
-Value logical_not(Node& node, Context& context) {
+Value logical_not(ExpressionNode& node, RowContext& context) {
   const Value truth = operand(node, 0, context);
   return truth.is_null() ? truth : Value::boolean(!truth.as_boolean());
 }

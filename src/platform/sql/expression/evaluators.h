@@ -1,4 +1,4 @@
-// The Node::Evaluators of operators and special forms. The compiler has converted the operands to fitting
+// The ExpressionNode::Evaluators of operators and special forms. The compiler has converted the operands to fitting
 // types. The comments give the meaning of the node's members.
 #pragma once
 
@@ -9,35 +9,37 @@ namespace millrace::sql::evaluators {
 /// The outcomes of a comparison, as bits. NaN is unordered.
 inline constexpr size_t kLess = 1, kEqual = 2, kGreater = 4, kUnordered = 8;
 
-Value variable(Node& node, Context& context);  ///< index: into Context::variables
-Value lambda(Node& node, Context& context);  ///< index: of its first variable; constant: the cost of one run
-Value call(Node& node, Context& context);
-/// Fills Node::arguments. False if the function is not to be called, because of a NULL or a failure.
-bool load_arguments(Node& node, Context& context);
+Value variable(ExpressionNode& node, RowContext& context);  ///< index: into RowContext::variables
+Value lambda(ExpressionNode& node,
+             RowContext& context);  ///< index: of its first variable; constant: the cost of one run
+Value call(ExpressionNode& node, RowContext& context);
+/// Fills ExpressionNode::arguments. False if the function is not to be called, because of a NULL or a failure.
+bool load_arguments(ExpressionNode& node, RowContext& context);
 
-Value field(Node& node, Context& context);  ///< index: of the field
-Value subscript(Node& node, Context& context);
-Value construct(Node& node, Context& context);  ///< an ARRAY, MAP or STRUCT; each item is a part
-Value cast(Node& node, Context& context);
-// A failure inside a part makes only that part NULL (Context::confine_failure()). The parts are those of ksqlDB.
-Value call_as_part(Node& node, Context& context);   ///< an argument of a function
-Value field_as_part(Node& node, Context& context);  ///< likewise
-Value cast_as_part(Node& node, Context& context);   ///< a CAST that the statement has written
+Value field(ExpressionNode& node, RowContext& context);  ///< index: of the field
+Value subscript(ExpressionNode& node, RowContext& context);
+Value construct(ExpressionNode& node, RowContext& context);  ///< an ARRAY, MAP or STRUCT; each item is a part
+Value cast(ExpressionNode& node, RowContext& context);
+// A failure inside a part makes only that part NULL (RowContext::confine_failure()). The parts are those of ksqlDB.
+Value call_as_part(ExpressionNode& node, RowContext& context);   ///< an argument of a function
+Value field_as_part(ExpressionNode& node, RowContext& context);  ///< likewise
+Value cast_as_part(ExpressionNode& node, RowContext& context);   ///< a CAST that the statement has written
 
-Value searched_case(Node& node, Context& context);
-Value simple_case(Node& node, Context& context);
+Value searched_case(ExpressionNode& node, RowContext& context);
+Value simple_case(ExpressionNode& node, RowContext& context);
 
-Value negate(Node& node, Context& context);
-Value arithmetic(Node& node, Context& context);  ///< index: an Arithmetic
-Value add_strings(Node& node, Context& context);
+Value negate(ExpressionNode& node, RowContext& context);
+Value arithmetic(ExpressionNode& node, RowContext& context);  ///< index: an Arithmetic
+Value add_strings(ExpressionNode& node, RowContext& context);
 
-Value comparison(Node& node, Context& context);  ///< index: the outcomes that give true
-Value is_distinct(Node& node, Context& context);
-Value between(Node& node, Context& context);
-Value in_list(Node& node, Context& context);
-Value is_null(Node& node, Context& context);
-Value like(Node& node, Context& context);        ///< constant: the escape character, or the empty string
-Value connective(Node& node, Context& context);  ///< index: 0 for AND, 1 for OR
-Value logical_not(Node& node, Context& context);
+Value comparison(ExpressionNode& node, RowContext& context);  ///< index: the outcomes that give true
+Value is_distinct(ExpressionNode& node, RowContext& context);
+Value between(ExpressionNode& node, RowContext& context);
+Value in_list(ExpressionNode& node, RowContext& context);
+Value is_null(ExpressionNode& node, RowContext& context);
+Value like(ExpressionNode& node,
+           RowContext& context);  ///< constant: the escape character, or the empty string
+Value connective(ExpressionNode& node, RowContext& context);  ///< index: 0 for AND, 1 for OR
+Value logical_not(ExpressionNode& node, RowContext& context);
 
 }  // namespace millrace::sql::evaluators

@@ -6,14 +6,14 @@
 namespace millrace::sql {
 namespace {
 
-const AggregateSteps& steps_of(const Node& call) {
+const AggregateSteps& steps_of(const ExpressionNode& call) {
   return call.binding->implementation.steps;
 }
 
 Result<Expression> compile_call(const ast::Expression& call, FunctionKind kind, const Scope& scope) {
   ASSERT(call.kind == ast::ExpressionKind::call);
   Compiler compiler(scope);
-  Node root;
+  ExpressionNode root;
   TRY(compiler.build_call(call, kind, root));
   if (kind == FunctionKind::table) root.type = SqlType::array(root.type);
   return compiler.finish(std::move(root));
@@ -25,7 +25,7 @@ Expression::Expression() {
   root_.is_constant = true;
 }
 
-Expression::Expression(Node root, std::shared_ptr<const Arena> constants, size_t variable_count)
+Expression::Expression(ExpressionNode root, std::shared_ptr<const Arena> constants, size_t variable_count)
     : root_(std::move(root)), constants_(std::move(constants)), variables_(variable_count) {}
 
 const SqlType& Aggregate::state_type() const {
@@ -40,48 +40,48 @@ bool Aggregate::can_merge() const {
   return steps_of(call_.root_).merge != nullptr;
 }
 
-Result<Value> Aggregate::add(Value state, Context& context) {
+Result<Value> Aggregate::add(Value state, RowContext& context) {
   return update(state, context, true);
 }
 
-Result<Value> Aggregate::undo(Value state, Context& context) {
+Result<Value> Aggregate::undo(Value state, RowContext& context) {
   ASSERT(can_undo());
   return update(state, context, false);
 }
 
-Result<Value> Aggregate::update(Value state, Context& context, bool adding) {
+Result<Value> Aggregate::update(Value state, RowContext& context, bool adding) {
   context.variables = call_.variables_;
   if (!evaluators::load_arguments(call_.root_, context)) return context.finish(state);
   const AggregateSteps& steps = steps_of(call_.root_);
-  Call call(call_.root_, context);
+  FunctionCall call(call_.root_, context);
   const Value updated = adding ? steps.add(call, state) : steps.undo(call, state);
   if (adding) context.charge_for(updated);  // bounds the size of a state
   return context.finish(updated);
 }
 
-Result<Value> Aggregate::merge(Value earlier, Value later, Context& context) {
+Result<Value> Aggregate::merge(Value earlier, Value later, RowContext& context) {
   ASSERT(can_merge());
   if (earlier.is_null() || later.is_null()) return earlier.is_null() ? later : earlier;
-  Call call(call_.root_, context);
+  FunctionCall call(call_.root_, context);
   return context.finish(steps_of(call_.root_).merge(call, earlier, later));
 }
 
-Result<Value> Aggregate::result(Value state, Context& context) {
+Result<Value> Aggregate::result(Value state, RowContext& context) {
   const auto step = steps_of(call_.root_).result;
-  Call call(call_.root_, context);
+  FunctionCall call(call_.root_, context);
   return context.finish(step != nullptr ? step(call, state) : state);
 }
 
 Result<Expression> compile(const ast::Expression& expression, const Scope& scope) {
   Compiler compiler(scope);
-  Node root;
+  ExpressionNode root;
   TRY(compiler.build(expression, root));
   return compiler.finish(std::move(root));
 }
 
 Result<Expression> compile_as(const ast::Expression& expression, const SqlType& type, const Scope& scope) {
   Compiler compiler(scope);
-  Node root;
+  ExpressionNode root;
   TRY(compiler.build_as(expression, type, root));
   return compiler.finish(std::move(root));
 }

@@ -13,7 +13,7 @@ struct Expression;
 }
 class FunctionRegistry;
 
-/// A place in Context::row.
+/// A place in RowContext::row.
 struct Slot {
   size_t index = 0;
   SqlType type{};
@@ -34,13 +34,13 @@ class Expression {
  public:
   /// NULL.
   Expression();
-  Expression(Node root, std::shared_ptr<const Arena> constants, size_t variable_count);
+  Expression(ExpressionNode root, std::shared_ptr<const Arena> constants, size_t variable_count);
 
   const SqlType& type() const { return root_.type; }
 
   /// The value can refer to the row, the arena and this object. After an error (INVALID_RECORD) the caller
   /// logs it and continues with NULL; `context` stays usable.
-  Result<Value> evaluate(Context& context) {
+  Result<Value> evaluate(RowContext& context) {
     context.variables = variables_;
     return context.finish(root_.evaluate(context));
   }
@@ -48,7 +48,7 @@ class Expression {
  private:
   friend class Aggregate;
 
-  Node root_;
+  ExpressionNode root_;
   std::shared_ptr<const Arena> constants_;
   std::vector<Value> variables_;
 };
@@ -66,15 +66,15 @@ class Aggregate {
   /// Only such functions can be used with session windows. True for all built-in functions.
   bool can_merge() const;
 
-  // These two evaluate the arguments on Context::row.
-  Result<Value> add(Value state, Context& context);
-  Result<Value> undo(Value state, Context& context);
+  // These two evaluate the arguments on RowContext::row.
+  Result<Value> add(Value state, RowContext& context);
+  Result<Value> undo(Value state, RowContext& context);
 
-  Result<Value> merge(Value earlier, Value later, Context& context);
-  Result<Value> result(Value state, Context& context);
+  Result<Value> merge(Value earlier, Value later, RowContext& context);
+  Result<Value> result(Value state, RowContext& context);
 
  private:
-  Result<Value> update(Value state, Context& context, bool adding);
+  Result<Value> update(Value state, RowContext& context, bool adding);
 
   Expression call_;
 };

@@ -2,11 +2,11 @@
 
 namespace millrace::sql {
 
-Node::Node() = default;
-Node::Node(const Node& other) = default;
-Node::Node(Node&& other) noexcept = default;
-Node& Node::operator=(const Node& other) = default;
-Node& Node::operator=(Node&& other) noexcept = default;
-Node::~Node() = default;
+ExpressionNode::ExpressionNode() = default;
+ExpressionNode::ExpressionNode(const ExpressionNode& other) = default;
+ExpressionNode::ExpressionNode(ExpressionNode&& other) noexcept = default;
+ExpressionNode& ExpressionNode::operator=(const ExpressionNode& other) = default;
+ExpressionNode& ExpressionNode::operator=(ExpressionNode&& other) noexcept = default;
+ExpressionNode::~ExpressionNode() = default;
 
 }  // namespace millrace::sql

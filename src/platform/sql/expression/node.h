@@ -1,4 +1,4 @@
-// Node: one step of a compiled expression. Names, types and overloads are resolved, so evaluating a node is
+// ExpressionNode: one step of a compiled expression. Names, types and overloads are resolved, so evaluating a node is
 // one indirect call. Only the compiler and the evaluators look inside.
 #pragma once
 
@@ -29,18 +29,18 @@ class NodeCache {
   std::unique_ptr<void, void (*)(void*)> object_{nullptr, nullptr};
 };
 
-struct Node {
-  using Evaluator = Value (*)(Node&, Context&);
+struct ExpressionNode {
+  using Evaluator = Value (*)(ExpressionNode&, RowContext&);
 
   // Not inline: they are large, and the compiler moves nodes everywhere.
-  Node();
-  Node(const Node& other);
-  Node(Node&& other) noexcept;
-  Node& operator=(const Node& other);
-  Node& operator=(Node&& other) noexcept;
-  ~Node();
+  ExpressionNode();
+  ExpressionNode(const ExpressionNode& other);
+  ExpressionNode(ExpressionNode&& other) noexcept;
+  ExpressionNode& operator=(const ExpressionNode& other);
+  ExpressionNode& operator=(ExpressionNode&& other) noexcept;
+  ~ExpressionNode();
 
-  Value evaluate(Context& context) {
+  Value evaluate(RowContext& context) {
     if (evaluator != nullptr) return evaluator(*this, context);
     if (is_constant) return constant;
     ASSERT(index < context.row.size());
@@ -51,7 +51,7 @@ struct Node {
   bool is_constant = false;
   size_t index = 0;  ///< of a column, a field or a lambda variable; the variant of an operator
   Value constant;
-  std::vector<Node> operands;
+  std::vector<ExpressionNode> operands;
   SqlType type;
   std::shared_ptr<const Binding> binding;  ///< of a function call
   std::vector<Value> arguments;            ///< of the running call

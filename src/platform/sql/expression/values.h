@@ -16,7 +16,7 @@ bool equal_values(Value a, Value b);
 
 /// What CAST(value AS STRING) gives: 1.0E10, 2026-01-31T12:00:00.000, [1, null], {a=1}, Struct{A=1}.
 void append_value_text(const SqlType& type, Value value, std::string& out);
-/// The bytes of such text that Context::charge_for() does not count: field names and zeros of decimals.
+/// The bytes of such text that RowContext::charge_for() does not count: field names and zeros of decimals.
 size_t text_cost(const SqlType& type, Value value);
 
 /// Moves the first of each group of equal values to the front, in their order, and returns them.

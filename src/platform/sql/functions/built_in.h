@@ -20,7 +20,7 @@ namespace millrace::sql {
 inline Value count_value(size_t count) {
   return Value::integer(static_cast<int64_t>(count));
 }
-inline Value first_argument(Call& call) {
+inline Value first_argument(FunctionCall& call) {
   return call[0];
 }
 
@@ -33,14 +33,14 @@ Value map_column(Value map, size_t column, Arena& arena);
 /// An array of unknown length that grows in the arena.
 class ValueList {
  public:
-  explicit ValueList(Context& context) : context_(context) {}
+  explicit ValueList(RowContext& context) : context_(context) {}
 
   /// Charges for the value. Does nothing once the expression has failed.
   void add(Value value);
   std::span<Value> values() const { return storage_.first(size_); }
 
  private:
-  Context& context_;
+  RowContext& context_;
   std::span<Value> storage_;
   size_t size_ = 0;
 };

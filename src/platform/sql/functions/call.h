@@ -1,32 +1,32 @@
-// Call: what the implementation of a function gets.
+// FunctionCall: what the implementation of a function gets.
 #pragma once
 
 #include "platform/sql/expression/node.h"
 
 namespace millrace::sql {
 
-class Call;
+class FunctionCall;
 struct Scope;
 
 /// The steps of an aggregate function. The state of an empty group is NULL. A state has the declared type,
 /// but comes from a topic: any part of it can be NULL or have any size.
 struct AggregateSteps {
-  Value (*add)(Call&, Value state) = nullptr;
-  Value (*undo)(Call&, Value state) = nullptr;  ///< optional
+  Value (*add)(FunctionCall&, Value state) = nullptr;
+  Value (*undo)(FunctionCall&, Value state) = nullptr;  ///< optional
   /// Optional. Neither state is NULL. Here and in `result` only constant arguments can be read.
-  Value (*merge)(Call&, Value earlier, Value later) = nullptr;
-  Value (*result)(Call&, Value state) = nullptr;  ///< if absent, the state is the result
+  Value (*merge)(FunctionCall&, Value earlier, Value later) = nullptr;
+  Value (*result)(FunctionCall&, Value state) = nullptr;  ///< if absent, the state is the result
 };
 
 struct Implementation {
   /// Of a scalar function, or of a table function, which returns an array of its rows.
-  Value (*body)(Call&) = nullptr;
+  Value (*body)(FunctionCall&) = nullptr;
   /// Optional; runs at compilation. It can refuse constant arguments and set the result and state types.
   Status (*bind)(Binding&, const Scope&) = nullptr;
   /// If false, a NULL argument gives NULL without a call, or leaves the state unchanged.
   bool takes_null = false;
   bool varies = false;  ///< equal arguments can give different results
-  bool lazy = false;    ///< the body uses Call::evaluate() for its arguments
+  bool lazy = false;    ///< the body uses FunctionCall::evaluate() for its arguments
   AggregateSteps steps{};
 };
 
@@ -42,9 +42,9 @@ struct Binding {
   size_t limit = 0;  ///< the number of values that an aggregate keeps
 };
 
-class Call {
+class FunctionCall {
  public:
-  Call(Node& node, Context& context) : node_(node), context_(context) {}
+  FunctionCall(ExpressionNode& node, RowContext& context) : node_(node), context_(context) {}
 
   size_t size() const { return node_.arguments.size(); }
   std::span<const Value> arguments() const { return node_.arguments; }
@@ -62,7 +62,7 @@ class Call {
   const Binding& binding() const { return *node_.binding; }
   /// The size of the arguments is already charged. A function charges for work or memory beyond a small
   /// multiple of that.
-  Context& context() { return context_; }
+  RowContext& context() { return context_; }
   Arena& arena() { return context_.arena; }
   /// An object that is kept for the next call at this place in this task, such as a compiled pattern.
   template <class T>
@@ -75,12 +75,12 @@ class Call {
   std::string& buffer();
   /// text_result() with a copy in the arena, for which it charges.
   Value copy_result(std::string& content);
-  /// Context::fail() with the name of the function before the message.
+  /// RowContext::fail() with the name of the function before the message.
   Value fail(std::string_view message);
 
  private:
-  Node& node_;
-  Context& context_;
+  ExpressionNode& node_;
+  RowContext& context_;
 };
 
 }  // namespace millrace::sql

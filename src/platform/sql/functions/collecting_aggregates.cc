@@ -16,11 +16,11 @@ constexpr int64_t kKeptValuesMax = 10'000;
 constexpr size_t kHistogramKeysMax = 1000;
 constexpr size_t kDistinctHashesMax = 4096;
 
-Value first_items(Call& call, std::span<const Value> items) {
+Value first_items(FunctionCall& call, std::span<const Value> items) {
   return Value::array(items.first(std::min(items.size(), call.binding().limit)));
 }
 
-Value array_or_empty(Call&, Value state) {
+Value array_or_empty(FunctionCall&, Value state) {
   return Value::array(items_or_none(state));
 }
 
@@ -28,8 +28,8 @@ Value field_or_null(Value record, size_t index) {
   return record.is_null() ? record : record[index];
 }
 
-template <Value (*kMerge)(Call&, Value, Value)>
-Value merge_row(Call& call, Value state) {
+template <Value (*kMerge)(FunctionCall&, Value, Value)>
+Value merge_row(FunctionCall& call, Value state) {
   return kMerge(call, state, Value::array(call.arguments().first(1)));
 }
 
@@ -63,7 +63,7 @@ Status bind_collection_limit(Binding& binding, const Scope& scope) {
   return {};
 }
 
-Value merge_lists(Call& call, Value a, Value b) {
+Value merge_lists(FunctionCall& call, Value a, Value b) {
   return first_items(call, join_items(a, b, call.arena()));
 }
 
@@ -71,21 +71,21 @@ std::span<Value> without_items(std::span<const Value> items, size_t first, size_
   return join_items(Value::array(items.first(first)), Value::array(items.subspan(first + count)), arena);
 }
 
-Value remove_from_list(Call& call, Value list) {
+Value remove_from_list(FunctionCall& call, Value list) {
   for (size_t i = items_or_none(list).size(); i-- > 0;) {
     if (equal_values(list[i], call[0])) return Value::array(without_items(list.items(), i, 1, call.arena()));
   }
   return list;
 }
 
-Value add_to_set(Call& call, Value set) {
+Value add_to_set(FunctionCall& call, Value set) {
   for (const Value item : items_or_none(set)) {
     if (equal_values(item, call[0])) return set;
   }
   return merge_row<merge_lists>(call, set);
 }
 
-Value merge_sets(Call& call, Value a, Value b) {
+Value merge_sets(FunctionCall& call, Value a, Value b) {
   return first_items(call, keep_distinct(join_items(a, b, call.arena()), call.arena()));
 }
 
@@ -100,18 +100,18 @@ Status bind_top(Binding& binding, const Scope&) {
   return bind_kept_count(binding, columns);
 }
 
-Value merge_top(Call& call, Value a, Value b) {
+Value merge_top(FunctionCall& call, Value a, Value b) {
   return first_items(call, merge_sorted(a, b, -1, call.arena()));
 }
 
-Value add_to_top(Call& call, Value top) {
+Value add_to_top(FunctionCall& call, Value top) {
   if (call[0].is_null()) return top;
   const auto columns = call.arguments().first(call.size() - 1);
   const Value item = columns.size() > 1 ? Value::record(call.arena().copy(columns)) : call[0];
   return merge_top(call, top, Value::array({&item, 1}));
 }
 
-Value merge_distinct_top(Call& call, Value a, Value b) {
+Value merge_distinct_top(FunctionCall& call, Value a, Value b) {
   const auto all = merge_sorted(a, b, -1, call.arena());
   return first_items(call, {all.begin(), std::unique(all.begin(), all.end(), equal_values)});
 }
@@ -129,24 +129,24 @@ Status bind_by_offset(Binding& binding, const Scope&) {
   return has_count_argument(binding) ? bind_kept_count(binding, 1) : Status();
 }
 
-Value keep_one_end(Call& call, std::span<const Value> items, bool latest) {
+Value keep_one_end(FunctionCall& call, std::span<const Value> items, bool latest) {
   return latest ? Value::array(items.last(std::min(items.size(), call.binding().limit)))
                 : first_items(call, items);
 }
 
 template <bool kLatest>
-Value add_by_offset(Call& call, Value state) {
+Value add_by_offset(FunctionCall& call, Value state) {
   if (call[0].is_null() && call.arguments().back() != Value::boolean(false)) return state;
   const Value item = call.arena().record({Value::integer(call.context().offset), call[0]});
   return keep_one_end(call, join_items(state, Value::array({&item, 1}), call.arena()), kLatest);
 }
 
 template <bool kLatest>
-Value merge_by_offset(Call& call, Value a, Value b) {
+Value merge_by_offset(FunctionCall& call, Value a, Value b) {
   return keep_one_end(call, merge_sorted(a, b, 1, call.arena()), kLatest);
 }
 
-Value values_by_offset(Call& call, Value state) {
+Value values_by_offset(FunctionCall& call, Value state) {
   const auto values = call.arena().copy(items_or_none(state));
   for (Value& item : values) item = field_or_null(item, 1);
   if (has_count_argument(call.binding())) return Value::array(values);
@@ -168,7 +168,7 @@ Status bind_histogram(Binding& binding, const Scope&) {
 }
 
 /// Counts in `b` can be negative. A key is removed when its count reaches 0.
-Value merge_histograms(Call& call, Value a, Value b) {
+Value merge_histograms(FunctionCall& call, Value a, Value b) {
   const auto bits = [](Value count) {
     return count.is_null() ? 0 : static_cast<uint64_t>(count.as_integer());
   };
@@ -190,11 +190,11 @@ Value merge_histograms(Call& call, Value a, Value b) {
 }
 
 template <int kWeight>
-Value histogram_row(Call& call, Value state) {
+Value histogram_row(FunctionCall& call, Value state) {
   return merge_histograms(call, state, call.arena().map({call[0], Value::integer(kWeight)}));
 }
 
-Implementation from_histogram(Value (*result)(Call&, Value)) {
+Implementation from_histogram(Value (*result)(FunctionCall&, Value)) {
   return {.bind = bind_histogram, .steps = {histogram_row<1>, histogram_row<-1>, merge_histograms, result}};
 }
 
@@ -238,7 +238,7 @@ uint64_t hash_at(Value sketch, size_t i) {
   return i < hash_count(sketch) ? load_be<uint64_t>(&sketch.as_bytes()[i * sizeof(uint64_t)]) : UINT64_MAX;
 }
 
-Value merge_sketches(Call& call, Value a, Value b) {
+Value merge_sketches(FunctionCall& call, Value a, Value b) {
   const auto all =
       call.arena().allocate(std::min(hash_count(a) + hash_count(b), kDistinctHashesMax) * sizeof(uint64_t));
   size_t size = 0;
@@ -252,7 +252,7 @@ Value merge_sketches(Call& call, Value a, Value b) {
   return Value::bytes(all.first(size));
 }
 
-Value add_to_sketch(Call& call, Value sketch) {
+Value add_to_sketch(FunctionCall& call, Value sketch) {
   const uint64_t hash = stable_hash(call[0]);
   const size_t count = std::min(hash_count(sketch), kDistinctHashesMax);
   size_t place = 0;
@@ -270,7 +270,7 @@ Value add_to_sketch(Call& call, Value sketch) {
   return Value::bytes(grown);
 }
 
-Value count_of_sketch(Call&, Value sketch) {
+Value count_of_sketch(FunctionCall&, Value sketch) {
   if (hash_count(sketch) < kDistinctHashesMax) return count_value(hash_count(sketch));
   constexpr double kFull = kDistinctHashesMax;
   const double covered = (static_cast<double>(hash_at(sketch, kDistinctHashesMax - 1)) + 1) * 0x1p-64;
@@ -317,10 +317,11 @@ void add_collecting_aggregates(FunctionRegistry& registry) {
             by_offset<true>());
   group.add("HISTOGRAM(value STRING) MAP<STRING, BIGINT>",
             "How often each of the first 1,000 distinct values occurs.",
-            from_histogram([](Call&, Value state) { return Value::map(items_or_none(state)); }));
+            from_histogram([](FunctionCall&, Value state) { return Value::map(items_or_none(state)); }));
   group.add("ATTR(value T) T", "The value if it is the same in all rows, otherwise NULL.",
-            from_histogram(
-                [](Call&, Value state) { return items_or_none(state).size() == 2 ? state[0] : Value(); }));
+            from_histogram([](FunctionCall&, Value state) {
+              return items_or_none(state).size() == 2 ? state[0] : Value();
+            }));
   group.add(
       "COUNT_DISTINCT(value ANY) BIGINT",
       "The number of distinct values: exact below 4,096, then an estimate with a standard error of 1.6 %.",

@@ -9,14 +9,14 @@ namespace {
 
 constexpr size_t kCubeDimensionsMax = 16;
 
-Value array_contains(Call& call) {
+Value array_contains(FunctionCall& call) {
   for (const Value item : items_or_none(call[0])) {
     if (equal_values(item, call[1])) return Value::boolean(true);
   }
   return Value::boolean(false);
 }
 
-Value array_remove(Call& call) {
+Value array_remove(FunctionCall& call) {
   if (call[0].is_null()) return {};
   ValueList kept(call.context());
   for (const Value item : call.items(0)) {
@@ -25,18 +25,18 @@ Value array_remove(Call& call) {
   return Value::array(kept.values());
 }
 
-Value join_collections(Call& call) {
+Value join_collections(FunctionCall& call) {
   if (call[0].is_null() && call[1].is_null()) return {};
   const auto items = join_items(call[0], call[1], call.arena());
   return call.binding().result.id() == TypeId::map ? make_map(items, call.arena()) : Value::array(items);
 }
 
-Value distinct_items(Call& call) {
+Value distinct_items(FunctionCall& call) {
   return Value::array(
       keep_distinct(join_items(call[0], call.size() > 1 ? call[1] : Value(), call.arena()), call.arena()));
 }
 
-Value select_by_membership(Call& call, bool member) {
+Value select_by_membership(FunctionCall& call, bool member) {
   const auto others = call.arena().copy(call.items(1));
   sort_values(others);
   const auto less = [](Value a, Value b) { return compare_values(a, b) < 0; };
@@ -47,7 +47,7 @@ Value select_by_membership(Call& call, bool member) {
   return Value::array(keep_distinct(kept.values(), call.arena()));
 }
 
-Value array_sort(Call& call) {
+Value array_sort(FunctionCall& call) {
   const std::string direction = call.size() > 1 ? upper_case(call.text(1)) : "ASC";
   const auto items = call.arena().copy(call.items(0));
   sort_values(items);
@@ -61,7 +61,7 @@ Value array_sort(Call& call) {
   return Value::array(items);
 }
 
-Value array_join(Call& call) {
+Value array_join(FunctionCall& call) {
   if (call[0].is_null()) return {};
   const SqlType& type = call.binding().types[0];
   const std::string_view separator = call.size() == 1 ? "," : call[1].is_null() ? "" : call.text(1);
@@ -72,7 +72,7 @@ Value array_join(Call& call) {
   return call.copy_result(out);
 }
 
-Value array_slice(Call& call) {
+Value array_slice(FunctionCall& call) {
   if (call[0].is_null()) return {};
   const int64_t size = std::ssize(call.items(0));
   const int64_t begin = call[1].is_null() ? 0 : call.integer(1) - 1,
@@ -81,7 +81,7 @@ Value array_slice(Call& call) {
   return Value::array(call.items(0).subspan(static_cast<size_t>(begin), static_cast<size_t>(end - begin)));
 }
 
-Value generate_series(Call& call) {
+Value generate_series(FunctionCall& call) {
   const int64_t first = call.integer(0), last = call.integer(1);
   const int64_t step = call.size() > 2 ? call.integer(2) : first <= last ? 1 : -1;
   if (step == 0 || (step > 0 ? first > last : first < last))
@@ -95,13 +95,13 @@ Value generate_series(Call& call) {
   return Value::array(items);
 }
 
-Value zip_to_map(Call& call) {
+Value zip_to_map(FunctionCall& call) {
   const auto entries = call.arena().values(2 * std::min(call.items(0).size(), call.items(1).size()));
   for (size_t i = 0; i < entries.size(); ++i) entries[i] = call[i % 2][i / 2];
   return make_map(entries, call.arena());
 }
 
-Value map_entries(Call& call) {
+Value map_entries(FunctionCall& call) {
   const auto entries = entries_of(call[0], call.arena());
   if (call.size() > 1 && call[1].as_boolean()) sort_values(entries);
   return Value::array(entries);
@@ -113,7 +113,7 @@ Status bind_map_entries(Binding& binding, const Scope&) {
   return {};
 }
 
-Value cube_explode(Call& call) {
+Value cube_explode(FunctionCall& call) {
   size_t dimensions = 0;
   for (const Value item : call.items(0)) dimensions += item.is_null() ? 0u : 1u;
   if (dimensions > kCubeDimensionsMax) return call.fail("there are too many items");
@@ -134,7 +134,7 @@ Value cube_explode(Call& call) {
 void add_collection_functions(FunctionRegistry& registry) {
   const FunctionGroup arrays{registry, "ARRAY"};
   arrays.add("ARRAY_LENGTH(items ARRAY<T>) INTEGER", "The number of items.",
-             [](Call& call) { return count_value(call.items(0).size()); });
+             [](FunctionCall& call) { return count_value(call.items(0).size()); });
   arrays.add("ARRAY_CONTAINS(items ARRAY<T>, item T) BOOLEAN",
              "Whether the array has the item, which can be NULL. False for a NULL array.",
              {.body = array_contains, .takes_null = true});
@@ -148,13 +148,13 @@ void add_collection_functions(FunctionRegistry& registry) {
   arrays.add("ARRAY_UNION(a ARRAY<T>, b ARRAY<T>) ARRAY<T>", "The distinct items of a and b.",
              distinct_items);
   arrays.add("ARRAY_INTERSECT(a ARRAY<T>, b ARRAY<T>) ARRAY<T>", "The distinct items of a that are in b.",
-             [](Call& call) { return select_by_membership(call, true); });
+             [](FunctionCall& call) { return select_by_membership(call, true); });
   arrays.add("ARRAY_EXCEPT(a ARRAY<T>, b ARRAY<T>) ARRAY<T>", "The distinct items of a that are not in b.",
-             [](Call& call) { return select_by_membership(call, false); });
+             [](FunctionCall& call) { return select_by_membership(call, false); });
   arrays.add("ARRAY_MAX(items ARRAY<SCALAR>) SCALAR", "The highest item that is not NULL.",
-             [](Call& call) { return extreme_of(call.items(0), 1); });
+             [](FunctionCall& call) { return extreme_of(call.items(0), 1); });
   arrays.add("ARRAY_MIN(items ARRAY<SCALAR>) SCALAR", "The lowest item that is not NULL.",
-             [](Call& call) { return extreme_of(call.items(0), -1); });
+             [](FunctionCall& call) { return extreme_of(call.items(0), -1); });
   arrays.add("ARRAY_SORT(items ARRAY<SCALAR>, direction STRING?) ARRAY<SCALAR>",
              "Sorts 'ASC' (the default) or 'DESC'. NULLs come last.", array_sort);
   arrays.add("ARRAY_JOIN(items ARRAY<SCALAR>, separator STRING?) STRING",
@@ -175,9 +175,9 @@ void add_collection_functions(FunctionRegistry& registry) {
            "A STRUCT with the fields K and V for each entry, optionally sorted by key.",
            {map_entries, bind_map_entries});
   maps.add("MAP_KEYS(map MAP<K, V>) ARRAY<K>", "The keys.",
-           [](Call& call) { return map_column(call[0], 0, call.arena()); });
+           [](FunctionCall& call) { return map_column(call[0], 0, call.arena()); });
   maps.add("MAP_VALUES(map MAP<K, V>) ARRAY<V>", "The values.",
-           [](Call& call) { return map_column(call[0], 1, call.arena()); });
+           [](FunctionCall& call) { return map_column(call[0], 1, call.arena()); });
   maps.add("MAP_UNION(a MAP<K, V>, b MAP<K, V>) MAP<K, V>",
            "The entries of both; b wins for a shared key. NULL only if both are.",
            {.body = join_collections, .takes_null = true});

@@ -27,7 +27,7 @@ void append_hex_digits(ByteView bytes, bool upper, std::string& out) {
 }
 
 /// Also reads 0x1f and X'1f'. Only after 0x may the number of digits be odd.
-Value bytes_from_hex(Call& call, std::string_view text) {
+Value bytes_from_hex(FunctionCall& call, std::string_view text) {
   if (text.size() > 2 && text.ends_with('\'') && (take_prefix(text, "X'") || take_prefix(text, "x'")))
     text.remove_suffix(1);
   if (!take_prefix(text, "0x") && text.size() % 2 != 0) return call.fail("the text is not valid hex");
@@ -42,7 +42,7 @@ Value bytes_from_hex(Call& call, std::string_view text) {
   return Value::bytes(bytes);
 }
 
-Value text_to_bytes(Call& call) {
+Value text_to_bytes(FunctionCall& call) {
   std::string_view text = call.text(0);
   const std::string encoding = lower_case(call.text(1));
   if (encoding == "utf8") return Value::bytes(as_bytes(text));
@@ -65,7 +65,7 @@ Value text_to_bytes(Call& call) {
 }
 
 /// The encoding is the last argument.
-Value bytes_to_text(Call& call, Value bytes, bool upper_hex) {
+Value bytes_to_text(FunctionCall& call, Value bytes, bool upper_hex) {
   if (bytes.is_null()) return {};
   const std::string encoding = lower_case(call.text(call.size() - 1));
   if (encoding == "utf8") return Value::string(valid_utf8(bytes.as_string(), call.arena()));
@@ -82,7 +82,7 @@ Value bytes_to_text(Call& call, Value bytes, bool upper_hex) {
   return call.copy_result(out);
 }
 
-Value number_from_bytes(Call& call) {
+Value number_from_bytes(FunctionCall& call) {
   const TypeId type = call.binding().result.id();
   const ByteView bytes = call[0].as_bytes();
   const size_t size = type == TypeId::integer ? 4 : 8;
@@ -95,14 +95,14 @@ Value number_from_bytes(Call& call) {
   return type == TypeId::real ? Value::real(std::bit_cast<double>(bits)) : wrap_integer(bits, type);
 }
 
-Value character_of(Call& call, int64_t code) {
+Value character_of(FunctionCall& call, int64_t code) {
   if (code < 0 || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return {};
   std::string out;
   append_code_point(static_cast<char32_t>(code), out);
   return call.copy_result(out);
 }
 
-Value character_of_escape(Call& call) {
+Value character_of_escape(FunctionCall& call) {
   const std::string_view text = call.text(0);
   const auto unit_at = [&](size_t at) -> int64_t {
     return text.substr(at, 2) == "\\u" ? read_hex(text.substr(at + 2, 4)).value_or(UINT32_MAX) : UINT32_MAX;
@@ -114,7 +114,7 @@ Value character_of_escape(Call& call) {
                     : Value();
 }
 
-Value md5_text(Call& call) {
+Value md5_text(FunctionCall& call) {
   uint8_t digest[16];
   if (EVP_Digest(call.text(0).data(), call.text(0).size(), digest, nullptr, EVP_md5(), nullptr) != 1)
     return call.fail("OpenSSL does not allow this digest");
@@ -131,12 +131,12 @@ void add_encoding_functions(FunctionRegistry& registry) {
               text_to_bytes);
   strings.add("FROM_BYTES(data BYTES, encoding STRING) STRING",
               "Writes 'hex' (in upper case), 'base64', 'utf8' or 'ascii'.",
-              [](Call& call) { return bytes_to_text(call, call[0], true); });
+              [](FunctionCall& call) { return bytes_to_text(call, call[0], true); });
   strings.add("ENCODE(text STRING, from STRING, to STRING) STRING",
               "TO_BYTES, then FROM_BYTES, but with hex in lower case.",
-              [](Call& call) { return bytes_to_text(call, text_to_bytes(call), false); });
+              [](FunctionCall& call) { return bytes_to_text(call, text_to_bytes(call), false); });
   strings.add("CHR(code INTEGER) STRING", "The character with this code point or \\uXXXX escape, or NULL.",
-              [](Call& call) { return character_of(call, call.integer(0)); });
+              [](FunctionCall& call) { return character_of(call, call.integer(0)); });
   strings.add("CHR(escape STRING) STRING", "", character_of_escape);
   strings.add("MD5(text TEXT) STRING", "The MD5 digest in hex.", md5_text);
 

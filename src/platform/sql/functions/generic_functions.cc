@@ -5,19 +5,19 @@
 namespace millrace::sql {
 namespace {
 
-Value first_non_null(Call& call) {
+Value first_non_null(FunctionCall& call) {
   Value value;
   for (size_t i = 0; i < call.size() && value.is_null(); ++i) value = call.evaluate(i);
   return value;
 }
 
-Value transform_array(Call& call) {
+Value transform_array(FunctionCall& call) {
   const auto items = call.arena().copy(call.items(0));
   for (Value& item : items) item = call.invoke(1, {item});
   return Value::array(items);
 }
 
-Value transform_map(Call& call) {
+Value transform_map(FunctionCall& call) {
   const auto old = call.items(0);
   const auto entries = call.arena().values(old.size());
   for (size_t i = 0; i < old.size(); i += 2) {
@@ -27,7 +27,7 @@ Value transform_map(Call& call) {
   return make_map(entries, call.arena());
 }
 
-Value filter_collection(Call& call) {
+Value filter_collection(FunctionCall& call) {
   const bool map = call[0].kind() == serde::Kind::map;
   const auto items = call.arena().copy(call.items(0));
   size_t kept = 0;
@@ -40,7 +40,7 @@ Value filter_collection(Call& call) {
   return map ? Value::map(items.first(kept)) : Value::array(items.first(kept));
 }
 
-Value reduce_collection(Call& call) {
+Value reduce_collection(FunctionCall& call) {
   Value state = call[1];
   if (state.is_null()) return state;
   const bool map = call[0].kind() == serde::Kind::map;
@@ -59,9 +59,10 @@ void add_generic_functions(FunctionRegistry& registry) {
                   {.body = first_non_null, .lazy = true});
   conditional.add("IFNULL(value T, alternative T) T", "COALESCE with two arguments.",
                   {.body = first_non_null, .lazy = true});
-  conditional.add("NULLIF(a T, b T) T", "NULL if a equals b, otherwise a.",
-                  {.body = [](Call& call) { return equal_values(call[0], call[1]) ? Value() : call[0]; },
-                   .takes_null = true});
+  conditional.add(
+      "NULLIF(a T, b T) T", "NULL if a equals b, otherwise a.",
+      {.body = [](FunctionCall& call) { return equal_values(call[0], call[1]) ? Value() : call[0]; },
+       .takes_null = true});
 
   const FunctionGroup lambdas{registry, "LAMBDA"};
   lambdas.add("TRANSFORM(items ARRAY<T>, item (T) => U) ARRAY<U>",

@@ -17,7 +17,7 @@ struct JsonCache {
 };
 
 /// Nothing if `text` is not JSON.
-std::optional<Value> decode_json_text(Call& call, std::string_view text) {
+std::optional<Value> decode_json_text(FunctionCall& call, std::string_view text) {
   const auto value = call.cache<JsonCache>().decoder->decode(as_bytes(text), call.arena());
   if (!value || !call.context().charge_for(*value)) return std::nullopt;
   return *value;
@@ -35,7 +35,7 @@ std::string_view take_json_token(std::string_view& json) {
 }
 
 /// The argument without white space. Invalid JSON fails the call and gives the empty text.
-std::string_view compact_json(Call& call, size_t argument) {
+std::string_view compact_json(FunctionCall& call, size_t argument) {
   std::string_view json = call.text(argument);
   if (!decode_json_text(call, json)) {
     call.fail("the text is not valid JSON");
@@ -51,14 +51,14 @@ std::string_view compact_json(Call& call, size_t argument) {
 }
 
 /// The content of a JSON string; other JSON is unchanged.
-Value unquote_json(Call& call, std::string_view json) {
+Value unquote_json(FunctionCall& call, std::string_view json) {
   if (!json.starts_with('"')) return Value::string(json);
   if (json.find('\\') == json.npos) return Value::string(json.substr(1, json.size() - 2));
   return decode_json_text(call, json).value_or(Value());
 }
 
 /// The texts of the items of a compact array, or the names and texts of the members of an object.
-std::span<Value> json_children(Call& call, std::string_view json) {
+std::span<Value> json_children(FunctionCall& call, std::string_view json) {
   ValueList children(call.context());
   json.remove_prefix(1);
   const char* start = json.data();
@@ -94,7 +94,7 @@ Value take_path_step(std::string_view& path) {
   return take_prefix(path, "]") ? step : Value();
 }
 
-Value extract_json_field(Call& call) {
+Value extract_json_field(FunctionCall& call) {
   std::string_view json = compact_json(call, 0), path = call.text(1);
   take_prefix(path, "$");
   while (!path.empty()) {
@@ -120,26 +120,26 @@ Value extract_json_field(Call& call) {
   return json == "null" ? Value() : unquote_json(call, json);
 }
 
-Value json_items(Call& call) {
+Value json_items(FunctionCall& call) {
   const std::string_view json = compact_json(call, 0);
   return json.starts_with('[') ? Value::array(json_children(call, json)) : Value();
 }
 
-Value json_array_length(Call& call) {
+Value json_array_length(FunctionCall& call) {
   const Value items = json_items(call);
   return items.is_null() ? items : count_value(items.items().size());
 }
 
-Value json_records(Call& call) {
+Value json_records(FunctionCall& call) {
   const std::string_view json = compact_json(call, 0);
   return json.starts_with('{') ? make_map(json_children(call, json), call.arena()) : Value();
 }
 
-Value is_json_string(Call& call) {
+Value is_json_string(FunctionCall& call) {
   return Value::boolean(!call[0].is_null() && decode_json_text(call, call.text(0)));
 }
 
-Value json_array_contains(Call& call) {
+Value json_array_contains(FunctionCall& call) {
   const auto comparable = [&](Value value) {
     if (value.kind() == serde::Kind::integer) return Value::decimal(value.as_integer(), 0);
     const bool finite = value.kind() == serde::Kind::real && std::isfinite(value.as_real());
@@ -154,7 +154,7 @@ Value json_array_contains(Call& call) {
   return Value::boolean(false);
 }
 
-Value json_concat(Call& call) {
+Value json_concat(FunctionCall& call) {
   const auto parts = call.arena().values(call.size());
   bool objects = true;
   for (size_t i = 0; i < parts.size(); ++i) {
@@ -179,7 +179,7 @@ Value json_concat(Call& call) {
 }
 
 /// A value that needs no schema to be written: dates and keys are strings, and a STRUCT is a map.
-Value self_describing(const SqlType& type, Value value, Context& context) {
+Value self_describing(const SqlType& type, Value value, RowContext& context) {
   if (type.is_temporal()) return cast_value(value, type, TypeId::string, context);
   if (value.is_null() || !type.is_nested()) return value;
   const bool named = type.id() == TypeId::structure;
@@ -193,7 +193,7 @@ Value self_describing(const SqlType& type, Value value, Context& context) {
   return type.id() == TypeId::array ? Value::array(items) : Value::map(items);
 }
 
-Value to_json_string(Call& call) {
+Value to_json_string(FunctionCall& call) {
   const SqlType& type = call.binding().types[0];
   if (!call.context().charge(text_cost(type, call[0]))) return {};
   std::string& out = call.buffer();
@@ -220,7 +220,7 @@ void add_json_functions(FunctionRegistry& registry) {
   json.add("JSON_ITEMS(json STRING) ARRAY<STRING>", "Each item as JSON; NULL unless it is an array.",
            json_items);
   json.add("JSON_KEYS(json STRING) ARRAY<STRING>", "The names of the members; NULL unless it is an object.",
-           [](Call& call) { return map_column(json_records(call), 0, call.arena()); });
+           [](FunctionCall& call) { return map_column(json_records(call), 0, call.arena()); });
   json.add("JSON_RECORDS(json STRING) MAP<STRING, STRING>",
            "Each member as JSON; NULL unless it is an object.", json_records);
   json.add("JSON_CONCAT(first STRING, others STRING...) STRING",

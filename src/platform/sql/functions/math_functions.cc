@@ -14,17 +14,17 @@ namespace {
 constexpr double kRadiansPerDegree = std::numbers::pi / 180;
 
 template <double (*kFunction)(double)>
-Value of_real(Call& call) {
+Value of_real(FunctionCall& call) {
   return Value::real(kFunction(call.real(0)));
 }
 
-Value absolute_value(Call& call) {
+Value absolute_value(FunctionCall& call) {
   const SqlType& type = call.binding().result;
   if (type.id() == TypeId::real) return Value::real(std::abs(call.real(0)));
   return compare_values(call[0], zero_of(type)) < 0 ? negate_number(call[0], type, call.context()) : call[0];
 }
 
-Value sign_of(Call& call) {
+Value sign_of(FunctionCall& call) {
   if (call[0].kind() == serde::Kind::real && std::isnan(call.real(0))) return Value::integer(0);
   return Value::integer(compare_values(call[0], zero_of(call.binding().types[0])));
 }
@@ -36,7 +36,7 @@ double round_real(double number, Rounding rounding) {
   return rounding == Rounding::half_ceiling && number - below >= 0.5 ? below + 1 : below;
 }
 
-Value round_number(Call& call, Rounding rounding) {
+Value round_number(FunctionCall& call, Rounding rounding) {
   const SqlType& type = call.binding().result;
   Value number = call[0];
   if (number.kind() == serde::Kind::real) {
@@ -66,13 +66,13 @@ Status bind_rounded(Binding& binding, const Scope& scope) {
   return bind_carry(binding, scope);
 }
 
-Value logarithm_to_base(Call& call) {
+Value logarithm_to_base(FunctionCall& call) {
   const double base = call.real(0);
   return Value::real(base <= 0 || base == 1 ? std::nan("") : std::log(call.real(1)) / std::log(base));
 }
 
 /// The haversine formula.
-Value geo_distance(Call& call) {
+Value geo_distance(FunctionCall& call) {
   const std::string unit = call.size() > 4 ? lower_case(call.text(4)) : "km";
   const bool miles = unit == "mi" || unit == "mile" || unit == "miles";
   if (!miles && unit != "km" && !unit.starts_with("kilomet"))
@@ -96,47 +96,47 @@ void add_math_functions(FunctionRegistry& registry) {
   math.add("ABS(x NUMBER) NUMBER", "The number without its sign.", absolute_value);
   math.add("SIGN(x NUMBER) INTEGER", "-1, 0 or 1.", sign_of);
   math.add("CEIL(x NUMBER) NUMBER", "Rounds up to a whole number.",
-           {[](Call& call) { return round_number(call, Rounding::ceiling); }, bind_carry});
+           {[](FunctionCall& call) { return round_number(call, Rounding::ceiling); }, bind_carry});
   math.add("FLOOR(x NUMBER) NUMBER", "Rounds down to a whole number.",
-           {[](Call& call) { return round_number(call, Rounding::floor); }, bind_carry});
+           {[](FunctionCall& call) { return round_number(call, Rounding::floor); }, bind_carry});
   math.add("ROUND(x NUMBER, places INTEGER?) NUMBER",
            "Rounds to the nearest; a tie goes up, so -1.5 gives -1. Negative places round to tens, hundreds "
            "and so on. An INTEGER, and a DOUBLE without places, give a BIGINT.",
-           {[](Call& call) { return round_number(call, Rounding::half_ceiling); }, bind_rounded});
+           {[](FunctionCall& call) { return round_number(call, Rounding::half_ceiling); }, bind_rounded});
   math.add("TRUNC(x NUMBER, places INTEGER?) NUMBER", "Like ROUND, but toward zero.",
-           {[](Call& call) { return round_number(call, Rounding::down); }, bind_rounded});
+           {[](FunctionCall& call) { return round_number(call, Rounding::down); }, bind_rounded});
   math.add("GREATEST(first SCALAR, others SCALAR...) SCALAR", "The highest argument that is not NULL.",
-           {.body = [](Call& call) { return extreme_of(call.arguments(), 1); }, .takes_null = true});
+           {.body = [](FunctionCall& call) { return extreme_of(call.arguments(), 1); }, .takes_null = true});
   math.add("LEAST(first SCALAR, others SCALAR...) SCALAR", "The lowest argument that is not NULL.",
-           {.body = [](Call& call) { return extreme_of(call.arguments(), -1); }, .takes_null = true});
+           {.body = [](FunctionCall& call) { return extreme_of(call.arguments(), -1); }, .takes_null = true});
 
   math.add("SQRT(x DOUBLE) DOUBLE", "The square root.", of_real<::sqrt>);
   // cbrt() of the C library is not exact for cubes such as 27.
-  math.add("CBRT(x DOUBLE) DOUBLE", "The cube root.", [](Call& call) {
+  math.add("CBRT(x DOUBLE) DOUBLE", "The cube root.", [](FunctionCall& call) {
     return Value::real(static_cast<double>(std::cbrt(static_cast<long double>(call.real(0)))));
   });
   math.add("EXP(x DOUBLE) DOUBLE", "e to the power of x.", of_real<::exp>);
   math.add("POWER(x DOUBLE, y DOUBLE) DOUBLE", "x to the power of y.",
-           [](Call& call) { return Value::real(std::pow(call.real(0), call.real(1))); });
+           [](FunctionCall& call) { return Value::real(std::pow(call.real(0), call.real(1))); });
   math.add("LN(x DOUBLE) DOUBLE", "The natural logarithm.", of_real<::log>);
   math.add("LOG(x DOUBLE) DOUBLE", "The logarithm, by default to the base 10.", of_real<::log10>);
   math.add("LOG(base DOUBLE, x DOUBLE) DOUBLE", "", logarithm_to_base);
 
-  math.add("PI() DOUBLE", "3.141592653589793.", [](Call&) { return Value::real(std::numbers::pi); });
+  math.add("PI() DOUBLE", "3.141592653589793.", [](FunctionCall&) { return Value::real(std::numbers::pi); });
   math.add("DEGREES(radians DOUBLE) DOUBLE", "The angle in degrees.",
-           [](Call& call) { return Value::real(call.real(0) * (180 / std::numbers::pi)); });
+           [](FunctionCall& call) { return Value::real(call.real(0) * (180 / std::numbers::pi)); });
   math.add("RADIANS(degrees DOUBLE) DOUBLE", "The angle in radians.",
-           [](Call& call) { return Value::real(call.real(0) * kRadiansPerDegree); });
+           [](FunctionCall& call) { return Value::real(call.real(0) * kRadiansPerDegree); });
   math.add("SIN(radians DOUBLE) DOUBLE", "The sine.", of_real<::sin>);
   math.add("COS(radians DOUBLE) DOUBLE", "The cosine.", of_real<::cos>);
   math.add("TAN(radians DOUBLE) DOUBLE", "The tangent.", of_real<::tan>);
   math.add("COT(radians DOUBLE) DOUBLE", "The cotangent.",
-           [](Call& call) { return Value::real(1 / std::tan(call.real(0))); });
+           [](FunctionCall& call) { return Value::real(1 / std::tan(call.real(0))); });
   math.add("ASIN(x DOUBLE) DOUBLE", "The inverse sine, in radians.", of_real<::asin>);
   math.add("ACOS(x DOUBLE) DOUBLE", "The inverse cosine, in radians.", of_real<::acos>);
   math.add("ATAN(x DOUBLE) DOUBLE", "The inverse tangent, in radians.", of_real<::atan>);
   math.add("ATAN2(y DOUBLE, x DOUBLE) DOUBLE", "The angle of the point (x, y), in radians.",
-           [](Call& call) { return Value::real(std::atan2(call.real(0), call.real(1))); });
+           [](FunctionCall& call) { return Value::real(std::atan2(call.real(0), call.real(1))); });
   math.add("SINH(x DOUBLE) DOUBLE", "The hyperbolic sine.", of_real<::sinh>);
   math.add("COSH(x DOUBLE) DOUBLE", "The hyperbolic cosine.", of_real<::cosh>);
   math.add("TANH(x DOUBLE) DOUBLE", "The hyperbolic tangent.", of_real<::tanh>);

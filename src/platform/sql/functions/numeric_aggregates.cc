@@ -14,24 +14,24 @@ namespace {
 /// Room in a DECIMAL sum for ten billion of the highest values.
 constexpr int32_t kSumExtraDigits = 10;
 
-Value sum_or_zero(Call& call, Value sum) {
+Value sum_or_zero(FunctionCall& call, Value sum) {
   return sum.is_null() ? zero_of(call.binding().result) : sum;
 }
 
 template <int kWeight>
-Value add_to_sum(Call& call, Value sum, Value number) {
+Value add_to_sum(FunctionCall& call, Value sum, Value number) {
   if (number.is_null()) return sum;
   return calculate(kWeight > 0 ? Arithmetic::add : Arithmetic::subtract, sum_or_zero(call, sum), number,
                    call.binding().result, call.context());
 }
 
 template <int kWeight>
-Value count_row(Call& call, Value count) {
+Value count_row(FunctionCall& call, Value count) {
   return add_to_sum<kWeight>(call, count, Value::integer(1));
 }
 
 template <int kWeight>
-Value sum_row(Call& call, Value sum) {
+Value sum_row(FunctionCall& call, Value sum) {
   for (const Value number : call[0].kind() == serde::Kind::array ? call.items(0) : call.arguments())
     sum = add_to_sum<kWeight>(call, sum, number);
   return sum;
@@ -46,12 +46,12 @@ Status bind_sum(Binding& binding, const Scope&) {
 }
 
 template <int kDirection>
-Value merge_extremes(Call&, Value a, Value b) {
+Value merge_extremes(FunctionCall&, Value a, Value b) {
   return extreme_of(std::array{a, b}, kDirection);
 }
 
 template <int kDirection>
-Value extreme_row(Call& call, Value best) {
+Value extreme_row(FunctionCall& call, Value best) {
   return merge_extremes<kDirection>(call, best, call[0]);
 }
 
@@ -82,7 +82,7 @@ Moments read_moments(Value state) {
 }
 
 /// The pairwise update of Chan, Golub and LeVeque, which stays accurate if the mean is far from zero.
-Value combine_moments(Call& call, const Moments& a, const Moments& b) {
+Value combine_moments(FunctionCall& call, const Moments& a, const Moments& b) {
   Moments sum{a.count + b.count, a.sum_x + b.sum_x, 0, a.sum_y + b.sum_y, 0, 0};
   if (sum.count <= 0) return {};
   if (sum.count > 1) {
@@ -98,41 +98,41 @@ Value combine_moments(Call& call, const Moments& a, const Moments& b) {
 }
 
 template <int kWeight>
-Value moments_row(Call& call, Value state) {
+Value moments_row(FunctionCall& call, Value state) {
   return combine_moments(call, read_moments(state),
                          {.count = kWeight,
                           .sum_x = kWeight * call.real(0),
                           .sum_y = call.size() > 1 ? kWeight * call.real(1) : 0});
 }
 
-Value merge_moments(Call& call, Value a, Value b) {
+Value merge_moments(FunctionCall& call, Value a, Value b) {
   return combine_moments(call, read_moments(a), read_moments(b));
 }
 
-Value mean_of(Call&, Value state) {
+Value mean_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
   return Value::real(moments.count > 0 ? moments.sum_x / moments.count : 0);
 }
 
-Value deviation_of(Call&, Value state) {
+Value deviation_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
   return Value::real(moments.count > 1 ? std::sqrt(moments.xx / (moments.count - 1)) : 0);
 }
 
-Value correlation_of(Call&, Value state) {
+Value correlation_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
   const double spread = std::sqrt(moments.xx * moments.yy);
   return Value::real(spread > 0 ? std::clamp(moments.xy / spread, -1.0, 1.0) : std::nan(""));
 }
 
-Value summary_of(Call& call, Value state) {
+Value summary_of(FunctionCall& call, Value state) {
   const Moments moments = read_moments(state);
   return call.arena().map({Value::string("sample_size"), Value::real(moments.count), Value::string("sum"),
                            Value::real(moments.sum_x), Value::string("mean"), mean_of(call, state)});
 }
 
 template <size_t kMembers>
-Implementation statistic(Value (*result)(Call&, Value)) {
+Implementation statistic(Value (*result)(FunctionCall&, Value)) {
   return {.bind = bind_moments<kMembers>, .steps = {moments_row<1>, moments_row<-1>, merge_moments, result}};
 }
 

@@ -24,7 +24,7 @@ class RandomPool {
   size_t left_ = 0;
 };
 
-Value random_fraction(Call& call) {
+Value random_fraction(FunctionCall& call) {
   return Value::real(static_cast<double>(call.cache<RandomPool>().next() >> 11) * 0x1p-53);
 }
 
@@ -36,13 +36,13 @@ Value uuid_text(uint64_t high, uint64_t low, Arena& arena) {
 }
 
 /// Version 4, variant 2 (RFC 9562).
-Value random_uuid(Call& call) {
+Value random_uuid(FunctionCall& call) {
   auto& pool = call.cache<RandomPool>();
   const uint64_t high = (pool.next() & ~uint64_t{0xf000}) | 0x4000;
   return uuid_text(high, pool.next() >> 2 | uint64_t{1} << 63, call.arena());
 }
 
-Value uuid_of_bytes(Call& call) {
+Value uuid_of_bytes(FunctionCall& call) {
   const ByteView bytes = call[0].as_bytes();
   if (bytes.size() != 16) return {};
   return uuid_text(load_be<uint64_t>(&bytes[0]), load_be<uint64_t>(&bytes[8]), call.arena());

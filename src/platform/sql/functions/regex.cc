@@ -110,7 +110,7 @@ struct Regex::State {
   pcre2_match_data* match = nullptr;
   pcre2_match_context* limits = nullptr;
 
-  Context* context = nullptr;
+  RowContext* context = nullptr;
   std::string_view text;
   std::string_view skipped;
   size_t match_end = 0;
@@ -122,7 +122,7 @@ struct Regex::State {
 Regex::Regex() = default;
 Regex::~Regex() = default;
 
-Status Regex::compile(std::string_view pattern, Context& context) {
+Status Regex::compile(std::string_view pattern, RowContext& context) {
   if (state_ && state_->pattern == pattern) return {};
   TRY(pcre().library.status());
   if (pattern.size() > kRegexBytesMax || !context.charge(kRegexCompileCost + 64 * pattern.size()))
@@ -158,7 +158,7 @@ std::optional<size_t> Regex::group_named(std::string_view name) const {
   return static_cast<size_t>(number);
 }
 
-void Regex::start(std::string_view text, Context& context) {
+void Regex::start(std::string_view text, RowContext& context) {
   state_->context = &context;
   state_->text = text.empty() ? "" : valid_utf8(text, context.arena);
   state_->match_end = state_->position = state_->steps = 0;

@@ -12,12 +12,12 @@ class Regex {
   ~Regex();
 
   /// Cheap if the pattern is the previous one. The other functions need a compiled pattern.
-  Status compile(std::string_view pattern, Context& context);
+  Status compile(std::string_view pattern, RowContext& context);
   size_t group_count() const;
   std::optional<size_t> group_named(std::string_view name) const;
 
   /// Each step of matching is charged to `context`.
-  void start(std::string_view text, Context& context);
+  void start(std::string_view text, RowContext& context);
   /// False at the end of the text, or if the context has failed.
   bool find();
   /// A STRING, or NULL if the group was not part of the match. Group 0 is the whole match.

@@ -12,7 +12,7 @@ struct RegexCache {
 };
 
 /// The first two arguments are the pattern and the text, in either order. Returns nullptr after a failure.
-Regex* start_search(Call& call, size_t pattern) {
+Regex* start_search(FunctionCall& call, size_t pattern) {
   Regex& regex = call.cache<RegexCache>().regex;
   if (const Status compiled = regex.compile(call.text(pattern), call.context()); !compiled) {
     call.fail(compiled.error().message);
@@ -26,11 +26,11 @@ template <size_t kPattern>
 Status check_regex(Binding& binding, const Scope&) {
   const Value pattern = binding.constants[kPattern].value_or(Value());
   Arena arena;
-  Context context({}, arena);
+  RowContext context({}, arena);
   return pattern.is_null() ? Status() : Regex().compile(pattern.as_string(), context);
 }
 
-Value extract_matches(Call& call) {
+Value extract_matches(FunctionCall& call) {
   Regex* regex = start_search(call, 0);
   const size_t group = call.size() > 2 ? static_cast<size_t>(call.integer(2)) : 0;
   if (regex == nullptr || group > regex->group_count()) return {};
@@ -52,7 +52,7 @@ std::optional<size_t> take_group_reference(std::string_view& text, const Regex& 
   return group;
 }
 
-void append_replacement(Call& call, const Regex& regex, std::string& out) {
+void append_replacement(FunctionCall& call, const Regex& regex, std::string& out) {
   std::string_view rest = call.text(2);
   call.context().charge(rest.size());
   while (!rest.empty() && !call.context().failed()) {
@@ -69,7 +69,7 @@ void append_replacement(Call& call, const Regex& regex, std::string& out) {
   }
 }
 
-Value replace_matches(Call& call) {
+Value replace_matches(FunctionCall& call) {
   Regex* regex = start_search(call, 1);
   if (regex == nullptr) return {};
   std::string& out = call.cache<RegexCache>().out;
@@ -78,7 +78,7 @@ Value replace_matches(Call& call) {
   return call.copy_result(out.append(regex->skipped()));
 }
 
-Value split_at_matches(Call& call) {
+Value split_at_matches(FunctionCall& call) {
   Regex* regex = start_search(call, 1);
   if (regex == nullptr) return {};
   ValueList pieces(call.context());

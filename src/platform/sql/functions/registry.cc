@@ -47,7 +47,8 @@ void FunctionGroup::add(const char* declaration, const char* description,
   ASSERT(added.ok());
 }
 
-void FunctionGroup::add(const char* declaration, const char* description, Value (*body)(Call&)) const {
+void FunctionGroup::add(const char* declaration, const char* description,
+                        Value (*body)(FunctionCall&)) const {
   add(declaration, description, Implementation{.body = body});
 }
 

@@ -57,7 +57,7 @@ struct FunctionGroup {
   FunctionKind kind = FunctionKind::scalar;
 
   void add(const char* declaration, const char* description, const Implementation& implementation) const;
-  void add(const char* declaration, const char* description, Value (*body)(Call&)) const;
+  void add(const char* declaration, const char* description, Value (*body)(FunctionCall&)) const;
 };
 
 }  // namespace millrace::sql

@@ -34,7 +34,7 @@ size_t find_text(std::string_view text, std::string_view part, size_t from = 0) 
 }
 
 /// At least one piece. An empty delimiter separates all characters.
-std::span<Value> split_text(Value text, std::string_view delimiter, Context& context) {
+std::span<Value> split_text(Value text, std::string_view delimiter, RowContext& context) {
   ValueList pieces(context);
   for (std::string_view rest = text.as_string(); !context.failed();) {
     size_t end = find_text(rest, delimiter);
@@ -49,7 +49,7 @@ std::span<Value> split_text(Value text, std::string_view delimiter, Context& con
 }
 
 /// Skips NULLs.
-Value join_text(Call& call, std::span<const Value> pieces, std::string_view separator) {
+Value join_text(FunctionCall& call, std::span<const Value> pieces, std::string_view separator) {
   if (!call.context().charge(pieces.size() * separator.size())) return {};
   std::string& out = call.buffer();
   std::string_view before = "";
@@ -59,11 +59,11 @@ Value join_text(Call& call, std::span<const Value> pieces, std::string_view sepa
   return call.copy_result(out);
 }
 
-Value concat_with_separator(Call& call) {
+Value concat_with_separator(FunctionCall& call) {
   return call[0].is_null() ? Value() : join_text(call, call.arguments().subspan(1), call.text(0));
 }
 
-Value replace_text(Call& call) {
+Value replace_text(FunctionCall& call) {
   auto pieces = split_text(call[0], call.text(1), call.context());
   if (call.text(1).empty()) {  // also matches at both ends
     if (call.text(0).empty()) return call[2];
@@ -73,7 +73,7 @@ Value replace_text(Call& call) {
   return join_text(call, pieces, call.text(2));
 }
 
-Value split_to_map(Call& call) {
+Value split_to_map(FunctionCall& call) {
   if (call.text(1).empty() || call.text(2).empty()) return {};
   ValueList entries(call.context());
   for (const Value entry : split_text(call[0], call.text(1), call.context())) {
@@ -86,7 +86,7 @@ Value split_to_map(Call& call) {
   return call.context().failed() ? Value() : make_map(entries.values(), call.arena());
 }
 
-Value substring(Call& call) {
+Value substring(FunctionCall& call) {
   const int64_t start = call.integer(1), bytes = std::ssize(call.text(0));
   const int64_t begin = start < 0 ? static_cast<int64_t>(length_of(call[0])) + start : start - 1;
   const auto limited = [&](int64_t units) {
@@ -96,7 +96,7 @@ Value substring(Call& call) {
       slice_of(call[0], limited(begin), limited(call.size() > 2 ? call.integer(2) : bytes), call.arena()));
 }
 
-Value pad_text(Call& call, bool left) {
+Value pad_text(FunctionCall& call, bool left) {
   if (call.integer(1) < 0 || call.text(2).empty()) return {};
   const size_t wanted = static_cast<size_t>(call.integer(1)), length = length_of(call[0]);
   if (wanted <= length) return call.text_result(slice_of(call[0], 0, wanted, call.arena()));
@@ -119,7 +119,7 @@ std::string_view reverse_characters(std::string_view text, Arena& arena) {
   return as_text(reversed);
 }
 
-Value position_in_string(Call& call) {
+Value position_in_string(FunctionCall& call) {
   const Value none = Value::integer(0);
   if (std::ranges::any_of(call.arguments(), &Value::is_null)) return none;
   const int64_t start = call.size() > 2 ? call.integer(2) : 1;
@@ -150,14 +150,14 @@ void append_capitalized(std::string_view text, std::string& out) {
 }
 
 template <void (*kAppend)(std::string_view, std::string&)>
-Value change_case(Call& call) {
+Value change_case(FunctionCall& call) {
   std::string& out = call.buffer();
   kAppend(call.text(0), out);
   return call.copy_result(out);
 }
 
 /// Masks the characters that have a unit from `begin` to before `end`. `masks` is by CharacterClass.
-Value mask_units(Call& call, int64_t begin, int64_t end, std::span<const Value> masks) {
+Value mask_units(FunctionCall& call, int64_t begin, int64_t end, std::span<const Value> masks) {
   constexpr std::string_view kDefaultMasks = "Xxn-";
   std::string& out = call.buffer();
   int64_t unit = 0;
@@ -175,12 +175,12 @@ Value mask_units(Call& call, int64_t begin, int64_t end, std::span<const Value> 
   return call.copy_result(out);
 }
 
-Value mask_all(Call& call) {
+Value mask_all(FunctionCall& call) {
   return call[0].is_null() ? Value() : mask_units(call, 0, INT64_MAX, call.arguments().subspan(1));
 }
 
 template <bool kLeft, bool kKeep>
-Value mask_side(Call& call) {
+Value mask_side(FunctionCall& call) {
   if (call[0].is_null() || call[1].is_null()) return {};
   if (call.integer(1) < 0) return call.fail("the count is negative");
   const int64_t border = kLeft ? call.integer(1) : static_cast<int64_t>(length_of(call[0])) - call.integer(1);
@@ -188,12 +188,12 @@ Value mask_side(Call& call) {
   return kLeft == kKeep ? mask_units(call, border, INT64_MAX, masks) : mask_units(call, 0, border, masks);
 }
 
-Value argument_at(Call& call) {
+Value argument_at(FunctionCall& call) {
   const size_t n = call[0].is_null() ? 0 : static_cast<size_t>(call.integer(0));
   return n >= 1 && n < call.size() ? call[n] : Value();
 }
 
-Value position_in_arguments(Call& call) {
+Value position_in_arguments(FunctionCall& call) {
   for (size_t i = 1; i < call.size() && !call[0].is_null(); ++i) {
     if (equal_values(call[0], call[i])) return count_value(i);
   }
@@ -205,9 +205,10 @@ Value position_in_arguments(Call& call) {
 void add_string_functions(FunctionRegistry& registry) {
   const FunctionGroup strings{registry, "STRING"};
   strings.add("LEN(text TEXT) INTEGER", "The number of UTF-16 units or bytes.",
-              [](Call& call) { return count_value(length_of(call[0])); });
-  strings.add("CONCAT(parts TEXT...) TEXT", "Joins the parts that are not NULL.",
-              {.body = [](Call& call) { return join_text(call, call.arguments(), ""); }, .takes_null = true});
+              [](FunctionCall& call) { return count_value(length_of(call[0])); });
+  strings.add(
+      "CONCAT(parts TEXT...) TEXT", "Joins the parts that are not NULL.",
+      {.body = [](FunctionCall& call) { return join_text(call, call.arguments(), ""); }, .takes_null = true});
   strings.add("CONCAT_WS(separator TEXT, parts TEXT...) TEXT", "Like CONCAT, with a separator.",
               {.body = concat_with_separator, .takes_null = true});
   strings.add("SUBSTRING(text TEXT, start INTEGER, length INTEGER?) TEXT",
@@ -218,32 +219,34 @@ void add_string_functions(FunctionRegistry& registry) {
       {.body = position_in_string, .takes_null = true});
   strings.add("REPLACE(text STRING, old STRING, new STRING) STRING", "Replaces every occurrence.",
               replace_text);
-  strings.add("SPLIT(text TEXT, delimiter TEXT) ARRAY<TEXT>",
-              "The pieces between the delimiters, also empty ones. An empty delimiter gives the characters.",
-              [](Call& call) { return Value::array(split_text(call[0], call.text(1), call.context())); });
+  strings.add(
+      "SPLIT(text TEXT, delimiter TEXT) ARRAY<TEXT>",
+      "The pieces between the delimiters, also empty ones. An empty delimiter gives the characters.",
+      [](FunctionCall& call) { return Value::array(split_text(call[0], call.text(1), call.context())); });
   strings.add("SPLIT_TO_MAP(text STRING, entry_delimiter STRING, key_delimiter STRING) MAP<STRING, STRING>",
               "Reads entries such as a=1;b=2. A repeated key has its last value.", split_to_map);
   strings.add("LPAD(text TEXT, length INTEGER, padding TEXT) TEXT",
               "Fills the text on the left, or cuts its end. NULL for a negative length or empty padding.",
-              [](Call& call) { return pad_text(call, true); });
+              [](FunctionCall& call) { return pad_text(call, true); });
   strings.add("RPAD(text TEXT, length INTEGER, padding TEXT) TEXT", "Like LPAD, but fills on the right.",
-              [](Call& call) { return pad_text(call, false); });
+              [](FunctionCall& call) { return pad_text(call, false); });
   strings.add("TRIM(text STRING) STRING", "Removes spaces and control characters at both ends.",
-              [](Call& call) { return Value::string(trim_controls(call.text(0))); });
+              [](FunctionCall& call) { return Value::string(trim_controls(call.text(0))); });
   strings.add("UCASE(text STRING) STRING", "The text in upper case.", change_case<append_upper_case>);
   strings.add("LCASE(text STRING) STRING", "The text in lower case.", change_case<append_lower_case>);
   strings.add("INITCAP(text STRING) STRING",
               "Upper case at the start and after white space, lower case elsewhere.",
               change_case<append_capitalized>);
-  strings.add("REVERSE(text STRING) STRING", "The characters in reverse order.",
-              [](Call& call) { return Value::string(reverse_characters(call.text(0), call.arena())); });
+  strings.add("REVERSE(text STRING) STRING", "The characters in reverse order.", [](FunctionCall& call) {
+    return Value::string(reverse_characters(call.text(0), call.arena()));
+  });
   strings.add("ELT(n INTEGER, choices STRING...) STRING", "Choice number n, from 1, or NULL.",
               {.body = argument_at, .takes_null = true});
   strings.add("FIELD(text STRING, choices STRING...) INTEGER",
               "The number of the first choice that equals the text, or 0, also for NULL.",
               {.body = position_in_arguments, .takes_null = true});
 
-  const auto add_mask = [&](std::string_view name, const char* description, Value (*body)(Call&)) {
+  const auto add_mask = [&](std::string_view name, const char* description, Value (*body)(FunctionCall&)) {
     const std::string declaration =
         fmt::format("{}(text STRING, {}upper STRING?, lower STRING?, digit STRING?, other STRING?) STRING",
                     name, name == "MASK" ? "" : "count INTEGER, ");

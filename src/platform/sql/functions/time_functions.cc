@@ -24,7 +24,7 @@ class TimeArgument {
   }
 
   /// T() if the argument is absent. Returns nullptr after failing the call.
-  const T* get(Call& call, size_t index) {
+  const T* get(FunctionCall& call, size_t index) {
     if (index < call.size() && text_ != call.text(index)) {
       if (!call.context().charge(kTimeLookupCost)) return nullptr;
       text_ = call.text(index);
@@ -57,7 +57,7 @@ Status check_time_arguments(Binding& binding, const Scope&) {
 }
 
 template <TypeId kType>
-Value format_by_pattern(Call& call) {
+Value format_by_pattern(FunctionCall& call) {
   auto& cache = call.cache<TimeConversion>();
   const TimePattern* pattern = cache.pattern.get(call, 1);
   const TimeZone* zone = cache.zone.get(call, 2);
@@ -72,7 +72,7 @@ Value format_by_pattern(Call& call) {
 }
 
 template <TypeId kType>
-Value parse_by_pattern(Call& call) {
+Value parse_by_pattern(FunctionCall& call) {
   auto& cache = call.cache<TimeConversion>();
   const TimePattern* pattern = cache.pattern.get(call, 1);
   const TimeZone* zone = cache.zone.get(call, 2);
@@ -85,7 +85,7 @@ Value parse_by_pattern(Call& call) {
 
 /// For the arguments (unit, count, value).
 template <TypeId kType, int kSign>
-Value shift_time(Call& call) {
+Value shift_time(FunctionCall& call) {
   int64_t ms = 0;
   int64_t shift_ms = 0;
   if (__builtin_mul_overflow(call.integer(2), kType == TypeId::date ? kDayMs : 1, &ms) ||
@@ -97,7 +97,7 @@ Value shift_time(Call& call) {
   return Value::integer(kType == TypeId::date ? floor_div(ms, kDayMs) : floor_mod(ms, kDayMs));
 }
 
-Value convert_zone(Call& call) {
+Value convert_zone(FunctionCall& call) {
   auto& zones = call.cache<std::array<ZoneArgument, 2>>();
   const TimeZone* from = zones[0].get(call, 1);
   const TimeZone* to = zones[1].get(call, 2);
@@ -111,13 +111,13 @@ Value convert_zone(Call& call) {
 }
 
 template <class Unit>
-Value current_time(Call&) {
+Value current_time(FunctionCall&) {
   return Value::integer(
       std::chrono::floor<Unit>(std::chrono::system_clock::now()).time_since_epoch().count());
 }
 
 void add_pattern_functions(const FunctionGroup& group) {
-  const auto add = [&](const char* declaration, const char* description, Value (*body)(Call&)) {
+  const auto add = [&](const char* declaration, const char* description, Value (*body)(FunctionCall&)) {
     group.add(declaration, description, {.body = body, .bind = check_time_arguments<PatternArgument>});
   };
   add("FORMAT_TIMESTAMP(value TIMESTAMP, pattern STRING, zone STRING?) STRING",
@@ -150,7 +150,7 @@ void add_time_functions(FunctionRegistry& registry) {
   const FunctionGroup group{registry, "DATE / TIME"};
   add_pattern_functions(group);
 
-  const auto same_number = +[](Call& call) { return call[0]; };
+  const auto same_number = +[](FunctionCall& call) { return call[0]; };
   group.add("FROM_DAYS(days INTEGER) DATE", "The date that many days after 1970-01-01.", same_number);
   group.add("FROM_UNIXTIME(millis BIGINT) TIMESTAMP", "The timestamp of milliseconds since 1970.",
             same_number);

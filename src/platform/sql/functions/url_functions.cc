@@ -37,7 +37,7 @@ void read_authority(std::string_view authority, UrlParts& parts) {
   if (const auto host = authority.substr(0, colon); !host.empty()) parts.host = Value::string(host);
 }
 
-UrlParts split_url(Call& call) {
+UrlParts split_url(FunctionCall& call) {
   std::string_view url = call.text(0);
   const auto allowed = [](char c) {
     return static_cast<uint8_t>(c) >= 0x80 || is_url_word_or(c, "-._~:/?#[]@!$&'()*+,;=%");
@@ -62,7 +62,7 @@ UrlParts split_url(Call& call) {
   return parts;
 }
 
-Value decode_url_part(Call& call, Value part) {
+Value decode_url_part(FunctionCall& call, Value part) {
   if (part.kind() != serde::Kind::string || part.as_string().find('%') == std::string_view::npos) return part;
   const auto decoded = http::percent_decode(part.as_string());
   return decoded ? call.arena().string(valid_utf8(*decoded, call.arena()))
@@ -70,11 +70,11 @@ Value decode_url_part(Call& call, Value part) {
 }
 
 template <Value UrlParts::* kPart>
-Value extract_url_part(Call& call) {
+Value extract_url_part(FunctionCall& call) {
   return decode_url_part(call, split_url(call).*kPart);
 }
 
-Value extract_url_parameter(Call& call) {
+Value extract_url_parameter(FunctionCall& call) {
   const Value query = split_url(call).query;
   for (std::string_view rest = query.is_null() ? "" : query.as_string(); !rest.empty();) {
     std::string_view name = take_until(rest, '&');
@@ -84,7 +84,7 @@ Value extract_url_parameter(Call& call) {
   return {};
 }
 
-Value encode_url_parameter(Call& call) {
+Value encode_url_parameter(FunctionCall& call) {
   std::string& out = call.buffer();
   for (const char c : call.text(0)) {
     if (is_url_word_or(c, "-._* ")) {
@@ -96,7 +96,7 @@ Value encode_url_parameter(Call& call) {
   return call.copy_result(out);
 }
 
-Value decode_url_parameter(Call& call) {
+Value decode_url_parameter(FunctionCall& call) {
   std::string& text = call.buffer().append(call.text(0));
   std::replace(text.begin(), text.end(), '+', ' ');
   return decode_url_part(call, call.copy_result(text));

@@ -50,7 +50,7 @@ uint32_t abi_kind(TypeId id) {
 /// One call into a library. Results are checked against their types, because the operators rely on those.
 class UserCall : public millrace_sql_call {
  public:
-  explicit UserCall(Call& call) : millrace_sql_call{}, call_(call) {
+  explicit UserCall(FunctionCall& call) : millrace_sql_call{}, call_(call) {
     data = function().data;
     allocate = [](millrace_sql_call* self, size_t size) {
       return static_cast<UserCall*>(self)->memory(size);
@@ -163,11 +163,11 @@ class UserCall : public millrace_sql_call {
     return call_.fail(fmt::format("the returned value is not a valid {}", type.to_string()));
   }
 
-  Call& call_;
+  FunctionCall& call_;
 };
 
 template <auto kStep>
-Value update_user_state(Call& call, Value state) {
+Value update_user_state(FunctionCall& call, Value state) {
   return UserCall(call).with_arguments().run(kStep, call.binding().state, state);
 }
 
@@ -175,7 +175,7 @@ Implementation user_implementation(const millrace_sql_function& function) {
   Implementation result{.takes_null = (function.flags & MILLRACE_SQL_TAKES_NULL) != 0,
                         .varies = (function.flags & MILLRACE_SQL_DETERMINISTIC) == 0};
   if (function.kind != MILLRACE_SQL_AGGREGATE) {
-    result.body = [](Call& call) {
+    result.body = [](FunctionCall& call) {
       UserCall user(call);
       const SqlType& type = call.binding().result;
       return user.with_arguments().run(
@@ -191,12 +191,12 @@ Implementation user_implementation(const millrace_sql_function& function) {
   result.steps.add = update_user_state<&millrace_sql_function::add>;
   if (function.undo != nullptr) result.steps.undo = update_user_state<&millrace_sql_function::undo>;
   if (function.merge != nullptr) {
-    result.steps.merge = [](Call& call, Value earlier, Value later) {
+    result.steps.merge = [](FunctionCall& call, Value earlier, Value later) {
       return UserCall(call).run(&millrace_sql_function::merge, call.binding().state, earlier, later);
     };
   }
   if (function.result != nullptr) {
-    result.steps.result = [](Call& call, Value state) {
+    result.steps.result = [](FunctionCall& call, Value state) {
       return UserCall(call).run(&millrace_sql_function::result, call.binding().result, state);
     };
   }

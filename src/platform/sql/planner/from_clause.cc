@@ -177,7 +177,7 @@ Status FromClause::convert_time_strings(ast::Expression& comparison) const {
   const bool compares = (kind >= equal && kind <= greater_equal) || kind == between || kind == in_list;
   if (!compares || std::ranges::none_of(comparison.operands, is_time)) return {};
   Arena arena;
-  Context context({}, arena);
+  RowContext context({}, arena);
   for (ast::Expression& operand : comparison.operands) {
     if (operand.kind != string_literal) continue;
     TRY_ASSIGN(const Value time, evaluate_constant(operand, TypeId::timestamp, constants_, context));

@@ -43,7 +43,7 @@ Result<ListedValues> evaluate_values(const ast::Statement& statement, const Sour
   ListedValues listed{.row = std::vector<Value>(layout.size())};
   TRY_ASSIGN(listed.slots, listed_slots(statement, source));
   TRY_ASSIGN(const Scope constants, constant_scope(environment));
-  Context context({}, arena);
+  RowContext context({}, arena);
   for (size_t i = 0; i < listed.slots.size(); ++i) {
     const SqlField& column = layout[listed.slots[i]];
     const Result<Value> value = evaluate_constant(statement.values[i], column.type, constants, context);

@@ -114,7 +114,7 @@ class LookupPlanner {
   const ast::Expression& where_;
   const Scope& constants_;
   Arena arena_;
-  Context context_{{}, arena_};
+  RowContext context_{{}, arena_};
 };
 
 Status check_pull_clauses(const ast::Query& query) {

@@ -49,7 +49,7 @@ Result<Scope> constant_scope(const Environment& environment) {
 }
 
 Result<Value> evaluate_constant(const ast::Expression& expression, const SqlType& type, const Scope& scope,
-                                Context& context) {
+                                RowContext& context) {
   TRY_ASSIGN(Expression compiled, compile_as(expression, type, scope));
   Result<Value> value = compiled.evaluate(context);
   if (value && !context.charge_for(*value)) value = context.finish({});

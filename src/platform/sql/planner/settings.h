@@ -17,6 +17,6 @@ Result<int64_t> integer_property(const ast::Property& property, int64_t least, i
 Result<Scope> constant_scope(const Environment& environment);
 /// The value of an expression without columns, converted to `type`. It refers only to the arena.
 Result<Value> evaluate_constant(const ast::Expression& expression, const SqlType& type, const Scope& scope,
-                                Context& context);
+                                RowContext& context);
 
 }  // namespace millrace::sql

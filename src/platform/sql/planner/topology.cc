@@ -16,7 +16,7 @@ streams::FormatPtr format_made_by(std::function<std::unique_ptr<streams::Serde>(
 
 streams::PerTask<streams::Rekeyer> rekeyer_from(streams::PerTask<streams::Mapper> make) {
   return [make] {
-    return [key = make()](const streams::Record& in, streams::Context& task) {
+    return [key = make()](const streams::Record& in, streams::ProcessorContext& task) {
       return streams::KeyValue{key(in, task), in.value};
     };
   };
@@ -100,7 +100,8 @@ class PlanTranslator {
   }
 
   streams::Stream with_values(streams::Stream input) {
-    return builder_.filter(input, streams::each_task([](const streams::Record& in, streams::Context&) {
+    return builder_.filter(input,
+                           streams::each_task([](const streams::Record& in, streams::ProcessorContext&) {
                              return !in.value.is_null();
                            }));
   }
@@ -108,7 +109,7 @@ class PlanTranslator {
   streams::Stream with_whole_keys(streams::Stream input) {
     return builder_.filter(input, [key = plan_->key] {
       return [codec = std::shared_ptr(make_codec(key, nullptr))](const streams::Record& in,
-                                                                 streams::Context& task) {
+                                                                 streams::ProcessorContext& task) {
         if (in.key.is_null()) return false;
         const Result<Value> columns = codec->decode(in.key.as_bytes(), task.arena());
         return columns && !columns->is_null() && std::ranges::none_of(columns->items(), &Value::is_null);

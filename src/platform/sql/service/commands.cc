@@ -92,7 +92,7 @@ Result<std::set<std::string>> listed_topics(const Json& patterns, const Catalog&
   if (!patterns.is_null() && !patterns.is_array()) return bad_statement("it must be an array");
   std::set<std::string> topics;
   Arena arena;
-  Context context({}, arena);
+  RowContext context({}, arena);
   Regex regex;
   for (const Json& item : patterns) {
     if (!item.is_string()) return bad_statement("its items must be strings");

@@ -26,7 +26,7 @@ Result<streams::Record> read_as_query(const streams::TestRecord& raw, const Sour
       builder.stream({.topic = source->topic, .windows = source->windows, .reader = [&] {
                         return make_source_reader(input, schemas);
                       }});
-  builder.for_each(rows, streams::each_task([&](const streams::Record& in, streams::Context&) {
+  builder.for_each(rows, streams::each_task([&](const streams::Record& in, streams::ProcessorContext&) {
                      read = {arena.clone(in.key), arena.clone(in.value), in.timestamp_ms, in.window};
                    }));
   TRY_ASSIGN(const streams::TopologyPtr topology, builder.build());

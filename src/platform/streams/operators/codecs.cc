@@ -112,7 +112,7 @@ bool KeyCodec::load(ByteView key, Event& event) {
   return decode(concatenate(context_, {key}), true, event) && !event.key.is_null();
 }
 
-ByteView concatenate(Context& context, std::initializer_list<ByteView> parts) {
+ByteView concatenate(ProcessorContext& context, std::initializer_list<ByteView> parts) {
   size_t size = 0;
   for (const ByteView part : parts) size += part.size();
   const MutableByteView result = context.arena().allocate(size);

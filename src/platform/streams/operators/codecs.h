@@ -48,13 +48,13 @@ class KeyCodec {
   bool encode_again(Event& event);
 
   OperatorContext& context_;
-  const Node& node_;
+  const ProcessorNode& node_;
   const Format* format_;
   ValueCodec codec_;
 };
 
 /// The parts, one after the other, in the arena.
-ByteView concatenate(Context& context, std::initializer_list<ByteView> parts);
+ByteView concatenate(ProcessorContext& context, std::initializer_list<ByteView> parts);
 
 template <class T>
 std::array<uint8_t, sizeof(T)> big_endian(T number) {

@@ -37,7 +37,7 @@ std::optional<size_t> hash_size_in(ByteView message, uint8_t version, size_t oth
 }
 
 /// Empty for null.
-ByteView hash_of_row(Value row, ValueCodec& codec, Context& context) {
+ByteView hash_of_row(Value row, ValueCodec& codec, ProcessorContext& context) {
   OptionalBytes bytes;
   return codec.encode(row, bytes) && bytes ? concatenate(context, {murmur3(*bytes)}) : ByteView();
 }
@@ -50,7 +50,7 @@ struct RowSubscription {
   ByteView left_key;
   int32_t partition;
 
-  ByteView encode(Context& context) const {
+  ByteView encode(ProcessorContext& context) const {
     return concatenate(context, {version_byte(1, hash), big_endian(static_cast<uint8_t>(request)), hash,
                                  left_key, big_endian(partition)});
   }

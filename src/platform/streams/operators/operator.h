@@ -9,7 +9,7 @@ namespace millrace::streams {
 
 /// A record of a stream, or an update of a table.
 struct Event : Record {
-  /// The row that an update replaces. Only meaningful if the sender has Node::sends_old_values.
+  /// The row that an update replaces. Only meaningful if the sender has ProcessorNode::sends_old_values.
   Value old_value{};
   /// If set, `key_bytes` is the key in this format, without the window.
   const Format* key_format = nullptr;
@@ -36,9 +36,9 @@ struct TableRow {
 };
 
 /// The task, as its operators see it.
-class OperatorContext : public Context {
+class OperatorContext : public ProcessorContext {
  public:
-  using Context::use_arena;
+  using ProcessorContext::use_arena;
 
   virtual void send(const OutputRecord& output) = 0;
   /// Reports INVALID_RECORD; any other error fails the task.
@@ -57,7 +57,7 @@ class OperatorContext : public Context {
 /// What an operator is made from.
 struct Setup {
   const Graph& graph;
-  const Node& node;
+  const ProcessorNode& node;
   int32_t partition;
   OperatorContext& context;
   TaskState& state;
@@ -85,7 +85,7 @@ class Operator {
   Operator(const Operator&) = delete;
   virtual ~Operator() = default;
 
-  /// `side` is the index of the sender in Node::parents.
+  /// `side` is the index of the sender in ProcessorNode::parents.
   virtual void process(const Event& event, size_t /*side*/) { forward(event); }
   /// For tables: the current row with the key and window of `probe`.
   virtual TableRow lookup(const Event& /*probe*/) { return {}; }
@@ -115,7 +115,7 @@ class Operator {
   }
 
   OperatorContext& context_;
-  const Node& node_;
+  const ProcessorNode& node_;
 
  private:
   struct Child {
@@ -127,9 +127,9 @@ class Operator {
   serde::Arena scratch_;
 };
 
-/// A Node::make that calls T(setup, arguments...). The arguments outlive the operator.
+/// A ProcessorNode::make that calls T(setup, arguments...). The arguments outlive the operator.
 template <class T, class... Arguments>
-decltype(Node::make) maker(Arguments... arguments) {
+decltype(ProcessorNode::make) maker(Arguments... arguments) {
   return [arguments...](const Setup& setup) { return std::unique_ptr<Operator>(new T(setup, arguments...)); };
 }
 

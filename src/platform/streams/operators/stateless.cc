@@ -111,7 +111,7 @@ Stream TopologyBuilder::to_stream(Table input) {
 
 Table TopologyBuilder::filter(Table input, PerTask<Predicate> predicate) {
   const PerTask<Mapper> mapper = [make = std::move(predicate)] {
-    return [accepts = make()](const Record& row, Context& context) {
+    return [accepts = make()](const Record& row, ProcessorContext& context) {
       return accepts(row, context) ? row.value : Value();
     };
   };

@@ -16,7 +16,7 @@ struct GroupChange {
   OptionalBytes added{};
   OptionalBytes removed{};
 
-  ByteView encode(Context& context) const {
+  ByteView encode(ProcessorContext& context) const {
     if (!added) return concatenate(context, {*removed, big_endian(kRemoved)});
     if (!removed) return concatenate(context, {*added, big_endian(kAdded)});
     uint8_t size[kMaxVarint64];

@@ -99,7 +99,7 @@ class TableJoin final : public Operator {
 std::set<size_t> base_tables_of(const Graph& graph, size_t table) {
   std::set<size_t> tables{table};
   for (size_t i = table + 1; i-- > 0;) {
-    const Node& node = graph.nodes[i];
+    const ProcessorNode& node = graph.nodes[i];
     if (node.derived && tables.erase(i) > 0) tables.insert(node.parents.begin(), node.parents.end());
   }
   return tables;

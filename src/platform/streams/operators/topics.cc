@@ -82,7 +82,7 @@ bool SourceOperator::accept(const Status& status) {
 
 size_t Graph::add_source(size_t topic, Source source) {
   const size_t index = add("SOURCE", {}, maker<SourceOperator>());
-  Node& node = nodes[index];
+  ProcessorNode& node = nodes[index];
   node.topic = topic;
   node.inputs = {topic};
   node.windows = source.windows;

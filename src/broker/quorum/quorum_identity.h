@@ -1,5 +1,5 @@
-// This node's "seat" in the metadata quorum: to which quorum it belongs, whether it may vote, and with which
-// directory id. The seat is stored in a file beside the metadata log; a node without that file finds a quorum
+// This node's identity in the metadata quorum: to which quorum it belongs, whether it may vote, and with which
+// directory id. The identity is stored in a file beside the metadata log; a node without that file finds a quorum
 // or creates one (broker/quorum/founding.h). Used on the control loop; "blocking" functions run on the disk's thread
 // pool.
 #pragma once
@@ -21,19 +21,19 @@ class PartitionHost;
 class Peers;
 class QuorumFounding;
 
-class Seat {
+class QuorumIdentity {
  public:
   /// What the data directory says about earlier starts.
   struct Stored {
-    std::optional<ledger::QuorumSeat> seat;
+    std::optional<ledger::StoredIdentity> identity;
     bool has_served = false;
-    std::string data;  // without a seat: a data directory that holds partitions, if there is one
+    std::string data;  // without an identity: a data directory that holds partitions, if there is one
     std::vector<ledger::NodeAddress> addresses;  // see broker/quorum/discovery.h
   };
 
-  Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host, Peers& peers,
-       MetadataLedger& metadata);
-  ~Seat();
+  QuorumIdentity(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host, Peers& peers,
+                 MetadataLedger& metadata);
+  ~QuorumIdentity();
 
   // The steps of the start, in order.
   /// Refuses a log.dirs whose metadata log is not in the first directory, or that has partitions over which
@@ -46,22 +46,22 @@ class Seat {
   /// Prepares the search for the quorum. If this node has lost its metadata log, the node stops voting.
   /// Error: invalid_config.
   Status prepare();
-  /// Calls `done` when the quorum is known, at once if the seat file names the quorum. Errors: corrupt,
+  /// Calls `done` when the quorum is known, at once if the identity file names the quorum. Errors: corrupt,
   /// invalid_config, inconsistent_cluster_id.
   void find(const std::function<void(const Status&)>& done);
-  /// Whether the seat is already stored on disk. If false after find(), record() must succeed before
+  /// Whether the identity is already stored on disk. If false after find(), record() must succeed before
   /// settle().
-  bool recorded() const { return seat_->begun; }
-  /// Writes the seat to disk. Blocking.
+  bool recorded() const { return identity_->begun; }
+  /// Writes the identity to disk. Blocking.
   Status record() const;
   /// From now on hello() names the quorum, and Raft messages carry its id.
   void settle();
   /// Ends a running find() without calling its `done`.
   void stop();
 
-  bool known() const { return seat_.has_value(); }
+  bool known() const { return identity_.has_value(); }
   /// Requires known().
-  const ledger::Founding& founding() const { return seat_->founding; }
+  const ledger::Founding& founding() const { return identity_->founding; }
   /// The directory id with which this node votes and follows.
   Uuid directory() const;
   /// Identifies this run of the process.
@@ -82,10 +82,10 @@ class Seat {
 
  private:
   std::string file_path() const { return path_of(ledger::kFoundingFile); }
-  /// Writes `seat` to disk, and then makes it the current one.
-  void rewrite(const ledger::QuorumSeat& seat);
-  Status open_metadata_log(const std::optional<ledger::QuorumSeat>& seat);
-  void leave_lost_seat();
+  /// Writes `identity` to disk, and then makes it the current one.
+  void rewrite(const ledger::StoredIdentity& identity);
+  Status open_metadata_log(const std::optional<ledger::StoredIdentity>& identity);
+  void leave_lost_identity();
 
   const BrokerEnvironment& env_;
   const BrokerConfig& config_;
@@ -93,8 +93,8 @@ class Seat {
   PartitionHost& host_;
   Peers& peers_;
   MetadataLedger& ledger_;
-  std::optional<ledger::QuorumSeat> seat_;
-  // A new directory id, used if the seat file is lost. The directory's own id must not be used then, because
+  std::optional<ledger::StoredIdentity> identity_;
+  // A new directory id, used if the identity file is lost. The directory's own id must not be used then, because
   // the quorum may still count it as a voter.
   Uuid new_directory_;
   Uuid process_;

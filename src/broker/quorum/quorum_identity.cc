@@ -1,4 +1,4 @@
-#include "broker/quorum/seat.h"
+#include "broker/quorum/quorum_identity.h"
 
 #include <fmt/format.h>
 
@@ -35,25 +35,25 @@ bool holds_partitions(io::Disk& disk, const std::string& directory) {
 
 }  // namespace
 
-Seat::Seat(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host, Peers& peers,
-           MetadataLedger& metadata)
+QuorumIdentity::QuorumIdentity(const BrokerEnvironment& env, const BrokerConfig& config, PartitionHost& host,
+                               Peers& peers, MetadataLedger& metadata)
     : env_(env), config_(config), host_(host), peers_(peers), ledger_(metadata) {}
 
-Seat::~Seat() = default;
+QuorumIdentity::~QuorumIdentity() = default;
 
-std::string Seat::path_of(std::string_view name) const {
+std::string QuorumIdentity::path_of(std::string_view name) const {
   return io::join_path(host_.data_directories().metadata_directory().path(), name);
 }
 
-Status Seat::check(Stored& stored) const {
+Status QuorumIdentity::check(Stored& stored) const {
   io::Disk& disk = *env_.disk;
   const std::vector<std::string>& directories = config_.log_dirs;
   if (directories.empty()) return {};  // opening them reports it
-  const bool seated = has_metadata(disk, directories.front());
+  const bool in_first = has_metadata(disk, directories.front());
   for (size_t i = 1; i < directories.size(); ++i) {
     if (!has_metadata(disk, directories[i])) continue;
     const std::string text =
-        seated
+        in_first
             ? fmt::format(
                   "{} and {} both hold a metadata log, and only one can be this node's: put that "
                   "directory first in log.dirs, and rename {} and {} in the other",
@@ -62,7 +62,7 @@ Status Seat::check(Stored& stored) const {
                           directories[i], directories.front());
     return Error(ErrorCode::inconsistent_cluster_id, text);
   }
-  if (seated) return {};
+  if (in_first) return {};
   const auto data =
       std::ranges::find_if(directories, [&](const auto& d) { return holds_partitions(disk, d); });
   if (data == directories.end()) return {};
@@ -71,32 +71,32 @@ Status Seat::check(Stored& stored) const {
   return Error(ErrorCode::inconsistent_cluster_id, refusal_to_found(config_, stored.data));
 }
 
-Status Seat::load(Stored& stored) {
+Status QuorumIdentity::load(Stored& stored) {
   if (env_.disk->exists(file_path())) {
-    TRY_ASSIGN(stored.seat, ledger::read_quorum_seat(*env_.disk, config_.log_dirs.front()));
+    TRY_ASSIGN(stored.identity, ledger::read_stored_identity(*env_.disk, config_.log_dirs.front()));
   }
   stored.has_served = env_.disk->exists(path_of(log::kRecoveryPointCheckpoint));
-  if (stored.seat && env_.disk->exists(path_of(kAddressesFile))) {
+  if (stored.identity && env_.disk->exists(path_of(kAddressesFile))) {
     TRY_ASSIGN(const Bytes bytes, env_.disk->read_file(path_of(kAddressesFile), kAddressesFileMax));
     // A damaged file is written again; until then the settings name the other nodes.
     if (auto known = ledger::decode_known_addresses(bytes); known.ok())
       stored.addresses = std::move(known->addresses);
   }
-  return open_metadata_log(stored.seat);
+  return open_metadata_log(stored.identity);
 }
 
-Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
+Status QuorumIdentity::open_metadata_log(const std::optional<ledger::StoredIdentity>& identity) {
   const std::string path = host_.data_directories().metadata_path();
-  const bool alone = seat && seat->votes_alone(config_.node_id);
+  const bool alone = identity && identity->votes_alone(config_.node_id);
   // Before the log is opened, which would create it.
-  if (alone && seat->begun && !env_.disk->exists(io::join_path(path, ledger::kHardStateFile))) {
+  if (alone && identity->begun && !env_.disk->exists(io::join_path(path, ledger::kHardStateFile))) {
     return Error(ErrorCode::corrupt,
                  path +
                      ": the metadata log is missing; without it the partitions in the data "
                      "directories belong to no topic");
   }
   Status opened = ledger_.open(path, alone);
-  if (opened.code() != ErrorCode::corrupt || !seat || alone) return opened;
+  if (opened.code() != ErrorCode::corrupt || !identity || alone) return opened;
   // Not done automatically: without this node's vote the quorum may lose its majority.
   return Error(
       ErrorCode::corrupt,
@@ -105,16 +105,16 @@ Status Seat::open_metadata_log(const std::optional<ledger::QuorumSeat>& seat) {
                   opened.error().message, path, config_.node_id.v));
 }
 
-void Seat::adopt(Stored stored) {
-  seat_ = std::move(stored.seat);
+void QuorumIdentity::adopt(Stored stored) {
+  identity_ = std::move(stored.identity);
   data_ = std::move(stored.data);
   stored_addresses_ = std::move(stored.addresses);
   process_ = env_.random->uuid();
-  if (!seat_ && stored.has_served) new_directory_ = env_.random->uuid();
+  if (!identity_ && stored.has_served) new_directory_ = env_.random->uuid();
 }
 
-Status Seat::prepare() {
-  leave_lost_seat();
+Status QuorumIdentity::prepare() {
+  leave_lost_identity();
   for (const ledger::NodeAddress& a : stored_addresses_) peers_.set_address(a.node, a.endpoint);
   for (const ledger::NodeAddress& v : config_.voters) peers_.set_address(v.node, v.endpoint);
   QuorumFounding::Params params;
@@ -132,38 +132,38 @@ Status Seat::prepare() {
                                 .id();  // does not change if the node crashes while it founds
   params.data = data_;
   finding_ = std::make_unique<QuorumFounding>(env_, config_, peers_, std::move(params));
-  if (seat_) finding_->settled(seat_->founding);  // so that no cluster is founded with this node
+  if (identity_) finding_->settled(identity_->founding);  // so that no cluster is founded with this node
   return {};
 }
 
 // The metadata log records the votes that this node gave. Without the log it must not vote again as the same
 // voter: it follows with a new directory id, and gets a vote again when the old one was removed.
-void Seat::leave_lost_seat() {
-  if (!seat_ || !seat_->begun || !ledger_.runner().is_blank()) return;
+void QuorumIdentity::leave_lost_identity() {
+  if (!identity_ || !identity_->begun || !ledger_.runner().is_blank()) return;
   trace_.warn(
       "{}: the metadata log is missing; it is fetched anew, and this node does not vote until it has "
       "been replaced (millrace cluster replace {})",
       host_.data_directories().metadata_path(), config_.node_id.v);
-  seat_->founding.may_vote = false;
-  seat_->directory = env_.random->uuid();
-  seat_->begun = false;
+  identity_->founding.may_vote = false;
+  identity_->directory = env_.random->uuid();
+  identity_->begun = false;
 }
 
-Uuid Seat::directory() const {
-  const Uuid& own = seat_ ? seat_->directory : new_directory_;
+Uuid QuorumIdentity::directory() const {
+  const Uuid& own = identity_ ? identity_->directory : new_directory_;
   return own.is_zero() ? host_.data_directories().metadata_directory().id() : own;
 }
 
-void Seat::find(const std::function<void(const Status&)>& done) {
-  if (seat_) {
-    const ledger::Founding& founding = seat_->founding;
+void QuorumIdentity::find(const std::function<void(const Status&)>& done) {
+  if (identity_) {
+    const ledger::Founding& founding = identity_->founding;
     if (founding.may_vote && contains(founding.nodes(), config_.node_id) &&
         !founding.names(config_.node_id, directory())) {
       return done(Error(ErrorCode::invalid_config, host_.data_directories().metadata_directory().path() +
                                                        " is not the directory that node " +
                                                        std::to_string(config_.node_id.v) + " votes with"));
     }
-    if (seat_->begun) return done({});
+    if (identity_->begun) return done({});
     // A node that crashed while it founded continues with that; one that has lost its log looks for others.
     const bool founds = founding.may_vote && contains(founding.nodes(), config_.node_id);
     if (founds || peers_.knows_any() || !addresses_to_ask(config_).empty()) return done({});
@@ -179,38 +179,38 @@ void Seat::find(const std::function<void(const Status&)>& done) {
   }
   finding_->begin([this, done](Result<ledger::Founding> found) {
     if (!found.ok()) return done(found.error());
-    seat_ = ledger::QuorumSeat{std::move(*found), new_directory_, false};
+    identity_ = ledger::StoredIdentity{std::move(*found), new_directory_, false};
     done({});
   });
 }
 
-// Records this node's seat before its first vote or message in the quorum. The order of the writes ensures
+// Records this node's identity before its first vote or message in the quorum. The order of the writes ensures
 // that a crash leaves no metadata log without a quorum, and no vote that could be forgotten.
-Status Seat::record() const {
-  ledger::QuorumSeat seat = *seat_;
+Status QuorumIdentity::record() const {
+  ledger::StoredIdentity identity = *identity_;
   const std::string path = file_path();
-  TRY(host_.data_directories().claim(seat.founding.cluster_id.to_string()));
-  TRY(env_.disk->replace_file(path, ledger::encode(seat)));
+  TRY(host_.data_directories().claim(identity.founding.cluster_id.to_string()));
+  TRY(env_.disk->replace_file(path, ledger::encode(identity)));
   if (ledger_.runner().is_blank()) TRY(ledger_.runner().take_part());
-  seat.begun = true;
-  return env_.disk->replace_file(path, ledger::encode(seat));
+  identity.begun = true;
+  return env_.disk->replace_file(path, ledger::encode(identity));
 }
 
-void Seat::settle() {
-  seat_->begun = true;
-  finding_->settled(seat_->founding);
-  peers_.set_quorum(seat_->founding.quorum_id());
+void QuorumIdentity::settle() {
+  identity_->begun = true;
+  finding_->settled(identity_->founding);
+  peers_.set_quorum(identity_->founding.quorum_id());
 }
 
-void Seat::stop() {
+void QuorumIdentity::stop() {
   if (finding_) finding_->stop();
 }
 
-std::string Seat::obstacle() const {
+std::string QuorumIdentity::obstacle() const {
   return finding_ ? finding_->obstacle() : std::string();
 }
 
-ledger::HelloReply Seat::hello(BrokerId leader) const {
+ledger::HelloReply QuorumIdentity::hello(BrokerId leader) const {
   if (!finding_) return {config_.node_id, {}, {}, {}, {}, kNoBroker, {}};  // the directories are not open yet
   ledger::HelloReply reply = finding_->hello(leader);
   reply.directory = directory();
@@ -223,36 +223,38 @@ ledger::HelloReply Seat::hello(BrokerId leader) const {
 
 // Records whether other nodes vote. A node that votes alone has the only copy of the metadata: if that is
 // lost, it must not try to fetch it from others.
-void Seat::note_others_vote() {
+void QuorumIdentity::note_others_vote() {
   const ledger::RaftRunner& raft = ledger_.runner();
   const bool others = raft.membership().voters != std::vector{config_.node_id};
-  if (rewriting_ || ledger_.failed() || seat_->votes_alone(config_.node_id) == !others) return;
+  if (rewriting_ || ledger_.failed() || identity_->votes_alone(config_.node_id) == !others) return;
   if (!others && (!ledger_.leading() || raft.commit_index() < raft.end_index())) return;
-  ledger::QuorumSeat seat = *seat_;
-  seat.others_vote = others;
-  rewrite(seat);
+  ledger::StoredIdentity identity = *identity_;
+  identity.others_vote = others;
+  rewrite(identity);
 }
 
 // With its old directory id the node could still form a majority with other former voters.
-void Seat::move_to(const ledger::Founding& recovered) {
+void QuorumIdentity::move_to(const ledger::Founding& recovered) {
   if (rewriting_) return;
-  ledger::QuorumSeat seat{recovered, env_.random->uuid(), true, true};
-  seat.founding.may_vote = false;
-  ledger_.runner().replace_directory(seat.directory);
-  rewrite(seat);
+  ledger::StoredIdentity identity{recovered, env_.random->uuid(), true, true};
+  identity.founding.may_vote = false;
+  ledger_.runner().replace_directory(identity.directory);
+  rewrite(identity);
 }
 
-void Seat::rewrite(const ledger::QuorumSeat& seat) {
+void QuorumIdentity::rewrite(const ledger::StoredIdentity& identity) {
   rewriting_ = true;
   auto written = std::make_shared<Status>();
   env_.disk->run(
       *env_.control_loop,
-      [this, seat, written] { *written = env_.disk->replace_file(file_path(), ledger::encode(seat)); },
-      [this, seat, written] {
+      [this, identity, written] {
+        *written = env_.disk->replace_file(file_path(), ledger::encode(identity));
+      },
+      [this, identity, written] {
         rewriting_ = false;
         uint64_t held_back = 0;
         if (written->ok()) {
-          seat_ = seat;
+          identity_ = identity;
           settle();
         } else if (not_noted_.admit(env_.clock->now().mono_ms, held_back)) {
           trace_.warn("{}", written->error().message);
