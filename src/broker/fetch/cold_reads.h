@@ -1,0 +1,44 @@
+// The reads of one fetch from the medium. Their bytes are read into memory on the disk's thread pool, within the
+// broker's budget (cold_read_budget.h), and their checksums are verified.
+#pragma once
+
+#include <vector>
+
+#include "broker/fetch/cold_read_budget.h"
+#include "broker/fetch/fetch_state.h"
+
+namespace millrace::broker {
+
+class ColdReads {
+ public:
+  /// Plans the reads that the last look asks for, as far as the request and the budget allow. `would_answer`:
+  /// the fetch does not wait for more, so that a consumer without records may use the reserve of the budget.
+  ColdReads(const FetchState& fetch, bool would_answer);
+
+  bool empty() const { return reads_.empty(); }
+  /// Whether the budget has refused a read, or a part of one.
+  bool lacks_budget() const { return lacks_budget_; }
+  /// Blocking. Does not use the fetch.
+  void run();
+  /// Puts the results of run() into the entries. Returns the bytes that were read.
+  size_t deliver(FetchState& fetch);
+
+ private:
+  struct Read {
+    size_t entry = 0;
+    PartitionRef partition;
+    Offset from;
+    size_t limit = 0;
+    bool may_exceed = false;
+    partition::Isolation isolation{};
+    partition::EpochCheck check;
+    ColdReadBudget::Share share;
+    partition::Offsets offsets{};
+    Result<partition::Fetched> result = ErrorCode::unknown_server_error;
+  };
+
+  std::vector<Read> reads_;
+  bool lacks_budget_ = false;
+};
+
+}  // namespace millrace::broker

@@ -1,0 +1,253 @@
+#include "broker/fetch/fetch_run.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "broker/fetch/cold_reads.h"
+#include "broker/fetch/fetch_entries.h"
+#include "broker/fetch/fetch_look.h"
+#include "broker/fetch/fetch_response.h"
+
+namespace millrace::broker {
+namespace {
+
+constexpr int64_t kBudgetStepMs = 20;   // a cold read without budget is tried again after this time
+constexpr int64_t kWaitStepMs = 5'000;  // how often a waiting fetch checks that its client is connected
+
+/// A replica's fetch in a session.
+class SessionFetch {
+ public:
+  virtual ~SessionFetch() = default;
+  virtual void on_due(const FetchSession::Key& key) = 0;
+};
+
+/// Notified by the partitions of a replica's session, for as long as the session lasts. Passes the changes on
+/// to the waiting fetch, if there is one.
+class SessionWaiter final : public partition::DataWaiter {
+ public:
+  SessionWaiter(io::Loop& loop, std::weak_ptr<FetchSession> session)
+      : loop_(loop), session_(std::move(session)) {}
+
+  io::Loop& loop() override { return loop_; }
+  void on_data(uint64_t tag) override;
+  void wakes(std::weak_ptr<SessionFetch> fetch) { fetch_ = std::move(fetch); }
+
+ private:
+  io::Loop& loop_;
+  const std::weak_ptr<FetchSession> session_;
+  std::weak_ptr<SessionFetch> fetch_;
+};
+
+class FetchRun final : public partition::DataWaiter,
+                       public SessionFetch,
+                       public ParkedFetch,
+                       public std::enable_shared_from_this<FetchRun> {
+ public:
+  FetchRun(FetchState fetch, int64_t deadline_ms) : fetch_(std::move(fetch)), deadline_ms_(deadline_ms) {}
+
+  io::Loop& loop() override { return fetch_.call.loop(); }
+
+  void start(const wire::FetchRequest& request) {
+    if (fetch_.by_session && !fetch_.session->waiter)
+      fetch_.session->waiter = std::make_shared<SessionWaiter>(loop(), fetch_.session);
+    add_entries(fetch_, request);
+    if (fetch_.by_session) static_cast<SessionWaiter&>(*fetch_.session->waiter).wakes(weak_from_this());
+    look_at_all(fetch_);
+    advance();
+  }
+
+  void answer_now() override {
+    if (answered_ || reading_) return;
+    look_at_all(fetch_);
+    answer();
+  }
+
+  void on_data(uint64_t tag) override {
+    if (answered_) return;
+    FetchEntry& e = fetch_.entries[tag];
+    e.partition->rearm(e.watch);
+    on_change(e);
+  }
+
+  void on_due(const FetchSession::Key& key) override {
+    if (answered_) return;
+    const auto known = std::find_if(fetch_.entries.begin(), fetch_.entries.end(),
+                                    [&](const FetchEntry& e) { return e.key == key; });
+    if (known == fetch_.entries.end()) {
+      if (const auto kept = fetch_.session->partitions.find(key); kept != fetch_.session->partitions.end())
+        on_change(add_session_entry(fetch_, *kept));
+    } else {
+      if (known->partition) fetch_.session->watch(key, known->partition, fetch_.session->waiter);
+      on_change(*known);
+    }
+  }
+
+ private:
+  void on_change(FetchEntry& e) {
+    if (reading_) return;  // all partitions are looked at again afterwards
+    look_again(fetch_, e);
+    if (satisfied()) look_at_all(fetch_);
+    if (satisfied() || e.cold_limit > 0 || e.at_rest) advance();
+  }
+
+  /// After every look: answers, reads what is cold, or waits.
+  void advance() {
+    if (answered_ || reading_ || open_logs() || read_cold()) return;
+    if (satisfied() || fetch_.call.now().mono_ms >= deadline_ms_) {
+      answer();
+      return;
+    }
+    if (!watching_) {
+      watching_ = true;
+      for (size_t i = 0; i < fetch_.entries.size(); ++i) {
+        FetchEntry& e = fetch_.entries[i];
+        if (!e.partition || e.refused || fetch_.by_session) continue;
+        e.watch = fetch_.replica >= 0 ? e.partition->as_leader().watch_as_replica(shared_from_this(), i)
+                                      : e.partition->watch(shared_from_this(), i);
+      }
+      if (fetch_.replica >= 0) fetch_.call.loop_state().parked_replicas[fetch_.replica] = weak_from_this();
+      look_at_all(fetch_);  // for what changed before the watch
+      advance();
+      return;
+    }
+    if (timer_ == 0) arm_timer();
+  }
+
+  /// Opens on the pool the logs at rest that a look needs. False if there are none.
+  bool open_logs() {
+    struct Opening {
+      size_t entry = 0;
+      PartitionRef partition;
+      Status outcome;
+    };
+    auto openings = std::make_shared<std::vector<Opening>>();
+    for (size_t i = 0; i < fetch_.entries.size(); ++i) {
+      if (std::exchange(fetch_.entries[i].at_rest, false))
+        openings->push_back({i, fetch_.entries[i].partition, {}});
+    }
+    if (openings->empty()) return false;
+    reading_ = true;
+    fetch_.call.broker().environment().disk->run_in(
+        io::Lane::read, loop(),
+        [openings] {
+          for (Opening& o : *openings) o.outcome = o.partition->open();
+        },
+        [self = shared_from_this(), openings] {
+          self->reading_ = false;
+          for (const Opening& o : *openings) {
+            if (o.outcome.ok()) continue;
+            self->fetch_.entries[o.entry].error = o.outcome.code();
+            self->fetch_.entries[o.entry].settled = true;
+          }
+          look_at_all(self->fetch_);
+          self->advance();
+        });
+    return true;
+  }
+
+  /// Starts the reads from the medium, as far as the request and the budget allow. False if there are none.
+  bool read_cold() {
+    if (cold_bytes_ > 0 && fetch_.replica < 0) return false;
+    const bool would_answer = satisfied() || fetch_.call.now().mono_ms >= deadline_ms_;
+    ColdReads planned(fetch_, would_answer);
+    if (planned.empty()) {
+      if (!planned.lacks_budget() || would_answer) return false;
+      if (timer_ != 0) loop().cancel(timer_);
+      timer_ = loop().call_after(kBudgetStepMs, [self = shared_from_this()] {
+        self->timer_ = 0;
+        self->advance();
+      });
+      return true;
+    }
+    reading_ = true;
+    const auto reads = std::make_shared<ColdReads>(std::move(planned));
+    fetch_.call.broker().environment().disk->run_in(
+        io::Lane::read, loop(), [reads] { reads->run(); },
+        [self = shared_from_this(), reads] {
+          self->reading_ = false;
+          self->cold_bytes_ += reads->deliver(self->fetch_);
+          look_at_all(self->fetch_);
+          self->advance();
+        });
+    return true;
+  }
+
+  bool satisfied() const {
+    const bool nothing_asked =
+        fetch_.by_session ? fetch_.session->partitions.empty() : fetch_.entries.empty();
+    if (nothing_asked || fetch_.ready_bytes >= fetch_.bytes_min || cold_bytes_ > 0) return true;
+    return std::any_of(fetch_.entries.begin(), fetch_.entries.end(), [this](const FetchEntry& e) {
+      if (e.error != ErrorCode::none || e.diverging || e.preferred != kNoBroker) return true;
+      // A replica gets a new high watermark at once, not with the next record.
+      return fetch_.replica >= 0 && fetch_.session && has_news(e);
+    });
+  }
+
+  void arm_timer() {
+    const int64_t left = std::max<int64_t>(deadline_ms_ - fetch_.call.now().mono_ms, 0);
+    timer_ = loop().call_after(std::min(left, kWaitStepMs), [self = shared_from_this()] {
+      self->timer_ = 0;
+      if (self->answered_) return;
+      if (!self->fetch_.call.connected()) {
+        self->forget();
+      } else if (self->fetch_.call.now().mono_ms >= self->deadline_ms_) {
+        if (self->reading_) return;  // answered after the read
+        look_at_all(self->fetch_);
+        self->advance();
+      } else {
+        self->arm_timer();
+      }
+    });
+  }
+
+  void forget() {
+    answered_ = true;
+    if (timer_ != 0) loop().cancel(timer_);
+    for (FetchEntry& e : fetch_.entries) {
+      if (e.watch != 0) e.partition->unwatch(e.watch);
+    }
+  }
+
+  void answer() {
+    forget();
+    respond(fetch_);
+  }
+
+  FetchState fetch_;
+  const int64_t deadline_ms_;
+  size_t cold_bytes_ = 0;
+  io::TimerId timer_ = 0;
+  bool answered_ = false;
+  bool watching_ = false;
+  bool reading_ = false;  // a job on the pool is running
+};
+
+void SessionWaiter::on_data(uint64_t tag) {
+  const std::shared_ptr<FetchSession> session = session_.lock();
+  const FetchSession::Key* key = session ? session->note_change(tag) : nullptr;
+  if (key == nullptr) return;
+  if (const std::shared_ptr<SessionFetch> fetch = fetch_.lock()) fetch->on_due(FetchSession::Key(*key));
+}
+
+}  // namespace
+
+void run_fetch(Call call, const wire::FetchRequest& request, int32_t replica, FetchSessions::Opened opened) {
+  const size_t bytes_max = std::min<size_t>(static_cast<size_t>(std::max(request.max_bytes, 0)),
+                                            call.broker().config().fetch_bytes_max);
+  const int64_t deadline_ms = call.now().mono_ms + std::max(request.max_wait_ms, 0);
+  const bool by_session = opened.session && opened.session->of_replica;
+  FetchState fetch{.call = std::move(call),
+                   .replica = replica,
+                   .replica_epoch = BrokerEpoch(request.replica_state.replica_epoch),
+                   .session = std::move(opened.session),
+                   .incremental = opened.incremental,
+                   .by_session = by_session,
+                   .isolation = replica >= 0                   ? partition::Isolation::replica
+                                : request.isolation_level == 1 ? partition::Isolation::read_committed
+                                                               : partition::Isolation::read_uncommitted,
+                   .bytes_max = bytes_max,
+                   .bytes_min = std::min(static_cast<size_t>(std::max(request.min_bytes, 0)), bytes_max)};
+  std::make_shared<FetchRun>(std::move(fetch), deadline_ms)->start(request);
+}
+
+}  // namespace millrace::broker
