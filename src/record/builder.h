@@ -86,9 +86,6 @@ class BatchBuilder {
   /// Like build(), but compresses as the options say. Errors: those of Codecs::compress().
   Result<Bytes> build(Codecs& codecs);
 
-  /// Sets the base sequence of the next build(), for a caller that numbers batches when it sends them.
-  void set_base_sequence(int32_t sequence) { options_.base_sequence = sequence; }
-
  private:
   /// Encodes a record up to its headers; `headers_size` is the encoded size of the headers.
   void encode(int32_t offset_delta, int64_t timestamp_ms, const OptionalBytes& key,

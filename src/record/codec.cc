@@ -10,8 +10,6 @@ namespace millrace::record {
 namespace {
 
 constexpr std::array<std::string_view, 5> kCodecNames = {"none", "gzip", "snappy", "lz4", "zstd"};
-constexpr std::string_view kUncompressed = "uncompressed";
-constexpr std::string_view kProducer = "producer";
 
 Error unknown_codec() {
   return Error(ErrorCode::unsupported_compression_type, "unknown compression codec");
@@ -120,20 +118,6 @@ Result<Codec> parse_codec(std::string_view name) {
     if (name == kCodecNames[i]) return static_cast<Codec>(i);
   }
   return Error(ErrorCode::invalid_argument, "compression.type is one of none, gzip, snappy, lz4, zstd");
-}
-
-std::string_view topic_compression_name(TopicCompression compression) {
-  if (!compression) return kProducer;
-  return *compression == Codec::none ? kUncompressed : codec_name(*compression);
-}
-
-Result<TopicCompression> parse_topic_compression(std::string_view name) {
-  if (name == kProducer) return TopicCompression();
-  if (name == kUncompressed) return TopicCompression(Codec::none);
-  const Result<Codec> codec = parse_codec(name);
-  if (codec.ok() && *codec != Codec::none) return TopicCompression(*codec);
-  return Error(ErrorCode::invalid_argument,
-               "compression.type is one of producer, uncompressed, gzip, snappy, lz4, zstd");
 }
 
 }  // namespace millrace::record

@@ -87,8 +87,5 @@ Result<Codec> parse_codec(std::string_view name);
 /// A topic's `compression.type`: the codec that the leader converts to; nullopt for "producer" (keep the
 /// codec of the producer). In this setting, Codec::none is called "uncompressed".
 using TopicCompression = std::optional<Codec>;
-std::string_view topic_compression_name(TopicCompression compression);
-/// Errors: invalid_argument.
-Result<TopicCompression> parse_topic_compression(std::string_view name);
 
 }  // namespace millrace::record

@@ -46,11 +46,6 @@ int64_t Follower::next_deadline_mono_ms() const {
   return leader_ == kNoBroker || fetching_ ? kNoDeadline : fetch_at_ms_;
 }
 
-bool Follower::owes_durable_end() const {
-  return fetching_ && told_durable_end_ < local_.ends.durable_end &&
-         leader_high_watermark_ < local_.ends.durable_end;
-}
-
 std::optional<FetchPosition> Follower::tell_durable_end() {
   if (!durable_end_untold()) return std::nullopt;
   told_durable_end_ = local_.ends.durable_end;

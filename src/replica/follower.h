@@ -103,10 +103,7 @@ class Follower {
   /// Call it if the Step from on_answer() failed with a disk error. The fetch is repeated after a back-off.
   void on_failed_step(Now now);
 
-  /// Whether the leader waits for a durable end (the end of the synced records) that no fetch has reported
-  /// yet. The caller should report it at once, without waiting for the answer to the fetch in flight.
-  bool owes_durable_end() const;
-  /// Whether there is a durable end that no fetch has reported yet, whether or not the leader waits for it.
+  /// Whether there is a durable end (the end of the synced records) that no fetch has reported yet.
   bool durable_end_untold() const { return fetching_ && told_durable_end_ < local_.ends.durable_end; }
   /// Returns the position of the fetch in flight with the new durable end, to be sent in a separate request.
   /// The answer to that request is ignored.

@@ -9,12 +9,7 @@
 
 #include "base/result.h"
 #include "io/disk.h"
-#include "log/epoch_cache.h"
-#include "log/producers/producer_state.h"
 #include "log/segment/batch_header.h"
-#include "log/segment/offset_index.h"
-#include "log/segment/time_index.h"
-#include "log/segment/txn_index.h"
 
 namespace millrace::log {
 
@@ -42,16 +37,5 @@ inline constexpr size_t kMaxProblems = 100;
 /// Reads a .log file; `each` may be null. Damage is reported in the result; errors: not_found, io_error.
 Result<SegmentDump> dump_segment(io::Disk& disk, const std::string& path,
                                  const std::function<void(const DumpedBatch&)>& each);
-
-struct IndexDump {
-  OffsetIndex offsets;
-  TimeIndex times;
-  TxnIndex txns;
-  std::vector<std::string> problems;
-};
-/// Reads the indexes of the .log file and compares every entry with its batches.
-Result<IndexDump> dump_indexes(io::Disk& disk, const std::string& log_path);
-
-Result<std::vector<ProducerEntry>> dump_snapshot(io::Disk& disk, const std::string& path);
 
 }  // namespace millrace::log

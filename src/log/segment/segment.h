@@ -130,8 +130,6 @@ class Segment {
   Result<int64_t> max_timestamp(Bytes& scratch, int32_t index_interval_bytes);
   /// Like max_timestamp(), for the batches below `bound`.
   Result<int64_t> max_timestamp_below(Offset bound, Bytes& scratch, int32_t index_interval_bytes);
-  /// Last offset of the first batch with the greatest timestamp; valid after max_timestamp().
-  Offset max_timestamp_offset() const { return max_timestamp_offset_; }
 
   // --- opening ---
   /// Marks the segment as closed: it ends where the next one begins.

@@ -15,20 +15,6 @@ constexpr size_t kKeyBytesMax = 256;  // longer than any key: not compared
 
 }  // namespace
 
-std::string_view config_source_name(ConfigSource source) {
-  switch (source) {
-    case ConfigSource::default_value:
-      return "default";
-    case ConfigSource::file:
-      return "file";
-    case ConfigSource::environment:
-      return "environment";
-    case ConfigSource::command_line:
-      return "command line";
-  }
-  return "?";
-}
-
 const ConfigValue& ServerConfig::value(std::string_view key) const {
   const auto at = values_.find(key);
   ASSERT(at != values_.end());

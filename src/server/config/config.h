@@ -27,8 +27,6 @@ namespace millrace::server {
 
 /// Where a value comes from. A later source overrides an earlier one.
 enum class ConfigSource : uint8_t { default_value, file, environment, command_line };
-/// "default", "file", "environment", "command line".
-std::string_view config_source_name(ConfigSource source);
 
 /// The value of one broker key.
 struct ConfigValue {

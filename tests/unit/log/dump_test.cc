@@ -40,14 +40,6 @@ TEST_CASE("dumping a segment shows every batch") {
   CHECK(dump->next_offset == first.next_offset);
   CHECK(dump->valid_bytes == first.bytes);
   CHECK(dump->max_timestamp == kT0 + 10 * (first.next_offset.v / 2 - 1) + 1);
-  const auto indexes = dump_indexes(f.disk, f.path(Offset(0), FileKind::log));
-  REQUIRE(indexes.ok());
-  CHECK(indexes->offsets.size() > 3);
-  CHECK(indexes->times.size() > 3);
-  const auto snapshot = dump_snapshot(f.disk, f.path(first.next_offset, FileKind::snapshot));
-  REQUIRE(snapshot.ok());
-  REQUIRE(snapshot->size() == 1);
-  CHECK(snapshot->front().last_offset() == first.next_offset - 1);
   CHECK(dump_segment(f.disk, "/data/none.log", nullptr).code() == ErrorCode::not_found);
 }
 

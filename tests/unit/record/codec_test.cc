@@ -243,15 +243,6 @@ TEST_CASE("names") {
   for (const Codec codec : kAllCodecs) CHECK(*parse_codec(codec_name(codec)) == codec);
   CHECK(parse_codec("brotli").code() == ErrorCode::invalid_argument);
   CHECK(parse_codec("producer").code() == ErrorCode::invalid_argument);
-  for (const char* name : {"producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"}) {
-    const Result<TopicCompression> parsed_name = parse_topic_compression(name);
-    REQUIRE(parsed_name.ok());
-    CHECK(topic_compression_name(*parsed_name) == name);
-  }
-  CHECK_FALSE(parse_topic_compression("producer")->has_value());
-  CHECK(*parse_topic_compression("uncompressed") == TopicCompression(Codec::none));
-  CHECK(parse_topic_compression("none").code() == ErrorCode::invalid_argument);
-  CHECK(parse_topic_compression("").code() == ErrorCode::invalid_argument);
 }
 
 }  // namespace

@@ -56,7 +56,7 @@ TEST_CASE("records are appended and the high watermark is the smaller of the lea
   CHECK(f.on_local({{Offset(15), Offset(12)}, Offset(3), LeaderEpoch(3)}));
   CHECK(f.high_watermark() == Offset(15));
   CHECK(f.next_fetch(kFollowerStart)->durable_end == Offset(12));
-  CHECK_FALSE(f.owes_durable_end());
+  CHECK_FALSE(f.durable_end_untold());
 }
 
 TEST_CASE("records that may differ from those below the leader's log start are not kept") {
@@ -186,9 +186,9 @@ TEST_CASE("failures wait longer each time, up to the limit, and are forgotten at
 TEST_CASE("a sync that ends while a fetch is parked is owed to the leader") {
   Follower f = following({{Offset(12), Offset(9)}, Offset(0), LeaderEpoch(5)}, 6, 9);
   REQUIRE(f.next_fetch(kFollowerStart));
-  CHECK_FALSE(f.owes_durable_end());
+  CHECK_FALSE(f.durable_end_untold());
   (void)f.on_local(log_of(12, 5));
-  CHECK(f.owes_durable_end());
+  CHECK(f.durable_end_untold());
 }
 
 TEST_CASE("nobody leads: nothing is fetched") {

@@ -166,7 +166,6 @@ TEST_CASE("stronger sources win, and each value knows where it came from") {
   CHECK(c.rack == "d");
   CHECK(c.value("broker.rack").source == ConfigSource::command_line);
   CHECK(c.given().size() == 4);
-  CHECK(config_source_name(c.value("broker.rack").source) == "command line");
 }
 
 TEST_CASE("variables and the properties they stand for") {
