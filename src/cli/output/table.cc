@@ -10,12 +10,6 @@ namespace {
 
 constexpr size_t kGap = 2;
 
-/// The width on a terminal, approximately: the number of code points.
-size_t display_width(const std::string& s) {
-  return static_cast<size_t>(std::count_if(
-      s.begin(), s.end(), [](char c) { return (static_cast<unsigned char>(c) & 0xc0) != 0x80; }));
-}
-
 std::string cell_text(const Cell& cell) {
   if (const auto* b = std::get_if<bool>(&cell)) return *b ? "yes" : "no";
   if (const auto* n = std::get_if<int64_t>(&cell)) return std::to_string(*n);

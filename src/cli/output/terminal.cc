@@ -1,7 +1,9 @@
 #include "cli/output/terminal.h"
 
 #include <fmt/format.h>
+#include <locale.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -118,6 +120,25 @@ std::string printable(std::string_view text) {
     }
   }
   return out;
+}
+
+TextPrefix fitting_prefix(std::string_view text, size_t limit) {
+  // Whatever the environment says: containers set no locale.
+  static const locale_t kUtf8 = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  const locale_t before = ::uselocale(kUtf8);
+  TextPrefix prefix;
+  while (prefix.bytes < text.size()) {
+    wchar_t character = L'?';
+    std::mbstate_t state{};
+    const size_t size =
+        std::mbrtowc(&character, text.data() + prefix.bytes, text.size() - prefix.bytes, &state);
+    const auto width = static_cast<size_t>(std::abs(::wcwidth(character)));  // -1 if it is unknown
+    if (width > limit - prefix.width) break;
+    prefix.bytes += size == 0 || size > text.size() ? 1 : size;
+    prefix.width += width;
+  }
+  ::uselocale(before);
+  return prefix;
 }
 
 bool is_utf8(std::string_view text) {

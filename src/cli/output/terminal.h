@@ -31,6 +31,15 @@ Status confirm(bool yes, std::string_view what);
 
 /// `text` with control characters as \xNN, so that text from a broker cannot move the cursor.
 std::string printable(std::string_view text);
+struct TextPrefix {
+  size_t bytes = 0;
+  size_t width = 0;  // columns of a terminal
+};
+/// The longest prefix of UTF-8 `text` within `limit` columns. East Asian characters take two, combining ones none.
+TextPrefix fitting_prefix(std::string_view text, size_t limit);
+inline size_t display_width(std::string_view text) {
+  return fitting_prefix(text, SIZE_MAX).width;
+}
 bool is_utf8(std::string_view text);
 std::string base64(std::string_view bytes);
 /// "2026-11-21T13:45:00.123Z"; "-" for negative times.

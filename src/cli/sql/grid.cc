@@ -1,7 +1,6 @@
 #include "cli/sql/grid.h"
 
 #include <algorithm>
-#include <cwchar>
 
 #include "cli/output/terminal.h"
 
@@ -12,29 +11,8 @@ constexpr size_t kColumnWidthMin = 4;
 constexpr size_t kBorderWidth = 3;  // " | "
 constexpr std::string_view kEllipsis = "...";
 
-struct Prefix {
-  size_t bytes = 0;
-  size_t width = 0;
-};
-
-/// The longest prefix within `limit` columns. East Asian characters take two, and combining ones none.
-Prefix fitting_prefix(std::string_view text, size_t limit) {
-  Prefix prefix;
-  while (prefix.bytes < text.size()) {
-    wchar_t character = L'?';
-    std::mbstate_t state{};
-    const size_t size =
-        std::mbrtowc(&character, text.data() + prefix.bytes, text.size() - prefix.bytes, &state);
-    const auto width = static_cast<size_t>(std::abs(::wcwidth(character)));  // -1 if it is unknown
-    if (width > limit - prefix.width) break;
-    prefix.bytes += size == 0 || size > text.size() ? 1 : size;
-    prefix.width += width;
-  }
-  return prefix;
-}
-
 size_t width_of(std::string_view cell) {
-  return fitting_prefix(printable(cell), SIZE_MAX).width;
+  return display_width(printable(cell));
 }
 
 }  // namespace
@@ -88,7 +66,7 @@ std::string Grid::row(GridRow cells) const {
   std::string out;
   do {
     for (size_t i = 0; i < rests.size(); ++i) {
-      const Prefix part = fitting_prefix(rests[i], unlimited ? SIZE_MAX : widths_[i]);
+      const TextPrefix part = fitting_prefix(rests[i], unlimited ? SIZE_MAX : widths_[i]);
       out.append("| ")
           .append(rests[i].substr(0, part.bytes))
           .append(widths_[i] - std::min(part.width, widths_[i]) + 1, ' ');
