@@ -1,6 +1,7 @@
 // An HTTP server on streams in memory and virtual time, with one route of each kind.
 #pragma once
 
+#include "base/text.h"
 #include "platform/http/front.h"
 #include "support/manual_loop.h"
 #include "support/scripted_stream.h"
@@ -82,7 +83,9 @@ struct HttpRig {
 /// `headers` end with CRLF.
 inline std::string http1_head(std::string_view method, std::string_view target,
                               std::string_view headers = "") {
-  return fmt::format("{} {} HTTP/1.1\r\n{}Content-Type: application/json\r\n\r\n", method, target, headers);
+  const bool has_host = lower_case(headers).find("host:") != std::string::npos;
+  return fmt::format("{} {} HTTP/1.1\r\n{}{}Content-Type: application/json\r\n\r\n", method, target,
+                     has_host ? "" : "Host: localhost\r\n", headers);
 }
 
 enum class Http2Type : uint8_t { data = 0, headers = 1, reset = 3, settings = 4, window_update = 8 };

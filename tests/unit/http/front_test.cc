@@ -104,7 +104,7 @@ TEST_CASE("a malformed request closes the connection") {
        {post("/echo", "1", kChunked), post("/echo", "1", "Content-Length: 1\r\n"),
         get("/open", "Content-Length: x\r\n"), get("/open", "Transfer-Encoding: gzip\r\n"),
         get("/open", "A : b\r\n"), get("/open", "A: b\r\n c\r\n"), get("/open", "A: b\n"), get("open"),
-        chunked + "z\r\n", chunked + "1\r\nab\r\n"}) {
+        std::string("GET /open HTTP/1.1\r\n\r\n"), chunked + "z\r\n", chunked + "1\r\nab\r\n"}) {
     CAPTURE(request);
     HttpRig rig;
     const auto peer = rig.connect();
