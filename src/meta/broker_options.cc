@@ -484,8 +484,8 @@ const OptionDef kBrokerOptions[] = {
      .min = 1},
     {.name = "inter.broker.listener.name",
      .type = ConfigType::string,
-     .doc = "Accepted for compatibility: brokers talk to each other on controller.listener.names.",
-     .used = false},
+     .doc = "The client listener that the services in this process prefer. Brokers talk to each other on "
+            "controller.listener.names."},
     {.name = "leader.imbalance.check.interval.seconds",
      .type = ConfigType::int64,
      .default_value = "300",

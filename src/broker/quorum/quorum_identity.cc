@@ -25,6 +25,13 @@ bool has_metadata(io::Disk& disk, const std::string& directory) {
          disk.exists(io::join_path(directory, hard_state));
 }
 
+// Apache Kafka has a file of the same name, in JSON.
+bool has_kafka_metadata(io::Disk& disk, const std::string& directory) {
+  const std::string log = io::join_path(directory, ledger::kMetadataLogDirectory);
+  const Result<Bytes> state = disk.read_file(io::join_path(log, ledger::kHardStateFile), kAddressesFileMax);
+  return state.ok() && as_text(*state).starts_with("{\"");
+}
+
 bool holds_partitions(io::Disk& disk, const std::string& directory) {
   const Result<std::vector<io::DirectoryEntry>> entries = disk.list(directory);
   return entries.ok() && std::ranges::any_of(*entries, [](const io::DirectoryEntry& entry) {
@@ -49,6 +56,15 @@ Status QuorumIdentity::check(Stored& stored) const {
   io::Disk& disk = *env_.disk;
   const std::vector<std::string>& directories = config_.log_dirs;
   if (directories.empty()) return {};  // opening them reports it
+  for (const std::string& directory : directories) {
+    if (disk.exists(io::join_path(directory, ledger::kFoundingFile)) || !has_kafka_metadata(disk, directory))
+      continue;
+    return Error(
+        ErrorCode::inconsistent_cluster_id,
+        directory +
+            " belongs to a node of Apache Kafka, whose metadata Millrace cannot read: give this node "
+            "an empty directory, and see docs/start/moving-from-kafka.md");
+  }
   const bool in_first = has_metadata(disk, directories.front());
   for (size_t i = 1; i < directories.size(); ++i) {
     if (!has_metadata(disk, directories[i])) continue;

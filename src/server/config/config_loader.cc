@@ -39,6 +39,15 @@ bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key
                      [&](std::string_view prefix) { return key.starts_with(prefix); });
 }
 
+/// Whether the key names a plug-in that decides who a client is or what it may do, and that is not Kafka's own.
+bool is_custom_guard(std::string_view key, std::string_view value) {
+  constexpr std::string_view kKeys[] = {"principal.builder.class", "create.topic.policy.class.name",
+                                        "alter.config.policy.class.name",
+                                        "sasl.server.callback.handler.class"};
+  return !value.empty() && !value.starts_with("org.apache.kafka.") &&
+         std::ranges::any_of(kKeys, [&](std::string_view suffix) { return key.ends_with(suffix); });
+}
+
 /// The listener called `name`, or nullptr. `listeners` is a vector, const or not.
 template <class Listeners>
 auto find_listener(Listeners& listeners, std::string_view name) -> decltype(listeners.data()) {
@@ -214,6 +223,12 @@ class ConfigLoader {
     if (!resolved.ok()) return fault(fmt::format("{}: {}: {}", origin, key, resolved.error().message));
     const std::string& value = *resolved;
     if (take_service_key(key, value, source, origin)) return;
+    if (is_custom_guard(key, value)) {
+      return fault(fmt::format(
+          "{}: {}: Millrace cannot load the Java class {}, so its rules would not apply; remove the "
+          "key to go on without them",
+          origin, key, value));
+    }
     if (const meta::OptionDef* option = meta::find_broker_option(key)) {
       if (const Status status = meta::check_option_value(*option, value); !status.ok()) {
         fault(fmt::format("{}: {}", origin, status.error().message));

@@ -100,6 +100,15 @@ TEST_CASE("the image gives a broker the controller listener that Kafka's brokers
   CHECK(config.log_level == TraceLevel::warn);
 }
 
+TEST_CASE("a plug-in that guards the cluster is not ignored") {
+  for (const std::string key :
+       {"principal.builder.class", "create.topic.policy.class.name", "alter.config.policy.class.name",
+        "listener.name.plaintext.plain.sasl.server.callback.handler.class"})
+    CHECK(contains(fault(key + "=com.example.Guard"), "cannot load the Java class com.example.Guard"));
+  (void)good(
+      "principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder");
+}
+
 TEST_CASE("nothing given: a single node on the loopback address") {
   const ServerConfig c = good("");
   CHECK(c.node_id == BrokerId(1));
