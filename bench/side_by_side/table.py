@@ -28,7 +28,7 @@ def verdict(row, key, larger, ratio, figure):
         goal = goals.get(row, goals.get(row.split("/")[0], {})).get(key)
         if goal is not None and value is not None and (value < goal if larger else value > goal):
             reasons = json.loads(REASONS.read_text()) if REASONS.exists() else {}
-            return f"**missed** ({goal:.3g}): {reasons.get(f'{row} {key}', 'not looked into')}"
+            return f"MISSED ({goal:.3g}): {reasons.get(f'{row} {key}', 'not looked into')}"
     return ""
 
 
@@ -88,7 +88,7 @@ def text(entries, other="kafka"):
         ratio = f"{e['ratio']:.2f}x" if e["ratio"] is not None else "-"
         spread = f"{e['low']:.2f}..{e['high']:.2f}" if e["ratio"] is not None else "-"
         marks = " ".join([*(["generator-bound: " + ",".join(e["bound"])] if e["bound"] else []), e["other_which"],
-                          *(["SLOWER"] if other != "kafka" and is_slower(e) else [])])
+                          e["verdict"], *(["SLOWER"] if other != "kafka" and is_slower(e) else [])])
         lines.append(f"{e['row']:<12} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
                      f"{e['load']:>5.1f}  {marks}")
     return "\n".join(lines)
