@@ -22,7 +22,7 @@ Settings of a broker: KAFKA_LOG_DIRS sets log.dirs.
 The configuration of millrace.service.
 .TP
 .I /usr/share/doc/millrace/
-The documentation. Begin with install.md.
+The documentation. README.md is its index.
 )";
 
 /// `text` as one line that roff prints unchanged.

@@ -57,7 +57,7 @@ def main():
     expect(last.get("STOPSIGNAL") == "SIGTERM", "STOPSIGNAL SIGTERM")
     expect("VOLUME" in last, "the data directory is no volume")
 
-    known = (ROOT / "docs" / "configuration.md").read_text()
+    known = (ROOT / "docs/reference/configuration.md").read_text()
     for line in (ROOT / "docker" / "millrace.properties").read_text().splitlines():
         if line and not line.startswith("#"):
             key = line.split("=")[0]

@@ -203,7 +203,7 @@ Result<ClusterPlan> plan_cluster(const std::string& text, const SecureInit& opti
   if (options.services && text.empty()) plan.settings["services"] = "registry,rest,sql";
   if (options.services && !plan.has_services())
     return Error(ErrorCode::invalid_argument,
-                 "--services is for a new cluster; services.md shows how to add them later");
+                 "--services is for a new cluster; docs/operating/services.md shows how to add them later");
   for (const std::string& given : options.nodes) {
     TRY_ASSIGN(PlannedNode node, parse_planned_node(given));
     if (plan.has_services() && node.port + kRegistryPortOffset <= 0)

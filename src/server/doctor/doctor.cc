@@ -87,7 +87,7 @@ class Doctor {
     ok("config", fmt::format("node {} from {}", config->node_id.v,
                              options.config_file.empty() ? "defaults and settings" : options.config_file));
     for (const ConfigNote& note : config->notes()) {
-      if (note.level >= TraceLevel::warn) warn("config", note.message, "see configuration.md");
+      if (note.level >= TraceLevel::warn) warn("config", note.message, "see docs/reference/configuration.md");
     }
     running_ = std::any_of(config->log_dirs.begin(), config->log_dirs.end(), is_in_use);
     for (const std::string& directory : config->log_dirs) check_directory(directory);
