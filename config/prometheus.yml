@@ -1,4 +1,4 @@
-# A Prometheus configuration for one Millrace cluster (docs/monitoring.md).
+# A Prometheus configuration for one Millrace cluster (docs/operating/monitoring.md).
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -1,4 +1,4 @@
-// A scalar and an aggregate function for Millrace's SQL. docs/sql-user-functions.md shows how to build them.
+// A scalar and an aggregate function for Millrace's SQL. docs/guides/sql-user-functions.md shows how to build them.
 #include <millrace/sql_function.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 // User functions for Millrace's SQL: all that a shared library needs, in C11 or C++. It links with nothing.
-// See docs/sql-user-functions.md.
+// See docs/guides/sql-user-functions.md.
 //
 // Functions are called from many threads at once. They must not throw, and must not keep a pointer that they
 // were given after they return.

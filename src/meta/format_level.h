@@ -1,6 +1,6 @@
 // The levels of the feature "millrace.version", which says what the nodes of a cluster may write. A new
 // cluster begins at the highest level. An upgraded cluster keeps its level, and can go back to the previous
-// release, until the operator raises the level (docs/upgrades.md).
+// release, until the operator raises the level (docs/operating/upgrades.md).
 #pragma once
 
 #include <cstdint>

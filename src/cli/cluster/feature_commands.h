@@ -1,4 +1,4 @@
-// `millrace cluster features` and `millrace cluster finalize` (docs/upgrades.md).
+// `millrace cluster features` and `millrace cluster finalize` (docs/operating/upgrades.md).
 #pragma once
 
 #include "cli/context.h"

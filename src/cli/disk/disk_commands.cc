@@ -509,7 +509,8 @@ std::string text_of_recovery(const ledger::MetadataVerdict& metadata, BrokerId n
     return out + fmt::format(
                      "node {} is now the only voter. Start it, and the nodes that have their disks. Run "
                      "`millrace partition list "
-                     "--leaderless` before you start a node with an empty directory (docs/recovery.md); then "
+                     "--leaderless` before you start a node with an empty directory "
+                     "(docs/operating/recovery.md); then "
                      "`millrace cluster replace NODE` for each former voter\n",
                      node.v);
   }

@@ -1,4 +1,4 @@
-// The commands of docs/monitoring.md: `millrace top`, `group explain` and `debug-bundle`.
+// The commands of docs/operating/monitoring.md: `millrace top`, `group explain` and `debug-bundle`.
 #pragma once
 
 #include <string>

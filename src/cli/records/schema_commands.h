@@ -1,4 +1,4 @@
-// `millrace schema`: the subjects of a schema registry, Millrace's or another. See docs/schemas-cli.md.
+// `millrace schema`: the subjects of a schema registry, Millrace's or another. See docs/guides/schemas-cli.md.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // `millrace secure-init`: writes the files of a cluster with TLS, logins and ACLs. Later runs with the same
-// folder add nodes and renew certificates. The command contacts no broker. See docs/secure-cluster.md.
+// folder add nodes and renew certificates. The command contacts no broker. See docs/start/secure-cluster.md.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
 // `millrace sql [URL]`: reads statements from the terminal, a file or an argument, sends them to a SQL server
-// and prints the answers. See docs/sql-cli.md.
+// and prints the answers. See docs/reference/sql-cli.md.
 #pragma once
 
 #include <optional>

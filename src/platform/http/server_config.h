@@ -1,4 +1,4 @@
-// The settings of one HTTP server. docs/http.md describes the keys.
+// The settings of one HTTP server. docs/reference/http.md describes the keys.
 #pragma once
 
 #include <functional>
@@ -38,7 +38,7 @@ struct ServerConfig {
   // If one of these is set, each request needs such a login or a client certificate.
   bool basic_login = false;
   bool bearer_login = false;
-  /// Names that the Host header may have besides local and private ones (docs/http.md), or "*".
+  /// Names that the Host header may have besides local and private ones (docs/reference/http.md), or "*".
   std::vector<std::string> allowed_hosts{};
   std::vector<std::string> cors_origins{};  // or "*"; empty: CORS is off
   std::string cors_methods = "GET,POST,HEAD";
@@ -56,7 +56,7 @@ struct ServerConfig {
 using Lookup = std::function<std::optional<std::string>(std::string_view key)>;
 
 /// Reads listeners (default: `default_listeners`), ssl.*, authentication.method and the other keys of
-/// docs/http.md. Refuses exposed() listeners unless `allow_exposed`. Error: invalid_config.
+/// docs/reference/http.md. Refuses exposed() listeners unless `allow_exposed`. Error: invalid_config.
 Result<ServerConfig> server_config_of(const Lookup& value_of, std::string_view default_listeners,
                                       bool allow_exposed);
 

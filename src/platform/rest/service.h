@@ -1,4 +1,4 @@
-// The REST proxy: Confluent's REST API v2 and v3 in front of a Kafka cluster (docs/rest-proxy.md).
+// The REST proxy: Confluent's REST API v2 and v3 in front of a Kafka cluster (docs/guides/rest-proxy.md).
 #pragma once
 
 #include "platform/service/service.h"

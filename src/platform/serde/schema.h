@@ -1,4 +1,4 @@
-// Schema: the type of a Value, for all formats. See docs/data-model.md.
+// Schema: the type of a Value, for all formats. See docs/internals/data-model.md.
 //
 // Schemas form a graph that can have cycles through records. A SchemaPool owns the nodes. A finished graph is
 // immutable and can be shared by threads.

@@ -1,4 +1,4 @@
-// Value: one datum of any format, in 16 bytes. See docs/data-model.md.
+// Value: one datum of any format, in 16 bytes. See docs/internals/data-model.md.
 //
 // A Value is an immutable view, like std::string_view. Its text and its elements are in an Arena, in the
 // decoded input or in a Schema (defaults, enum symbols), and these must outlive it. Arena::clone() detaches

@@ -1,5 +1,5 @@
 // TopologyBuilder: connects operators to a Topology. The operators behave like those of Kafka Streams' DSL;
-// docs/stream-operators.md has the rules. Streams and tables can be used any number of times.
+// docs/concepts/stream-operators.md has the rules. Streams and tables can be used any number of times.
 #pragma once
 
 #include "platform/streams/record.h"

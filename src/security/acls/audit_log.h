@@ -1,5 +1,5 @@
 // The audit log: logins, denied operations and administrative changes, each as one JSON object on one line of
-// the logger "audit" (docs/authorization.md). Strings from clients are escaped and cut. Each kind of event
+// the logger "audit" (docs/operating/authorization.md). Strings from clients are escaped and cut. Each kind of event
 // has its own rate limit, so that a flood of denials hides no change.
 //
 // Not thread-safe: use one AuditLog on each event loop. Never pass a secret.

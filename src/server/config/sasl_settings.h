@@ -1,4 +1,4 @@
-// The sasl.* keys of a node's listeners (docs/authentication.md).
+// The sasl.* keys of a node's listeners (docs/operating/authentication.md).
 #pragma once
 
 #include <optional>

@@ -132,7 +132,7 @@ bool StorageFaults::excused(const Slot& slot, const Error& error, const std::vec
 
 // --- what damage may cost ---
 
-// These have no checksum and nothing to be compared with (docs/known-limits.md): the identity of a data
+// These have no checksum and nothing to be compared with (docs/operating/known-limits.md): the identity of a data
 // directory, the topic of a partition directory for which no durable end is recorded, and a checkpoint whose checksum
 // is damaged. A topic id is recognised with one wrong bit, not with two.
 bool StorageFaults::may_damage(const std::string& file) const {
@@ -201,7 +201,7 @@ bool StorageFaults::before_read_flip(const std::string& file, uint64_t position,
   if (content == nullptr || position >= content->size() || !may_damage(file)) return false;
   if (Slot* slot = slot_of(file); slot != nullptr && file.find(log::kLogSuffix) != std::string::npos) {
     const std::optional<PlaceInBatch> place = place_in_batch(*content, position);
-    // A wrong base offset shows only beside the next batch, and not where gaps are normal (docs/known-limits.md).
+    // A wrong base offset shows only beside the next batch, and not where gaps are normal (docs/operating/known-limits.md).
     if (place && place->position < kOffsetEnd && (place->last || slot->model.compacted)) return false;
     slot->model.loose_epochs |= place && place->position >= kEpochBegin && place->position < kEpochEnd;
   }
@@ -335,7 +335,7 @@ void StorageFaults::damage(Slot& slot) {
   const uint64_t roll = dice_.below(12);
   const uint64_t at = roll < 6 ? victim->position + 16 + dice_.below(victim->size - 16) : 0;
   // To append to a page that a direct write has dropped from the cache, the system reads it, and nothing verifies
-  // that read: docs/known-limits.md.
+  // that read: docs/operating/known-limits.md.
   if (roll < 6 && active && disk_.direct_writes &&
       at / FileContent::kPage == disk_.content(victim->path)->size() / FileContent::kPage)
     return;
@@ -455,7 +455,7 @@ void StorageFaults::move_by_hand(Slot& slot) {
   const std::string from_root = io::parent_path(slot.path), to_root = io::parent_path(to);
   if (!disk_.exists(io::join_path(to_root, "meta.properties"))) return;
   // A log that was never synced leaves no trace behind, and a broker misses no directory that it could not register
-  // (docs/known-limits.md).
+  // (docs/operating/known-limits.md).
   if (slot.model.promised == 0 && may_fail(to_root)) return;
   slot.moved_from =
       log::parse_meta_properties(as_text(*disk_.content(io::join_path(from_root, "meta.properties"))))

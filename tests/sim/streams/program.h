@@ -46,7 +46,7 @@ inline constexpr const char* kResultTopic = "out";
 inline constexpr const char* kLookupTopic = "lookup";
 
 struct Program {
-  /// What a replay without transactions may change (docs/sql-scaling.md, "Guarantees").
+  /// What a replay without transactions may change (docs/operating/sql-scaling.md, "Guarantees").
   enum class Replay : uint8_t {
     repeats,         ///< results, or the records in an aggregate, appear more than once
     leaves_rows,     ///< also, a row that should have been deleted stays

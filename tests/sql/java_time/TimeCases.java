@@ -1,7 +1,7 @@
 // Writes files for `millrace sql test` whose expected values come from java.time. A test has 10 rows. Each row formats a time by a
 // random pattern, parses a text (half of them damaged) by another, and converts between two zones.
 //
-// Left out: the differences that docs/sql-time.md lists, and F, whose meaning was corrected in JDK 19.
+// Left out: the differences that docs/reference/sql-time.md lists, and F, whose meaning was corrected in JDK 19.
 //
 // usage: TimeCases.java FOLDER TESTS FIRST_SEED
 

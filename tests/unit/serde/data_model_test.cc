@@ -1,4 +1,4 @@
-// The claims of docs/data-model.md: one Value for all formats, and room for the types of SQL and Connect.
+// The claims of docs/internals/data-model.md: one Value for all formats, and room for the types of SQL and Connect.
 #include "platform/serde/avro/from_model.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/delimited.h"

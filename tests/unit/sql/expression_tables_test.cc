@@ -1,4 +1,4 @@
-// Runs the tables in tests/sql/expressions (see the README there) and checks docs/sql-functions.md.
+// Runs the tables in tests/sql/expressions (see the README there) and checks docs/reference/sql-functions.md.
 #include <filesystem>
 #include <fstream>
 #include <set>
@@ -146,7 +146,7 @@ TEST_CASE("the function reference agrees with the registry") {
   if (target != nullptr) {
     std::ofstream(target) << wanted;
   } else if (page != wanted) {
-    FAIL("run this test with WRITE_REFERENCE=docs/sql-functions.md");
+    FAIL("run this test with WRITE_REFERENCE=docs/reference/sql-functions.md");
   }
 }
 

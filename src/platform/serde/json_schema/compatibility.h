@@ -1,5 +1,5 @@
 // Whether a reader's JSON Schema accepts the data of a writer's, by the rules and under the rule names of
-// Confluent's registry. The rules compare keyword by keyword; docs/json-schema.md says what they miss.
+// Confluent's registry. The rules compare keyword by keyword; docs/reference/json-schema.md says what they miss.
 #pragma once
 
 #include "platform/serde/json_schema/graph.h"

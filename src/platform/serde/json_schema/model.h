@@ -1,5 +1,5 @@
 // Between JSON Schema and the data model, with the annotations of Connect's converter ("connect.type" and
-// others). docs/json-schema.md has the table.
+// others). docs/reference/json-schema.md has the table.
 #pragma once
 
 #include "base/result.h"

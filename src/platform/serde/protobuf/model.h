@@ -1,4 +1,4 @@
-// The messages of a File in the data model (docs/data-model.md). A record has the fields of its message, in the
+// The messages of a File in the data model (docs/internals/data-model.md). A record has the fields of its message, in the
 // same order.
 #pragma once
 

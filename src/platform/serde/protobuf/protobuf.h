@@ -1,4 +1,4 @@
-// What a Protobuf schema offers beyond ParsedSchema. See docs/data-model.md.
+// What a Protobuf schema offers beyond ParsedSchema. See docs/internals/data-model.md.
 #pragma once
 
 #include "platform/serde/parsed_schema.h"

@@ -1,4 +1,4 @@
-// Compiled expressions and aggregate calls. docs/sql-functions.md has the rules for types, NULL and errors.
+// Compiled expressions and aggregate calls. docs/reference/sql-functions.md has the rules for types, NULL and errors.
 //
 // Compile once and give each task a COPY: evaluation uses buffers inside the object. The results refer to
 // neither the syntax tree, the Scope nor the registry. Errors of compilation are those of error_at().

@@ -1,5 +1,5 @@
 // The patterns of java.time.format.DateTimeFormatter, such as "yyyy-MM-dd'T'HH:mm:ss[.SSS]X", for the locale
-// en_US. docs/sql-time.md lists the letters and the differences. All errors are invalid_argument.
+// en_US. docs/reference/sql-time.md lists the letters and the differences. All errors are invalid_argument.
 #pragma once
 
 #include <vector>

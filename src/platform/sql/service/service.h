@@ -1,4 +1,4 @@
-// The SQL server: ksqlDB's REST interface. See docs/sql-server.md.
+// The SQL server: ksqlDB's REST interface. See docs/reference/sql-server.md.
 #pragma once
 
 #include "platform/service/service.h"

@@ -1,4 +1,4 @@
-// The keys of the SQL server, and the properties that a session may override. See docs/sql-server.md.
+// The keys of the SQL server, and the properties that a session may override. See docs/reference/sql-server.md.
 #pragma once
 
 #include "platform/registry/client/client.h"

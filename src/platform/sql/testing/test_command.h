@@ -1,4 +1,4 @@
-// `millrace sql test`: runs files of statements and assertions without a broker. See docs/sql-testing.md.
+// `millrace sql test`: runs files of statements and assertions without a broker. See docs/guides/sql-testing.md.
 #pragma once
 
 #include <string>

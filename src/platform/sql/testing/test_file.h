@@ -1,4 +1,4 @@
-// Test files: statements, and directives in comments that start with --@. See docs/sql-testing.md.
+// Test files: statements, and directives in comments that start with --@. See docs/guides/sql-testing.md.
 #pragma once
 
 #include <string>

@@ -227,10 +227,11 @@ Result<Offsets> end_offsets(client::Session& session, const client::Partitions& 
 }
 
 Error lasting_error(ErrorCode code, std::string_view what) {
-  return Error(code,
-               fmt::format("{}. Drop the query's stream or table with DELETE TOPIC, and create it again with "
-                           "auto.offset.reset=earliest (docs/sql-scaling.md, \"Creating a query again\")",
-                           what));
+  return Error(
+      code,
+      fmt::format("{}. Drop the query's stream or table with DELETE TOPIC, and create it again with "
+                  "auto.offset.reset=earliest (docs/operating/sql-scaling.md, \"Creating a query again\")",
+                  what));
 }
 
 Error offset_beyond_end(const Topology& topology, const client::TopicPartition& input, int64_t offset) {
