@@ -24,7 +24,8 @@ class [[nodiscard]] Result {
     ok_ ? void(::new (&value_) T(other.value_)) : void(::new (&error_) Error(other.error_));
   }
   Result(Result&& other) noexcept : ok_(other.ok_) {
-    ok_ ? void(::new (&value_) T(std::move(other.value_))) : void(::new (&error_) Error(std::move(other.error_)));
+    ok_ ? void(::new (&value_) T(std::move(other.value_)))
+        : void(::new (&error_) Error(std::move(other.error_)));
   }
   /// By value, because `other` may be a part of this object.
   Result& operator=(Result other) noexcept {
@@ -118,9 +119,9 @@ using Status = Result<void>;
 }  // namespace millrace
 
 /// Returns the Error of a failed Result/Status from the enclosing function. Not for coroutines.
-#define TRY(expression)                                           \
-  do {                                                            \
-    auto try_result_ = (expression);                              \
+#define TRY(expression)                                        \
+  do {                                                         \
+    auto try_result_ = (expression);                           \
     if (!try_result_.ok()) return try_result_.release_error(); \
   } while (false)
 
@@ -129,7 +130,7 @@ using Status = Result<void>;
 /// TRY_ASSIGN(auto x, f()): x = value of f(), or return its Error.
 #define TRY_ASSIGN(declaration, expression) \
   TRY_ASSIGN_(MILLRACE_CONCAT(try_result_, __LINE__), declaration, expression)
-#define TRY_ASSIGN_(temporary, declaration, expression)     \
-  auto temporary = (expression);                            \
+#define TRY_ASSIGN_(temporary, declaration, expression)  \
+  auto temporary = (expression);                         \
   if (!temporary.ok()) return temporary.release_error(); \
   declaration = std::move(temporary).value()
