@@ -8,13 +8,13 @@
 
 #include "base/endian.h"
 #include "base/text.h"
+#include "platform/serde/big_integer.h"
 
 namespace millrace::serde {
 
 namespace {
 
 constexpr size_t kDecimalBytesMax = 416;  // holds kDecimalDigitsMax digits and a sign
-constexpr size_t kInt64Digits = 18;
 
 Error decimal_too_long() {
   return {ErrorCode::invalid_record, fmt::format("a decimal has more than {} digits", kDecimalDigitsMax)};
@@ -23,18 +23,6 @@ Error decimal_too_long() {
 ByteView without_sign_extension(ByteView number) {
   while (number.size() > 1 && number[0] == (number[1] < 0x80 ? 0 : 0xff)) number = number.subspan(1);
   return number;
-}
-
-void multiply_and_add(MutableByteView number, unsigned factor, unsigned carry) {
-  for (size_t i = number.size(); i-- > 0; carry >>= 8) {
-    carry += number[i] * factor;
-    number[i] = static_cast<uint8_t>(carry);
-  }
-}
-
-void negate_bytes(MutableByteView number) {
-  for (uint8_t& byte : number) byte = static_cast<uint8_t>(~byte);
-  multiply_and_add(number, 1, 1);
 }
 
 /// An unscaled value in base 10.
@@ -46,43 +34,16 @@ struct DecimalDigits {
 };
 
 DecimalDigits digits_of(Value decimal) {
-  DecimalDigits number;
-  if (decimal.is_wide_decimal()) {
-    constexpr uint64_t kBillion = 1'000'000'000;
-    Bytes rest = to_bytes(decimal.as_bytes());
-    number.negative = rest[0] >= 0x80;
-    if (number.negative) negate_bytes(rest);
-    while (std::ranges::any_of(rest, [](uint8_t byte) { return byte != 0; })) {
-      uint64_t remainder = 0;
-      for (uint8_t& byte : rest) {
-        remainder = remainder << 8 | byte;
-        byte = static_cast<uint8_t>(remainder / kBillion);
-        remainder %= kBillion;
-      }
-      number.digits = fmt::format("{:09}{}", remainder, number.digits);
-    }
-  } else {
-    const auto bits = static_cast<uint64_t>(decimal.unscaled());
-    number.negative = decimal.unscaled() < 0;
-    number.digits = std::to_string(number.negative ? 0 - bits : bits);
-  }
-  number.trim();
-  return number;
+  const BigInteger unscaled(decimal);
+  return {unscaled.sign() < 0, unscaled.digits()};
 }
 
 Result<Value> from_digits(const DecimalDigits& number, int64_t scale, Arena& arena) {
   if (std::ssize(number.digits) > kDecimalDigitsMax || std::abs(scale) > kDecimalDigitsMax)
     return decimal_too_long();
-  if (number.digits.size() <= kInt64Digits) {
-    int64_t magnitude = 0;
-    for (const char digit : number.digits) magnitude = magnitude * 10 + (digit - '0');
-    return Value::decimal(number.negative ? -magnitude : magnitude, static_cast<int16_t>(scale));
-  }
-  const auto bytes = arena.allocate(number.digits.size() / 2 + 1);
-  std::ranges::fill(bytes, uint8_t{0});
-  for (const char digit : number.digits) multiply_and_add(bytes, 10, static_cast<unsigned>(digit - '0'));
-  if (number.negative) negate_bytes(bytes);
-  return decimal_from_bytes(bytes, static_cast<int16_t>(scale));
+  const BigInteger unscaled = BigInteger::from_digits(number.digits, number.negative);
+  if (const auto small = unscaled.small()) return Value::decimal(*small, static_cast<int16_t>(scale));
+  return decimal_from_bytes(unscaled.to_bytes(arena), static_cast<int16_t>(scale));
 }
 
 }  // namespace
