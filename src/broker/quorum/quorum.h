@@ -1,4 +1,4 @@
-// This node as a member of the metadata quorum, once broker/quorum/quorum_identity.h has determined to which quorum it belongs.
+// This node as a member of the metadata quorum, once QuorumIdentity has found which quorum that is.
 // The node tracks the leader of the metadata log and sends it join requests. While this node is the leader,
 // it admits and removes other nodes and changes the voters. Runs on the control loop.
 #pragma once
@@ -30,8 +30,8 @@ class Quorum {
   Quorum(const BrokerEnvironment& env, const BrokerConfig& config, QuorumIdentity& identity, Peers& peers,
          MetadataLedger& metadata, Generations& generations);
 
-  /// Looks for the other nodes (broker/quorum/discovery.h). QuorumIdentity::record() must have stored the node's membership, at
-  /// this or an earlier start.
+  /// Looks for the other nodes (broker/quorum/discovery.h). QuorumIdentity::record() must have stored the
+  /// node's identity, at this or an earlier start.
   void discover(Events events);
   /// Starts the metadata log. Call it after Events::on_cleared.
   void start();

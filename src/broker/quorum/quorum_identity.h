@@ -39,7 +39,8 @@ class QuorumIdentity {
   /// Refuses a log.dirs whose metadata log is not in the first directory, or that has partitions over which
   /// this node would found a new cluster. Blocking; changes nothing on disk. Error: inconsistent_cluster_id.
   Status check(Stored& stored) const;
-  /// Fills in the rest of `stored` and opens the metadata log. Blocking. Errors: corrupt (also if the only copy of the metadata is lost), those of the disk.
+  /// Fills in the rest of `stored` and opens the metadata log. Blocking. Errors: corrupt (also if the only
+  /// copy of the metadata is lost), those of the disk.
   Status load(Stored& stored);
   /// Stores the result of load() in this object. Call it even if load() failed.
   void adopt(Stored stored);

@@ -11,7 +11,7 @@ namespace {
 
 constexpr size_t kLostDigits = 20;
 
-/// Digits with leading zeros, which parse_integer() does not take.
+/// A number that is padded with zeros to kLostDigits.
 std::optional<int64_t> padded_decimal(std::string_view digits) {
   if (digits.size() != kLostDigits) return std::nullopt;
   const size_t first = digits.find_first_not_of('0');
