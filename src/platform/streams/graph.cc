@@ -45,6 +45,7 @@ size_t Graph::add(std::string_view kind, std::vector<size_t> parents, decltype(P
 
 size_t Graph::add_round_trip(size_t parent, const std::string& name, const Formats& formats,
                              bool keep_partition) {
+  // Records of a repartition topic never expire. Its readers delete them after a commit (TaskSet::purge()).
   const size_t topic = add_topic({.name = internal_name(name),
                                   .role = TopicRole::repartition,
                                   .configs = {{"cleanup.policy", "delete"},
@@ -94,10 +95,12 @@ std::string Graph::internal_name(std::string_view name) const {
 
 void Graph::request_old_values(size_t table) {
   ProcessorNode& node = nodes[table];
+  // A derived table computes its old value from those of its parents.
   if (std::exchange(node.sends_old_values, true) || !node.derived) return;
   for (const size_t parent : node.parents) request_old_values(parent);
 }
 
+// Topics that are joined, directly or through other joins, form one group with the same number of partitions.
 void Graph::join_keys(size_t left, size_t right) {
   require(store_kind_for(nodes[left].windows) == store_kind_for(nodes[right].windows),
           "the sides of a join have different kinds of windows");
@@ -136,6 +139,7 @@ Result<TopologyPtr> TopologyBuilder::build() {
   std::vector<ProcessorNode>& nodes = graph_->nodes;
   graph_->require(!nodes.empty(), "the topology has no source");
   TRY(graph_->status);
+  // A parent has a lower index than its children, so one backward pass reaches all nodes upstream.
   for (size_t i = nodes.size(); i-- > 0;) {
     if (!nodes[i].needs_null_keys) continue;
     for (const size_t parent : nodes[i].parents) nodes[parent].needs_null_keys = true;

@@ -128,6 +128,8 @@ class GraphTask final : public Task, private OperatorContext {
  private:
   static constexpr std::string_view kClocksPrefix = "clocks=";
 
+  // Records of different inputs are processed in the order of their timestamps. Null while an empty input
+  // expects more, because its next record may be the oldest.
   InputQueue* oldest_input() {
     InputQueue* oldest = nullptr;
     for (InputQueue& input : inputs_) {
@@ -160,6 +162,7 @@ class GraphTask final : public Task, private OperatorContext {
   void process_front(InputQueue& input) {
     select(input);
     for (SourceOperator* source : input.sources) {
+      // Several sources can read one topic, as in a self-join, and each decodes the record in its own way.
       if (source != input.sources.front()) decode_front(input, *source);
       if (!input.valid) continue;
       stream_time_ms_ = std::max(stream_time_ms_, input.head.timestamp_ms);
@@ -180,6 +183,7 @@ class GraphTask final : public Task, private OperatorContext {
     pass_on(ProblemKind::processing, step, error);
   }
 
+  // An invalid_record is a problem of one record, which the output may skip. Any other error ends the task.
   void reject(ProblemKind kind, std::string_view step, const Error& error) override {
     if (error.code == ErrorCode::invalid_record) return pass_on(kind, step, error);
     if (!status_) return;

@@ -61,6 +61,7 @@ bool ValueCodec::decode(OptionalBytes data, Value& out) {
 
 Value ValueCodec::load(ByteView stored) {
   Value value;
+  // A decoded value can be a view of its bytes, and those of a store last only until its next use.
   decode(concatenate(context_, {stored}), value);
   return value;
 }
@@ -77,6 +78,8 @@ bool KeyCodec::encode_again(Event& event) {
   return true;
 }
 
+// The windowed keys of Kafka Streams: the key, then a session's end, then the start. Other windows have no
+// end in the key; it follows from their size.
 ByteView KeyCodec::with_window(const Event& event) {
   if (node_.windows.kind == WindowKind::none) return event.key_bytes;
   const auto start = big_endian(event.window.start_ms);
@@ -104,6 +107,7 @@ bool KeyCodec::take_window(ByteView& key, Window& out) {
 
 bool KeyCodec::decode(ByteView key, bool ours, Event& event) {
   event.key_bytes = key;
+  // The bytes are reused as the key of a store only if encoding the key would give them again.
   event.key_format = format_ && (ours || format_->canonical) ? format_ : nullptr;
   return codec_.decode(key, event.key);
 }

@@ -18,6 +18,8 @@ StoredTable::StoredTable(const Setup& setup, const Formats& formats, Emit emit)
   } else {
     store = windows_ = &setup.state.window(setup.store());
   }
+  // If the store coalesces updates, only the last one of a key is forwarded, when the cache is flushed. The
+  // old values in between are gone by then, so a table that sends them forwards each update at once.
   if (forwards_at_once_ && !node_.sends_old_values) {
     forwards_at_once_ = !store->on_flush([this](const StoreEntry& entry) { forward_entry(entry, Event{}); });
   }

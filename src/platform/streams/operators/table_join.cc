@@ -126,6 +126,7 @@ Table TopologyBuilder::join(Table left, Table right, const Join& how) {
   std::vector<size_t> parents{left.node, right.node};
   std::set<size_t> bases = base_tables_of(*graph_, left.node);
   std::set<size_t> shared = base_tables_of(*graph_, right.node);
+  // merge() leaves in `shared` the tables that both sides have.
   bases.merge(shared);
   if (!shared.empty()) parents.insert(parents.end(), bases.begin(), bases.end());
   const size_t node = graph_->add("TABLE-JOIN", std::move(parents), maker<TableJoin>(how));

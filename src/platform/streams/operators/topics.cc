@@ -31,6 +31,7 @@ class SinkOperator final : public Operator {
     if (writes_keys_ && !event.key.is_null()) {
       Event keyed = event;
       if (!keys_.encode(keyed)) return;
+      // Without the window, so that all windows of a key are in one partition.
       output.partition_key = keyed.key_bytes;
       output.key = keys_.with_window(keyed);
     }

@@ -23,6 +23,7 @@ class TaskSpread {
  public:
   TaskSpread(const TaskIds& tasks, const std::vector<MemberHoldings>& holders)
       : holders_(holders), totals_(holders.size()), by_sub_topology_(holders.size()) {
+    // Level by level, so that the tasks which can stay are counted before the others look for a free holder.
     for (const Readiness level :
          {Readiness::active, Readiness::caught_up, Readiness::stored, Readiness::nothing}) {
       for (const TaskId task : tasks) {
@@ -50,6 +51,7 @@ class TaskSpread {
   const std::map<TaskId, size_t>& places() const { return places_; }
 
  private:
+  // Compared in this order: a holder's tasks of the same sub-topology matter more than its total.
   std::pair<int, int> load(TaskId task, size_t holder) {
     return {by_sub_topology_[holder][task.sub_topology], totals_[holder]};
   }
@@ -87,6 +89,9 @@ void add_standbys(TaskId task, size_t count, const std::vector<MemberHoldings>& 
 
 std::vector<MemberTasks> assign_to_instances(const TaskIds& tasks, const TaskIds& stateful, size_t standbys,
                                              const std::vector<MemberHoldings>& instances) {
+  // Two placements: `without_delay` moves tasks only to instances that are ready, and the final one is
+  // balanced whatever has to be restored. Where they differ, the task runs in the first and warms up in the
+  // second.
   TaskSpread spread(tasks, instances);
   spread.balance(Readiness::caught_up);
   const std::map<TaskId, size_t> without_delay = spread.places();
@@ -124,6 +129,8 @@ std::vector<MemberTasks> assign_tasks(const TaskIds& tasks, const TaskIds& state
   }
   const std::vector<MemberTasks> shares = assign_to_instances(tasks, stateful, standbys, instances);
 
+  // Then each instance's share is spread over its threads. They share the state directory, so no warm-up is
+  // needed.
   std::vector<MemberTasks> out(members.size());
   size_t next = 0;
   for (const auto& [name, threads] : threads_of) {

@@ -11,6 +11,8 @@ namespace {
 
 constexpr size_t kRecordsPerLock = 256;
 
+// For a ChangelogMark. The headers hold the writer's random tag (Outbox::writer_tag()), so key and value are
+// not needed to recognize the record.
 int64_t checksum_of(record::HeaderRange headers, int64_t timestamp_ms) {
   return crc32c(headers.encoded(), static_cast<uint32_t>(timestamp_ms));
 }
@@ -52,6 +54,8 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
       task->inputs_.push_back(
           {{topic.name, id.partition}, layout.ids[sub.inputs[i]], i, topic.role == TopicRole::repartition});
   }
+  // `origin` ties the files to these changelog topics: state of a deleted topic of the same name is not
+  // reused.
   StateOptions options{.coalesce = instance.options.cache_bytes > 0, .transient = instance.options.transient};
   if (instance.options.transient) options.origin = instance.id;
   for (size_t i = 0; i < sub.changelogs.size() && !instance.options.transient; ++i) {
@@ -76,6 +80,7 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
 
 OpenTask::~OpenTask() {
   {
+    // Queries on other threads may still hold `shared_`. They must not reach the state once it is destroyed.
     const std::lock_guard lock(*shared_);
     shared_->state = nullptr;
   }
@@ -102,6 +107,8 @@ Status OpenTask::check_changelog_ends(const client::GroupOffsets& committed, con
   return {};
 }
 
+// Saved state that is behind its changelog needs the tombstones in between. After delete.retention.ms
+// compaction may have removed them, and deleted keys would stay in the state.
 Status OpenTask::follow_changelogs(const Offsets& ends, TaskRole role, int64_t wall_ms) {
   const std::lock_guard lock(*shared_);
   shared_->role = role;
@@ -147,6 +154,7 @@ Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& s
       if (state && state->changelogs.size() == changelogs_.size()) known = state->changelogs;
     }
     input.first = input.next;
+    // Only a join waits: for an input that is the repartitioned form of a table (TaskSet::await_tables()).
     for (const SubTopology& writer : instance_.topology->sub_topologies) {
       if (inputs_.size() > 1 && input.repartition && !options.stop_at_end &&
           reads_only_a_table(instance_, writer) &&
@@ -159,6 +167,7 @@ Status OpenTask::promote(const client::GroupOffsets& committed, const Offsets& s
     const int64_t start = starts.at(log.where);
     ChangelogRetention& retention = committed_state_.changelogs[log.index];
     retention = known.empty() ? ChangelogRetention{.needed_from = start} : known[log.index];
+    // A deleted prefix is harmless if the local state already covers it, or if its records had expired.
     if (std::max(log.next, retention.needed_from) >= start) continue;
     return lasting_error(
         ErrorCode::offset_out_of_range,
@@ -176,6 +185,7 @@ void OpenTask::activate() {
   const std::lock_guard lock(*shared_);
   if (!changelogs_.empty()) {
     state_->set_changelog([this](size_t store, ByteView key, OptionalBytes value, int64_t timestamp) {
+      // A record that failed halfway must not reach the changelog.
       if (task_->failed()) return;
       changelogs_[store].last_timestamp_ms = timestamp;
       outbox_.send({.topic = sub_topology_.changelogs[store],
@@ -193,6 +203,8 @@ void OpenTask::activate() {
 }
 
 Status OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
+  // The consumer has reset an offset that was out of range: backwards if the log has lost its end, forwards
+  // if retention has deleted its start.
   if (fetched.reset_to >= 0 && fetched.reset_to <= input.next)
     return offset_beyond_end(*instance_.topology, input.where, input.next);
   if (fetched.reset_to >= 0 && (input.next > 0 || !instance_.options.transient)) {
@@ -235,6 +247,7 @@ Status OpenTask::restore(TaskFeed& changelog, const client::FetchedPartition& fe
   int64_t restored = 0;
   for (const client::FetchedBatch& batch : fetched.batches) {
     for (const client::FetchedRecord& r : batch.records) {
+      // The first record was read again only for the comparison above.
       if (r.offset <= mark.offset) continue;
       if (r.key) state_->restore(changelog.index, *r.key, r.value, r.timestamp_ms);
       ++restored;
@@ -255,6 +268,7 @@ void OpenTask::expect_inputs(int64_t now_ms) {
     return queued_bytes(input) > 0 || input.next < input.end;
   };
   const auto ready = std::count_if(inputs_.begin(), inputs_.end(), has_records);
+  // The idle time runs only while some inputs have records and others have none.
   if (ready == 0 || ready == std::ssize(inputs_)) {
     idle_until_ms_ = INT64_MAX;
     idle_over_ = idle_ms == 0;
@@ -288,6 +302,8 @@ Status OpenTask::flush() {
   return task_->flush();
 }
 
+// The offset to commit. With an empty queue it is the consumer's position, which also passes transaction
+// markers and aborted records. The task's own position counts only if it lies within the queued records.
 int64_t OpenTask::position(const TaskFeed& input) const {
   if (queued_bytes(input) == 0) return input.next;
   const int64_t reached = task_->position(input.index);
@@ -312,6 +328,7 @@ void OpenTask::add_offsets(Offsets& offsets, client::OffsetMetadata& metadata) {
   const std::string text = active() ? task_->clocks() + committed_state_.encode() : "";
   for (const TaskFeed& input : inputs_) {
     offsets[input.where] = position(input);
+    // A task that is still restoring has no clocks yet, and passes on those of the previous owner.
     metadata[input.where] = active() ? text : input.metadata;
   }
 }
@@ -322,6 +339,7 @@ Status OpenTask::committed(Checkpoint when, int64_t wall_ms) {
   for (TaskFeed& log : changelogs_) {
     const int64_t end = outbox_.delivered_end(sub_topology_.changelogs[log.index], id_.partition);
     if (!processed_ || end <= log.next) continue;
+    // The state now includes this task's own changelog records, so a restart need not read them.
     log.committed = committed_state_.changelogs[log.index].needed_from;
     state_->mark(log.index) = {end - 1, checksum_of(outbox_.writer_tag(), log.last_timestamp_ms), wall_ms};
     state_->set_position(log.index, log.next = end);

@@ -41,6 +41,7 @@ Outbox::Outbox(blocking::Session& session, const Instance& instance, const Topic
       if (!lane.local) lane.batch = record::BatchBuilder({.codec = instance.options.codec});
     }
   }
+  // The partition counts are fixed by the layout; StreamThread checks them and starts again after a change.
   client::ProducerOptions options{
       .idempotent = true, .create_topics = false, .metadata_max_age_ms = INT64_MAX};
   if (transactional_)
@@ -79,6 +80,7 @@ Status Outbox::open() {
 // The size of a compressed batch is not known in advance.
 Status Outbox::admit(const OutputRecord& output) {
   const size_t bytes_max = batch_bytes_max_[output.topic];
+  // The estimate is an upper bound. Only a record near the limit is encoded to learn its exact size.
   if (record::kBatchHeaderSize + framed_size(output) <= bytes_max ||
       instance_.options.codec != record::Codec::none)
     return {};
@@ -89,6 +91,7 @@ Status Outbox::admit(const OutputRecord& output) {
   const std::string what =
       fmt::format("a record of {} bytes cannot be written to {}, whose max.message.bytes is {}", alone.size(),
                   instance_.topology->topics[output.topic].name, bytes_max);
+  // The code decides: a task skips an invalid_record, and stops for any other error.
   if (instance_.options.skip_large_results) return Error(ErrorCode::invalid_record, what);
   return Error(ErrorCode::message_too_large,
                what + ": raise that limit, or skip such records with ksql.fail.on.production.error=false");
@@ -160,6 +163,7 @@ void Outbox::transmit() {
   if (!transactional_ && !has_lease())
     note(Error(ErrorCode::illegal_generation, "no heartbeat has succeeded for session.timeout.ms"));
   if (!status().ok()) return handed_over_.clear();
+  // Records without a key stay with one partition until something is sent, so that they fill whole batches.
   ++keyless_turn_;
   if (transactional_ && !transaction_began_ms_) transaction_began_ms_ = session_.mono_ms();
   session_.client().loop().post([this, batches = std::exchange(handed_over_, {})]() mutable {
@@ -200,6 +204,7 @@ void Outbox::release_held() {
 
 Status Outbox::dispatch() {
   hand_over_gathered(false);
+  // Only when no result is in flight: otherwise release_held() would block the thread.
   if (!held_.empty() && in_flight_bytes_ == 0) release_held();
   return status();
 }

@@ -45,6 +45,8 @@ void StreamThread::cancel() {
   session_->cancel();
 }
 
+// An attempt that ends, with or without an error, drops all that is not committed. The next one gets a new
+// session, because the old one may have been cancelled.
 void StreamThread::run() {
   Status outcome;
   while (!instance_.stopping) {
@@ -94,6 +96,8 @@ Status StreamThread::attempt() {
   return outcome;
 }
 
+// Fixes once for all threads and attempts where "latest" is. If each task looked when it starts, a rebalance
+// or a restart before the first commit would skip records.
 Status StreamThread::fix_start_offsets(const TopicLayout& layout) {
   if (const std::lock_guard lock(instance_.mutex); instance_.first_ends) return {};
   const Topology& topology = *instance_.topology;
@@ -154,9 +158,11 @@ Status StreamThread::run_in_group(TaskSet& tasks, TaskGroup& group, const TopicL
     }
     TRY_ASSIGN(const int64_t step_due_ms, tasks.step());
     if (failures_ > 0 && tasks.works()) failures_ = 0;
+    // A standby that has caught up can become active only in a new rebalance (KIP-441).
     joining = outdated || group.rebalance_begun() || tasks.warmed_up();
     set_state(tasks.running() && !joining ? ApplicationState::running : ApplicationState::rebalancing);
     if (joining) {
+      // The tasks may move, and their next owner continues from the committed offsets.
       TRY(tasks.commit());
       group.rejoin(tasks.holdings());
       continue;
@@ -171,6 +177,7 @@ Status StreamThread::run_in_group(TaskSet& tasks, TaskGroup& group, const TopicL
       TRY(tasks.commit(Checkpoint::now));
       remove_unused_state(layout);
       TRY_ASSIGN(const TopicLayout current, TopicLayout::establish(*session_, *instance_.topology, options));
+      // Partitions were added or a topic was created again: the next attempt has the new layout.
       if (current != layout) return {};
       check_due_ms = session_->mono_ms() + options.metadata_age_ms;
     }
@@ -179,6 +186,7 @@ Status StreamThread::run_in_group(TaskSet& tasks, TaskGroup& group, const TopicL
   return tasks.commit(Checkpoint::now);
 }
 
+// False if the assignment does not fit this member's layout or endpoint. The member then joins again.
 bool StreamThread::publish(GroupAssignment assignment, const TopicLayout& layout) {
   instance_.trace.info("{}: generation {}, {} active and {} standby tasks", assignment.identity.group,
                        assignment.identity.generation, assignment.tasks.active.size(),
@@ -222,12 +230,14 @@ void StreamThread::remove_unused_state(const TopicLayout& layout) {
   }
 }
 
+// An error stays visible through the following attempts, until one of them works (TaskSet::works()).
 void StreamThread::set_state(ApplicationState next) {
   if (state_ != ApplicationState::error || failures_ == 0) state_ = next;
 }
 
 void StreamThread::record_failure(const Error& why) {
   instance_.trace.warn("{}: {} ({})", instance_.topology->application_id, why.message, error_name(why.code));
+  // One fencing is a normal effect of a rebalance, and is not shown as a failure.
   if (++failures_ == 1 && is_fencing(why.code)) return set_state(ApplicationState::rebalancing);
   const std::lock_guard lock(instance_.mutex);
   auto& kept = instance_.status.failures;

@@ -59,6 +59,8 @@ TaskGroup::TaskGroup(blocking::Session& session, const Instance& instance, const
   options.session_timeout_ms = static_cast<int32_t>(instance.options.session_timeout_ms);
   options.rebalance_timeout_ms = kRebalanceTimeoutMs;
   options.heartbeat_interval_ms = instance.options.heartbeat_interval_ms;
+  // The coordinator delays the first rebalance of an empty group to wait for more members. A query starts
+  // sooner without that.
   options.skip_initial_delay = has_no_members(session, options.group);
   session_.on_loop([&] {
     membership_ = std::make_unique<client::Membership>(session_.client(), options, protocol());
@@ -200,6 +202,7 @@ Status TaskGroup::assigned(const client::Generation& generation) {
 void TaskGroup::fail(Error why) {
   const std::lock_guard lock(mutex_);
   if (status_.ok()) status_ = std::move(why);
+  // Ends a request in which the stream thread may be waiting.
   session_.cancel();
   wakeup_.notify();
 }

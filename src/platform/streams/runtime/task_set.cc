@@ -49,6 +49,8 @@ Status TaskSet::assign(const client::GroupIdentity& member, const MemberTasks& t
   for (auto at = tasks_.begin(); at != tasks_.end();) {
     OpenTask& task = *at->second;
     const bool active = tasks.active.contains(at->first);
+    // A standby that becomes active stays open. An active task that becomes a standby is closed and opened
+    // again, because promote() cannot be undone.
     if (task.promoted() ? active && continuous : active || tasks.standby.contains(at->first)) {
       ++at;
       continue;
@@ -59,10 +61,13 @@ Status TaskSet::assign(const client::GroupIdentity& member, const MemberTasks& t
     }
     at = tasks_.erase(at);
   }
+  // The next step() opens the new tasks and promotes the active ones.
   start_due_ms_ = 0;
   return outbox_.open();
 }
 
+// Runs again every kStartAgainMs until each assigned task is open and each active one is promoted. A task may
+// have to wait for another thread to close it, or for the transaction of its previous owner to end.
 Status TaskSet::start_tasks() {
   TaskIds all = assigned_.active;
   all.insert(assigned_.standby.begin(), assigned_.standby.end());
@@ -99,6 +104,7 @@ Status TaskSet::start_tasks() {
     TRY_ASSIGN(Offsets of_inputs, start_offsets(session_, unread));
     starts.merge(of_inputs);
   }
+  // After the offsets, so that the ends include all that the previous owner has committed.
   TRY_ASSIGN(const Offsets ends, end_offsets(session_, changelogs, false));
   // Offsets are asked for by name. Those of a new, empty changelog would complete a restoration at once.
   if (!options_.transient && !(inputs.empty() && changelogs.empty()))
@@ -127,6 +133,8 @@ Status TaskSet::start_tasks() {
   return {};
 }
 
+// The mark is committed with the offset. Without it the error would vanish once the input has grown past that
+// offset again, and the new records before it would be skipped silently.
 Status TaskSet::check_within_inputs(const client::GroupOffsets& committed) {
   client::Partitions read;
   for (const auto& [where, at] : committed) {
@@ -186,6 +194,8 @@ Status TaskSet::await_tables() {
   return {};
 }
 
+// A table's partition is done when its task has committed the end that the partition had when it was first
+// asked for. That task may run in another instance, so its committed offset is the only evidence.
 Result<bool> TaskSet::tables_repartitioned() {
   const Topology& topology = *instance_.topology;
   std::set<client::TopicPartition> tables;
@@ -241,6 +251,8 @@ Status TaskSet::take_fetched() {
   for (const auto& [id, task] : tasks_) {
     task->activate();
     for (TaskFeed& feed : task->active() ? task->inputs() : task->changelogs()) {
+      // An input gets records only when its queue is empty. The consumer's buffer therefore limits the
+      // memory.
       if (!feed.fetched || task->queued_bytes(feed) > 0) continue;
       partitions.push_back(feed.where);
       feeds.emplace_back(task.get(), &feed);
@@ -269,6 +281,8 @@ Status TaskSet::take_fetched() {
   return {};
 }
 
+// In a transient application no broker buffers the repartitioned records. While too many of them are queued,
+// only the tasks that consume them get a turn.
 Result<bool> TaskSet::process() {
   const auto local_bytes = [](OpenTask& task) {
     size_t bytes = 0;
@@ -336,6 +350,8 @@ Result<int64_t> TaskSet::step() {
     if (instance_.events.on_progress) instance_.events.on_progress();
   }
   const bool paused = instance_.paused;
+  // A full cache forces a commit, because the state is written to disk only after one
+  // (OpenTask::committed()).
   if (any(&OpenTask::full) || ((now >= commit_due_ms_ || paused) && any(&OpenTask::uncommitted)))
     TRY(commit());
   if (now >= flush_due_ms_) TRY(flush());
@@ -359,6 +375,7 @@ Status TaskSet::flush() {
 
 Status TaskSet::commit(Checkpoint when) {
   TRY(flush());
+  // add_offsets() puts the delivered ends of the changelogs into the metadata, so they must be final.
   if (!options_.transient && any(&OpenTask::uncommitted)) TRY(outbox_.flush());
   Offsets offsets;
   client::OffsetMetadata metadata;

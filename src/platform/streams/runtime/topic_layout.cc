@@ -255,6 +255,7 @@ Status remove_changelog_retention(client::Session& session, const Topology& topo
   return {};
 }
 
+// The group goes first: its deletion fails while an instance still runs, and then no topic is deleted.
 Status delete_from_cluster(blocking::Session& session, const Topology& topology) {
   (void)remove_static_members(session, topology.application_id);  // the next request fails if any is left
   wire::DeleteGroupsRequest request;

@@ -37,6 +37,7 @@ void CachedMap::reset(bool stored) {
   complete_ = !stored;
 }
 
+// A miss is cached, too, as an entry that does not exist.
 std::optional<StoredValue> CachedMap::get(ByteView key) {
   const EntryCache::Found found = cache_.find_or_add(key);
   CacheEntry& entry = cache_[found.id];
@@ -68,6 +69,8 @@ void CachedMap::put(ByteView key, std::optional<ByteView> value, int64_t timesta
   CacheEntry& entry = cache_[found.id];
   if (unlogged && !entry.unlogged) {
     entry.unlogged = true;
+    // A key that was never read may be in the backend. It then counts as present, so that its deletion is
+    // logged.
     entry.was_absent = found.added ? complete_ : !entry.exists;
     unlogged_.push_back(found.id);
   }
@@ -95,6 +98,7 @@ bool CachedMap::scan(ByteView from, std::optional<ByteView> to, ScanOrder order,
   if (to && as_text(*to) <= as_text(from)) return true;
 
   std::unique_ptr<BackendCursor> cursor;
+  // `visit` may scan this map again, so each running scan needs its own cursor.
   if (stored_) {
     if (idle_cursors_.empty()) idle_cursors_.push_back(backend_.cursor());
     cursor = std::move(idle_cursors_.back());
@@ -107,12 +111,14 @@ bool CachedMap::scan(ByteView from, std::optional<ByteView> to, ScanOrder order,
     if (std::exchange(before_first, false)) first_key_ = as_text(entry.key);
     return visit(entry);
   });
+  // The scan began at the first key and found nothing, so no key exists before its end.
   if (before_first && to) first_key_ = as_text(*to);
   if (before_first && !to) first_key_.reset();
   if (cursor) idle_cursors_.push_back(std::move(cursor));
   return finished;
 }
 
+// Merges the unstored entries with the backend's. For a key in both, the cache is newer.
 bool CachedMap::merge(BackendCursor* cursor, ByteView from, std::optional<ByteView> to, ScanOrder order,
                       StoreVisitor visit) {
   const bool ascending = order == ScanOrder::ascending;
@@ -138,6 +144,7 @@ bool CachedMap::merge(BackendCursor* cursor, ByteView from, std::optional<ByteVi
     if (in_both || only_cached) SortedEntries::skip(place, order);
     const uint64_t version = unstored_.version();
     if (!entry.deleted && !visit(entry)) return false;
+    // `visit` has added or removed entries, which invalidates `place`.
     if (version != unstored_.version()) {
       place = unstored_.seek(entry.key);
       const EntryId next = unstored_.peek(place, order);

@@ -224,6 +224,8 @@ class RocksBackend final : public StateBackend {
                                        to.size(), RocksError(status_));
   }
 
+  // The batch is a finished SST file, which RocksDB takes over whole or not at all. So a checkpoint is atomic
+  // without a write-ahead log.
   void commit() override {
     value_.reset();
     if (status_.ok()) rocks().sstfilewriter_finish(batch_.get(), RocksError(status_));

@@ -161,6 +161,7 @@ class LockedStateDirectory final : public StateDirectory {
     if (error) return io::posix_error(error.value(), "read the free space of", path_);
     const uintmax_t reserve = limits_.free_bytes_min >= 0 ? static_cast<uintmax_t>(limits_.free_bytes_min)
                                                           : std::min(uintmax_t{2} << 30, space.capacity / 10);
+    // A transient query needs twice the reserve, so it fails before the persistent ones do.
     if (space.available / (transient ? 2 : 1) < reserve)
       return Error(
           ErrorCode::no_space,

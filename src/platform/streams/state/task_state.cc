@@ -42,6 +42,7 @@ class CachedTaskState final : public TaskState {
     };
     const size_t count =
         has_fields(kFieldsWithoutMark) ? kFieldsWithoutMark : StoreProgress().fields().size();
+    // State of another origin, or for other stores, is dropped and then restored from the changelogs.
     if (!has_fields(count) || !as_text(*saved).starts_with(description_)) return wipe();
     const uint8_t* at = saved->data() + description_.size();
     for (const auto& store : stores_)
