@@ -43,6 +43,8 @@ std::string_view query_upgrade_obstacle(const QueryPlan& before, const QueryPlan
   if (text(before.grouping) != text(after.grouping) ||
       (before.grouping && result_store_value(before).columns != result_store_value(after).columns))
     return "GROUP BY, the window and the aggregate functions cannot change";
+  // An update undoes the old row only if that passes WHERE. With another condition it would undo rows that
+  // were never added, and keep others.
   if (before.grouping && before.inputs[0].source->table && text(before.where) != text(after.where))
     return "WHERE cannot change in the aggregation of a table";
   if (before.keeps_rows != after.keeps_rows)
@@ -136,6 +138,7 @@ class CommandRun {
     if (derived) return create_as();
     TRY_ASSIGN(const SourcePtr source, put(definition().declare()));
     prepared_.topics_read = {source->topic};
+    // A SOURCE TABLE gets a query without a sink, which keeps all its columns in a store for pull queries.
     if (!source->read_only || !source->table) return fmt::format("{} created", noun());
     const ast::Query all{.items = {{.kind = ast::SelectItem::Kind::all_columns}}, .from = {name_}};
     TRY_ASSIGN(QueryPlan plan, analyze_query(all, {}, {catalog_, environment_.functions}));
@@ -154,6 +157,7 @@ class CommandRun {
     TRY_ASSIGN(plan.sink, put(definition().derive(plan)));
     const PersistentQueryPtr before = catalog_.creator(name_.text);
     if (before) TRY(check_upgrade(query_upgrade_obstacle(*before->plan, plan)));
+    // A replaced query keeps its id, and with it its offsets and its state.
     const std::string id = before ? before->id : new_query_id((plan.table ? "CTAS_" : "CSAS_") + name_.text);
     return start(QueryKind::create_as, id, std::move(plan));
   }
@@ -236,6 +240,8 @@ class CommandRun {
         return refusal(name_.position, "The query would read its own output, the topic '{}'.", sink->topic);
       TRY(definition().check_sink(*sink));
       prepared_.topics_written = {sink->topic};
+      // Not when a stored command is applied: the result must not depend on the cluster's topics at that
+      // time.
       if (environment_.describe_topic)
         TRY(check_runnable(query.plan, statement_.query.position, environment_));
     }
@@ -271,6 +277,8 @@ class CommandRun {
     if (statement_.conditional && !catalog_.sources.contains(name_.text))
       return skip(fmt::format("Source `{}` does not exist.", name_.text));
     TRY_ASSIGN(const SourcePtr source, named_source("DROP"));
+    // The query that fills the source ends with it. If the statement fails below, this copy of the catalog is
+    // dropped.
     if (const PersistentQueryPtr creator = catalog_.creator(name_.text)) catalog_.queries.erase(creator->id);
     std::vector<std::string> users;
     for (const auto& [id, query] : catalog_.queries) {
@@ -317,6 +325,7 @@ class CommandRun {
     const bool terminates = statement_.kind == ast::StatementKind::terminate;
     const bool pauses = statement_.kind == ast::StatementKind::pause;
     TRY_ASSIGN(const PersistentQueryPtr named, statement_.all ? PersistentQueryPtr() : catalog_.query(name_));
+    // The loop reads the old catalog, because it changes the new one.
     for (const auto& [id, query] : environment_.catalog.queries) {
       if (named && query != named) continue;
       if (terminates && query->kind == QueryKind::source_table) {
@@ -353,6 +362,8 @@ bool is_command(ast::StatementKind kind) {
 
 Result<Prepared> prepare(const ast::Statement& statement, const Environment& environment) {
   ASSERT(environment.describe_topic != nullptr);
+  // The settings that influence the plan are stored in the command, so that every server plans the same,
+  // whatever its own configuration is by then.
   Command command{.statement = statement.text, .facts = default_plan_settings()};
   for (auto& [key, value] : command.facts) value = plan_setting(environment, key);
   command.facts["plan.version"] = kPlanVersion;

@@ -87,6 +87,7 @@ Result<Source> Definition::derive(const QueryPlan& plan) {
              .statement = statement_.text};
   TRY(check_property_names());
   TRY(read_topic_name(plan_setting(environment_, "ksql.output.topic.name.prefix") + source_.name));
+  // An input without a key has the format NONE, which a result with a key cannot inherit.
   const bool gains_key = first.key.format == DataFormat::none && !plan.key.columns.empty();
   TRY(read_format(source_.key, gains_key ? nullptr : &first.key));
   TRY(read_format(source_.value, &first.value));
@@ -100,6 +101,7 @@ Result<Source> Definition::derive(const QueryPlan& plan) {
 Result<Source> Definition::alter(const Source& before) {
   source_ = before;
   source_.statement.append("\n").append(statement_.text);
+  // The schema of that id lacks the new columns.
   source_.value.schema_id.reset();
   TRY(add_columns());
   TRY(check_columns());
@@ -211,6 +213,7 @@ Status Definition::read_timestamp() {
     return format ? refusal(format->name.position, "TIMESTAMP_FORMAT needs the property TIMESTAMP.")
                   : Status();
   const Position position = named->name.position;
+  // The exact spelling is tried first, for a column whose name is not in upper case.
   TRY_ASSIGN(source_.timestamp_column, source_.find(named->value) ? named->value : column_named_by(*named));
   const std::optional<size_t> index = source_.find(source_.timestamp_column);
   if (!index) return refusal(position, "The TIMESTAMP column `{}` does not exist.", source_.timestamp_column);
@@ -242,6 +245,8 @@ Status Definition::read_topic_name(std::string fallback) {
                  topic);
 }
 
+// A new topic takes its partitions and replicas from the WITH clause, else from ksql.sink.*, else from the
+// topic of `like`. The last two apply only to the result of a query.
 Status Definition::plan_topic(const Source* like) {
   if (replaying()) return {};
   TRY_ASSIGN(const std::optional<TopicShape> existing, environment_.describe_topic(source_.topic));
@@ -276,6 +281,7 @@ Status Definition::plan_topic(const Source* like) {
 
 Result<std::map<std::string, std::string>> Definition::topic_configs() const {
   std::map<std::string, std::string> configs;
+  // Each window is a key of its own, so compaction alone would keep old windows for ever.
   std::string& policy = configs["cleanup.policy"] = !source_.table       ? "delete"
                                                     : source_.windowed() ? "compact,delete"
                                                                          : "compact";

@@ -154,6 +154,7 @@ Result<std::optional<KnownSchema>> Definition::registered_schema(const Encoding&
 Result<SqlType> Definition::registered_columns(const Encoding& encoding) const {
   const bool is_key = encoding.part == serde::RecordPart::key;
   TRY_ASSIGN(const std::optional<KnownSchema> known, registered_schema(encoding));
+  // Many topics have a schema only for their values. The source then has no key column.
   if (!known && is_key) return SqlType::structure({});
   if (!known) {
     return refusal(statement_.position,
@@ -162,6 +163,7 @@ Result<SqlType> Definition::registered_columns(const Encoding& encoding) const {
                    encoding.subject, format_name(encoding.format));
   }
   TRY_ASSIGN(const serde::Schema* model, model_for(encoding, *known, statement_.position));
+  // With a schema id the names keep their case.
   const Result<SqlType> type = infer_type(*model, known->parsed->format(), encoding.schema_id.has_value());
   if (!type)
     return refusal(statement_.position, "Cannot infer columns from the schema {}: {}", known->id,
@@ -183,6 +185,8 @@ Status Definition::infer_columns(const Encoding& encoding) {
                         id->name.text, part)
               : Status();
   }
+  // The inferred columns are stored in the command as text. Applying it later needs no registry, and gives
+  // the same columns even if the subject has changed.
   std::string& fact = prepared_.command.facts[fmt::format("{}.columns", part)];
   if (!replaying()) {
     TRY_ASSIGN(const SqlType registered, registered_columns(encoding));

@@ -51,6 +51,7 @@ class KeyBytes {
 
   Value write(std::span<const Value> columns, streams::ProcessorContext& task) {
     if (columns.empty() || (columns.size() == 1 && columns[0].is_null())) return {};
+    // In the format KAFKA a string is its own encoding, so no copy is needed.
     if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
     buffer_.clear();
     const Status written = codec_->encode(Value::record(columns), buffer_);
@@ -111,6 +112,7 @@ streams::Aggregator::Step make_aggregate_step(std::vector<Aggregate> aggregates,
         row.confines_failures = true;
         const std::span<Value> next = task.arena().values(aggregates.size());
         for (size_t i = 0; i < next.size(); ++i) {
+          // After a failure the aggregate keeps its state, and the other aggregates still get the row.
           next[i] = value_or_report((aggregates[i].*update)(state[i], row), "Aggregate", task, state[i]);
           if (row.has_confined_failure()) task.report("Aggregate", row.take_confined_failure());
         }
@@ -192,6 +194,7 @@ streams::Mapper make_projection(const QueryPlan& plan) {
                                                  streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return Value();
     const std::span<Value> columns = compute_formulas(formulas, "Project", in.value, task);
+    // An unwrapped NULL cannot be told from a record without a value.
     return unwrapped && columns[0].is_null() ? Value() : Value::record(columns);
   };
 }
@@ -201,6 +204,7 @@ streams::FlatMapper make_table_functions(const QueryPlan& plan) {
                                         streams::ProcessorContext& task) mutable -> std::span<const Value> {
     if (in.value.is_null()) return {};
     const std::span<Value> lists = compute_formulas(calls, "FlatMap", in.value, task);
+    // Several table functions are zipped, not multiplied. The shorter lists are filled with NULL.
     size_t count = 0;
     for (Value& list : lists) {
       if (list.is_null()) list = Value::array({});
@@ -227,6 +231,7 @@ streams::Mapper make_key(std::vector<Formula> columns, const Encoding& encoding)
                                              streams::ProcessorContext& task) mutable {
     if (in.value.is_null()) return Value();
     const std::span<Value> values = compute_formulas(columns, "Key", in.value, task);
+    // With a NULL in any column there is no key. PARTITION BY keeps such rows; see below.
     return std::ranges::any_of(values, &Value::is_null) ? Value() : key.write(values, task);
   };
 }
@@ -262,6 +267,8 @@ std::unique_ptr<streams::Serde> make_key_writer(const Encoding& from, const Enco
 }
 
 streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t right_width) {
+  // A RIGHT JOIN runs as a LEFT JOIN with its sides exchanged. The row has them in the statement's order
+  // again.
   return [=, exchanged = join.kind == ast::JoinKind::right, fills_key = join.fills_key_slot,
           key = KeyBytes(join.key)](const streams::Record& in, Value other,
                                     streams::ProcessorContext& task) mutable {
@@ -315,6 +322,7 @@ streams::Action make_row_output(const QueryPlan& plan, RowCallback on_row) {
                                                               streams::ProcessorContext& task) mutable {
     if (!in.value.is_null()) return on_row(in.value.items(), false);
     if (!table) return;
+    // A deleted row has only the columns that come from its key or its window. The others are NULL.
     const std::span<Value> known = timed_row(in, width, task);
     std::ranges::copy(key.read(in.key, task), &known[kFirstColumnSlot]);
     const std::span<Value> row = task.arena().values(slots.size());

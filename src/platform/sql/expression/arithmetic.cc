@@ -9,6 +9,7 @@ namespace millrace::sql {
 namespace {
 
 uint64_t calculate_bits(Arithmetic operation, int64_t a, int64_t b) {
+  // Integers wrap around as in Java. In C++ only unsigned overflow is defined.
   const auto x = static_cast<uint64_t>(a), y = static_cast<uint64_t>(b);
   if (operation == Arithmetic::add) return x + y;
   if (operation == Arithmetic::subtract) return x - y;

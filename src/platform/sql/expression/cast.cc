@@ -23,6 +23,7 @@ Value cast_number(Value number, const SqlType& to, RowContext& context) {
   }
   if (number.kind() == serde::Kind::integer) {
     if (to.id() == TypeId::real) return Value::real(static_cast<double>(number.as_integer()));
+    // Integers take the path of decimals, which also wraps a BIGINT that is too large for an INTEGER.
     number = Value::decimal(number.as_integer(), 0);
   }
   if (to.id() == TypeId::decimal) return to_decimal_type(number, to, context);
@@ -41,11 +42,13 @@ Value read_as(std::string_view text, const SqlType& to, RowContext& context) {
     const auto parsed = serde::decimal_from_text(text, context.arena);
     return parsed ? to_decimal_type(*parsed, to, context) : Value();
   }
+  // from_chars() takes no plus sign. Removing it from "+-1" would make that valid.
   if (!text.starts_with("+-")) take_prefix(text, "+");
   const char* end = text.data() + text.size();
   if (to.id() == TypeId::real) {
     double number = 0;
     const auto read = std::from_chars(text.data(), end, number);
+    // from_chars() then leaves the number unset; strtod() gives an infinity or zero.
     if (read.ec == std::errc::result_out_of_range) number = std::strtod(std::string(text).c_str(), nullptr);
     return read.ptr == end && !text.empty() ? Value::real(number) : Value();
   }
@@ -110,6 +113,7 @@ Value cast_value(Value value, const SqlType& from, const SqlType& to, RowContext
 }
 
 std::optional<bool> parse_boolean(std::string_view text) {
+  // One character more than the longest word, so that a longer text matches none.
   const std::string word = lower_case(text.substr(0, sizeof("false")));
   const auto abbreviates = [&](std::string_view full) { return !word.empty() && full.starts_with(word); };
   if (abbreviates("true") || abbreviates("yes")) return true;
@@ -117,6 +121,8 @@ std::optional<bool> parse_boolean(std::string_view text) {
   return std::nullopt;
 }
 
+// As Java's cast: a number out of range becomes the nearest limit, and NaN becomes 0. In C++ both are
+// undefined.
 int64_t truncate_real(double number, TypeId target) {
   const int64_t highest = target == TypeId::integer ? INT32_MAX : INT64_MAX, lowest = -highest - 1;
   if (number >= static_cast<double>(highest)) return highest;

@@ -37,10 +37,12 @@ Error missing_field(Position position, const SqlType& type, std::string_view nam
 
 Status Compiler::build(const ast::Expression& syntax, ExpressionNode& node) {
   ++node_count_;
+  // The budget for folding constants grows with the statement, so that a short one cannot cause much work.
   folding_cost_left_ += kFoldingCostPerNode + 8 * syntax.text.size();
   if (syntax.kind <= ExpressionKind::time_unit) return build_literal(syntax, node);
   if (syntax.kind == ExpressionKind::lambda_variable) return build_variable(syntax, node);
   if (syntax.kind == ExpressionKind::lambda) return error_at(syntax.position, "a lambda is not allowed here");
+  // Any expression can have a slot, not only a column: a key of GROUP BY, or an aggregate.
   if (scope_.resolve) {
     TRY_ASSIGN(const auto slot, scope_.resolve(syntax));
     if (slot) {
@@ -73,6 +75,7 @@ Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, Ex
     if (by_name) given.push_back(type.fields()[*place]);
     TRY(build_as(syntax.operands[i], type.type_of_item(*place), node.operands[i]));
   }
+  // A STRUCT may name only some of the fields, in any order. convert() makes the wanted type of that.
   node.type = by_name ? SqlType::structure(std::move(given)) : type;
   convert(node, type);
   return {};
@@ -108,6 +111,7 @@ Status Compiler::build_literal(const ast::Expression& syntax, ExpressionNode& no
 }
 
 Status Compiler::build_variable(const ast::Expression& syntax, ExpressionNode& node) {
+  // From the innermost lambda outwards, so that its variable hides an outer one of the same name.
   for (node.index = variables_.size(); node.index-- > 0;) {
     if (variables_[node.index].name != syntax.text) continue;
     node.evaluator = evaluators::variable;
@@ -234,6 +238,8 @@ Status Compiler::build_constructor(const ast::Expression& syntax, ExpressionNode
   return {};
 }
 
+// The operands: the value of a simple CASE, then pairs of WHEN and THEN, then ELSE, which the parser always
+// adds.
 Status Compiler::build_case(const ast::Expression& syntax, ExpressionNode& node) {
   const bool simple = syntax.kind == ExpressionKind::simple_case;
   const size_t first = simple ? 1 : 0, last = node.operands.size() - 1;
@@ -253,6 +259,7 @@ Status Compiler::build_case(const ast::Expression& syntax, ExpressionNode& node)
 }
 
 Status Compiler::build_arithmetic(const ast::Expression& syntax, ExpressionNode& node) {
+  // For a negation both are the one operand.
   ExpressionNode& a = node.operands.front();
   ExpressionNode& b = node.operands.back();
   if (a.type.id() == TypeId::null) convert(a, b.type);
@@ -275,6 +282,7 @@ Status Compiler::build_arithmetic(const ast::Expression& syntax, ExpressionNode&
   node.evaluator = evaluators::arithmetic;
   node.index = static_cast<size_t>(syntax.kind) - static_cast<size_t>(ExpressionKind::add);  // the same order
   node.type = arithmetic_type(static_cast<Arithmetic>(node.index), a.type, b.type);
+  // Decimals keep their own scales, from which that of the result follows.
   for (ExpressionNode& operand : node.operands)
     convert(operand, node.type.id() == TypeId::decimal ? as_decimal_type(operand.type) : node.type);
   return {};
@@ -286,6 +294,7 @@ Status Compiler::build_comparison(const ast::Expression& syntax, ExpressionNode&
     if (evaluator == evaluators::comparison && operand.kind == ExpressionKind::null_literal)
       return error_at(syntax.position, "a comparison with NULL is never true; use IS NULL or IS NOT NULL");
   }
+  // Before unify(), which can convert the numbers to strings.
   bool has_number = false;
   for (const ExpressionNode& operand : node.operands) has_number |= operand.type.is_numeric();
   TRY_ASSIGN(const SqlType type, unify(syntax, node, operand_places(0, node.operands.size())));

@@ -34,6 +34,7 @@ BigInteger at_scale(Value decimal, int scale) {
 
 BigInteger rounded_quotient(const BigInteger& a, const BigInteger& b, Rounding rounding) {
   const BigInteger quotient = a / b, rest = a - quotient * b;
+  // The division has rounded toward zero. `sign` is that of the part that it dropped, and 0 if it was exact.
   const int sign = rest.sign() * b.sign();
   const int beyond_half = (rest.magnitude() * 2 - b.magnitude()).sign();
   const bool away_from_zero = (rounding == Rounding::floor && sign < 0) ||
@@ -70,6 +71,8 @@ Value multiply_decimals(Value a, Value b, RowContext& context) {
 }
 
 Value divide_decimals(Value a, Value b, int32_t scale, RowContext& context) {
+  // The quotient of the unscaled values has the difference of their scales. Both are only scaled up, so that
+  // nothing is rounded before the division.
   const int divisor_scale = std::max<int>(b.scale(), a.scale() - scale);
   return to_value(
       rounded_quotient(at_scale(a, scale + divisor_scale), at_scale(b, divisor_scale), Rounding::half_up),
@@ -92,6 +95,7 @@ Value round_decimal(Value decimal, int64_t places, Rounding rounding, RowContext
 Value to_decimal_type(Value decimal, const SqlType& type, RowContext& context) {
   if (decimal.is_null()) return {};
   const Value result = to_value(rescaled(decimal, type.scale(), Rounding::half_up), type.scale(), context);
+  // An int64 has at most 19 digits, so it fits any such precision.
   if (result.is_null() || (!result.is_wide_decimal() && type.precision() > kSmallDigitsMax)) return result;
   if ((BigInteger(result).magnitude() - BigInteger::power_of_ten(type.precision())).sign() < 0) return result;
   return context.fail(fmt::format("the number does not fit {}", type.to_string()));
@@ -118,6 +122,7 @@ double decimal_to_real(Value decimal) {
 Value real_to_decimal(double number, RowContext& context) {
   if (!std::isfinite(number)) return context.fail("a DECIMAL cannot be NaN or infinite");
   char text[32];
+  // The shortest digits that give this double again, so that 0.1 does not become 0.1000000000000000055...
   const char* end = std::to_chars(text, std::end(text), number, std::chars_format::scientific).ptr;
   return *serde::decimal_from_text({text, static_cast<size_t>(end - text)}, context.arena);
 }

@@ -96,6 +96,7 @@ Value call(ExpressionNode& node, RowContext& context) {
 
 bool load_arguments(ExpressionNode& node, RowContext& context) {
   for (size_t i = 0; i < node.operands.size(); ++i) {
+    // The function runs a lambda itself, once for each item.
     if (node.operands[i].evaluator == lambda) continue;
     node.arguments[i] = charged_operand(node, i, context);
     if (node.arguments[i].is_null() && !node.binding->implementation.takes_null) return false;
@@ -115,6 +116,7 @@ Value subscript(ExpressionNode& node, RowContext& context) {
     const Value* found = context.charge_for(base) ? find_in_map(base.items(), key) : nullptr;
     return found != nullptr ? *found : Value();
   }
+  // Indexes count from 1, and from -1 at the end.
   const int64_t size = std::ssize(base.items());
   const int64_t index = key.as_integer() < 0 ? size + key.as_integer() : key.as_integer() - 1;
   return index >= 0 && index < size ? base[static_cast<size_t>(index)] : Value();
@@ -216,6 +218,7 @@ Value like(ExpressionNode& node, RowContext& context) {
       matches_like(text.as_string(), pattern.as_string(), node.constant.as_string(), context));
 }
 
+// AND and OR with three values. The decisive one (FALSE for AND, TRUE for OR) wins even against NULL.
 Value connective(ExpressionNode& node, RowContext& context) {
   const bool decisive = node.index != 0;
   const Value a = operand(node, 0, context);

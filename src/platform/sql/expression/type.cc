@@ -63,6 +63,8 @@ const serde::Schema* required_schema(const SqlType& type, serde::SchemaPool& poo
   return pool.record("", std::move(fields));
 }
 
+// STRUCTs are merged by name, into the union of their fields. The parts of an ARRAY or a MAP match by
+// position.
 std::optional<SqlType> common_nested_type(const SqlType& a, const SqlType& b) {
   const bool by_name = a.id() == TypeId::structure;
   if (by_name && std::max(a.size(), b.size()) > 1 + kMergedFieldsMax) return std::nullopt;
@@ -116,6 +118,8 @@ SqlType SqlType::with_fields(std::vector<SqlField> members) const {
     const SqlField& field = parts->fields[i];
     if (id_ == TypeId::structure) parts->places.emplace(field.name, i);
     if (field.type.parts_) parts->depth = std::max(parts->depth, field.type.parts_->depth + 1);
+    // Types share their parts, so a few statements can describe a huge one. The size is that of the expanded
+    // type, with long names counted as several fields.
     parts->size += field.type.size() + field.name.size() / 64;
   }
   SqlType type(id_);
@@ -140,6 +144,7 @@ std::span<const SqlField> SqlType::fields() const {
 
 const SqlType& SqlType::type_of_item(size_t index) const {
   ASSERT(!fields().empty());
+  // The items of a MAP alternate between key and value; those of an ARRAY all have its one type.
   return fields()[index % fields().size()].type;
 }
 
@@ -230,10 +235,13 @@ Result<SqlType> resolve_type(const ast::Type& type, const CustomTypes& custom_ty
 }
 
 std::optional<SqlType> common_type(const SqlType& a, const SqlType& b) {
+  // TypeId lists the numeric types from narrow to wide, and DATE before TIMESTAMP. So `b` is the wider one
+  // below.
   if (a.id() > b.id()) return common_type(b, a);
   if (a.id() == TypeId::null || a == b) return b;
   if (a.is_numeric() && b.id() == TypeId::decimal) {
     const SqlType other = as_decimal_type(a);
+    // The larger number of digits on each side of the point.
     const int32_t scale = std::max(other.scale(), b.scale());
     const int32_t whole = std::max(other.precision() - other.scale(), b.precision() - b.scale());
     return SqlType::decimal(std::min(whole + scale, serde::kDecimalDigitsMax), scale);
@@ -243,6 +251,7 @@ std::optional<SqlType> common_type(const SqlType& a, const SqlType& b) {
   return std::nullopt;
 }
 
+// 10 and 19 are the digits of the largest INTEGER and BIGINT.
 SqlType as_decimal_type(const SqlType& type) {
   if (type.id() == TypeId::integer) return SqlType::decimal(10, 0);
   return type.id() == TypeId::bigint ? SqlType::decimal(19, 0) : type;

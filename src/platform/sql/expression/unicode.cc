@@ -72,6 +72,8 @@ std::string_view utf16_slice(std::string_view text, size_t begin, size_t end, se
   if (begin >= end) return "";
   size_t unit = 0;
   while (unit < begin && !text.empty()) unit += take_utf16_units(text);
+  // A bound can fall between the two units of a character, which has 4 bytes. Java encodes such a half as
+  // '?'.
   const bool cut_first = unit > begin;
   const char* start = text.data();
   while (unit < end && !text.empty()) unit += take_utf16_units(text);

@@ -80,6 +80,7 @@ int compare_values(Value a, Value b) {
     case Kind::integer:
       return three_way(a.as_integer(), b.as_integer());
     case Kind::real:
+      // A total order, which sorting needs: NaN equals itself and is above all numbers.
       return three_way(a.as_real(), b.as_real()) +
              three_way<int>(std::isnan(a.as_real()), std::isnan(b.as_real()));
     case Kind::decimal:
@@ -93,6 +94,7 @@ int compare_values(Value a, Value b) {
       return compare_sequences(a.items(), b.items());
     case Kind::map: {
       if (a.items().size() != b.items().size()) return three_way(a.items().size(), b.items().size());
+      // The order of the entries is no part of a map's value.
       Arena scratch;
       const auto x = entries_of(a, scratch), y = entries_of(b, scratch);
       sort_values(x);
@@ -148,6 +150,7 @@ Value make_map(std::span<Value> entries, Arena& arena) {
 }
 
 const Value* find_in_map(std::span<const Value> entries, Value key) {
+  // From the end: if a decoded map repeats a key, its last value counts.
   for (size_t end = entries.size(); end > 0; end -= 2) {
     if (equal_values(entries[end - 2], key)) return &entries[end - 1];
   }

@@ -156,9 +156,11 @@ std::optional<serde::Format> Encoding::registry_format() const {
 }
 
 bool Encoding::same_bytes(const Encoding& other) const {
+  // The registry's formats never count as equal, because their bytes begin with a schema id.
   if (format != other.format || wrapped != other.wrapped || delimiter != other.delimiter ||
       nulls != other.nulls || registry_format())
     return false;
+  // Only a JSON object has the names of the columns in its bytes.
   if (format == DataFormat::json && wrapped) return columns == other.columns;
   return std::ranges::equal(columns, other.columns, {}, &SqlField::type, &SqlField::type);
 }

@@ -109,6 +109,7 @@ class TypeInference {
     const serde::Schema& schema = declared.non_null();
     if (++visited_ > kVisitsMax || open_.size() > serde::kValueDepthMax)
       return Error(ErrorCode::invalid_argument, "the schema is too large");
+    // A type that contains itself has no SQL type. The field that closes the cycle is left out.
     if (schema.type == serde::Type::null || contains(open_, &schema)) return SqlType();
     open_.push_back(&schema);
     Result<SqlType> type = describe(schema);
@@ -122,6 +123,7 @@ class TypeInference {
 
   Result<SqlType> describe(const serde::Schema& schema) {
     const serde::Schema* entry = map_entry_of(schema);
+    // For inference the shape is not enough, because a user's own record can have the same two fields.
     if (entry &&
         (entry->name.ends_with("Entry") || serde::find_property(entry->properties, "connect.internal.type")))
       return map_of(*entry->fields[0].schema, *entry->fields[1].schema);
@@ -204,6 +206,7 @@ void SchemaMapping::match_fields() {
   std::map<std::string, size_t> indexes;
   for (size_t i = 0; i < schema_->fields.size(); ++i) {
     const std::string name = foreign_field_name(*schema_, schema_->fields[i]);
+    // A field is found by its exact name, or else without regard to case and to characters that Avro forbids.
     indexes[name] = i;
     indexes.try_emplace(upper_case(serde::avro::legal_name(name)), i);
   }
@@ -290,6 +293,7 @@ Result<std::span<Value>> SchemaMapping::convert_items(std::span<const Value> ite
 
 Result<Value> SchemaMapping::to_sql(Value value, Arena& arena) const {
   if (value.is_null()) return value;
+  // A union that is not read as a STRUCT: each value is converted by the schema of its own branch.
   if (value.kind() == serde::Kind::variant && parts_.empty())
     return SchemaMapping(type_, *schema_->fields[value.branch()].schema).to_sql(value.content(), arena);
   if (!type_.is_nested()) return scalar_to_sql(value, arena);
@@ -349,6 +353,7 @@ Result<Value> SchemaMapping::scalar_to_sql(Value value, Arena& arena) const {
   if (id == TypeId::real) return Value::real(static_cast<double>(number));
   if (type_.is_temporal()) {
     const int64_t units = units_per_millisecond(schema_->logical);
+    // Rounds down, also before 1970.
     number = number / units - (number % units < 0 ? 1 : 0);
   }
   if (id != TypeId::bigint && id != TypeId::timestamp && !serde::in_range(serde::Type::int32, number))
@@ -377,7 +382,9 @@ Result<Value> SchemaMapping::struct_from_sql(Value value, Arena& arena) const {
   for (const SchemaMapping& part : parts_) {
     const Result<Value> field = part.from_sql(value[part.sql_index_], arena);
     if (!field) return serde::in_field(type_.fields()[part.sql_index_].name, field.error());
+    // The first field that is not NULL chooses the branch of a union.
     if (is_union && !field->is_null()) return arena.variant(part.schema_index_, *field);
+    // A NULL for a field that cannot hold one leaves the field's default.
     if (!field->is_null() || schema_->fields[part.schema_index_].schema->nullable())
       fields[part.schema_index_] = *field;
   }

@@ -51,6 +51,7 @@ class FlatCodec final : public RowCodec {
     const SqlType type = encoding.type();
     const serde::Schema& schema = type.to_schema(pool_)->non_null();
     if (encoding.format == DataFormat::kafka) {
+      // These cannot fail: Encoding::check() has accepted the columns.
       decoder_ = *serde::primitive_decoder(schema);
       encoder_ = *serde::primitive_encoder(schema);
     } else {

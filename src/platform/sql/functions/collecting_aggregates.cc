@@ -122,6 +122,7 @@ bool has_count_argument(const Binding& binding) {
   return binding.types.size() > 1 && binding.types[1].id() == TypeId::integer;
 }
 
+// The state keeps each value's offset, by which the states of two sessions are merged in the right order.
 Status bind_by_offset(Binding& binding, const Scope&) {
   binding.state =
       SqlType::array(SqlType::structure({{"OFFSET", TypeId::bigint}, {"VALUE", binding.types[0]}}));
@@ -136,6 +137,7 @@ Value keep_one_end(FunctionCall& call, std::span<const Value> items, bool latest
 
 template <bool kLatest>
 Value add_by_offset(FunctionCall& call, Value state) {
+  // The last argument is FALSE only if ignore_nulls is given as that.
   if (call[0].is_null() && call.arguments().back() != Value::boolean(false)) return state;
   const Value item = call.arena().record({Value::integer(call.context().offset), call[0]});
   return keep_one_end(call, join_items(state, Value::array({&item, 1}), call.arena()), kLatest);
@@ -172,6 +174,7 @@ Value merge_histograms(FunctionCall& call, Value a, Value b) {
   const auto bits = [](Value count) {
     return count.is_null() ? 0 : static_cast<uint64_t>(count.as_integer());
   };
+  // A count of `b` whose key is in `a` is added there and set to NULL. The second loop then drops the NULLs.
   const auto entries = join_items(a, b, call.arena());
   const size_t known = std::min(items_or_none(a).size(), 2 * kHistogramKeysMax);
   for (size_t i = known; i < entries.size(); i += 2) {
@@ -217,6 +220,7 @@ uint64_t stable_hash(Value value) {
   if (kind == Kind::boolean) hash = value.as_boolean() ? 1 : 0;
   if (kind == Kind::integer) hash = static_cast<uint64_t>(value.as_integer());
   if (kind == Kind::decimal) hash = static_cast<uint64_t>(value.unscaled());
+  // All NaNs are equal here, and adding 0.0 turns -0 into 0.
   if (kind == Kind::real)
     hash = std::isnan(value.as_real()) ? UINT64_MAX : std::bit_cast<uint64_t>(value.as_real() + 0.0);
   if (kind == Kind::string || kind == Kind::bytes) {
@@ -224,6 +228,7 @@ uint64_t stable_hash(Value value) {
   } else if (kind == Kind::array || kind == Kind::record) {
     for (const Value item : value.items()) hash = scramble(hash ^ 0x5555'5555'5555'5555) + stable_hash(item);
   } else if (kind == Kind::map) {
+    // A sum, so that the order of the entries does not matter.
     for (size_t i = 0; i < value.items().size(); i += 2)
       hash += stable_hash(Value::record(value.items().subspan(i, 2)));
   }
@@ -256,6 +261,7 @@ Value add_to_sketch(FunctionCall& call, Value sketch) {
   const uint64_t hash = stable_hash(call[0]);
   const size_t count = std::min(hash_count(sketch), kDistinctHashesMax);
   size_t place = 0;
+  // A binary search. hash_at() gives the highest value beyond the end, so no bound is checked.
   for (size_t step = std::bit_floor(count); step > 0; step /= 2) {
     if (hash_at(sketch, place + step - 1) < hash) place += step;
   }
@@ -272,6 +278,8 @@ Value add_to_sketch(FunctionCall& call, Value sketch) {
 
 Value count_of_sketch(FunctionCall&, Value sketch) {
   if (hash_count(sketch) < kDistinctHashesMax) return count_value(hash_count(sketch));
+  // The k lowest of n uniform hashes cover about k/n of the range. (k - 1) / covered is the unbiased estimate
+  // of n.
   constexpr double kFull = kDistinctHashesMax;
   const double covered = (static_cast<double>(hash_at(sketch, kDistinctHashesMax - 1)) + 1) * 0x1p-64;
   return Value::integer(truncate_real(std::max((kFull - 1) / covered, kFull), TypeId::bigint));

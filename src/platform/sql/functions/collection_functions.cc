@@ -50,6 +50,7 @@ Value select_by_membership(FunctionCall& call, bool member) {
 Value array_sort(FunctionCall& call) {
   const std::string direction = call.size() > 1 ? upper_case(call.text(1)) : "ASC";
   const auto items = call.arena().copy(call.items(0));
+  // NULLs sort first. Reversing moves them to the end, and so does the rotation.
   sort_values(items);
   if (direction == "DESC" || direction == "DESCENDING") {
     std::reverse(items.begin(), items.end());
@@ -86,6 +87,8 @@ Value generate_series(FunctionCall& call) {
   const int64_t step = call.size() > 2 ? call.integer(2) : first <= last ? 1 : -1;
   if (step == 0 || (step > 0 ? first > last : first < last))
     return call.fail("the step does not lead to the end");
+  // Unsigned, because the distance between two BIGINTs can exceed their range. The count is capped so that
+  // the charge below cannot overflow.
   const uint64_t distance =
       static_cast<uint64_t>(std::max(first, last)) - static_cast<uint64_t>(std::min(first, last));
   const size_t count = std::min<uint64_t>(distance / static_cast<uint64_t>(std::abs(step)), kRowCostMax) + 1;
@@ -118,6 +121,7 @@ Value cube_explode(FunctionCall& call) {
   for (const Value item : call.items(0)) dimensions += item.is_null() ? 0u : 1u;
   if (dimensions > kCubeDimensionsMax) return call.fail("there are too many items");
   ValueList rows(call.context());
+  // Each bit of `kept` says whether one of the items that are not NULL stays.
   for (size_t kept = 0; kept < size_t{1} << dimensions && !call.context().failed(); ++kept) {
     const auto row = call.arena().copy(call.items(0));
     size_t bit = dimensions;

@@ -88,6 +88,7 @@ Value combine_moments(FunctionCall& call, const Moments& a, const Moments& b) {
   if (sum.count > 1) {
     const double weight = a.count * b.count / sum.count;
     const double x = b.sum_x / b.count - a.sum_x / a.count, y = b.sum_y / b.count - a.sum_y / a.count;
+    // Undoing a row can leave a rounding error below zero, which has no square root.
     sum.xx = std::max(a.xx + b.xx + weight * x * x, 0.0);
     sum.yy = std::max(a.yy + b.yy + weight * y * y, 0.0);
     sum.xy = a.xy + b.xy + weight * x * y;

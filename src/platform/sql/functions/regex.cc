@@ -55,6 +55,7 @@ std::string escape_in_pcre_syntax(std::string_view& rest, bool in_class) {
     return std::exchange(rest, rest.substr(std::min(size, rest.size()))).substr(0, size);
   };
   const char letter = take(1)[0];
+  // PCRE2 has no \u escape, and knows Java's \p{Alpha} and its like only as POSIX classes.
   if (letter == 'u') return fmt::format("\\x{{{}}}", take(4));
   if (letter == 'Q') return fmt::format("\\Q{}", take(rest.find("\\E")));
   if ((letter != 'p' && letter != 'P') || !take_prefix(rest, "{")) return {'\\', letter};
@@ -65,6 +66,7 @@ std::string escape_in_pcre_syntax(std::string_view& rest, bool in_class) {
   return in_class ? posix : fmt::format("[{}]", posix);
 }
 
+// Patterns are written for Java, as in ksqlDB. This translates the parts that PCRE2 spells differently.
 Result<std::string> in_pcre_syntax(std::string_view rest) {
   std::string out = "(*ANYCRLF)";
   for (bool in_class = false; !rest.empty();) {
@@ -131,6 +133,7 @@ Status Regex::compile(std::string_view pattern, RowContext& context) {
   auto state = std::make_unique<State>();
   int error = 0;
   size_t error_offset = 0;
+  // AUTO_CALLOUT makes the matcher call on_step() before each item. \C could split a character.
   state->code = pcre().compile_8(as_bytes(source).data(), source.size(),
                                  PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C | PCRE2_AUTO_CALLOUT, &error,
                                  &error_offset, nullptr);
@@ -160,6 +163,8 @@ std::optional<size_t> Regex::group_named(std::string_view name) const {
 
 void Regex::start(std::string_view text, RowContext& context) {
   state_->context = &context;
+  // find() skips PCRE2's check of the encoding, so the text must be valid here. An empty view may have no
+  // address.
   state_->text = text.empty() ? "" : valid_utf8(text, context.arena);
   state_->match_end = state_->position = state_->steps = 0;
   state_->time.reset();
@@ -174,9 +179,12 @@ bool Regex::find() {
   if (result < PCRE2_ERROR_NOMATCH)
     state.context->fail(fmt::format("regular expression: {}", pcre_message(result)));
   const size_t* span = pcre().get_ovector_pointer_8(state.match);
+  // With \K a match can start before the previous one has ended, or after its own end.
   if (result < 0 || span[0] < state.match_end || span[1] < span[0]) return false;
   state.skipped = state.skipped.substr(0, span[0] - state.match_end);
   state.position = state.match_end = span[1];
+  // After an empty match the next search starts one character later, or it would find the same match for
+  // ever.
   if (std::string_view rest = state.text.substr(span[1]); span[0] == span[1])
     state.position += rest.empty() ? 1 : take_character(rest).size();
   return true;
@@ -185,6 +193,7 @@ bool Regex::find() {
 Value Regex::group(size_t number) const {
   ASSERT(number <= group_count());
   const size_t* span = pcre().get_ovector_pointer_8(state_->match) + 2 * number;
+  // A group that took no part in the match has the offset PCRE2_UNSET.
   if (span[0] > state_->text.size()) return {};
   return Value::string(state_->text.substr(span[0], span[1] - span[0]));
 }

@@ -15,6 +15,7 @@ std::optional<std::vector<std::string_view>> take_bracketed(std::string_view& li
   std::vector<std::string_view> items;
   for (size_t i = 0, start = 0, depth = 0; i < list.size(); ++i) {
     const char c = list[i];
+    // The '>' of a lambda's arrow closes no bracket.
     if (list.substr(i, 2) == "=>") {
       ++i;
     } else if (c == '(' || c == '<') {
@@ -91,6 +92,8 @@ std::string Signature::to_string() const {
 }
 
 std::optional<std::vector<const TypePattern*>> Signature::patterns_for(size_t count) const {
+  // The required parameters are served first, wherever they stand. The others share the rest from left to
+  // right.
   size_t spare = count;
   for (const Parameter& parameter : parameters) {
     if (!parameter.optional && !parameter.variadic && spare-- == 0) return std::nullopt;
@@ -112,6 +115,7 @@ bool TypeVariables::match(const TypePattern& pattern, const SqlType& type) {
   if (type.id() == TypeId::null || pattern.text == "ANY") return true;
   switch (pattern.form) {
     case PatternForm::concrete:
+      // The argument may be widened to the parameter's type, but not narrowed.
       return common_type(pattern.type, type) == pattern.type;
     case PatternForm::array:
       return type.id() == TypeId::array && match(pattern.parts[0], type.element());
@@ -124,6 +128,7 @@ bool TypeVariables::match(const TypePattern& pattern, const SqlType& type) {
       break;
   }
   if (!variable_accepts(pattern.text, type)) return false;
+  // A variable that occurs several times becomes the common type of all its arguments.
   SqlType& known = types_[pattern.text];
   const auto common = common_type(known, type);
   if (common) known = *common;
@@ -139,6 +144,7 @@ SqlType TypeVariables::substitute(const TypePattern& pattern, const SqlType& giv
   if (pattern.form != PatternForm::variable) return pattern.type;
   if (pattern.text == "ANY") return given;
   if (const auto found = types_.find(pattern.text); found != types_.end()) return found->second;
+  // All arguments of this variable were NULL, or it has none.
   return pattern.text == "NUMBER" ? TypeId::integer : pattern.text == "TEXT" ? TypeId::string : TypeId::null;
 }
 

@@ -89,6 +89,7 @@ Value split_to_map(FunctionCall& call) {
 Value substring(FunctionCall& call) {
   const int64_t start = call.integer(1), bytes = std::ssize(call.text(0));
   const int64_t begin = start < 0 ? static_cast<int64_t>(length_of(call[0])) + start : start - 1;
+  // A text has at most as many units as bytes, so its size is a bound that needs no counting.
   const auto limited = [&](int64_t units) {
     return static_cast<size_t>(std::clamp<int64_t>(units, 0, bytes));
   };
@@ -125,6 +126,7 @@ Value position_in_string(FunctionCall& call) {
   const int64_t start = call.size() > 2 ? call.integer(2) : 1;
   int64_t occurrence = call.size() > 3 ? call.integer(3) : 1;
   if (start == 0 || occurrence <= 0) return none;
+  // A search from the end is a forward search in the reversed texts.
   const auto directed = [&](size_t i) {
     return start < 0 ? reverse_characters(call.text(i), call.arena()) : call.text(i);
   };
@@ -142,6 +144,7 @@ Value position_in_string(FunctionCall& call) {
 
 void append_capitalized(std::string_view text, std::string& out) {
   while (!text.empty()) {
+    // A word, or a single character of white space.
     std::string_view word = text.substr(0, std::max<size_t>(text.find_first_of(" \t\n\v\f\r"), 1));
     text.remove_prefix(word.size());
     append_upper_case(take_character(word), out);
@@ -185,6 +188,7 @@ Value mask_side(FunctionCall& call) {
   if (call.integer(1) < 0) return call.fail("the count is negative");
   const int64_t border = kLeft ? call.integer(1) : static_cast<int64_t>(length_of(call[0])) - call.integer(1);
   const auto masks = call.arguments().subspan(2);
+  // KEEP_LEFT and RIGHT mask from the border to the end; LEFT and KEEP_RIGHT up to the border.
   return kLeft == kKeep ? mask_units(call, border, INT64_MAX, masks) : mask_units(call, 0, border, masks);
 }
 

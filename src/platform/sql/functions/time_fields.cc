@@ -16,6 +16,7 @@ int64_t days_since_sunday(cctz::civil_day day) {
   return floor_mod(day - cctz::civil_day(1970, 1, 4), 7);
 }
 
+// Week 1 contains the first day of the year, so a week belongs to the year of its Saturday (weekday 7).
 cctz::civil_day day_in_week(cctz::civil_day in_first_week, int64_t week, int64_t weekday) {
   return in_first_week + (week - 1) * 7 + (weekday - 1 - days_since_sunday(in_first_week));
 }
@@ -111,12 +112,15 @@ int64_t LocalTime::get(TimeField field) const {
 }
 
 bool TimeFields::set(TimeField field, int64_t value) {
+  // A field can occur twice in a pattern, but only with the same value.
   if (get(field, value) != value) return false;
   values_[static_cast<size_t>(field)] = value;
   present_ |= bit(field);
   return true;
 }
 
+// Builds a time from the fields that determine one, and then checks each parsed field against it. That finds
+// both values out of range and fields that contradict each other.
 std::optional<LocalTime> TimeFields::resolve() const {
   const auto all = [&](auto holds) {
     for (size_t i = 0; i < kCount; ++i) {
@@ -129,6 +133,7 @@ std::optional<LocalTime> TimeFields::resolve() const {
   LocalTime time{cctz::civil_second(date()) + nanos % kNanosPerDay / kNanosPerSecond,
                  nanos % kNanosPerSecond};
   if (nanos > kNanosPerDay || !all([&](TimeField field) { return agrees(field, time); })) return std::nullopt;
+  // 24:00:00 is the start of the next day. It is added last, because the date fields name the day before.
   if (nanos == kNanosPerDay) time.civil += 86'400;
   return time;
 }
@@ -150,6 +155,7 @@ cctz::civil_day TimeFields::date() const {
       return day_in_week(first_day, get(weekday_in_month) + (weekday <= days_since_sunday(first_day) ? 1 : 0),
                          weekday);
   }
+  // As in Java's SMART resolver, a day beyond the end of the month, up to 31, is its last day.
   return std::min(first_day + (get(day_of_month, 1) - 1), cctz::civil_day(first + 1) - 1);
 }
 
@@ -172,6 +178,7 @@ bool TimeFields::agrees(TimeField field, const LocalTime& time) const {
     case day_of_month:
       return difference > 0 && (cctz::civil_day(time.civil) + 1).day() == 1;
     case day_of_week:
+      // A weekday can contradict only a complete date.
       return !has_year || !has_day;
     case week_based_year:
       return !has_year && !has(week_of_year);  // "YYYY-MM-dd" means the calendar year

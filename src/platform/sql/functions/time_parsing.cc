@@ -113,6 +113,7 @@ struct TimeReader {
     const bool plus_if_wide = element.sign == PatternElement::Sign::if_negative_or_wide;
     const bool minus = element.sign != PatternElement::Sign::never && accept("-");
     const bool plus = plus_if_wide && !minus && accept("+");
+    // All digits of a run of numbers are counted, and those of the following fields are then given back.
     const size_t limit = std::min(rest.size(), element.digits_max + element.digits_after);
     size_t size = 0;
     while (size < limit && rest[size] >= '0' && rest[size] <= '9') ++size;
@@ -120,6 +121,7 @@ struct TimeReader {
     size -= element.digits_after;
     int64_t value = 0;
     if (std::from_chars(rest.data(), rest.data() + size, value).ec != std::errc()) return false;
+    // As in Java's strict parsing: no -0, and a year has a plus sign exactly if it is wider than its pattern.
     if (minus ? value == 0 : plus_if_wide && plus != (size > element.letters)) return false;
     rest.remove_prefix(size);
     if (element.kind == PatternElement::Kind::short_year) value += 2000;
@@ -128,6 +130,7 @@ struct TimeReader {
   }
 
   bool read_name(const PatternElement& element) {
+    // No field with names has a value above 12. For a value without a name, accept() fails.
     for (int64_t value = 12; value >= 0; --value) {
       if (accept(element.name_of(value))) return fields.set(element.field, value);
     }
@@ -139,6 +142,7 @@ struct TimeReader {
     if (prefixed && !accept(element.text)) return false;
     const std::optional<int32_t> offset = take_offset(rest, element.style);
     if (!offset && !prefixed && !accept(element.text)) return false;
+    // A pattern can have several offsets; they must agree.
     if (!zone_offset) zone_offset = offset.value_or(0);
     return zone_offset == offset.value_or(0);
   }
@@ -174,6 +178,8 @@ struct TimeReader {
 Result<int64_t> TimePattern::parse_timestamp(std::string_view text, const TimeZone& zone) const {
   TimeReader reader{text};
   TRY_ASSIGN(const LocalTime time, reader.read_whole(elements_));
+  // An offset in the text wins over a zone in the text, and that over the caller's zone. The abbreviation
+  // decides in the hour that occurs twice when daylight saving time ends.
   const int64_t seconds =
       reader.zone_offset
           ? time.seconds() - *reader.zone_offset

@@ -56,6 +56,8 @@ constexpr PatternLetter kPatternLetters[] = {
     {'N', TimeField::nano_of_day, LetterForm::unsigned_number, kFieldDigitsMax},
 };
 
+// The widths and signs for each count of letters are those of Java's DateTimeFormatter, whose patterns ksqlDB
+// uses.
 PatternElement field_element(const PatternLetter& entry, size_t count) {
   using enum PatternElement::Kind;
   using enum PatternElement::Sign;
@@ -89,6 +91,7 @@ std::optional<PatternElement> element_of(char letter, size_t count) {
   }
   if (letter == 'V' && count == 2) return PatternElement{zone_id};
   if (letter == 'z' && count <= 3) return PatternElement{zone_name};
+  // Z to ZZZ are +HHMM, ZZZZ is the form with GMT, and ZZZZZ is +HH:MM with Z for zero.
   if (letter == 'Z') return count <= 3 ? element_of('x', 2) : element_of(count == 4 ? 'O' : 'X', count);
   if (letter == 'O' && count == 1)
     return PatternElement{.kind = offset, .text = "GMT", .style = {1, 3, true, true}};
@@ -139,6 +142,7 @@ class PatternCompiler {
     const size_t start = out_.size();
     out_.push_back({PatternElement::Kind::optional});
     TRY(section());
+    // As in Java, a section that is still open ends with the pattern.
     take_prefix(rest_, "]");
     out_[start].children = out_.size() - start - 1;
     return {};
@@ -156,6 +160,7 @@ class PatternCompiler {
       if (!take_prefix(rest_, "'")) break;
       text += '\'';
     }
+    // Any other character stands for itself, and two quotes in a row for one quote.
     if (text.empty()) text += first;
     return {};
   }
@@ -171,6 +176,8 @@ class PatternCompiler {
                                 std::string(count, letter)));
     }
     element->padding = padding;
+    // Java's "adjacent value parsing": in yyyyMMdd the year has no fixed width, so it must leave the digits
+    // of the fixed-width numbers that follow it.
     if (element->digits_max == 0 || padding > 0) {
       first_number_.reset();
     } else if (first_number_ && element->letters == element->digits_max) {
@@ -200,6 +207,7 @@ struct TimeWriter {
     for (size_t i = 0; i < elements.size(); i += 1 + elements[i].children) {
       const PatternElement& element = elements[i];
       if (element.children > 0) TRY(write(elements.subspan(i + 1, element.children), true));
+      // An optional section is left out as a whole if the value lacks one of its fields.
       if (!available(element)) {
         out.resize(section_start);
         if (optional) return {};
@@ -244,6 +252,7 @@ struct TimeWriter {
         out += element.name_of(time.get(element.field));
         break;
       case offset:
+        // "GMT" is a prefix of every offset. "Z" replaces an offset of zero.
         if (zone_offset == 0 || element.text == "GMT") out += element.text;
         if (zone_offset != 0 || element.text.empty()) append_offset(zone_offset, element.style, out);
         break;
@@ -283,6 +292,7 @@ std::string_view PatternElement::name_of(int64_t value) const {
   const auto pick = [&](const auto& names, int64_t first) {
     if (value < first || value - first >= std::ssize(names)) return std::string_view();
     const std::string_view full = names[value - first];
+    // Four letters give the full name, five its first character, and fewer its first three.
     return letters == 4 ? full : full.substr(0, letters == 5 ? 1 : 3);
   };
   switch (field) {

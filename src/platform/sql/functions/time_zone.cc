@@ -45,6 +45,7 @@ Result<TimeZone> TimeZone::find(std::string_view name) {
   if (name == "Z" || (prefixed && rest.empty())) return zone;
   if (const auto offset = whole_offset(rest)) {
     zone.fixed_offset_ = *offset;
+    // The id is normalized as in Java's ZoneId: +2 becomes +02:00, and UTC+0 becomes UTC.
     zone.id_.resize(name.size() - rest.size());
     if (*offset != 0) append_offset(*offset, {}, zone.id_);
     if (zone.id_.empty()) zone.id_ += 'Z';
@@ -65,6 +66,7 @@ int32_t TimeZone::offset_at(int64_t unix_seconds) const {
 std::string TimeZone::abbreviation_at(int64_t unix_seconds) const {
   if (!region_) return id_;
   const auto local = region_->lookup(time_point_of(unix_seconds));
+  // For a zone without an abbreviation the database has a number such as +03.
   if (local.abbr[0] != '+' && local.abbr[0] != '-') return local.abbr;
   std::string text = "GMT";
   append_offset(local.offset, {}, text);

@@ -142,6 +142,7 @@ class UserCall : public millrace_sql_call {
   Value text_from_abi(const millrace_sql_value& value, const SqlType& type) {
     if (value.size > 0 && value.as.text == nullptr) return misfit(type);
     if (!call_.context().charge(value.size)) return {};
+    // Copied, because the library may reuse its memory after the call.
     const Value bytes = call_.arena().bytes(as_bytes(std::string_view(value.as.text, value.size)));
     if (type.id() == TypeId::bytes) return bytes;
     if (!is_utf8(bytes.as_bytes())) return misfit(type);
@@ -243,6 +244,8 @@ Status add_user_function(const millrace_sql_function& function, FunctionRegistry
 }
 
 Status load_user_library(const std::string& path, FunctionRegistry& registry) {
+  // RTLD_NOW finds a missing symbol at the start and not in a query. The library is never closed, because the
+  // registry keeps pointers into it.
   void* handle = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL);
   void* entry = handle != nullptr ? ::dlsym(handle, "millrace_sql_functions") : nullptr;
   if (entry == nullptr) return bad_library(::dlerror());

@@ -26,6 +26,8 @@ Result<streams::Windows> windows_of_clause(const ast::Window& clause, bool emit_
     windows.kind = streams::WindowKind::hopping;
     windows.advance_ms = clause.advance_ms;
   }
+  // Without GRACE PERIOD: none for EMIT FINAL, whose results would wait that long; otherwise the default, as
+  // far as RETENTION has room for it.
   const int64_t grace_max_ms = clause.retention_ms.value_or(INT64_MAX) - clause.size_ms;
   windows.grace_ms =
       clause.grace_ms.value_or(emit_final ? 0 : std::clamp<int64_t>(grace_max_ms, 0, kDefaultGraceMs));
@@ -45,6 +47,8 @@ class QueryAnalyzer {
         input_scope_(from_.scope()),
         result_scope_(constants) {
     result_scope_.resolve = [this](const ast::Expression& expression) {
+      // A varying function gives another result when it is evaluated again, so the result rows must be
+      // stored.
       if (target_.persistent && plan_.table && is_varying_call(expression)) plan_.keeps_rows = true;
       return plan_.grouping ? resolve_in_group(expression) : resolve_in_row(expression);
     };
@@ -145,6 +149,7 @@ class QueryAnalyzer {
     if (clause.size() > kColumnsMax) return too_many_columns(clause[0].position);
     key_.clear();
     for (const ast::Expression& written : clause) {
+      // Here a column hides an alias of SELECT; in HAVING it is the other way round.
       const ast::Expression* selected = from_.has_column(written.text) ? nullptr : aliased(written);
       TRY_ASSIGN(const ast::Expression value, from_.qualify(selected != nullptr ? *selected : written));
       if (contains(new_key_, value))
@@ -170,6 +175,7 @@ class QueryAnalyzer {
 
   Status partition() {
     const std::vector<ast::Expression>& clause = query_.partition_by;
+    // PARTITION BY NULL gives a result without key columns.
     const bool drops_key = clause.size() == 1 && clause[0].kind == ast::ExpressionKind::null_literal;
     TRY(read_new_key(drops_key ? std::vector<ast::Expression>() : clause));
     TRY_ASSIGN(plan_.partition_by, compile_new_key(result_scope_));
@@ -187,6 +193,8 @@ class QueryAnalyzer {
   Status group() {
     TRY(read_new_key(query_.group_by));
     PlanGrouping grouping{.emit_final = query_.emit == ast::Emit::final};
+    // Only a stream without windows that already has this key is aggregated in place. All else is
+    // repartitioned.
     if (plan_.table || plan_.windows.kind != streams::WindowKind::none || !from_.has_key(new_key_)) {
       TRY_ASSIGN(grouping.keys, compile_new_key(input_scope_));
     } else if (plan_.joins.empty()) {
@@ -213,6 +221,7 @@ class QueryAnalyzer {
       return refusal(query_.group_by[0].position,
                      "GROUP BY requires aggregate functions in either the SELECT or HAVING clause.");
     }
+    // A canonical text of what the state holds. The grace period and the retention are not part of it.
     grouping.sql = expressions_text(calls_);
     if (const std::optional<ast::Window>& window = query_.window) {
       grouping.sql += fmt::format(" WINDOW {} {}", window_type_name(grouping.windows.kind),
@@ -264,10 +273,13 @@ class QueryAnalyzer {
       TRY_ASSIGN(Expression call, compile_table_function(expression, input_scope_));
       plan_.table_functions.push_back({std::move(call), to_sql(expression)});
     }
+    // The results of the table functions follow the input's slots in the row.
     return std::optional(
         Slot{plan_.row.size() + index, plan_.table_functions[index].expression.type().element()});
   }
 
+  // After the aggregation a row has the pseudo columns, then the key, then one slot for each aggregate. No
+  // other column of the input exists there.
   Resolved resolve_in_group(const ast::Expression& expression) {
     if (const std::optional<size_t> slot = key_slot(expression)) {
       if (*slot < kFirstColumnSlot) return std::optional(Slot{*slot, TypeId::bigint});
@@ -279,6 +291,7 @@ class QueryAnalyzer {
       return refusal(expression.position,
                      "Table functions cannot be used with GROUP BY. Create a stream with {} first.",
                      expression.text);
+    // No slot: the compiler descends into the operands.
     if (expression.kind != ast::ExpressionKind::column) return std::optional<Slot>();
     return refusal(expression.position,
                    "Non-aggregate expression {0} is not part of GROUP BY. Add it there, or use an aggregate "
@@ -312,6 +325,8 @@ class QueryAnalyzer {
     if (expression.kind != ast::ExpressionKind::column || plan_.windows.kind == streams::WindowKind::none)
       return std::nullopt;
     const std::optional<size_t> slot = pseudo_slot(expression.text);
+    // Of the pseudo columns only WINDOWSTART and WINDOWEND belong to the key. An empty optional compares as
+    // less.
     return slot >= kWindowStartSlot ? slot : std::nullopt;
   }
 
@@ -363,6 +378,7 @@ class QueryAnalyzer {
 
   /// A field keeps its name; other expressions are KSQL_COL_0, KSQL_COL_1, ... Names of the inputs are avoided.
   Status name_items() {
+    // `*` has only the input's columns, so a computed key of PARTITION BY is added as a column of its own.
     for (const ast::Expression& value : new_key_) {
       if (selects_all_ && plan_.partition_by && value.kind != ast::ExpressionKind::column &&
           find_item(value) == items_.end())
@@ -417,6 +433,7 @@ class QueryAnalyzer {
   }
 
   Status project(const ast::SelectItem& item) {
+    // INSERT INTO converts each item to the type of the sink's column.
     std::optional<SqlType> wanted;
     if (const SourcePtr& sink = target_.insert_into) {
       if (const auto index = sink->find(item.alias)) wanted = sink->columns[*index].type;

@@ -33,6 +33,7 @@ Status FromClause::analyze(const ast::Query& query, const Catalog& catalog) {
     TRY(add_input(join.right, catalog));
     TRY(add_join(join));
   }
+  // Only now are all inputs known whose columns the name must avoid.
   if (!synthetic_key_.empty()) {
     for (int suffix = 1; has_column(synthetic_key_); ++suffix)
       synthetic_key_ = fmt::format("ROWKEY_{}", suffix);
@@ -61,6 +62,7 @@ Status FromClause::add_input(const ast::Relation& relation, const Catalog& catal
   return {};
 }
 
+// An alias wins. The name of a source counts only if one input has it, which is not so in a self-join.
 Result<size_t> FromClause::find_member(const std::string& qualifier, Position position) const {
   std::vector<size_t> named;
   for (size_t i = 0; i < members_.size(); ++i) {
@@ -129,6 +131,8 @@ Status FromClause::qualify_column(ast::Expression& column) const {
   } else if (column.text == synthetic_key_) {
     return {};
   }
+  // With a WINDOW clause on an input without windows, the bounds are those of the result and belong to no
+  // input.
   if (has_window_clause_ && pseudo_slot(column.text) >= kWindowStartSlot &&
       !candidates[0].source->windowed()) {
     column.qualifier.clear();
@@ -139,6 +143,7 @@ Status FromClause::qualify_column(ast::Expression& column) const {
     const std::optional<size_t> slot = find_slot(*member.source, column.text);
     if (!slot) continue;
     const std::string& name = member.slots[*slot].name;
+    // find_slot() also finds a key column as ROWKEY. With several inputs that name needs a qualifier.
     if (name == column.text || candidates.size() == 1)
       found.push_back(column_of(member, name, column.position));
   }
@@ -167,6 +172,7 @@ Error FromClause::unknown_column(const ast::Expression& column, std::span<const 
   return refusal(column.position, "Column '{}' cannot be resolved.{}", to_sql(column), advice);
 }
 
+// ROWTIME and the window bounds are BIGINT, but can be compared with a time in a string, as in ksqlDB.
 Status FromClause::convert_time_strings(ast::Expression& comparison) const {
   using enum ast::ExpressionKind;
   const auto is_time = [](const ast::Expression& operand) {
@@ -186,11 +192,14 @@ Status FromClause::convert_time_strings(ast::Expression& comparison) const {
   return {};
 }
 
+// The slots are numbered from `first_slot`: the right side of a join computes its key before the rows are
+// combined. With `marks`, each slot that is read is recorded in the plan as used.
 Scope FromClause::scope_from(size_t first_slot, bool marks) {
   Scope columns = constants_;
   columns.resolve = [this, first_slot, marks](const ast::Expression& column) -> Result<std::optional<Slot>> {
     if (column.kind != ast::ExpressionKind::column) return std::optional<Slot>();
     if (column.qualifier.empty() && column.text == synthetic_key_) {
+      // Each join appends a slot for its key after the slots of its right input (add_join()).
       const Member& right = members_[synthetic_join_ + 1];
       const size_t slot = right.first_slot + right.slots.size();
       if (marks) plan_.joins[synthetic_join_].fills_key_slot = true;
@@ -246,6 +255,7 @@ Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& s
   return items;
 }
 
+// In a join, a name that several inputs have gets its input's alias as a prefix. All have the pseudo columns.
 std::string FromClause::result_name(const ast::Expression& column) const {
   const auto has_it = [&](const Member& member) {
     return pseudo_slot(column.text) || member.source->find(column.text);

@@ -62,6 +62,7 @@ Status FromClause::add_join(const ast::Join& join) {
   if (!right_keyed) {
     TRY_ASSIGN(step.right_key, compile_formula(sides.right, scope_from(right.first_slot, true)));
   }
+  // The result of a foreign-key join keeps the key of its left table.
   if (step.method != PlanJoin::Method::foreign_key) {
     plan_.key = step.key;
     adopt_join_key(join, sides, left_keyed);
@@ -121,6 +122,9 @@ Result<PlanJoin::Method> FromClause::choose_method(const ast::Join& join, const 
   return plan_.table ? PlanJoin::Method::foreign_key : PlanJoin::Method::stream_table;
 }
 
+// `exact_key_` has the expressions that equal the key in every result row; it decides whether a later step
+// needs a repartition. The side of an outer join that can be missing is NULL then, and does not qualify.
+// `key_` has the columns by which SELECT can name the key. If there is none, the key gets a synthetic column.
 void FromClause::adopt_join_key(const ast::Join& join, const JoinSides& sides, bool left_keyed) {
   if (!left_keyed) exact_key_ = key_ = {{sides.left}};
   // A table cannot get another key, so the columns of both sides stand for its key, as in ksqlDB.

@@ -92,6 +92,7 @@ class PlanTranslator {
     // A record without a value has no TIMESTAMP column, and its own time must not close the windows of a join.
     if (!source.table && !source.timestamp_column.empty() && !plan_->joins.empty())
       flow.stream = with_values(flow.stream);
+    // Equal keys may then lie in different partitions, but a table or a join needs them in one.
     if (input.keyed && key_bytes_can_differ(source))
       flow.stream = builder_.repartition(flow.stream, fmt::format("Source-{}", index), formats(flow));
     if (source.table)
@@ -163,8 +164,10 @@ class PlanTranslator {
       align(right, step.right_key, step.key, how.name + "-right");
       flow.key = step.key;
     }
+    // Without GRACE PERIOD an unmatched row of an outer join is sent at once, as in ksqlDB.
     streams::JoinWindow window{step.within.before_ms, step.within.after_ms,
                                step.within.grace_ms.value_or(kDefaultGraceMs), !step.within.grace_ms};
+    // The stream library has no right join. make_joiner() puts the sides back in order.
     if (step.kind == ast::JoinKind::right) {
       std::swap(left, right);
       std::swap(window.before_ms, window.after_ms);

@@ -51,6 +51,7 @@ class ExpressionGrammar {
     if (++recursion_ > kRecursionMax) fail_too_deep(in_, in_.position());
     Expression left = prefixed();
     do {
+      // A chain such as a + b + c deepens the tree without any recursion here, and later passes do recurse.
       if (height(left) > ast::kDepthMax) fail_too_deep(in_, left.position);
     } while (postfix(left) || binary(left, level) || (level <= Precedence::comparison && predicate(left)));
     --recursion_;
@@ -63,6 +64,7 @@ class ExpressionGrammar {
     if (in_.accept("NOT")) return parent_of(read(Precedence::negation), Kind::logical_not, start);
     if (in_.accept("+")) return read(Precedence::sign);
     if (!in_.accept("-")) return primary();
+    // The sign is part of the literal: without it the smallest BIGINT would be out of range.
     if (in_.peek().is_number()) return number(start, "-");
     return parent_of(read(Precedence::sign), Kind::negate, start);
   }
@@ -75,6 +77,7 @@ class ExpressionGrammar {
       left = parent_of(std::move(left), Kind::subscript, start);
       left.operands.push_back(read());
       in_.expect("]");
+      // `->*` is left for the SELECT list.
     } else if (!in_.at("-> *") && in_.accept("->")) {
       left = parent_of(std::move(left), Kind::field, start, in_.member_name("a field name").text);
     } else if (in_.accept("AT TIME ZONE")) {
@@ -102,6 +105,8 @@ class ExpressionGrammar {
       do {
         operators.push_back(in_.take().position);
         terms.push_back(read(tighter(spelling.precedence)));
+        // Only AND and OR are collected into a balanced tree. Arithmetic is not associative: it overflows and
+        // rounds.
       } while (spelling.precedence <= Precedence::conjunction && in_.at(spelling.text));
       left = balanced(spelling.kind, terms, operators);
       return true;
@@ -189,6 +194,7 @@ class ExpressionGrammar {
 
     Expression result{Kind::integer_literal, start};
     if (token.kind == TokenKind::integer && fits(result.integer)) return result;
+    // An integer that is too large for BIGINT is a DECIMAL.
     if (token.kind != TokenKind::real) return {Kind::decimal_literal, start, text};
     result.kind = Kind::double_literal;
     if (!fits(result.real)) in_.fail(start, "the number is outside the range of DOUBLE");
@@ -272,6 +278,7 @@ class ExpressionGrammar {
     return {.kind = Kind::time_unit, .position = start, .text = unit.plural, .integer = unit.length_ms};
   }
 
+  // Looks ahead for `x =>` or `(x, y) =>`, because a lambda begins like a column or a parenthesis.
   bool at_lambda() const {
     if (!in_.at("(")) return in_.peek(1).is("=>");
     size_t ahead = 2;
@@ -334,6 +341,7 @@ class ExpressionGrammar {
 };
 
 void read_fields(TokenReader& in, ast::Type& type, int depth) {
+  // The lexer reads the brackets of an empty STRUCT<> as one operator.
   if (in.accept("<>") || in.accept("< >")) return;
   in.expect("<");
   std::set<std::string> seen;

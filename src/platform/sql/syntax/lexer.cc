@@ -75,6 +75,7 @@ Position position_after(Position start, std::string_view text) {
 }
 
 Token Lexer::next() {
+  // The end is placed after the last token, so that an error about it does not point past blank lines.
   const Position after_previous = position_;
   while (const size_t size = blank_size()) take(TokenKind::unknown, size);
   if (rest_.empty()) return {TokenKind::end, rest_, after_previous};
@@ -84,6 +85,7 @@ Token Lexer::next() {
   if (starts_word(first)) return take(TokenKind::word, skip_while(1, continues_word));
   if (is_digit(first) || (first == '.' && is_digit(at(1)))) return take_number();
   if (first == '\'' || first == '`' || first == '"') return take_quoted();
+  // blank_size() has taken the comments that are closed.
   if (rest_.starts_with("/*")) return take(TokenKind::unterminated, rest_.size());
   if (rest_.starts_with("${")) {
     const size_t brace = skip_while(2, continues_word);
@@ -103,6 +105,7 @@ size_t Lexer::skip_while(size_t index, bool (*matches)(char)) const {
 
 size_t Lexer::blank_size() const {
   if (is_space(at(0)) || at(0) == '\n') return skip_while(1, is_space);
+  // A backslash at the end of a line is ignored.
   if (at(0) == '\\') return at(skip_while(1, is_space)) == '\n' ? 1 : 0;
   if (rest_.starts_with("--")) return std::min(rest_.find('\n'), rest_.size());
   if (rest_.starts_with("/*")) {

@@ -14,6 +14,8 @@ constexpr size_t kScriptStatementsMax = 10'000;
 constexpr size_t kScriptTokensMax = 250'000;  // the trees take up to 250 bytes for a token
 constexpr size_t kScriptBytesMax = 8 << 20;
 
+// Outside of quotes a variable may stand for one token only, so that its value cannot change the structure of
+// the statement.
 bool is_name_or_literal(std::string_view value) {
   const bool negative = take_prefix(value, "-");
   const Token token = Lexer(value).next();
@@ -32,6 +34,7 @@ std::string replace_in_quotes(const Token& token, const Variables& variables) {
   const std::string content = token.value();
   std::string replaced;
   for (std::string_view rest = content; !rest.empty() && replaced.size() <= kStatementBytesMax;) {
+    // $${ is the escape for a literal ${.
     if (take_prefix(rest, "$${")) {
       replaced += "${";
       continue;

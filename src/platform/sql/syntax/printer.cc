@@ -59,6 +59,8 @@ std::string operand_sql(const ast::Expression& e, Precedence level) {
 
 std::string binary_sql(const ast::Expression& e, const OperatorSpelling& spelling) {
   const Precedence right = tighter(spelling.precedence);
+  // Only arithmetic goes without parentheses on the left. The parser balances a chain of AND or OR, so
+  // without them the text could be read as another tree.
   const Precedence left = spelling.precedence >= Precedence::sum ? spelling.precedence : right;
   return fmt::format("{} {} {}", operand_sql(e.operands[0], left), spelling.text,
                      operand_sql(e.operands[1], right));
@@ -291,6 +293,7 @@ std::string statement_sql(const ast::Statement& s) {
 std::string to_sql(const ast::Statement& statement) {
   return statement_sql(statement)
       .append(when(statement.extended, " EXTENDED"))
+      // The explained statement has brought its own semicolon.
       .append(when(!statement.explained, ";"));
 }
 
@@ -323,6 +326,7 @@ std::string to_sql(const ast::Expression& e) {
     case integer_literal:
       return std::to_string(e.integer);
     case decimal_literal:
+      // The point and the exponent make the parser read the same type again: 5. is a DECIMAL, 5E0 a DOUBLE.
       return e.text.find('.') == std::string::npos ? e.text + '.' : e.text;
     case double_literal: {
       const std::string digits = upper_case(fmt::format("{}", e.real));
@@ -392,6 +396,7 @@ bool mentions_secret(std::string_view text) {
 
 std::string text_without_secrets(const ast::Statement& statement) {
   if (statement.explained) return fmt::format("EXPLAIN {}", text_without_secrets(*statement.explained));
+  // A connector can have a secret under any name, so all its properties but the class are hidden.
   if (statement.kind != ast::StatementKind::create_connector &&
       (statement.value.empty() || !mentions_secret(statement.name.text)))
     return statement.text;
@@ -404,6 +409,7 @@ std::string text_without_secrets(const ast::Statement& statement) {
 }
 
 std::string quote_name(std::string_view name) {
+  // The lexer decides, so that a name stays without quotes only if it would be read back unchanged.
   const Token token = Lexer(name).next();
   const bool plain = token.kind == TokenKind::word && token.value() == name && token.is_name() &&
                      !token.is_any(kAmbiguousWords);

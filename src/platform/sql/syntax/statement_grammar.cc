@@ -140,6 +140,7 @@ class StatementGrammar {
   }
 
   ast::StatementKind read_explain() {
+    // This also bounds the recursion through read_statement().
     if (in_.at("EXPLAIN")) in_.fail_expecting("a query id or a statement with a query");
     if (in_.peek().is_any(kStatementWords)) {
       out_.explained = std::make_shared<ast::Statement>(read_statement(in_));
@@ -300,6 +301,7 @@ class StatementGrammar {
     std::set<std::string> seen;
     do {
       ast::Property property{in_.external_name("the name of a property")};
+      // The properties of a connector are Connect's own keys, which are case-sensitive.
       if (out_.connector == ast::ConnectorKind::any) property.name.text = upper_case(property.name.text);
       in_.require_new(seen, property.name);
       in_.expect("=");

@@ -35,6 +35,7 @@ TokenReader::TokenReader(std::string_view text, Position start) {
   do {
     tokens_.push_back(lexer.next());
   } while (tokens_.back().kind != TokenKind::end && tokens_.size() <= kStatementTokensMax);
+  // The last token becomes the end in any case, because peek() relies on that.
   if (std::exchange(tokens_.back().kind, TokenKind::end) != TokenKind::end ||
       text.size() > kStatementBytesMax) {
     fail(start, fmt::format("the statement is too long: the limits are {} bytes and {} tokens",
@@ -113,6 +114,8 @@ ast::Name TokenReader::external_name(std::string_view what) {
     result.text = take().value();
     return result;
   }
+  // Without quotes a name such as my-topic.v2 is several tokens. They belong to it while no blank separates
+  // them.
   const char* const start = peek().text.data();
   while (peek().text.data() == start + result.text.size() &&
          (peek().kind == TokenKind::word || peek().kind == TokenKind::digit_word || peek().is_number() ||
@@ -157,6 +160,8 @@ void TokenReader::require_new(std::set<std::string>& seen, const ast::Name& adde
     fail(added.position, fmt::format("{} appears twice", bounded_text(added.text)));
 }
 
+// Keeps the first error and skips to the end, where every loop of the grammar stops. So no rule has to check
+// for errors.
 void TokenReader::fail(Position where, std::string_view message) {
   if (status_.ok()) status_ = error_at(where, message);
   next_ = tokens_.size() - 1;
