@@ -59,11 +59,13 @@ class DelimitedDecoder final : public Decoder {
     if (!wanted_[index]) return Value();
     const Schema& schema = *fields_[index].schema;
     const Schema& scalar = schema.non_null();
+    // An empty column is NULL, and "" is the empty string. The encoder keeps them apart in the same way.
     const bool empty_string = quoted && (scalar.kind() == Kind::string || scalar.kind() == Kind::bytes);
     if (text.empty() && !empty_string && schema.nullable()) return Value();
     return scalar_from_text(scalar, text, arena);
   }
 
+  // `rest` begins after the opening quote. Two quotes stand for one (RFC 4180).
   bool unquote(std::string_view& rest) {
     unquoted_.clear();
     while (rest.find('"') != rest.npos) {

@@ -75,6 +75,7 @@ void append_tag(const SchemaTag& tag, Format format, MessagePath message, Bytes&
       out.push_back(static_cast<uint8_t>(std::get<int32_t>(tag) >> shift));
   }
   if (format != Format::protobuf) return;
+  // Confluent's framing writes the commonest path, the first message of the file, as a single 0.
   if (message.size() == 1 && message[0] == 0) message = {};
   append_message_index(std::ssize(message), out);
   for (const int32_t index : message) append_message_index(index, out);
@@ -111,6 +112,7 @@ Result<ByteView> Frame::payload(Format format, std::vector<int32_t>& message) co
 }
 
 std::optional<SubjectStrategy> subject_strategy_from_name(std::string_view name) {
+  // Kafka's settings have a Java class name. Without a dot, npos + 1 is 0.
   name.remove_prefix(name.rfind('.') + 1);
   if (name == "TopicNameStrategy") return SubjectStrategy::topic_name;
   if (name == "RecordNameStrategy") return SubjectStrategy::record_name;

@@ -34,9 +34,11 @@ Status JsonWriter::write(const Schema& schema, Value value, int depth) {
   if (schema.type == Type::variant) {
     const auto branch = branch_of(schema, value);
     if (!branch) return type_mismatch(schema, kind_name(value.kind()));
+    // The value of an optional type is stored as it is; that of any other union is wrapped with its branch.
     const bool plain = &schema.non_null() != &schema;
     return write_branch(*schema.fields[*branch].schema, plain ? value : value.content(), depth + 1);
   }
+  // Protobuf keeps the number of an enum value that the schema does not name.
   const bool unknown_symbol = schema.type == Type::enumeration && value.kind() == Kind::integer;
   if (!unknown_symbol) TRY(check_shape(schema, value));
   const bool any = schema.type == Type::any;
@@ -89,6 +91,7 @@ Status JsonWriter::write_array(const Schema& element, std::span<const Value> ite
 
 Status JsonWriter::write_map(const Schema& key, const Schema& element, std::span<const Value> items,
                              int depth) {
+  // A JSON object has only string keys. Any other map becomes an array of [key, value] pairs.
   bool pairs = key.type != Type::any && key.non_null().kind() != Kind::string;
   for (size_t i = 0; i < items.size(); i += 2) pairs = pairs || items[i].kind() != Kind::string;
   out_ += pairs ? '[' : '{';
@@ -132,6 +135,7 @@ Status append_json(Value value, std::string& out) {
 }
 
 void append_json_real(double number, Type type, std::string& out) {
+  // JSON has no numbers for NaN and the infinities.
   if (std::isfinite(number)) return append_real(number, type, out);
   out += '"';
   append_real(number, type, out);

@@ -110,6 +110,8 @@ void append_real(double number, Type type, std::string& out) {
     out += std::isnan(number) ? "NaN" : number < 0 ? "-Infinity" : "Infinity";
     return;
   }
+  // The layout of Java's Double.toString(): plain from 10^-3 up to 10^7, else as 1.0E7, and always with a
+  // point.
   const bool plain = number == 0 || (std::abs(number) >= 1e-3 && std::abs(number) < 1e7);
   const auto layout = plain ? std::chars_format::fixed : std::chars_format::scientific;
   const auto narrow = static_cast<float>(number);

@@ -94,6 +94,7 @@ std::optional<size_t> branch_of(const Schema& variant, Value value) {
   for (size_t i = 0; i < variant.fields.size(); ++i) {
     const Schema& branch = *variant.fields[i].schema;
     if (branch.kind() == value.kind() || branch.type == Type::any) return i;
+    // An optional type has only one candidate. Whether the value fits it is checked by the caller.
     if (plain && !value.is_null() && branch.type != Type::null) return i;
   }
   return std::nullopt;

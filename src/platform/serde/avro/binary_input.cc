@@ -7,11 +7,13 @@ namespace millrace::serde::avro {
 size_t BinaryInput::read_block(int depth) {
   const int64_t written = read_long();
   auto count = static_cast<size_t>(written);
+  // A negative count is followed by the block's size in bytes (Avro specification, "Binary Encoding").
   if (written < 0) {
     count = 0 - count;
     if (const auto size = static_cast<size_t>(read_long()); size > rest.size())
       fail("the size of a block is wrong");
   }
+  // Items can take no bytes, such as nulls, so the size of the input does not limit their number.
   return count != 0 && spend(count, depth) ? count : 0;
 }
 
@@ -75,6 +77,7 @@ void BinaryInput::fail(const char* message) {
 
 void BinaryInput::fail(Error error) {
   if (ok()) error_ = std::move(error);
+  // All further reads fail, too, so callers need not check after each one.
   rest = {};
 }
 

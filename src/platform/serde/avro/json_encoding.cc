@@ -20,6 +20,7 @@ class AvroJsonWriter final : public JsonWriter {
  private:
   Status write_binary(const Schema& schema, Value value) override {
     TRY_ASSIGN(const ByteView content, content_of_value(schema, value, scratch_));
+    // Avro's JSON encoding writes each byte as the code point of the same number.
     std::string utf8;
     for (const uint8_t byte : content) {
       if (byte >= 0x80) utf8 += static_cast<char>(0xc0 | byte >> 6);
@@ -30,6 +31,7 @@ class AvroJsonWriter final : public JsonWriter {
   }
 
   Status write_branch(const Schema& branch, Value content, int depth) override {
+    // A value of a union is wrapped in an object that names its branch. Null and default values are not.
     if (is_default_ || branch.type == Type::null) return write(branch, content, depth);
     out_ += '{';
     append_json_string(label_of(branch), out_);
@@ -133,6 +135,7 @@ class AvroJsonReader {
     std::fill(seen.begin(), seen.end(), uint8_t{0});
     for (size_t i = 0; 2 * i < members.size(); ++i) {
       const std::string_view name = members[2 * i].as_string();
+      // Members usually come in the schema's order, which saves the search.
       const bool in_order = i < fields.size() && fields[i].name == name;
       if (!in_order && !budget_.take(1 + search_cost(schema), depth)) return ValueBudget::error();
       const auto index = in_order ? i : schema.find(name);
@@ -169,9 +172,11 @@ class AvroJsonReader {
     return type_mismatch(schema, fmt::format("the unknown branch '{}'", json[0].as_string()));
   }
 
+  // A default does not name its branch, so it takes the first one that can read it.
   Result<Value> read_first_fit(const Schema& schema, Value json, int depth) {
     for (size_t i = 0; i < schema.fields.size() && !budget_.exhausted(); ++i) {
       const Schema& branch = *schema.fields[i].schema;
+      // read_real() accepts strings such as "NaN", but here a string belongs to another branch.
       if (branch.kind() == Kind::real && json.kind() == Kind::string) continue;
       if (const auto content = read(branch, json, depth)) return in_branch(schema, i, *content, arena_);
     }

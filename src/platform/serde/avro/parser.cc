@@ -35,6 +35,7 @@ Status check_identifier(std::string_view name) {
 }
 
 std::string qualified(std::string_view name, std::string_view space) {
+  // A leading dot names the null namespace.
   if (name.rfind('.') == 0) return std::string(name.substr(1));
   return space.empty() || name.find('.') != name.npos ? std::string(name) : fmt::format("{}.{}", space, name);
 }
@@ -56,6 +57,7 @@ void set_logical_type(const Json& json, Schema& schema) {
     const int64_t precision = integer_member(json, "precision").value_or(0);
     const int64_t scale =
         integer_member(json, "scale").value_or(find_member(json, "scale") != nullptr ? -1 : 0);
+    // The most digits that a signed number of this size holds (Avro specification, "Decimal").
     const int64_t room = schema.type == Type::fixed
                              ? static_cast<int64_t>(std::log10(2.0) * (8.0 * schema.size - 1))
                              : INT32_MAX;
@@ -146,6 +148,7 @@ class SchemaParser {
       Field& field = pending.record->fields[pending.index];
       const auto value = read_default(*field.schema, untyped_value(*pending.json, arena), arena, budget_);
       if (budget_.exhausted()) return Error(ErrorCode::limit_exceeded, "the default values are too large");
+      // A default that does not fit its type is no error here. The field then counts as having none.
       if (value) field.default_value = *value;
     }
     return root;
@@ -208,6 +211,7 @@ class SchemaParser {
     if (const auto primitive = primitive_named(name)) return document_.pool.primitive(*primitive);
     TRY_ASSIGN(const std::string full, full_name(name, space));
     auto found = names_.find(full);
+    // A name without a dot can also mean a type of the null namespace.
     if (found == names_.end()) found = names_.find(name);
     if (found == names_.end())
       return invalid("the type '{}' is not defined before its use or in a reference", name);
@@ -234,6 +238,8 @@ class SchemaParser {
     TRY_ASSIGN(schema.name, full_name(name, string_member(json, "namespace").value_or(std::string(space))));
     if (primitive_named(schema.name)) return invalid("'{}' is the name of a primitive type", name);
     const Schema* earlier = nullptr;  // in a reference
+    // The name is known before the fields are read, so that they can refer to it. A definition replaces that
+    // of a reference, but not an earlier one of the same text.
     if (const Schema*& known = names_[schema.name]; !defined_.contains(known)) {
       earlier = std::exchange(known, &schema);
       defined_.insert(&schema);

@@ -61,6 +61,8 @@ class RegistryPrinter {
  private:
   void print(const Schema& schema, std::string_view space) {
     if (is_named(schema.type)) {
+      // A named type is defined at its first use. Later uses, and all uses of an imported type, have only its
+      // name.
       if (known_.insert(&schema).second) return print_definition(schema, space);
       const bool local = namespace_of(schema.name) == space && !primitive_named(simple_name(schema.name));
       // A leading dot keeps a type without a namespace apart from its namesake in `space`.
@@ -114,6 +116,7 @@ class RegistryPrinter {
 
   void print_field(const Field& field, std::string_view space) {
     separate(out_);
+    // A symbol of an enum.
     if (field.schema == nullptr) return append_json_string(field.name, out_);
     out_ += '{';
     print_member("name", field.name);
@@ -121,6 +124,7 @@ class RegistryPrinter {
     print(*field.schema, space);
     if (field.doc) print_member("doc", *field.doc);
     const std::string* written = find_property(field.properties, "default");
+    // So that 1 and 1.0 give the same normalized text.
     if (field.default_value && field.default_value->kind() == Kind::real && normalize_) {
       append_json_real(field.default_value->as_real(), field.schema->non_null().type,
                        append_key("default", out_));
@@ -265,6 +269,7 @@ Result<Bytes> fingerprint(Fingerprint algorithm, std::string_view canonical_form
       crc ^= byte;
       for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1) ^ ((crc & 1) * kPolynomial);
     }
+    // Little-endian, as in Avro's single-object encoding.
     for (; size < sizeof(crc); ++size) out[size] = static_cast<uint8_t>(crc >> (8 * size));
   } else if (EVP_Digest(canonical_form.data(), canonical_form.size(), out.data(), &size,
                         algorithm == Fingerprint::md5 ? EVP_md5() : EVP_sha256(), nullptr) != 1) {

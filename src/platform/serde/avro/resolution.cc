@@ -68,6 +68,7 @@ class Comparison {
   void check(const Schema& reader, const Schema& writer, const Place& place) {
     steps_ += place.depth > 2 * kValueDepthMax ? kComparisonStepsMax : 1 + reader.aliases.size();
     if (steps_ > kComparisonStepsMax) return;
+    // The data may be of any branch of the writer's union, so the reader must read each.
     if (writer.type == Type::variant) {
       for (const Field& branch : writer.fields) check(reader, *branch.schema, place);
     } else if (reader.type == Type::variant) {
@@ -90,6 +91,7 @@ class Comparison {
 
   void check_content(const Schema& reader, const Schema& writer, const Place& place) {
     if (is_named(reader.type)) {
+      // A recursive type counts as compatible while it is being compared.
       if (!visited_.emplace(&reader, &writer).second) return;
       trail_.emplace_back(&reader, &writer);
       steps_ += 8 + reader.fields.size() + writer.fields.size();
@@ -97,12 +99,15 @@ class Comparison {
     if (reader.element != nullptr)
       check(*reader.element, *writer.element, place.below(reader.type == Type::array ? "items" : "values"));
     if (reader.type == Type::record) check_fields(reader, writer, place);
+    // A reader's enum with a default can read unknown symbols.
     if (reader.type == Type::enumeration && !reader.default_value) check_symbols(reader, writer, place);
     if (reader.size != writer.size) {
       fail("FIXED_SIZE_MISMATCH", place.below("size"),
            fmt::format("the reader's {} has {} bytes, the writer's has {}", described(reader), reader.size,
                        writer.size));
     }
+    // Avro resolves the underlying types. The data can be read but may mean something else, so this only
+    // warns.
     if (reader.logical != Logical::none && writer.logical != Logical::none &&
         (reader.logical != writer.logical || reader.scale != writer.scale ||
          reader.precision < writer.precision)) {
@@ -138,6 +143,7 @@ class Comparison {
   }
 
   void check_symbols(const Schema& reader, const Schema& writer, const Place& place) {
+    // The arguments are exchanged: each of the writer's symbols needs one of the reader.
     const auto targets = match_fields(writer, reader);
     std::vector<std::string_view> missing;
     for (size_t i = 0; i < targets.size() && missing.size() < kFindingsMax; ++i) {
@@ -202,6 +208,8 @@ class Comparison {
 
 }  // namespace
 
+// By "Schema Resolution" in the Avro specification: named types match by their unqualified names or by an
+// alias, and the cases below are its promotions.
 bool matches(const Schema& reader, const Schema& writer) {
   const Type from = writer.type;
   if (reader.type == from)

@@ -76,6 +76,8 @@ class Comparison {
     std::set<size_t> visited{};
   };
 
+  // Schemas come from clients, so the work is bounded. Once the steps are used up every comparison ends
+  // early, and run() replaces the findings by SCHEMA_TOO_COMPLEX. Too great a depth uses them all up.
   bool spend(size_t steps) { return (steps_ += steps) <= kComparisonStepsMax; }
   bool spend_on(std::string_view name) { return spend(1 + name.size() / 256); }
   bool may_descend() { return spend(depth_ < kComparisonDepthMax ? 1 : kComparisonStepsMax); }
@@ -124,6 +126,7 @@ class Comparison {
     if (!is_new) {
       if (verdict == Verdict::compatible) return true;
       ++failures_;
+      // A pair that has failed only in trials is compared once more, now to collect its findings.
       if (trials_ > 0 || verdict == Verdict::reported) return false;
       verdict = Verdict::reported;
     }
@@ -152,6 +155,8 @@ class Comparison {
     const bool of_reader = reader.is_combination();
     const Term combination = of_reader ? reader : writer;
     if (!combination.is_combination()) return false;
+    // One part suffices for a reader's alternatives, and for a writer's allOf. A reader's allOf and a
+    // writer's alternatives need all their parts, so they qualify only with a single one.
     if (parts(combination).size() > 1 && (combination.form == Form::all_of) == of_reader) return false;
     for (const Term part : parts(combination)) {
       if (of_reader ? fits(writer, part) : fits(part, reader)) return true;
@@ -179,6 +184,7 @@ class Comparison {
     if (writer.form == Form::constant && spend_on(*written.constant) && written.constant != read.constant) {
       report("ENUM_ARRAY_CHANGED", "the reader has another const", "const");
     }
+    // The roles are exchanged: what the reader excludes must be excluded by the writer, too.
     if (writer.form == Form::negation && !fits(term_of(read.negated), term_of(written.negated))) {
       report("NOT_TYPE_EXTENDED", "the reader excludes more values", "not");
     }
@@ -196,6 +202,8 @@ class Comparison {
     for (size_t turn = 0; turn < 2 * count && may_descend(); ++turn) {
       const size_t other = (index + turn) % count;
       std::optional<size_t>& owner = matching.owner[other];
+      // The first round tries the free parts. The second takes a part from its owner, if that can move
+      // elsewhere.
       if (owner.has_value() != (turn >= count) || matching.visited.contains(other)) continue;
       const Term a = matching.few[index], b = matching.many[other];
       if (!(matching.writer_has_few ? fits(a, b) : fits(b, a))) continue;
@@ -213,6 +221,7 @@ class Comparison {
   void compare_combinations(Term writer, Term reader) {
     const std::vector<Term>&written = parts(writer), &read = parts(reader);
     const bool from_all = writer.form == Form::all_of, to_all = reader.form == Form::all_of;
+    // The keyword may change where that admits no fewer values: to anyOf, or around a single part.
     const bool widens = reader.form == Form::any_of ||
                         (written.size() == 1 && (!to_all || read.size() == 1)) ||
                         (from_all && read.size() == 1);
@@ -260,6 +269,8 @@ class Comparison {
       if (!(limit.types & types)) continue;
       const auto written = std::ranges::find(writer.bounds, &limit, &Bound::limit);
       const bool added = written == writer.bounds.end();
+      // A limit is compared only with the writer's limit of the same keyword: maximum does not imply
+      // exclusiveMaximum here.
       if (!added && (limit.is_upper ? bound.number >= written->number : bound.number <= written->number))
         continue;
       report(fmt::format("{}_{}", limit.rule,
@@ -305,6 +316,7 @@ class Comparison {
   // The schema for an undeclared property of an object that is not open, or nullptr if there is none.
   const SchemaNode* cover_of(const SchemaNode::Object& object, std::string_view name) {
     for (const auto& [pattern, schema] : object.pattern_properties) {
+      // A pattern that cannot be evaluated makes the whole comparison too complex, instead of guessing.
       const size_t steps = pattern->can_match() ? 1 + static_cast<size_t>(pattern->cost(name)) /
                                                           (kMatchCostMax / kComparisonStepsMax)
                                                 : kComparisonStepsMax;
@@ -329,6 +341,8 @@ class Comparison {
 
   void check_added_property(std::string_view name, const SchemaNode* schema, bool required,
                             const SchemaNode::Object& writer) {
+    // Under the strict policy even an optional new property is a break, unless it accepts any value: an open
+    // writer may already have used the name.
     if (is_open(writer) && allows_all(schema)) return;
     if (const SchemaNode* cover = cover_of(writer, name); cover && !compare(cover, schema)) {
       report("PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL",
@@ -359,6 +373,7 @@ class Comparison {
       }
       const Inside inside(this, {"properties", name});
       if (!kept) check_removed_property(name, schema, reader);
+      // A trial needs only the first failure.
       if (kept && !compare(schema, read->second) && trials_ > 0) return;
     }
     for (const auto& [name, schema] : reader.properties) {

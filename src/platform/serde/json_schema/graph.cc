@@ -120,6 +120,7 @@ class Compiler {
       TRY(parse_json(text));  // its message has the line and the column
       return Error(ErrorCode::parse_error, document.error().message);
     }
+    // Subschemas are identified by their addresses, so the root, too, needs one that lasts.
     const Value* source = graph_.arena.copy({&*document, 1}).data();
     Resource* resource = add_resource(resolve_uri("", take_until(name, '#')), source, draft);
     within(values_ += weight_of(*source), JsonLimits().values_max, "values");
@@ -141,6 +142,7 @@ class Compiler {
     resource.uri = std::move(uri);
   }
 
+  // Descends only into keywords that hold schemas: an "$id" inside "enum" or "default" is data.
   void index(const Value* source, Resource* resource) {
     if (source->kind() != Kind::map || !within(places_.size(), kSubschemasMax, "subschemas")) return;
     resource = read_identifiers(source, resource);
@@ -158,6 +160,7 @@ class Compiler {
   // Returns the resource of `source`.
   Resource* read_identifiers(const Value* source, Resource* resource) {
     const bool is_document = source == resource->source;
+    // Up to draft 7 all keywords beside "$ref" are ignored, "$id" included.
     if (resource->draft <= Draft::v7 && !is_document && source->find("$ref")) return resource;
     std::string_view fragment = string_or_empty(source->find(resource->draft == Draft::v4 ? "id" : "$id"));
     if (const std::string_view id = take_until(fragment, '#'); !id.empty()) {
@@ -172,6 +175,7 @@ class Compiler {
     for (const std::string_view anchor : {fragment, dynamic, string_or_empty(source->find("$anchor"))}) {
       if (!anchor.empty()) resource->anchors.emplace(anchor, source);
     }
+    // "$recursiveAnchor" (2019-09) is treated as a dynamic anchor with the empty name.
     if (!dynamic.empty() || (source == resource->source && is_true(source->find("$recursiveAnchor")))) {
       resource->dynamic_anchors.emplace(dynamic, node_of(source, resource, dynamic));
     }
@@ -191,6 +195,7 @@ class Compiler {
     return place.node;
   }
 
+  // One step of a JSON Pointer (RFC 6901).
   const Value* follow_token(const Value* parent, const std::string& token) {
     if (parent->kind() == Kind::map) {
       const auto [entry, is_new] = members_.try_emplace(parent);
@@ -223,6 +228,7 @@ class Compiler {
       const std::string_view token = fragment.substr(0, fragment.find('/'));
       fragment.remove_prefix(token.size());
       target = follow_token(target, decode_pointer_token(token));
+      // A pointer can lead into a subschema with its own "$id", which is then the base of further references.
       if (const auto place = places_.find(target); place != places_.end()) resource = place->second.resource;
     }
     if (target && !fragment.empty()) {
@@ -233,6 +239,8 @@ class Compiler {
     return node_of(target, resource, reference);
   }
 
+  // A cycle of references alone consumes no part of a value, so its validation would never end. The target of
+  // a dynamic anchor depends on the path to it, and cannot be checked here.
   void check_ref_chains() {
     for (const auto& start : graph_.nodes) {
       node_ = start.get();
@@ -321,6 +329,7 @@ class Compiler {
     std::string_view anchor = uri->as_string();
     node_->dynamic_ref = resolve(anchor);
     take_until(anchor, '#');
+    // The reference is dynamic only if its first target has the anchor. Otherwise it acts like "$ref".
     if (node_->dynamic_ref && node_->dynamic_ref->resource->dynamic_anchors.contains(anchor))
       node_->dynamic_anchor = anchor;
   }
@@ -348,6 +357,7 @@ class Compiler {
     node_->all_of = subschemas("allOf");
     node_->any_of = subschemas("anyOf");
     node_->one_of = subschemas("oneOf");
+    // No value matches an empty list of alternatives.
     if ((node_->any_of.empty() && node_->find("anyOf")) || (node_->one_of.empty() && node_->find("oneOf")))
       node_->types = 0;
     node_->negated = subschema("not");
@@ -386,6 +396,7 @@ class Compiler {
     if (const Value* list = get("required", kArray)) object.required = names("required", *list);
     if (since(Draft::v6)) object.property_names = subschema("propertyNames");
     if (since(Draft::v2019_09)) object.unevaluated = subschema("unevaluatedProperties");
+    // Draft 2019-09 has split "dependencies" into the other two. The old keyword is read in all drafts.
     for (const std::string_view keyword : {"dependencies", "dependentRequired", "dependentSchemas"}) {
       for (const auto& [name, value] : members(keyword)) {
         if (value->kind() != Kind::array) {
@@ -401,6 +412,7 @@ class Compiler {
   void read_array(SchemaNode::Array& array) {
     reading_for_ = kArray;
     const Value* items = node_->find("items");
+    // Before 2020-12 a tuple is a list in "items", and "additionalItems" has the schema of the rest.
     if (items && items->kind() == Kind::array) {
       array.prefix_items = subschemas("items");
       array.items = subschema("additionalItems");

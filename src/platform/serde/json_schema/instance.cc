@@ -54,6 +54,7 @@ void append_sorted(Value value, bool unify_numbers, std::string& out) {
       append_sorted(item, unify_numbers, out);
     }
     out += ']';
+    // For "enum", "const" and "uniqueItems", 1.0 equals 1.
   } else if (unify_numbers && value.kind() == Kind::real && type_of(value) == kInteger &&
              std::abs(value.as_real()) < 1e22) {
     out += fmt::format("{:.0f}", value.as_real() + 0.0);  // the addition turns -0 into 0
@@ -108,6 +109,7 @@ std::vector<Member> sorted_members(Value object) {
   std::vector<Member> members;
   members.reserve(items.size() / 2);
   for (size_t i = 0; i < items.size(); i += 2) members.push_back({items[i].as_string(), &items[i + 1]});
+  // Of several members with one name the last sorts first, and is the one that is kept.
   std::sort(members.begin(), members.end(), [](const Member& a, const Member& b) {
     return a.name != b.name ? a.name < b.name : a.value > b.value;
   });
@@ -130,6 +132,7 @@ bool is_multiple(Value number, Value divisor) {
   if (number.kind() == Kind::integer && divisor.kind() == Kind::integer) {
     return number.as_integer() % divisor.as_integer() == 0;
   }
+  // By decimal digits, because in binary floating point 0.3 is no multiple of 0.1.
   Digits above = digits_of(number);
   const Digits below = digits_of(divisor);
   if (above.digits.empty()) return true;

@@ -82,6 +82,7 @@ class ModelReader {
   }
 
   const Schema* convert(const SchemaNode* node) {
+    // A node that only refers to another gets the same schema as that one.
     while (node && node->ref && !node->constrained && node->types == kAllTypes && node->all_of.empty())
       node = node->ref;
     if (!node || depth_ >= kValueDepthMax || !spend(sizeof(Field))) return any_;
@@ -112,6 +113,7 @@ class ModelReader {
       spend(node->find("enum")->items().size());
       types &= listed;
     } else if (types == kAllTypes) {
+      // Without "type" these keywords show what is meant. Otherwise there is no branch, which gives `any`.
       types = all.with("properties") ? kObject
               : all.with("const")    ? type_of(*all.with("const")->find("const"))
                                      : 0;
@@ -227,6 +229,7 @@ class ModelReader {
     std::stable_sort(declared.begin(), declared.end(), [](const Declared& a, const Declared& b) {
       return connect_index(a.second) < connect_index(b.second);
     });
+    // `defaults_` keeps pointers to the fields.
     record.fields.reserve(declared.size());
     for (const auto& [name, node] : declared) {
       Field& field = record.fields.emplace_back(Field{.name = copy(name), .schema = convert(node)});
@@ -236,6 +239,7 @@ class ModelReader {
             return part->object.required.contains(field.name);
           }))
         continue;
+      // An optional property that does not allow null must be left out when it has no value.
       field.omit_null = !field.schema->nullable() || field.schema == any_;
       field.schema = pool_.optional(field.schema);
     }

@@ -75,6 +75,7 @@ class Validator {
   bool check(const SchemaNode& node, Value value, Evaluated* outer = nullptr) {
     if (!spend(1)) return false;
     if (scopes_.size() >= kValidationDepthMax) return give_up("subschemas are nested too deeply");
+    // In draft 4, 1.0 is not an integer. From draft 6 on it is.
     const Types type =
         node.resource->draft == Draft::v4 && value.kind() == Kind::real ? kFraction : type_of(value);
     if (!(node.types & type)) {
@@ -90,6 +91,7 @@ class Validator {
     if (rest || (outer && !outer->empty()))
       evaluated.resize(value.items().size() / (type == kObject ? 2 : 1));
     scopes_.push_back(node.resource);
+    // The unevaluated keywords come last: they apply to what all the others have left.
     const bool valid = spend(evaluated.size()) && check_constants(node, value) &&
                        (!(node.constrained & type) || check_content(node, value, evaluated)) &&
                        check_references(node, value, evaluated) &&
@@ -130,6 +132,7 @@ class Validator {
   bool check_references(const SchemaNode& node, Value value, Evaluated& evaluated) {
     if (node.ref && !check(*node.ref, value, &evaluated)) return false;
     const SchemaNode* target = node.dynamic_ref;
+    // The outermost resource on the path that has the anchor provides the target (2020-12, "$dynamicRef").
     for (size_t i = 0;
          node.dynamic_anchor && i < scopes_.size() && spend(1 + node.dynamic_anchor->size() / 64); ++i) {
       const auto found = scopes_[i]->dynamic_anchors.find(*node.dynamic_anchor);
@@ -166,6 +169,7 @@ class Validator {
     size_t matched = 0;
     for (const SchemaNode* branch : branches) {
       if (attempt(*branch, value, &evaluated)) ++matched;
+      // anyOf can stop at its first match, unless the later ones may mark more members as evaluated.
       if (matched > 0 && !only_one && evaluated.empty()) break;
     }
     if (only_one ? matched == 1 : matched > 0) return true;
@@ -200,6 +204,7 @@ class Validator {
   }
 
   bool check_string(const SchemaNode& node, std::string_view text) {
+    // A length counts code points, which are the bytes that do not continue one.
     const auto code_points = std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; });
     if (!check_bounds(node, kString, static_cast<long double>(code_points))) return false;
     return !node.pattern || matches(*node.pattern, text) || refuse([&] {
@@ -280,8 +285,10 @@ class Validator {
     for (size_t i = 0; i < value.items().size(); ++i) {
       if (!attempt(*node.array.contains, value[i])) continue;
       ++matched;
+      // Only since 2020-12 do the items that match "contains" count as evaluated.
       if (!evaluated.empty() && draft == Draft::v2020_12) evaluated[i] = true;
     }
+    // "minContains": 0 allows an array without a match.
     if (matched == 0 && (draft <= Draft::v7 || !node.find("minContains")))
       return refuse([] { return "has no item that matches \"contains\""; });
     return check_bounds(node, kArray, static_cast<long double>(matched), true);

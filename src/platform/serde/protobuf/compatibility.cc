@@ -50,6 +50,7 @@ class FileComparison {
     }
     for (int i = 0; i < writer.message_type_count(); ++i)
       declared(reader.FindMessageTypeByName(writer.message_type(i)->name()), *writer.message_type(i));
+    // The queue grows meanwhile. It replaces a recursion, because message types can refer to each other.
     for (size_t i = 0; i < queue_.size(); ++i) messages(*queue_[i].first, *queue_[i].second);
     return std::move(found_);
   }
@@ -78,6 +79,7 @@ class FileComparison {
   }
 
   void declared(const pb::Descriptor* reader, const pb::Descriptor& writer) {
+    // The entry types that the compiler generates for maps are compared through their fields.
     if (writer.options().map_entry()) return;
     if (reader == nullptr)
       return report("MESSAGE_REMOVED", writer, "",
@@ -113,11 +115,14 @@ class FileComparison {
       return differs("FIELD_KIND_CHANGED", read, kind_of(read), kind_of(written));
     if (const pb::Descriptor* type = read.message_type()) {
       const pb::Descriptor* other = written.message_type();
+      // The name of a map's entry type follows from the field's name, which may change.
       if (read.is_map() || name_in_package(*type) == name_in_package(*other)) return enqueue(type, other);
       return differs("FIELD_NAMED_TYPE_CHANGED", read, type->full_name(), other->full_name());
     }
     if (encoding_of(read) != encoding_of(written))
       return differs("FIELD_SCALAR_KIND_CHANGED", read, read.type_name(), written.type_name());
+    // Repeated numbers may be packed, which a singular field cannot read. Strings and messages never are, so
+    // for them the label may change.
     if (read.is_packable() != written.is_packable()) {
       differs("FIELD_NUMERIC_LABEL_CHANGED", read, read.is_repeated() ? "repeated" : "singular",
               written.is_repeated() ? "repeated" : "singular");

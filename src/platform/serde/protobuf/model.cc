@@ -69,6 +69,8 @@ struct ConfluentMeta {
 
 const Schema* Model::of(const pb::Descriptor& type) {
   const Schema* root = declare(type);
+  // A list of unfinished messages instead of a recursion: messages can refer to each other, in chains of any
+  // length.
   while (!unfinished_.empty()) {
     const pb::Descriptor& next = *unfinished_.back();
     unfinished_.pop_back();
@@ -146,6 +148,7 @@ const Schema* Model::item_of(const pb::FieldDescriptor& field) {
 
 const Schema* Model::message_of(const pb::FieldDescriptor& field) {
   const pb::Descriptor& type = *field.message_type();
+  // Only the built-in definitions are known to have the fields that the codec expects.
   if (!file_.is_built_in(type)) return declare(type);
   const std::string& name = type.full_name();
   if (type.file()->name() == "google/protobuf/wrappers.proto") return item_of(*type.field(0));

@@ -30,6 +30,8 @@ Result<Value> read_built_in(const Schema& schema, const pb::Message& message, Ar
   const auto part = [&](int i) {
     return scalar_value(message, *message.GetDescriptor()->field(i), 0, arena);
   };
+  // The fields by position: Timestamp has seconds, nanos; Date has year, month, day; TimeOfDay has hours,
+  // minutes, seconds, nanos; Decimal has value, precision, scale.
   const auto n = [&](int i) { return part(i).as_integer(); };
   switch (schema.logical) {
     case Logical::timestamp_micros: {
@@ -69,6 +71,7 @@ Result<Value> built_in_parts(const Schema& schema, Value value, Arena& arena) {
   const auto n = Value::integer;
   switch (schema.logical) {
     case Logical::timestamp_micros: {
+      // The nanos of a Timestamp are never negative, so a time before 1970 borrows a second.
       const int64_t rest = value.as_integer() % kMicrosPerSecond;
       const int64_t borrow = rest < 0 ? 1 : 0;
       return arena.record(
@@ -155,6 +158,7 @@ class MessageDecoder final : public Decoder {
       const Fd& source = *message.GetDescriptor()->field(static_cast<int>(i));
       const Projection* inner = wanted.select(source.name());
       if (inner == nullptr) continue;
+      // Only a field with presence can be NULL. Any other has its default when it is not in the data.
       if (source.has_presence() && !message.GetReflection()->HasField(message, &source)) continue;
       const Result<Value> value = field(schema.fields[i].schema->non_null(), message, source, *inner, arena);
       if (!value.ok()) return in_field(source.name(), value.error());
@@ -224,6 +228,7 @@ class MessageEncoder final : public Encoder {
   }
 
   Status field(const Schema& schema, Value value, pb::Message& message, const Fd& target, int depth) {
+    // The library would silently clear the other field.
     const pb::OneofDescriptor* oneof = target.real_containing_oneof();
     if (oneof != nullptr && message.GetReflection()->HasOneof(message, oneof))
       return Error(ErrorCode::invalid_record, "another field of the oneof " + oneof->name() + " is set");
@@ -283,6 +288,7 @@ Value scalar_value(const pb::Message& message, const pb::FieldDescriptor& field,
     case Fd::CPPTYPE_UINT32:
       return Value::integer(get(&R::GetUInt32, &R::GetRepeatedUInt32));
     case Fd::CPPTYPE_UINT64:
+      // A Value is signed. Numbers from 2^63 on appear negative, and put_scalar() restores them.
       return Value::integer(static_cast<int64_t>(get(&R::GetUInt64, &R::GetRepeatedUInt64)));
     case Fd::CPPTYPE_FLOAT:
       return Value::real(static_cast<double>(get(&R::GetFloat, &R::GetRepeatedFloat)));

@@ -185,6 +185,8 @@ class SourcePrinter {
     statements(std::move(list));
   }
 
+  // Records name their message by its index, so the printed text must declare all messages in their original
+  // order. That includes those of maps and groups, which arise where their field is printed.
   void claim_messages(Scope& scope, const FieldList& fields) {
     for (const pb::FieldDescriptor* f : fields) {
       if (!declares_message(f)) continue;
