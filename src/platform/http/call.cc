@@ -52,12 +52,14 @@ void ServerCall::start(bool has_body) {
   if (!is_host_allowed(config, request_)) return refuse(403, "This host name is not in http.allowed.hosts");
   if (!is_origin_allowed(config, request_))
     return refuse(403, "This origin is not in access.control.allow.origin");
+  // Before the login: a browser sends no credentials with a CORS preflight.
   if (is_preflight(request_)) return send_whole({204});
   Router::Match match = front_.router().match(request_);
   route_ = match.route;
   if (!hold(sizeof(ServerCall) + request_.target.size() + memory_of(request_.headers) +
             memory_of(request_.path_params) + memory_of(request_.query_params)))
     return;
+  // A client certificate is a login. An Authorization header takes precedence over it.
   const bool certified =
       request_.credentials.kind == Credentials::Kind::certificate && request_.header("authorization").empty();
   if (!config.needs_login() || certified || (route_ != nullptr && route_->open)) return admit(match);
@@ -84,6 +86,7 @@ void ServerCall::challenge() {
   refuse(401, "Unauthorized", headers);
 }
 
+// Runs after the login, so that a client without one cannot tell which paths exist.
 void ServerCall::admit(const Router::Match& match) {
   if (route_ == nullptr) {
     if (match.status == 405) return refuse(405, "HTTP 405 Method Not Allowed", {{"allow", match.allowed}});
@@ -102,13 +105,17 @@ void ServerCall::admit(const Router::Match& match) {
   } else if (!coding.empty() && coding != "identity") {
     return refuse(415, "The only supported Content-Encoding is gzip");
   }
+  // Only after the checks, so that the client does not send a body that is refused (RFC 9110, 10.1.1).
   if (lower_case(request_.header("expect")) == "100-continue") connection_.framing().send_continue(id_);
+  // Sending can close the connection, and this call with it. The same holds for each use of the framing
+  // below.
   if (closed_) return;
   if (route_->streams_body) return dispatch();
   stage_ = Stage::body;
   collect_body();
 }
 
+// Counts the bytes even if they exceed the limit: the destructor gives back all of `held_bytes_`.
 bool ServerCall::hold(size_t bytes) {
   held_bytes_ += bytes;
   if ((mailbox_->request_bytes += bytes) <= front_.limits().memory_bytes_max) return true;
@@ -124,6 +131,8 @@ void ServerCall::on_body(std::string_view piece, bool last) {
   feed_reader();
 }
 
+// Returns the next decoded piece, empty if more input is needed; nullopt if the call has been closed. The
+// framing reads more of the body only as its bytes are released here, which slows a fast client down.
 std::optional<std::string> ServerCall::take_input() {
   const size_t before = input_.bytes.size();
   std::string piece;
@@ -150,6 +159,7 @@ void ServerCall::collect_body() {
     if (piece->empty()) return input_.ended ? dispatch() : void();
     if (request_.body.size() + piece->size() > front_.limits().body_bytes_max)
       return refuse(413, kBodyTooLarge);
+    // admit() could not check this for a body without Content-Length.
     if (request_.body.empty() && !is_body_type_allowed(front_.api(), request_))
       return refuse(415, kWrongBodyType);
     if (!hold(piece->size())) return;
@@ -164,6 +174,7 @@ void ServerCall::feed_reader() {
   const bool last = input_.ended && input_.bytes.empty() && (!input_.gunzip || input_.gunzip->complete());
   if (piece->empty() && !last) return;
   waiting_since_ms_ = front_.now_ms();
+  // The reader is removed before it is called, because it may call read() for the next piece.
   guarded([&] { std::exchange(input_.reader, nullptr)(std::move(*piece), last); });
 }
 
@@ -198,6 +209,7 @@ void ServerCall::post(std::function<void()> f) {
   });
 }
 
+// Runs a service's code. It may be on a worker thread, so the refusal is posted to the loop.
 void ServerCall::guarded(const std::function<void()>& f) {
   try {
     f();
@@ -213,6 +225,7 @@ void ServerCall::guarded(const std::function<void()>& f) {
 
 void ServerCall::respond(Response response) {
   post([this, whole = compressed(std::move(response))]() mutable {
+    // The status is set if another response was faster.
     if (output_.status == 0) send_whole(std::move(whole));
   });
 }
@@ -224,6 +237,7 @@ void ServerCall::respond_blocking(Handler handler) {
 Response ServerCall::compressed(Response response) const {
   if (!compression_ || response.body.size() < kCompressBytesMin || response.body.size() > kCompressBytesMax)
     return response;
+  // Also if this client gets no gzip, so that a cache keeps the two forms apart (RFC 9110, 12.5.5).
   response.headers.emplace_back("vary", "accept-encoding");
   if (preference_for(request_.header("accept-encoding"), "gzip").weight > 0) {
     response.body = gzip(response.body);
@@ -243,6 +257,7 @@ void ServerCall::send_whole(Response response) {
 void ServerCall::send_head(Response& head, Framing::Body body) {
   Fields& headers = head.headers;
   for (auto& header : headers) header.first = lower_case(header.first);
+  // A line break in a value would let a handler's data forge headers or a second response.
   std::erase_if(headers, [](const auto& h) {
     return !is_token(h.first) || !is_field_value(h.second) ||
            std::ranges::count(kServersOwnHeaders, h.first) > 0;
@@ -259,6 +274,7 @@ void ServerCall::send_head(Response& head, Framing::Body body) {
   }
   add_cors_headers(front_.config(), request_, headers);
   output_.status = head.status;
+  // These responses have no body (RFC 9110, 6.4.1). That to HEAD keeps the Content-Length of the full one.
   if (!has_content || request_.method == "HEAD") {
     body = Framing::Body::none;
     close();
@@ -274,6 +290,8 @@ void ServerCall::begin(Response head) {
   write(std::move(first));
 }
 
+// From any thread. The bytes count from now until the framing has sent them. A handler that ignores the
+// result is cut off at kBacklogBytesMax.
 bool ServerCall::write(std::string piece) {
   const size_t size = piece.size();
   const size_t ahead = output_.backlog_bytes.fetch_add(size);
@@ -308,6 +326,7 @@ bool ServerCall::wait_writable() {
 }
 
 void ServerCall::wake_writers() {
+  // With the lock, the notification cannot fall between a writer's check and its wait.
   const std::lock_guard lock(writable_mutex_);
   writable_.notify_all();
 }
@@ -322,6 +341,8 @@ void ServerCall::end() {
 
 // The end.
 
+// A collected body must arrive in full within `request_ms`; a streamed one may pause for `idle_ms` between
+// pieces. A response that has begun has no deadline here: Connection watches whether the client reads it.
 void ServerCall::check_deadline(int64_t now_ms) {
   const int64_t waited_ms = now_ms - waiting_since_ms_;
   const Limits& limits = front_.limits();
@@ -335,6 +356,7 @@ void ServerCall::check_deadline(int64_t now_ms) {
 
 void ServerCall::refuse(int status, std::string_view why, const Fields& headers) {
   if (closed_) return;
+  // The head has been sent. Only an abort can show the client that the response is incomplete.
   if (output_.status != 0) {
     output_.status = status;
     close();

@@ -42,6 +42,7 @@ class Transfer {
     set_tls_options(pem);
     set_body_options();
     TRY_ASSIGN(std::vector<std::string> lines, header_lines());
+    // The list points into `lines`, so nothing has to be allocated or freed by libcurl.
     std::vector<curl_slist> list(lines.size());
     for (size_t i = 0; i < list.size(); ++i)
       list[i] = {lines[i].data(), i + 1 < list.size() ? &list[i + 1] : nullptr};
@@ -70,8 +71,10 @@ class Transfer {
 
   void set_connection_options() {
     set(CURLOPT_URL, request_.url.c_str());
+    // Otherwise libcurl would resolve the segments "." and "..", which can be names here.
     set(CURLOPT_PATH_AS_IS, 1L);
     set(CURLOPT_PROTOCOLS_STR, "http,https");
+    // The empty string also overrides the proxy variables of the environment.
     if (!config_.use_proxy) set(CURLOPT_PROXY, "");
     set(CURLOPT_HTTP_VERSION,
         long{config_.http2 ? CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE : CURL_HTTP_VERSION_1_1});
@@ -79,6 +82,7 @@ class Transfer {
     if (config_.http2) set(CURLOPT_FORBID_REUSE, 1L);
     set(CURLOPT_USERAGENT, "millrace");
     set(CURLOPT_ACCEPT_ENCODING, "gzip");
+    // Required in a program with threads: libcurl would use SIGALRM for the timeout of a name lookup.
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_CONNECTTIMEOUT_MS, long{config_.connect_timeout_ms});
     set(CURLOPT_TIMEOUT_MS, long{config_.timeout_ms});
@@ -92,6 +96,7 @@ class Transfer {
     set_pem(CURLOPT_SSLKEY_BLOB, pem.key);
     set_pem(CURLOPT_SSLCERT_BLOB, pem.chain);
     set_pem(CURLOPT_CAINFO_BLOB, pem.trusted);
+    // With certificates of its own, the client does not trust those of the system as well.
     if (!pem.trusted.empty()) {
       set(CURLOPT_CAINFO, nullptr);
       set(CURLOPT_CAPATH, nullptr);
@@ -134,6 +139,8 @@ class Transfer {
     return lines;
   }
 
+  // After the connection was made the server may have executed the request. The codes keep that apart from
+  // the failures before it.
   ErrorCode code_of(CURLcode outcome) const {
     if (outcome == CURLE_ABORTED_BY_CALLBACK || outcome == CURLE_WRITE_ERROR) return ErrorCode::cancelled;
     if (connected_) return outcome == CURLE_OPERATION_TIMEDOUT ? ErrorCode::timed_out : ErrorCode::io_error;
@@ -167,6 +174,7 @@ class Transfer {
     t.too_large_ = (t.header_bytes_ += size) > kResponseHeaderBytesMax;
     if (t.too_large_) return 0;
     std::string_view line = trim({data, size});
+    // Each status line begins a new response, which drops the headers of an interim one (1xx).
     if (line.starts_with("HTTP/")) {
       take_until(line, ' ');
       t.response_ = {static_cast<int>(parse_integer<uint64_t>(line.substr(0, 3)).value_or(0))};
@@ -180,6 +188,7 @@ class Transfer {
 
   static size_t on_body(char* data, size_t, size_t size, void* self) {
     auto& t = *static_cast<Transfer*>(self);
+    // The body of an error is collected, even if the caller wants a stream.
     if (t.request_.on_piece && t.response_.status / 100 == 2)
       return t.request_.on_piece({data, size}) ? size : 0;
     t.too_large_ = t.response_.body.size() + size > t.config_.body_bytes_max;
@@ -217,6 +226,7 @@ struct Client::Handles {
   }
 
   void put_back(CURL* handle) {
+    // This keeps the handle's connections, and drops the options that point into the finished Transfer.
     libcurl().easy_reset(handle);
     const std::lock_guard lock(mutex);
     if (idle.size() == kIdleHandlesMax) return libcurl().easy_cleanup(handle);

@@ -70,11 +70,13 @@ void Connection::count_unsent() {
   front_.count_unsent(std::exchange(counted_bytes_, unsent), unsent);
 }
 
+// The deadline only moves forward in remove_call(), so a client cannot extend it by sending slowly.
 void Connection::expect_request() {
   deadline_ms_ = std::min(deadline_ms_, front_.now_ms() + front_.limits().request_ms);
 }
 
 void Connection::check_deadlines(int64_t now_ms) {
+  // A client that takes none of the waiting bytes for `request_ms` is dropped.
   const size_t unsent = stream_->unsent_bytes();
   const uint64_t taken = given_bytes_ - unsent;
   if (std::exchange(taken_bytes_, taken) != taken || unsent == 0) taken_at_ms_ = now_ms;

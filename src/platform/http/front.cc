@@ -50,6 +50,7 @@ Api Front::with_own_routes(Api api, bool with_metrics) {
 }
 
 void Front::accept(std::unique_ptr<io::Stream> stream, bool tls) {
+  // The connection that has been idle longest makes room. If all are busy, the new one is refused.
   if (connections_.size() >= limits().connections_max) {
     const Connection* oldest = std::ranges::min_element(connections_, {}, [](const auto& c) {
                                  return c.first->idle_since_ms();
@@ -89,12 +90,14 @@ void Front::drain(std::function<void()> done) {
 }
 
 void Front::end_drain() {
+  // Posted, because the callback may destroy this object.
   if (drained_) runtime_.loop.post(std::exchange(drained_, nullptr));
 }
 
 void Front::count_unsent(size_t before, size_t after) {
   unsent_bytes_ = unsent_bytes_ - before + after;
   if (after <= before || unsent_bytes_ <= limits().memory_bytes_max) return;
+  // The connection with the most unsent bytes is dropped, which need not be the one that has just added some.
   std::ranges::max_element(connections_, {}, [](const auto& c) {
     return c.first->counted_bytes();
   })->second->close(false);
@@ -115,6 +118,7 @@ const std::string& Front::date() {
 void Front::record(const Request& request, const Route* route, int status, size_t body_bytes,
                    int64_t begun_ns) {
   const int64_t took_ns = runtime_.clock.mono_ns() - begun_ns;
+  // The label is the route's pattern, not the request's path, so that clients cannot create time series.
   const std::pair key(route, status);
   auto cell = cells_.find(key);
   if (cell == cells_.end())

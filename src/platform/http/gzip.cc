@@ -7,6 +7,7 @@
 namespace millrace::http {
 namespace {
 
+// Adding 16 makes zlib use the gzip wrapper.
 constexpr int kGzipWindowBits = 15 + 16;
 constexpr int kGzipMemoryLevel = 8;
 constexpr size_t kGunzipStepBytes = 64 << 10;
@@ -48,9 +49,11 @@ bool Gunzip::step(std::string_view& in, std::string& out) {
   out.resize(kGunzipStepBytes);
   set_buffers(*stream_, in, out);
   while (stream_->avail_out > 0 && (stream_->avail_in > 0 || !complete_)) {
+    // A body may consist of several gzip members (RFC 1952, 2.2).
     if (complete_) inflateReset(stream_.get());
     const int outcome = inflate(stream_.get(), Z_NO_FLUSH);
     complete_ = outcome == Z_STREAM_END;
+    // More input is needed.
     if (outcome == Z_BUF_ERROR) break;
     if (outcome != Z_OK && !complete_) return false;
   }

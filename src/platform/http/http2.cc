@@ -45,6 +45,8 @@ class Http2 final : public Framing {
   ~Http2() override { nghttp2_session_del(session_); }
 
   size_t receive(std::string_view bytes) override {
+    // PING and SETTINGS frames are each acknowledged, so a client that only sends could grow the queue
+    // without limit.
     if (connection_.congested() && nghttp2_session_get_outbound_queue_size(session_) > kQueuedFramesMax) {
       paused_ = true;
       connection_.stream().pause_reading();
@@ -77,6 +79,7 @@ class Http2 final : public Framing {
     const nghttp2_data_provider provider{{}, &on_read};
     nghttp2_submit_response(session_, id, list.data(), list.size(), body == Body::none ? nullptr : &provider);
     if (body == Body::none) send_body(id, "", true);
+    // A streamed head leaves at once. A sized one leaves with its body, which follows immediately.
     if (body == Body::streamed) flush();
   }
 
@@ -109,6 +112,7 @@ class Http2 final : public Framing {
 
   void check_deadlines(int64_t now_ms) override {
     for (const auto& [id, stream] : streams_) {
+      // A stream also waits after its complete response, if the client has not ended its request.
       const bool waits_for_client = stream.complete || !stream.unsent.empty();
       if (waits_for_client && now_ms - stream.progress_ms > connection_.front().limits().request_ms)
         cancel(id, stream);
@@ -135,6 +139,7 @@ class Http2 final : public Framing {
     size_t discarded_bytes = 0;
   };
 
+  // After a complete response, NO_ERROR asks the client to stop sending and to keep it (RFC 9113, 8.1).
   void cancel(StreamId id, const Stream& stream) {
     nghttp2_submit_rst_stream(session_, NGHTTP2_FLAG_NONE, id,
                               stream.unsent.empty() ? NGHTTP2_NO_ERROR : NGHTTP2_CANCEL);
@@ -142,10 +147,12 @@ class Http2 final : public Framing {
 
   void flush() {
     if (connection_.closing()) return;
+    // Nothing is sent; this only updates the connection's count of unsent bytes.
     if (in_library_) return connection_.send("");
     in_library_ = true;
     std::string out;
     ssize_t size = 0;
+    // The rest stays in the streams until on_drained(), where it can still be cancelled.
     while (connection_.stream().unsent_bytes() + out.size() < kWindowBytes) {
       const uint8_t* data = nullptr;
       size = nghttp2_session_mem_send(session_, &data);
@@ -183,6 +190,8 @@ class Http2 final : public Framing {
     const size_t limit = h.connection_.front().limits().header_bytes_max;
     h.header_bytes_ += name_size + value_size;
     h.headers_too_large_ |= h.header_bytes_ > limit || request.headers.size() == kHeadersMax;
+    // The rest of the block is decoded and dropped, which keeps the HPACK state valid and allows a 431 (RFC
+    // 9113, 10.5.1). Far beyond the limit the connection ends.
     if (h.headers_too_large_)
       return h.header_bytes_ > limit + kWindowBytes ? NGHTTP2_ERR_CALLBACK_FAILURE : 0;
     const std::string_view name = as_text({name_bytes, name_size});
@@ -192,6 +201,7 @@ class Http2 final : public Framing {
     } else if (name == ":path") {
       request.target = value;
     } else if (name == ":authority" || name == "host") {
+      // If the two differ, both are kept, and ServerCall::start() refuses the request (RFC 9113, 8.3.1).
       if (request.header("host") != value) request.headers.emplace_back("host", value);
     } else if (!name.starts_with(':')) {
       request.headers.emplace_back(name, value);
@@ -221,6 +231,7 @@ class Http2 final : public Framing {
       stream.unreleased_bytes += size;
       call->on_body(as_text({data, size}), false);
     } else if ((stream.discarded_bytes += size) > kDiscardBytesMax) {
+      // The call has ended, and the client continues to send its body.
       h.cancel(id, stream);
     } else {
       nghttp2_session_consume_stream(session, id, size);
@@ -232,6 +243,7 @@ class Http2 final : public Framing {
                          nghttp2_data_source*, void* self) {
     Http2& h = of(self);
     Stream& stream = h.streams_[id];
+    // send_body() resumes the stream.
     if (stream.unsent.empty() && !stream.complete) return NGHTTP2_ERR_DEFERRED;
     // Pieces do not share a frame, because several SQL clients parse each frame as one row.
     const auto next = std::ranges::upper_bound(stream.piece_starts, stream.position);

@@ -39,6 +39,7 @@ Logins::Logins(std::string service, const ServerEnvironment& environment, io::Lo
       audit_(environment.trace) {}
 
 void Logins::check(const Request& request, Done done) {
+  // A digest, so that the remembered logins hold no passwords. Requests with the same header share one check.
   const std::string key(
       as_text(security::digest(security::Hash::sha256, as_bytes(request.header("authorization")))));
   if (const auto known = remembered_.find(key); known != remembered_.end()) {
@@ -68,6 +69,7 @@ void Logins::checked(const std::string& key, const Result<Identity>& outcome) {
   if (!outcome.ok()) {
     audit_.failed_login(now_ms, {ended.claimed_user, ended.peer, service_}, mechanism,
                         outcome.error().message);
+    // The delay slows down guessing: the check counts towards the peer's limit until it is answered.
     loop_.call_after(kFailureDelayMs, mailbox_->while_open([this, key, outcome] { answer(key, outcome); }));
     return;
   }

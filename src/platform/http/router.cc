@@ -47,6 +47,8 @@ Router::Router(const Api& api) : api_(api) {
       pattern.segments.push_back({parameter, text});
     }
   }
+  // The first pattern that fits wins. So a literal segment sorts before a parameter with a suffix, and that
+  // before a bare parameter.
   const auto vagueness = [](const Segment& s) { return !s.parameter.empty() + s.text.empty(); };
   std::ranges::stable_sort(patterns_, [&](const Pattern& a, const Pattern& b) {
     return std::ranges::lexicographical_compare(a.segments, b.segments, {}, vagueness, vagueness);
@@ -57,6 +59,7 @@ Router::Match Router::match(Request& request) const {
   if (!parse_query(request.target, request.query_params)) return {.status = 400};
   std::vector<std::string> parts;
   for (std::string_view rest = request.path(); !rest.empty();) {
+    // Decoded after the split, so that %2F is part of a segment.
     auto part = percent_decode(take_until(rest, '/'));
     if (!part) return {.status = 400};
     if (!part->empty()) parts.push_back(std::move(*part));

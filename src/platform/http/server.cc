@@ -64,6 +64,7 @@ class TcpServer final : public Server {
  private:
   Offload offload_to(std::optional<io::WorkerPool>& pool, size_t threads) {
     return [this, &pool, threads](std::function<void()> work) {
+      // A pool starts its threads when it is first needed. Only the loop calls this.
       if (!pool) pool.emplace(threads, name_);
       if (pool->queued() >= config_.limits.queued_max) return false;
       pool->run([this, run = std::move(work)] {

@@ -12,6 +12,7 @@
 
 namespace millrace::http {
 
+// The conditions are those of RFC 6455, section 4.2.1. WebSocket over HTTP/2 (RFC 8441) is not supported.
 std::optional<Response> accept_websocket(const Request& request) {
   constexpr size_t kNonceBytes = 16;
   std::string key(request.header("sec-websocket-key"));
@@ -50,6 +51,7 @@ WebSocketFrames::WebSocketFrames() {
   };
   const int made = wslay_event_context_server_init(&context_, &callbacks, this);
   ASSERT(made == 0);
+  // No callback takes the client's messages, so they are dropped instead of collected in memory.
   wslay_event_config_set_no_buffering(context_, 1);
 }
 
