@@ -47,6 +47,18 @@ Status MissingDirectories::check_may_create(const OpenPlan& plan, bool in_offlin
 Status MissingDirectories::check_may_adopt(const OpenPlan& plan) const {
   const PartitionSpec& spec = plan.spec;
   if (spec.expendable || spec.directory.is_zero() || directories_.has(spec.directory)) return {};
+  // A directory that was moved by hand has no durable end in its new place. This one was served here, before the
+  // replica was copied anew to the directory that is missing now.
+  if (plan.durable_end > Offset(0)) {
+    if (!spec.has_peers || spec.leadership.replicas == 1) return {};  // nothing to copy from
+    if (spec.existing)
+      return Error(ErrorCode::unknown_topic_id, "these metadata name another directory, but may be old");
+    return Error(
+        ErrorCode::kafka_storage_error,
+        plan.path + " is an older copy: the replica lies in the data directory " +
+            spec.directory.to_string() +
+            ", which is missing. Bring that back, or let another replica lead by an unclean election");
+  }
   const std::string unreadable = unreadable_paths();
   if (unreadable.empty()) return {};
   return Error(ErrorCode::kafka_storage_error,

@@ -31,9 +31,9 @@ class MissingDirectories {
   /// `in_offline_directory`: an offline directory is known to have records of it. Error: kafka_storage_error;
   /// the partition is then missed.
   Status check_may_create(const OpenPlan& plan, bool in_offline_directory);
-  /// Checks a partition that was found in a directory which has recorded nothing of it. If the metadata name a
-  /// directory that cannot be read, it was moved from there, and its newest records may have stayed behind.
-  /// Error: kafka_storage_error.
+  /// Checks a partition that was found although the metadata name a missing directory. It may be an older copy;
+  /// or it was moved from there, and its newest records may have stayed behind. Errors:
+  /// kafka_storage_error; unknown_topic_id, if only newer metadata can decide.
   Status check_may_adopt(const OpenPlan& plan) const;
   /// Reports that the partition was not found on disk. It then counts as missed if any directory is missing.
   void note_not_found(const log::TopicPartition& key, const Uuid& topic_id);

@@ -27,7 +27,7 @@ struct PartitionSpec {
   bool expendable = false;
   /// Its data directory according to the metadata; zero: not recorded.
   Uuid directory = {};
-  /// The broker has peers. The controller then lets this replica be in sync only in an online `directory`.
+  /// The broker has peers. If `directory` is not zero, this replica can then be in sync only while that is online.
   bool has_peers = false;
 };
 

@@ -114,8 +114,11 @@ Status PartitionHost::complete(OpenPlan& plan) {
     return Error(ErrorCode::unknown_topic_id,
                  "what lies here is of another topic of that name, perhaps a newer one");
   }
-  TRY_ASSIGN(const bool ambiguous, found_.choose_directory(key, plan));
-  if (ambiguous) damaged_.insert(commit_key);
+  const Result<bool> ambiguous = found_.choose_directory(key, plan);
+  // It opens only after the registration, which must say what may have been lost in a crash.
+  if (ambiguous.code() == ErrorCode::unknown_topic_id) unsynced_.insert(commit_key);
+  TRY(ambiguous);
+  if (*ambiguous) damaged_.insert(commit_key);
   if (spec.expendable && damaged_.erase(commit_key) > 0) {
     plan.anew = true;
     found_.give_up(key, spec.topic_id, plan);
@@ -124,7 +127,11 @@ Status PartitionHost::complete(OpenPlan& plan) {
   if (found_.claim(key, spec.topic_id, plan)) {
     missing_.forget(key, spec.topic_id);
     recorded_.fill_in_found(plan);
-    if (plan.durable_end == Offset(0)) TRY(missing_.check_may_adopt(plan));
+    const Status adopted = missing_.check_may_adopt(plan);
+    if (adopted.code() == ErrorCode::unknown_topic_id && !plan.clean &&
+        plan.durable_end < plan.high_watermark)
+      unsynced_.insert(commit_key);  // as above
+    TRY(adopted);
   } else if (const auto lost = plan.anew ? std::nullopt : recorded_.lost(commit_key)) {
     if (spec.existing && found_.was_being_deleted(commit_key))
       return Error(ErrorCode::unknown_topic_id, "it was being deleted when the broker died");

@@ -525,6 +525,40 @@ TEST_CASE("a flipped bit in its topic id does not make a partition another topic
   CHECK((*log::read_partition_metadata(r.files, "/a/t-0"))->topic_id == r.topic);
 }
 
+TEST_CASE("of two copies of a replica, only the one that the metadata name is opened", "[broker]") {
+  HostRig r;
+  const std::vector<Uuid> ids = r.populate();
+  r.note_what_is_served();
+  REQUIRE(r.host->data_directories().recorder(0)->close().ok());
+  // t-0 lies in /a, and was copied anew to /b while /a was offline.
+  const std::string log = "/00000000000000000000.log";
+  REQUIRE(r.files.make_directories("/b/t-0").ok());
+  r.files.put("/b/t-0" + log, r.files.content("/a/t-0" + log));
+  REQUIRE(log::write_partition_metadata(r.files, "/b/t-0", r.topic).ok());
+  const auto plan = [&](bool existing) {
+    PartitionSpec spec = r.spec(0, existing);
+    spec.leadership.replicas = 3;
+    spec.has_peers = true;
+    spec.directory = ids[1];
+    return r.host->plan(spec);
+  };
+  SECTION("both are there") {
+    REQUIRE(r.open().ok());
+    CHECK(plan(true).code() == ErrorCode::unknown_topic_id);  // these metadata may be old
+    const Result<OpenPlan> chosen = plan(false);
+    REQUIRE(chosen.ok());
+    CHECK(chosen->path == "/b/t-0");
+    CHECK(chosen->stale == std::vector<std::string>{"/a/t-0"});
+  }
+  SECTION("only the older one is there") {
+    REQUIRE(r.open({"/a"}).ok());
+    CHECK(plan(true).code() == ErrorCode::unknown_topic_id);
+    const Result<OpenPlan> refused = plan(false);
+    REQUIRE(refused.code() == ErrorCode::kafka_storage_error);
+    CHECK(refused.error().message.starts_with("/a/t-0 is an older copy"));
+  }
+}
+
 TEST_CASE("two directories of one name do not keep the broker from starting", "[broker]") {
   HostRig r;
   const std::vector<Uuid> ids = r.populate();
