@@ -23,10 +23,21 @@ endif()
 
 # g++ spends a tenth of its time collecting its own garbage. Where memory allows, it starts later; the code is the same.
 cmake_host_system_information(RESULT machine QUERY TOTAL_PHYSICAL_MEMORY NUMBER_OF_LOGICAL_CORES)
-list(JOIN machine " / " mib_per_core)
-math(EXPR mib_per_core "${mib_per_core}")
+list(POP_FRONT machine memory_mib cores)
+math(EXPR mib_per_core "${memory_mib} / ${cores}")
 if(mib_per_core GREATER 3500)
   add_compile_options("$<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1500000>")
+endif()
+# A compiler needs up to 2.6 GB for a unity file, and Ninja would start two more of them than there are cores.
+if(CMAKE_UNITY_BUILD AND PROJECT_IS_TOP_LEVEL)
+  math(EXPR compilers "(${memory_mib} - 1000) / 2200")
+  if(compilers GREATER cores)
+    set(compilers ${cores})
+  elseif(compilers LESS 1)
+    set(compilers 1)
+  endif()
+  set(CMAKE_JOB_POOLS compilers=${compilers})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
 endif()
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
