@@ -1,0 +1,72 @@
+// The options of the commands for the cluster as a whole.
+#include "cli/cluster/cluster_commands.h"
+#include "cli/cluster/cluster_operation.h"
+#include "cli/cluster/cluster_status.h"
+#include "cli/cluster/feature_commands.h"
+#include "cli/command_table.h"
+
+namespace millrace::cli {
+namespace {
+
+void add_node(CLI::App* c, int32_t& node) {
+  c->add_option("node", node, "The node.id of the node")
+      ->required()
+      ->type_name("NODE")
+      ->check(CLI::NonNegativeNumber);
+}
+
+}  // namespace
+
+void add_cluster(CommandTable& table) {
+  CLI::App* cluster = table.family("cluster", "The cluster as a whole");
+  auto& cluster_info = table.make_options<ClusterInfo>();
+  table.broker_command(*cluster, "info", "Show brokers, controller and the state of partitions",
+                       cluster_info);
+  auto& cluster_dirs = table.make_options<ClusterDirs>();
+  table.broker_command(*cluster, "dirs", "Show the data directories: free space, state and contents",
+                       cluster_dirs);
+  auto& cluster_status = table.make_options<ClusterStatus>();
+  table.broker_command(*cluster, "status",
+                       "Show nodes, the metadata quorum, health of partitions and disk space",
+                       cluster_status);
+  {
+    auto& o = table.make_options<ClusterDrain>();
+    CLI::App* c =
+        table.waiting_command(*cluster, "drain", "Move all replicas and leaders away from a broker", o);
+    add_node(c, o.node);
+    c->add_flag("--dry-run", o.dry_run, "Only show what would be moved");
+    add_at_once(c, o.at_once);
+  }
+  {
+    auto& o = table.make_options<ClusterDecommission>();
+    CLI::App* c = table.waiting_command(
+        *cluster, "decommission",
+        "Drain a node, remove it from the voters, wait until it stops, and unregister it", o);
+    add_node(c, o.node);
+    add_at_once(c, o.at_once);
+  }
+  {
+    auto& o = table.make_options<ClusterRebalance>();
+    CLI::App* c = table.waiting_command(
+        *cluster, "rebalance", "Spread replicas and preferred leaders evenly, moving as few as needed", o);
+    c->add_flag("--dry-run", o.dry_run, "Only show the plan");
+    add_at_once(c, o.at_once);
+  }
+  auto& cluster_features = table.make_options<ClusterFeatures>();
+  table.broker_command(*cluster, "features", "Show feature levels, and the brokers that are not upgraded yet",
+                       cluster_features);
+  {
+    auto& o = table.make_options<ClusterFinalize>();
+    CLI::App* c = table.broker_command(
+        *cluster, "finalize", "End an upgrade: allow the formats of this release; there is no way back", o);
+    add_dry_run(c, o.dry_run);
+    add_yes(c, o.yes);
+  }
+  auto& cluster_replace = table.make_options<ClusterReplace>();
+  add_node(table.waiting_command(*cluster, "replace",
+                                 "Make a node a voter again after it restarted with an empty directory",
+                                 cluster_replace),
+           cluster_replace.node);
+}
+
+}  // namespace millrace::cli
