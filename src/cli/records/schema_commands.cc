@@ -312,9 +312,12 @@ class SchemaTool {
                                               last.error().message));
       left = std::move(failed);
     }
-    return show(
-        {{"restored", count}},
-        fmt::format("Restored {} versions. Run `millrace schema accept-loss` to allow changes.\n", count));
+    // Another kind of registry has no such route, and records no loss.
+    const Result<Json> history = remote_.call("GET", "/v1/history");
+    const bool lost = history.ok() && serde::string_member(*history, "loss").has_value();
+    return show({{"restored", count}},
+                fmt::format("Restored {} versions.{}\n", count,
+                            lost ? " Run `millrace schema accept-loss` to allow changes." : ""));
   }
 
   Status accept_loss() {
