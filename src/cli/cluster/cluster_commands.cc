@@ -5,7 +5,7 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "client/admin/cluster_state.h"
-#include "wire/messages/describe_log_dirs.h"
+#include "client/admin/log_dirs.h"
 
 namespace millrace::cli {
 
@@ -74,11 +74,9 @@ ExitCode run(const ClusterDirs&, const CommandContext& context) {
                {"partition_bytes", "PARTITION_BYTES"}});
   for (const auto& [id, b] : *brokers) {
     if (!b.alive) continue;
-    wire::DescribeLogDirsRequest request;
-    request.topics = std::nullopt;  // all
-    const auto answer = (*session)->call(client::Target::broker(id), std::move(request));
+    const auto answer = client::describe_log_dirs(**session, id, std::nullopt);
     if (!answer.ok()) return fail(answer.error());
-    for (const auto& d : answer->results) {
+    for (const auto& d : *answer) {
       int64_t partitions = 0;
       int64_t bytes = 0;
       for (const auto& t : d.topics) {

@@ -7,9 +7,7 @@
 #include "base/contains.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
-#include "wire/messages/add_raft_voter.h"
-#include "wire/messages/remove_raft_voter.h"
-#include "wire/messages/unregister_broker.h"
+#include "client/admin/nodes.h"
 
 namespace millrace::cli {
 namespace {
@@ -155,39 +153,6 @@ ExitCode show_plan(const CommandContext& context, const std::vector<client::Part
   return say(context, json, text);
 }
 
-template <class Request>
-Status ask_once(Work& work, Request request) {
-  const auto ask = [&]() -> Result<bool> {
-    TRY_ASSIGN(const auto answer, work.session.call<Request>(client::Target::any(), Request(request)));
-    if (answer.error_code != 0)
-      return Error(error_from_wire(answer.error_code), answer.error_message.value_or(""));
-    return true;
-  };
-  const auto done = with_retries(work.session, work.deadline_ms, ask);
-  return done.ok() ? Status() : Status(done.error());
-}
-
-/// Removes `voter` from the quorum. voter_not_found is no error: the answer to an earlier attempt may have
-/// been lost.
-Status remove_voter(Work& work, const client::QuorumReplica& voter) {
-  wire::RemoveRaftVoterRequest request;
-  request.cluster_id.reset();
-  request.voter_id = voter.node;
-  request.voter_directory_id = voter.directory;
-  const Status done = ask_once(work, std::move(request));
-  return done.code() == ErrorCode::voter_not_found ? Status() : done;
-}
-
-Status add_voter(Work& work, const client::QuorumReplica& observer) {
-  wire::AddRaftVoterRequest request;
-  request.cluster_id.reset();
-  request.timeout_ms = static_cast<int32_t>(work.session.timeout_ms());
-  request.voter_id = observer.node;
-  request.voter_directory_id = observer.directory;
-  const Status done = ask_once(work, std::move(request));
-  return done.code() == ErrorCode::duplicate_voter ? Status() : done;
-}
-
 }  // namespace
 
 ExitCode run(const ClusterDrain& options, const CommandContext& context) {
@@ -235,7 +200,7 @@ ExitCode run(const ClusterDecommission& options, const CommandContext& context) 
     if (drained.code != ExitCode::ok) return drained.code;
   }
   if (voter != nullptr) {
-    if (const Status done = remove_voter(work, *voter); !done.ok())
+    if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
       return done.code() == ErrorCode::cancelled
                  ? stopped_by(done.error())
                  : fail_about("removing the node from the voters", done.error());
@@ -266,10 +231,8 @@ ExitCode run(const ClusterDecommission& options, const CommandContext& context) 
     const Drained rest = empty_broker(work, options.node, options.at_once);
     if (rest.code != ExitCode::ok) return rest.code;
     drained.moved += rest.moved;
-    wire::UnregisterBrokerRequest request;
-    request.broker_id = options.node;
-    const Status done = ask_once(work, std::move(request));
-    if (!done.ok() && done.code() != ErrorCode::broker_id_not_registered)
+    const Status done = client::unregister_broker(work.session, options.node, work.deadline_ms);
+    if (!done.ok())
       return done.code() == ErrorCode::cancelled ? stopped_by(done.error())
                                                  : fail_about("unregistering the broker", done.error());
   }
@@ -346,11 +309,11 @@ ExitCode run(const ClusterReplace& options, const CommandContext& context) {
                   fmt::format("node {} is a voter but does not respond: start it first", options.node)));
       }
     } else if (voter != nullptr) {
-      if (const Status done = remove_voter(work, *voter); !done.ok())
+      if (const Status done = client::remove_voter(work.session, *voter, work.deadline_ms); !done.ok())
         return fail_about("removing the voter with the lost directory", done.error());
       removed = true;
     } else if (newcomer != nullptr) {
-      const Status done = add_voter(work, *newcomer);
+      const Status done = client::add_voter(work.session, *newcomer, work.deadline_ms);
       if (done.ok()) {
         removed = true;
         continue;

@@ -8,36 +8,21 @@
 #include "cli/output/json.h"
 #include "cli/output/table.h"
 #include "client/admin/cluster_state.h"
+#include "client/admin/configs.h"
+#include "client/admin/log_dirs.h"
 #include "meta/options.h"
-#include "wire/messages/describe_configs.h"
-#include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::cli {
 namespace {
 
-constexpr size_t kTopicsPerRequest = 1'000;
-constexpr int8_t kTopicKind = 2;
-
 /// min.insync.replicas of every topic.
 Result<std::map<std::string, int64_t>> min_isrs(Session& session, const client::ClusterView& view) {
+  std::vector<std::string> names;
+  for (const auto& [name, topic] : view.topics()) names.push_back(name);
+  TRY_ASSIGN(const auto values, client::config_of_topics(session, names, "min.insync.replicas"));
   std::map<std::string, int64_t> out;
-  auto topic = view.topics().begin();
-  while (topic != view.topics().end()) {
-    wire::DescribeConfigsRequest request;
-    for (; topic != view.topics().end() && request.resources.size() < kTopicsPerRequest; ++topic) {
-      auto& r = request.resources.emplace_back();
-      r.resource_type = kTopicKind;
-      r.resource_name = topic->first;
-      r.configuration_keys = std::vector<std::string>{"min.insync.replicas"};
-    }
-    TRY_ASSIGN(const auto answer,
-               session.call<wire::DescribeConfigsRequest>(client::Target::any(), std::move(request)));
-    for (const auto& r : answer.results) {
-      for (const auto& c : r.configs) {
-        const auto value = meta::parse_config_int(c.value.value_or(""));
-        if (value.ok()) out[r.resource_name] = *value;
-      }
-    }
+  for (const auto& [name, text] : values) {
+    if (const auto value = meta::parse_config_int(text); value.ok()) out[name] = *value;
   }
   return out;
 }
@@ -94,13 +79,10 @@ struct Room {
 
 Room room_of(Session& session, int32_t broker) {
   Room out;
-  wire::DescribeLogDirsRequest request;
-  request.topics.emplace();  // no topics: only the directories
-  const auto answer =
-      session.call<wire::DescribeLogDirsRequest>(client::Target::broker(broker), std::move(request));
+  const auto answer = client::describe_log_dirs(session, broker, client::PartitionsByTopic());
   if (!answer.ok()) return out;
   out.known = true;
-  for (const auto& d : answer->results) {
+  for (const auto& d : *answer) {
     if (d.error_code != 0) {
       ++out.failed_directories;
       continue;

@@ -9,9 +9,8 @@
 #include "cli/arguments.h"
 #include "cli/output/json.h"
 #include "cli/output/table.h"
+#include "client/admin/group_changes.h"
 #include "client/admin/group_description.h"
-#include "client/offsets.h"
-#include "wire/messages/delete_groups.h"
 
 namespace millrace::cli {
 namespace {
@@ -141,26 +140,12 @@ ExitCode run(const GroupDelete& options, const CommandContext& context) {
   ExitCode code = ExitCode::ok;
   Table table({{"group", "GROUP"}, {"deleted", "DELETED"}});
   for (const std::string& name : options.groups) {
-    wire::DeleteGroupsRequest request;
-    request.groups_names = {name};
-    const auto response = (*session)->call<wire::DeleteGroupsRequest>(
-        client::Target::coordinator(name), std::move(request), [](const wire::DeleteGroupsResponse& r) {
-          return r.results.empty() ? ErrorCode::none : error_from_wire(r.results[0].error_code);
-        });
-    Error error(ErrorCode::none);
-    if (!response.ok()) {
-      error = response.error();
-    } else if (response->results.empty()) {
-      error = Error(ErrorCode::corrupt, "the broker's response is empty");
-    } else if (response->results[0].error_code != 0) {
-      error = Error(error_from_wire(response->results[0].error_code),
-                    response->results[0].error_message.value_or(""));
-    }
-    if (error.code == ErrorCode::none) {
+    const Status deleted = client::delete_group(**session, name);
+    if (deleted.ok()) {
       table.add({name, true});
       continue;
     }
-    const ExitCode one = fail_about("group " + name, error);
+    const ExitCode one = fail_about("group " + name, deleted.error());
     if (code == ExitCode::ok) code = one;
   }
   if (table.size() == 0) return code;
@@ -199,62 +184,14 @@ Result<std::set<TopicPartition>> partitions_to_reset(Session& session, const Gro
   return out;
 }
 
-/// The new offset of every partition.
-Result<std::map<TopicPartition, int64_t>> new_offsets(Session& session, const GroupResetOffsets& options,
-                                                      const std::set<TopicPartition>& partitions,
-                                                      const client::GroupOffsets& committed) {
-  std::map<TopicPartition, int64_t> earliest;
-  std::map<TopicPartition, int64_t> latest;
-  std::map<TopicPartition, int64_t> asked;
-  int64_t timestamp = options.to_earliest ? client::kEarliest : client::kLatest;
-  if (!options.to_timestamp.empty()) {
-    TRY_ASSIGN(timestamp, parse_time(options.to_timestamp, session.wall_ms()));
-  }
-  for (const TopicPartition& where : partitions) {
-    earliest[where] = client::kEarliest;
-    latest[where] = client::kLatest;
-    asked[where] = timestamp;
-  }
-  TRY_ASSIGN(const client::PartitionOffsets starts, offsets_at(session, earliest));
-  TRY_ASSIGN(const client::PartitionOffsets ends, offsets_at(session, latest));
-  client::PartitionOffsets found;
-  if (!options.to_timestamp.empty()) {
-    TRY_ASSIGN(found, offsets_at(session, asked));
-  }
-  std::map<TopicPartition, int64_t> out;
-  for (const TopicPartition& where : partitions) {
-    const auto start = starts.find(where);
-    const auto end = ends.find(where);
-    for (const auto& [at, all] : {std::pair{start, &starts}, std::pair{end, &ends}}) {
-      if (at == all->end())
-        return Error(ErrorCode::leader_not_available, to_string(where) + " has no offsets");
-      if (at->second.error != ErrorCode::none) return Error(at->second.error, to_string(where));
-    }
-    int64_t target = options.to_earliest ? start->second.offset : end->second.offset;
-    if (options.to_offset >= 0) target = options.to_offset;
-    if (!options.to_timestamp.empty()) {
-      const auto at = found.find(where);
-      if (at == found.end())
-        return Error(ErrorCode::leader_not_available,
-                     to_string(where) + ": the offset for the timestamp could not be requested");
-      if (at->second.error != ErrorCode::none) return Error(at->second.error, to_string(where));
-      if (at->second.offset >= 0) target = at->second.offset;  // else all records are older
-    }
-    if (options.shifts) {
-      const auto now = committed.find(where);
-      if (now == committed.end() || now->second.offset < 0) {
-        return Error(ErrorCode::invalid_argument,
-                     "cannot shift " + to_string(where) + ": it has no committed offset");
-      }
-      // The result is limited to the log below. The shift is limited first, so that the sum cannot overflow.
-      const int64_t room_up = end->second.offset - now->second.offset;
-      const int64_t room_down = start->second.offset - now->second.offset;
-      target = now->second.offset +
-               std::clamp(options.shift_by, std::min(room_down, room_up), std::max(room_down, room_up));
-    }
-    out[where] = std::clamp(target, start->second.offset, std::max(start->second.offset, end->second.offset));
-  }
-  return out;
+Result<client::OffsetReset> reset_of(const GroupResetOffsets& options, int64_t wall_ms) {
+  using Kind = client::OffsetReset::Kind;
+  if (options.shifts) return client::OffsetReset{Kind::shift, options.shift_by};
+  if (options.to_offset >= 0) return client::OffsetReset{Kind::offset, options.to_offset};
+  if (options.to_timestamp.empty())
+    return client::OffsetReset{options.to_earliest ? Kind::earliest : Kind::latest};
+  TRY_ASSIGN(const int64_t timestamp, parse_time(options.to_timestamp, wall_ms));
+  return client::OffsetReset{Kind::timestamp, timestamp};
 }
 
 }  // namespace
@@ -276,18 +213,15 @@ ExitCode run(const GroupResetOffsets& options, const CommandContext& context) {
   if (!committed.ok()) return fail(committed.error());
   const auto partitions = partitions_to_reset(**session, options, *committed);
   if (!partitions.ok()) return fail(partitions.error());
-  const auto offsets = new_offsets(**session, options, *partitions, *committed);
+  const auto how = reset_of(options, (*session)->wall_ms());
+  if (!how.ok()) return fail(how.error());
+  const auto offsets = client::plan_offset_reset(**session, *how, *partitions, *committed);
   if (!offsets.ok()) return fail(offsets.error());
 
   ExitCode code = ExitCode::ok;
   std::map<TopicPartition, ErrorCode> outcome;
   if (options.execute) {
-    const auto done = (*session)->wait<std::map<TopicPartition, ErrorCode>>([&](auto then) {
-      client::GroupIdentity identity;
-      identity.group = options.group;
-      client::commit_offsets((*session)->client(), identity, *offsets, (*session)->timeout_ms(),
-                             std::move(then));
-    });
+    const auto done = client::set_group_offsets(**session, options.group, *offsets);
     if (!done.ok()) return fail(done.error());
     outcome = *done;
   }

@@ -1,226 +1,55 @@
 // `millrace group explain`: reads a group's offsets twice, and gives a reason for the lag of each partition.
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <cmath>
-
 #include "cli/monitoring/monitoring_commands.h"
-#include "cli/monitoring/reports.h"
 #include "cli/output/json.h"
-#include "client/admin/group_description.h"
+#include "cli/output/table.h"
+#include "client/admin/lag.h"
 
 namespace millrace::cli {
 namespace {
 
-struct LagReason {
-  const char* name;
-  const char* meaning;
-};
-constexpr LagReason kLagUnavailable{
-    "unavailable",
-    "The partition has no leader, or the leader does not answer. See \"millrace cluster status\"."};
-constexpr LagReason kLagRebalancing{
-    "rebalancing",
-    "The group is assigning its partitions. Look for members that restart or exceed max.poll.interval.ms."};
-constexpr LagReason kLagNoMember{
-    "no_member", "No member has the partition. Start a consumer that subscribes to the topic."};
-constexpr LagReason kLagOpenTransaction{
-    "open_transaction",
-    "read_committed consumers wait for the end of a transaction. See \"millrace transaction list\"."};
-constexpr LagReason kLagThrottled{
-    "throttled", "The partition's leader delays this client because of a quota. See \"millrace quota\"."};
-constexpr LagReason kLagNoCommit{
-    "no_commit", "The group has never committed an offset for the partition, so its lag is unknown."};
-constexpr LagReason kLagNotPolling{"not_polling",
-                                   "The member is alive but commits no progress: it is stuck or paused, or "
-                                   "commits less often than --seconds."};
-constexpr LagReason kLagHotPartition{
-    "hot_partition",
-    "The partition gets at least three times the average of the topic's others. Check the producers' keys."};
-constexpr LagReason kLagSlow{
-    "slow",
-    "Records arrive at least as fast as the member processes them. Add members, or make them faster."};
-constexpr LagReason kLagCatchingUp{"catching_up", "The lag is shrinking."};
-
-/// One partition of a group at one time. -1: unknown.
-struct LagReading {
-  int64_t committed = -1;
-  int64_t last_stable = -1;
-  int64_t end = -1;
-  int32_t leader = -1;
-  std::map<std::string, std::string> owners;  // client ids by member id; several only in a share group
-};
-
-struct GroupReading {
-  client::GroupDescription group;
-  std::map<client::TopicPartition, LagReading> partitions;  // all partitions of the group's topics
-  int64_t mono_ms = 0;
-
-  bool rebalances() const { return group.state != "Stable" && group.state != "Empty"; }
-};
-
-Result<GroupReading> read_group_lag(Session& session, const std::string& name) {
-  GroupReading out;
-  TRY_ASSIGN(out.group, describe_group(session, name));
-  out.mono_ms = session.mono_ms();
-  std::map<std::string, std::map<int32_t, LagReading>> topics;
-  for (const auto& [at, c] : out.group.offsets) topics[at.topic][at.partition].committed = c.offset;
-  for (const auto& m : out.group.members) {
-    for (const auto& at : m.partitions) topics[at.topic][at.partition].owners[m.member_id] = m.client_id;
-  }
-  std::vector<std::string> names;
-  for (const auto& [topic, unused] : topics) names.push_back(topic);
-  TRY_ASSIGN(const client::ClusterView view, session.metadata(names));
-  std::map<client::TopicPartition, int64_t> wanted;
-  for (const std::string& topic : names) {
-    if (view.topic(topic) == nullptr) continue;  // deleted
-    for (const client::PartitionInfo& p : view.topic(topic)->partitions) {
-      topics[topic][p.id].leader = p.leader;
-      out.partitions[{topic, p.id}] = topics[topic][p.id];
-      if (p.leader >= 0) wanted[{topic, p.id}] = client::kLatest;
-    }
-  }
-  if (wanted.empty()) return out;
-  // The end is read first: a last stable offset that is below it afterwards shows an open transaction.
-  for (const bool stable : {false, true}) {
-    TRY_ASSIGN(const client::PartitionOffsets offsets, offsets_at(session, wanted, stable));
-    for (const auto& [at, found] : offsets) {
-      LagReading& r = out.partitions[at];
-      if (found.error == ErrorCode::none) (stable ? r.last_stable : r.end) = found.offset;
-    }
-  }
-  return out;
-}
-
-/// For each leader, the client ids whose fetches it has recently throttled.
-std::map<int32_t, std::set<std::string>> throttled_consumers(Session& session, const GroupReading& reading) {
-  std::map<int32_t, std::set<std::string>> out;
-  for (const auto& [at, r] : reading.partitions) {
-    if (r.leader < 0 || r.owners.empty() || !out.try_emplace(r.leader).second) continue;
-    const Result<std::string> text = read_report(session, r.leader, kMetricsReport);
-    if (!text.ok()) {
-      complain(
-          fmt::format("throttling on broker {} cannot be checked ({})", r.leader, error_name(text.code())));
-      continue;
-    }
-    for (const auto& [labels, seconds] :
-         MetricsPage(*text).series("millrace_quota_client_throttle_seconds")) {
-      MetricsPage::LabelValues of = labels;
-      if (of["quota"] == "consumer_byte_rate" || of["quota"] == "request_percentage")
-        out[r.leader].insert(of["client_id"]);
-    }
-  }
-  return out;
-}
-
-struct LagEvidence {
-  const LagReading& first;
-  const LagReading& second;
-  bool rebalancing = false;
-  bool throttled = false;
-  bool hot = false;
-
-  int64_t produced() const { return first.end < 0 ? 0 : std::max<int64_t>(second.end - first.end, 0); }
-  int64_t consumed() const {
-    return first.committed < 0 || second.committed < first.committed ? 0 : second.committed - first.committed;
-  }
-
-  /// nullptr: the group keeps up.
-  const LagReason* reason() const {
-    if (second.end < 0) return &kLagUnavailable;
-    const bool moved = second.committed != first.committed;
-    // One offset may remain for ever: some clients do not commit the marker that ends a transaction.
-    const auto reached = [this](int64_t offset) {
-      return std::max<int64_t>(second.committed, 0) >= offset - 1;
-    };
-    if (reached(first.end < 0 ? second.end : first.end)) return nullptr;
-    if (first.owners != second.owners || (rebalancing && (!moved || second.owners.empty())))
-      return &kLagRebalancing;
-    if (second.owners.empty() && !moved) return &kLagNoMember;
-    if (second.last_stable >= 0 && second.last_stable < first.end && second.committed <= second.last_stable &&
-        reached(second.last_stable))
-      return &kLagOpenTransaction;
-    if (throttled) return &kLagThrottled;
-    if (second.committed < 0) return &kLagNoCommit;
-    if (!moved) return &kLagNotPolling;
-    if (consumed() > produced() || produced() == 0) return &kLagCatchingUp;
-    return hot ? &kLagHotPartition : &kLagSlow;
-  }
-};
-
-struct LagExplanation {
-  Table table{{{"topic", "TOPIC"},
+Table table_of_lag(const client::LagExplanation& found) {
+  Table table({{"topic", "TOPIC"},
                {"partition", "PARTITION"},
                {"lag", "LAG"},
                {"produced_per_s", "PRODUCED/s"},
                {"consumed_per_s", "CONSUMED/s"},
                {"client_id", "CLIENT"},
-               {"reason", "REASON"}}};
-  std::map<std::string, std::string> reasons;  // those in the table, with their meanings
-  int64_t total = 0;
-};
-
-LagExplanation explain_lag(GroupReading first, const GroupReading& second,
-                           std::map<int32_t, std::set<std::string>> throttled) {
-  constexpr int64_t kHotFactor = 3;
-  std::map<std::string, int64_t> produced, partitions;  // by topic
-  for (const auto& [at, now] : second.partitions) {
-    produced[at.topic] += LagEvidence{first.partitions[at], now}.produced();
-    ++partitions[at.topic];
+               {"reason", "REASON"}});
+  for (const auto& [at, p] : found.partitions) {
+    table.add({at.topic, int64_t{at.partition}, p.lag ? Cell(*p.lag) : Cell(), p.produced_per_s,
+               p.consumed_per_s, p.clients.empty() ? Cell() : Cell(p.clients),
+               p.reason.empty() ? Cell() : Cell(p.reason)});
   }
-  const auto per_second = [&](int64_t records) -> int64_t {
-    return std::llround(static_cast<double>(records) * 1000 /
-                        static_cast<double>(second.mono_ms - first.mono_ms));
-  };
-  LagExplanation out;
-  for (const auto& [at, now] : second.partitions) {
-    if (now.committed < 0 && now.owners.empty()) continue;
-    LagEvidence e{first.partitions[at], now, first.rebalances() || second.rebalances()};
-    const int64_t others = partitions[at.topic] - 1;
-    e.hot = others > 0 && e.produced() * others >= kHotFactor * (produced[at.topic] - e.produced());
-    std::string clients;
-    for (const auto& [member, client_id] : now.owners) {
-      e.throttled = e.throttled || throttled[now.leader].contains(client_id);
-      clients += (clients.empty() ? "" : ",") + client_id;
-    }
-    Cell lag;
-    if (now.committed >= 0 && now.end >= 0) {
-      lag = second.group.lag(at, now.end);
-      out.total += std::get<int64_t>(lag);
-    }
-    const LagReason* why = e.reason();
-    if (why != nullptr) out.reasons[why->name] = why->meaning;
-    out.table.add({at.topic, int64_t{at.partition}, lag, per_second(e.produced()), per_second(e.consumed()),
-                   clients.empty() ? Cell() : Cell(clients),
-                   why == nullptr ? Cell() : Cell(std::string(why->name))});
-  }
-  // During its first rebalance a group has neither offsets nor assignments.
-  if (out.table.size() == 0 && second.rebalances())
-    out.reasons[kLagRebalancing.name] = kLagRebalancing.meaning;
-  return out;
+  return table;
 }
 
 Status explain_group(const GroupExplain& options, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  TRY_ASSIGN(GroupReading first, read_group_lag(*session, options.group));
+  TRY_ASSIGN(client::GroupReading first, client::read_group_lag(*session, options.group));
   progress(fmt::format("watching the group for {} s", options.seconds));
   const Status waited = session->pause(static_cast<int64_t>(options.seconds * 1000));
   progress("");
   if (!waited.ok()) return waited;
-  TRY_ASSIGN(const GroupReading second, read_group_lag(*session, options.group));
-  const LagExplanation found = explain_lag(std::move(first), second, throttled_consumers(*session, second));
+  TRY_ASSIGN(const client::GroupReading second, client::read_group_lag(*session, options.group));
+  const client::Throttling throttling = client::read_throttling(*session, second);
+  for (const auto& [broker, code] : throttling.unknown)
+    complain(fmt::format("throttling on broker {} cannot be checked ({})", broker, error_name(code)));
+  const client::LagExplanation found = client::explain_lag(std::move(first), second, throttling);
+  const Table table = table_of_lag(found);
   if (context.output == Output::json) {
     Json json = Json::object();
     json["group"] = options.group;
     json["state"] = second.group.state;
     json["known_lag"] = found.total;
     json["reasons"] = found.reasons;
-    json["partitions"] = json_of(found.table);
+    json["partitions"] = json_of(table);
     return print(render_json(json));
   }
   std::string text =
       fmt::format("{}  {}  {} members  lag {}\n{}\n", printable(options.group), printable(second.group.state),
-                  second.group.members.size(), found.total, found.table.text());
+                  second.group.members.size(), found.total, table.text());
   for (const auto& [name, meaning] : found.reasons) text += fmt::format("{}: {}\n", name, meaning);
   return print(found.reasons.empty() ? text + "No partition is behind.\n" : text);
 }

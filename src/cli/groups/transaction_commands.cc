@@ -4,154 +4,15 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <map>
-#include <set>
 
 #include "cli/output/json.h"
 #include "cli/output/table.h"
-#include "client/topic_partition.h"
-#include "wire/messages/describe_producers.h"
-#include "wire/messages/describe_transactions.h"
-#include "wire/messages/init_producer_id.h"
-#include "wire/messages/list_transactions.h"
-#include "wire/messages/write_txn_markers.h"
+#include "client/admin/transactions.h"
 
 namespace millrace::cli {
 namespace {
 
-using client::TopicPartition;
-using DescribedTransaction = wire::DescribeTransactionsResponse::TransactionState;
-
-constexpr const char* kTransactionStateTopic = "__transaction_state";
-
-struct ListedTransaction {
-  int32_t coordinator = -1;
-  int64_t producer_id = -1;
-  std::string state;
-};
-using ListedTransactions = std::map<std::string, ListedTransaction>;  // by transactional id
-
-/// The producers with an open transaction, by partition and first offset of the transaction.
-using OpenTransactions =
-    std::map<std::pair<TopicPartition, int64_t>, wire::DescribeProducersResponse::ProducerState>;
-
-/// Sends `request` to every coordinator, because each one lists only its own ids.
-Result<ListedTransactions> list_transactions(Session& session, const wire::ListTransactionsRequest& request) {
-  TRY_ASSIGN(const auto brokers, session.coordinators(kTransactionStateTopic));
-  const auto error_of = [](const wire::ListTransactionsResponse& r) { return error_from_wire(r.error_code); };
-  ListedTransactions out;
-  for (const int32_t id : brokers) {
-    TRY_ASSIGN(const auto response, session.call(client::Target::broker(id), request, error_of));
-    if (response.error_code != 0)
-      return Error(error_of(response), fmt::format("transactions of broker {}", id));
-    if (!response.unknown_state_filters.empty()) {
-      return Error(ErrorCode::invalid_argument,
-                   "there is no transaction state " + response.unknown_state_filters[0]);
-    }
-    for (const auto& t : response.transaction_states)
-      out[t.transactional_id] = {id, t.producer_id, t.transaction_state};
-  }
-  return out;
-}
-
-Result<DescribedTransaction> describe_transaction(Session& session, const std::string& id) {
-  wire::DescribeTransactionsRequest request;
-  request.transactional_ids = {id};
-  const auto error_of = [](const wire::DescribeTransactionsResponse& r) {
-    return r.transaction_states.empty() ? ErrorCode::corrupt
-                                        : error_from_wire(r.transaction_states[0].error_code);
-  };
-  TRY_ASSIGN(auto response, session.call(client::Target::transaction_coordinator(id), request, error_of));
-  if (error_of(response) != ErrorCode::none) return Error(error_of(response), "transactional id " + id);
-  return std::move(response.transaction_states[0]);
-}
-
-ErrorCode first_partition_error(const auto& topics) {
-  for (const auto& topic : topics) {
-    for (const auto& p : topic.partitions) {
-      if (p.error_code != 0) return error_from_wire(p.error_code);
-    }
-  }
-  return ErrorCode::none;
-}
-
-/// Asks the leaders of `partitions`. Fails if one of them cannot answer.
-Result<OpenTransactions> open_transactions(Session& session, const client::ClusterView& view,
-                                           const std::set<TopicPartition>& partitions) {
-  std::map<int32_t, wire::DescribeProducersRequest> requests;
-  for (const TopicPartition& where : partitions) {
-    const client::TopicInfo* topic = view.topic(where.topic);
-    const client::PartitionInfo* info = topic == nullptr ? nullptr : topic->partition(where.partition);
-    if (info == nullptr)
-      return Error(ErrorCode::unknown_topic_or_partition, "there is no partition " + to_string(where));
-    if (info->leader < 0) return Error(ErrorCode::leader_not_available, to_string(where) + " has no leader");
-    auto& topics = requests[info->leader].topics;
-    if (topics.empty() || topics.back().name != where.topic) topics.emplace_back().name = where.topic;
-    topics.back().partition_indexes.push_back(where.partition);
-  }
-  const auto error_of = [](const wire::DescribeProducersResponse& r) {
-    return first_partition_error(r.topics);
-  };
-  OpenTransactions out;
-  for (const auto& [leader, request] : requests) {
-    TRY_ASSIGN(const auto response, session.call(client::Target::broker(leader), request, error_of));
-    if (error_of(response) != ErrorCode::none)
-      return Error(error_of(response), fmt::format("producers on broker {}", leader));
-    for (const auto& topic : response.topics) {
-      for (const auto& p : topic.partitions) {
-        for (const auto& producer : p.active_producers) {
-          if (producer.current_txn_start_offset < 0) continue;
-          out[{{topic.name, p.partition_index}, producer.current_txn_start_offset}] = producer;
-        }
-      }
-    }
-  }
-  return out;
-}
-
-/// The leader epoch of each partition of `__transaction_state`.
-Result<std::vector<int32_t>> coordinator_epochs(Session& session) {
-  TRY_ASSIGN(const client::ClusterView view,
-             session.metadata(std::vector<std::string>{kTransactionStateTopic}));
-  std::vector<int32_t> out;
-  if (const client::TopicInfo* topic = view.topic(kTransactionStateTopic)) {
-    for (const client::PartitionInfo& p : topic->partitions) out.push_back(p.leader_epoch);
-  }
-  return out;
-}
-
-/// Those of `open` that no coordinator will end.
-Result<OpenTransactions> hanging_among(Session& session, const client::ClusterView& view,
-                                       const OpenTransactions& open) {
-  if (open.empty()) return OpenTransactions{};
-  wire::ListTransactionsRequest request;
-  for (const auto& [place, producer] : open) request.producer_id_filters.push_back(producer.producer_id);
-  // A coordinator that moves can be missing in the list, and its transactions would seem to hang.
-  TRY_ASSIGN(const auto epochs_before, coordinator_epochs(session));
-  TRY_ASSIGN(const ListedTransactions listed, list_transactions(session, request));
-  TRY_ASSIGN(const auto epochs_after, coordinator_epochs(session));
-  if (epochs_before != epochs_after)
-    return Error(ErrorCode::not_coordinator, "a coordinator has just moved; try again");
-
-  std::set<std::pair<TopicPartition, int64_t>> coordinated;  // partition and producer id
-  for (const auto& [id, entry] : listed) {
-    TRY_ASSIGN(const DescribedTransaction t, describe_transaction(session, id));
-    for (const auto& topic : t.topics) {
-      for (const int32_t p : topic.partitions)
-        coordinated.emplace(TopicPartition{topic.topic, p}, t.producer_id);
-    }
-  }
-  // A transaction may have ended before its coordinator answered, so the leaders are asked again.
-  std::set<TopicPartition> partitions;
-  for (const auto& [place, producer] : open) partitions.insert(place.first);
-  TRY_ASSIGN(OpenTransactions hanging, open_transactions(session, view, partitions));
-  std::erase_if(hanging, [&](const auto& entry) {
-    return !open.contains(entry.first) || coordinated.contains({entry.first.first, entry.second.producer_id});
-  });
-  return hanging;
-}
-
-Table table_of_hanging(const OpenTransactions& hanging) {
+Table table_of_hanging(const client::OpenTransactions& hanging) {
   Table table({{"topic", "TOPIC"},
                {"partition", "PARTITION"},
                {"start_offset", "START OFFSET"},
@@ -163,61 +24,6 @@ Table table_of_hanging(const OpenTransactions& hanging) {
                int64_t{p.producer_epoch}, p.last_timestamp < 0 ? Cell() : Cell(utc_time(p.last_timestamp))});
   }
   return table;
-}
-
-/// Takes the id over as a new producer would. The coordinator aborts the transaction in all partitions.
-Result<Table> abort_by_fencing(Session& session, const std::string& id) {
-  TRY_ASSIGN(const DescribedTransaction t, describe_transaction(session, id));
-  if (t.transaction_state != "Ongoing") {
-    return Error(ErrorCode::invalid_txn_state,
-                 id + " has no open transaction: its state is " + t.transaction_state);
-  }
-  wire::InitProducerIdRequest request;
-  request.transactional_id = id;
-  request.transaction_timeout_ms = t.transaction_timeout_ms;
-  const auto error_of = [](const wire::InitProducerIdResponse& r) { return error_from_wire(r.error_code); };
-  TRY_ASSIGN(const auto response,
-             session.call(client::Target::transaction_coordinator(id), request, error_of));
-  if (response.error_code != 0) return Error(error_of(response), "transactional id " + id);
-  Table table({{"transactional_id", "TRANSACTIONAL ID"}, {"producer_id", "PRODUCER"}, {"fenced", "FENCED"}});
-  table.add({id, t.producer_id, true});
-  return table;
-}
-
-/// Writes an abort marker to one partition. That would split a transaction that its producer can still commit,
-/// and Apache Kafka does not prevent it, so this function checks first that the transaction hangs.
-Result<Table> abort_by_marker(Session& session, const TopicPartition& where, int64_t start_offset) {
-  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>{where.topic}));
-  TRY_ASSIGN(OpenTransactions open, open_transactions(session, view, {where}));
-  std::erase_if(open, [&](const auto& entry) { return entry.first.second != start_offset; });
-  if (open.empty()) {
-    return Error(ErrorCode::not_found, fmt::format("no open transaction starts at offset {} of {}",
-                                                   start_offset, to_string(where)));
-  }
-  TRY_ASSIGN(const OpenTransactions hanging, hanging_among(session, view, open));
-  if (hanging.empty()) {
-    return Error(ErrorCode::invalid_txn_state,
-                 fmt::format("the transaction of producer {} does not hang; abort it by its transactional id",
-                             open.begin()->second.producer_id));
-  }
-  const auto& producer = hanging.begin()->second;
-  wire::WriteTxnMarkersRequest request;
-  auto& marker = request.markers.emplace_back();
-  marker.producer_id = producer.producer_id;
-  marker.producer_epoch = static_cast<int16_t>(producer.producer_epoch);
-  marker.transaction_result = false;
-  marker.coordinator_epoch =
-      std::max(0, producer.coordinator_epoch);  // -1 before the producer's first marker
-  marker.topics.emplace_back().name = where.topic;
-  marker.topics.back().partition_indexes = {where.partition};
-  const auto error_of = [](const wire::WriteTxnMarkersResponse& r) {
-    return r.markers.empty() ? ErrorCode::corrupt : first_partition_error(r.markers[0].topics);
-  };
-  TRY_ASSIGN(const auto response,
-             session.call(client::Target::leader(where.topic, where.partition), request, error_of));
-  if (error_of(response) != ErrorCode::none)
-    return Error(error_of(response), "abort marker for " + to_string(where));
-  return table_of_hanging(hanging);
 }
 
 /// Connects and prints the table that `make` returns. In text output, `if_empty` replaces an empty table.
@@ -239,9 +45,7 @@ ExitCode print_table_of(const CommandContext& context, std::string_view if_empty
 
 ExitCode run(const TransactionList& options, const CommandContext& context) {
   return print_table_of(context, "no transactional ids found", [&](Session& session) -> Result<Table> {
-    wire::ListTransactionsRequest request;
-    request.state_filters = options.states;
-    TRY_ASSIGN(const ListedTransactions listed, list_transactions(session, request));
+    TRY_ASSIGN(const auto listed, client::list_transactions(session, options.states));
     Table table({{"transactional_id", "TRANSACTIONAL ID"},
                  {"state", "STATE"},
                  {"producer_id", "PRODUCER"},
@@ -264,7 +68,7 @@ ExitCode run(const TransactionDescribe& options, const CommandContext& context) 
                {"partitions", "PARTITIONS"}});
   std::vector<Json> partitions;  // of each row: in JSON they are a list
   for (const std::string& id : options.ids) {
-    const auto t = describe_transaction(**session, id);
+    const auto t = client::describe_transaction(**session, id);
     if (!t.ok()) {
       const ExitCode one = fail(t.error());
       if (code == ExitCode::ok) code = one;
@@ -299,27 +103,23 @@ ExitCode run(const TransactionAbort& options, const CommandContext& context) {
                       "specify either a transactional id, or --topic, --partition and --start-offset"));
   }
   if (const Status s = confirm(options.yes, "aborting a transaction"); !s.ok()) return fail(s.error());
-  return print_table_of(context, {}, [&](Session& session) {
-    return options.id.empty()
-               ? abort_by_marker(session, {options.topic, options.partition}, options.start_offset)
-               : abort_by_fencing(session, options.id);
+  return print_table_of(context, {}, [&](Session& session) -> Result<Table> {
+    if (options.id.empty()) {
+      TRY_ASSIGN(const auto aborted,
+                 client::abort_by_marker(session, {options.topic, options.partition}, options.start_offset));
+      return table_of_hanging(aborted);
+    }
+    TRY_ASSIGN(const int64_t producer_id, client::abort_by_fencing(session, options.id));
+    Table table(
+        {{"transactional_id", "TRANSACTIONAL ID"}, {"producer_id", "PRODUCER"}, {"fenced", "FENCED"}});
+    table.add({options.id, producer_id, true});
+    return table;
   });
 }
 
 ExitCode run(const TransactionFindHanging& options, const CommandContext& context) {
   return print_table_of(context, "no transaction hangs", [&](Session& session) -> Result<Table> {
-    TRY_ASSIGN(const client::ClusterView view,
-               session.metadata(options.topics.empty() ? std::nullopt : std::optional(options.topics)));
-    for (const std::string& name : options.topics) {
-      if (view.topic(name) == nullptr)
-        return Error(ErrorCode::unknown_topic_or_partition, "there is no topic " + name);
-    }
-    std::set<TopicPartition> partitions;
-    for (const auto& [name, topic] : view.topics()) {
-      for (const client::PartitionInfo& p : topic.partitions) partitions.insert({name, p.id});
-    }
-    TRY_ASSIGN(const OpenTransactions open, open_transactions(session, view, partitions));
-    TRY_ASSIGN(const OpenTransactions hanging, hanging_among(session, view, open));
+    TRY_ASSIGN(const auto hanging, client::find_hanging_transactions(session, options.topics));
     return table_of_hanging(hanging);
   });
 }

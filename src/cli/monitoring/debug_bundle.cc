@@ -17,12 +17,12 @@
 #include "cli/groups/group_commands.h"
 #include "cli/groups/transaction_commands.h"
 #include "cli/monitoring/monitoring_commands.h"
-#include "cli/monitoring/reports.h"
 #include "cli/output/json.h"
 #include "cli/topics/config_commands.h"
 #include "cli/topics/partition_commands.h"
 #include "cli/topics/topic_commands.h"
 #include "client/admin/cluster_state.h"
+#include "client/admin/reports.h"
 #include "io/posix_clock.h"
 #include "millrace/version.h"
 
@@ -136,7 +136,7 @@ class BundleContents {
     const auto read_all = [&](std::string_view report, std::string_view file) {
       for (const int32_t id : alive) {
         const std::string name = fmt::format("broker-{}/{}", id, file);
-        if (const Result<std::string> text = read_report(*session, id, report); text.ok()) {
+        if (const Result<std::string> text = client::read_report(*session, id, report); text.ok()) {
           files_[name] = fmt::format("# read at {}\n{}", utc_time(session->wall_ms()), *text);
         } else {
           note(name, error_name(text.code()));

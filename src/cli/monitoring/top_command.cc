@@ -6,12 +6,14 @@
 #include <cmath>
 
 #include "cli/monitoring/monitoring_commands.h"
-#include "cli/monitoring/reports.h"
 #include "cli/output/json.h"
 #include "client/admin/cluster_state.h"
+#include "client/admin/reports.h"
 
 namespace millrace::cli {
 namespace {
+
+using client::MetricsPage;
 
 struct BrokerReading {
   std::optional<MetricsPage> page;  // nullopt: the broker did not answer
@@ -29,7 +31,7 @@ Result<BrokerReadings> read_all_metrics(Session& session) {
   for (const auto& [id, broker] : brokers) {
     BrokerReading& reading = out[id];
     if (!broker.alive) continue;
-    const Result<std::string> text = read_report(session, id, kMetricsReport);
+    const Result<std::string> text = client::read_report(session, id, kMetricsReport);
     reading.mono_ms = session.mono_ms();
     if (text.ok()) {
       reading.page.emplace(*text);

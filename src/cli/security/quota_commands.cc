@@ -6,15 +6,10 @@
 
 #include "cli/arguments.h"
 #include "cli/output/table.h"
-#include "wire/messages/alter_client_quotas.h"
-#include "wire/messages/describe_client_quotas.h"
+#include "client/admin/quotas.h"
 
 namespace millrace::cli {
 namespace {
-
-// Match types of DescribeClientQuotas.
-constexpr int8_t kMatchName = 0;
-constexpr int8_t kMatchDefault = 1;
 
 Cell entity_cell(const security::QuotaEntity& entity, std::string_view type) {
   const auto part = entity.find(type);
@@ -26,54 +21,29 @@ Cell entity_cell(const security::QuotaEntity& entity, std::string_view type) {
 Status execute(const QuotaChange& options, const CommandContext& context) {
   if (options.entity.empty())
     return Error(ErrorCode::invalid_argument, "specify --user, --client-id, --ip or one of their defaults");
-  wire::AlterClientQuotasRequest request;
-  request.validate_only = options.dry_run;
-  auto& entry = request.entries.emplace_back();
-  for (const auto& [type, name] : options.entity) {
-    auto& part = entry.entity.emplace_back();
-    part.entity_type = type;
-    part.entity_name = name;
-  }
+  client::QuotaChanges changes;
   for (const std::string& text : options.set) {
     TRY_ASSIGN(const auto pair, parse_pair(text));
-    auto& op = entry.ops.emplace_back();
-    op.key = pair.first;
+    double value = 0;
     const char* const end = pair.second.data() + pair.second.size();
-    const auto parsed = std::from_chars(pair.second.data(), end, op.value);
+    const auto parsed = std::from_chars(pair.second.data(), end, value);
     if (parsed.ec != std::errc() || parsed.ptr != end)
       return Error(ErrorCode::invalid_argument, text + ": the value must be a number");
+    changes.emplace_back(pair.first, value);
   }
-  for (const std::string& key : options.unset) {
-    auto& op = entry.ops.emplace_back();
-    op.key = key;
-    op.remove = true;
-  }
+  for (const std::string& key : options.unset) changes.emplace_back(key, std::nullopt);
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  TRY(session->change(std::move(request), &wire::AlterClientQuotasResponse::entries));
-  return {};
+  return client::change_quotas(*session, options.entity, changes, options.dry_run);
 }
 
 Status execute(const QuotaList& options, const CommandContext& context) {
-  wire::DescribeClientQuotasRequest request;
-  for (const auto& [type, name] : options.entity) {
-    auto& component = request.components.emplace_back();
-    component.entity_type = type;
-    component.match_type = name ? kMatchName : kMatchDefault;
-    component.match = name;
-  }
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  TRY_ASSIGN(auto response, session->call(client::Target::any(), std::move(request)));
-  TRY(client::status_of_result(response));
-  if (!response.entries) response.entries.emplace();
+  TRY_ASSIGN(const auto quotas, client::describe_quotas(*session, options.entity));
   Table table(
       {{"user", "USER"}, {"client_id", "CLIENT ID"}, {"ip", "IP"}, {"key", "KEY"}, {"value", "VALUE"}});
-  for (const auto& entry : *response.entries) {
-    security::QuotaEntity entity;
-    for (const auto& part : entry.entity) entity[part.entity_type] = part.entity_name;
-    for (const auto& quota : entry.values) {
-      table.add({entity_cell(entity, security::kQuotaUser), entity_cell(entity, security::kQuotaClientId),
-                 entity_cell(entity, security::kQuotaIp), quota.key, fmt::format("{}", quota.value)});
-    }
+  for (const auto& [entity, key, value] : quotas) {
+    table.add({entity_cell(entity, security::kQuotaUser), entity_cell(entity, security::kQuotaClientId),
+               entity_cell(entity, security::kQuotaIp), key, fmt::format("{}", value)});
   }
   return print(table.render(context.output));
 }

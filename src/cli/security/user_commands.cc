@@ -6,37 +6,14 @@
 
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"
+#include "client/admin/users.h"
 #include "client/client_properties.h"
 #include "io/local_file.h"
-#include "security/sasl/scram.h"
-#include "wire/messages/alter_user_scram_credentials.h"
-#include "wire/messages/describe_user_scram_credentials.h"
 
 namespace millrace::cli {
 namespace {
 
 constexpr size_t kPasswordBytesMax = 1024;
-
-/// For each user, the iterations of each mechanism.
-using ScramUsers = std::map<std::string, std::map<security::ScramMechanism, int64_t>>;
-
-Result<ScramUsers> describe_users(Session& session) {
-  wire::DescribeUserScramCredentialsRequest request;
-  request.users.reset();
-  TRY_ASSIGN(const auto response, session.call(client::Target::any(), std::move(request)));
-  TRY(client::status_of_result(response));
-  ScramUsers users;
-  for (const auto& result : response.results) {
-    TRY(client::status_of_result(result));
-    for (const auto& info : result.credential_infos)
-      users[result.user][static_cast<security::ScramMechanism>(info.mechanism)] = info.iterations;
-  }
-  return users;
-}
-
-Error no_such_user(const std::string& name) {
-  return Error(ErrorCode::not_found, "there is no user " + name);
-}
 
 /// The first line of a file, which may be a pipe.
 Result<std::string> read_password(const std::string& path) {
@@ -74,22 +51,6 @@ Result<FileTexts> prepare_client_dir(const UserPassword& options, const std::str
                       {own.bootstrap, trusted, options.name, password, own.registry_urls});
 }
 
-// A request may name a user only once, so each mechanism needs its own.
-Status store_password(Session& session, const std::string& user, const std::string& password) {
-  for (const security::ScramMechanism mechanism : security::kScramMechanisms) {
-    wire::AlterUserScramCredentialsRequest request;
-    auto& upsertion = request.upsertions.emplace_back();
-    upsertion.name = user;
-    upsertion.mechanism = static_cast<int8_t>(mechanism);
-    upsertion.iterations = security::kScramIterationsDefault;
-    upsertion.salt = random_bytes(security::kScramSaltBytes);
-    upsertion.salted_password =
-        security::pbkdf2(hash_of(mechanism), password, upsertion.salt, upsertion.iterations);
-    TRY(session.change(std::move(request), &wire::AlterUserScramCredentialsResponse::results));
-  }
-  return {};
-}
-
 }  // namespace
 
 Status execute(const UserPassword& options, const CommandContext& context) {
@@ -97,8 +58,9 @@ Status execute(const UserPassword& options, const CommandContext& context) {
   TRY_ASSIGN(const std::string password,
              generated ? random_password() : read_password(options.password_file));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  TRY_ASSIGN(const ScramUsers users, describe_users(*session));
-  if (!options.create && !users.contains(options.name)) return no_such_user(options.name);
+  TRY_ASSIGN(const client::ScramUsers users, client::describe_users(*session));
+  if (!options.create && !users.contains(options.name))
+    return Error(ErrorCode::not_found, "there is no user " + options.name);
   if (options.create && users.contains(options.name))
     return Error(ErrorCode::duplicate_resource,
                  "the user exists; \"millrace user password\" sets a new password");
@@ -106,7 +68,7 @@ Status execute(const UserPassword& options, const CommandContext& context) {
   if (!options.client_dir.empty()) {
     TRY_ASSIGN(files, prepare_client_dir(options, password, context.connection));
   }
-  Status done = store_password(*session, options.name, password);
+  Status done = client::store_password(*session, options.name, password, random_bytes);
   if (done.code() == ErrorCode::cluster_authorization_failed) return done;
   if (done.ok() && !files.empty()) done = write_private_files(options.client_dir, files);
   // After a failure the password is printed, too. Otherwise administrators could lose their own login.
@@ -120,21 +82,12 @@ Status execute(const UserPassword& options, const CommandContext& context) {
 Status execute(const UserDelete& options, const CommandContext& context) {
   TRY(confirm(options.yes, "deleting the user " + options.name));
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  TRY_ASSIGN(const ScramUsers users, describe_users(*session));
-  if (!users.contains(options.name)) return no_such_user(options.name);
-  for (const auto& [mechanism, iterations] : users.at(options.name)) {
-    wire::AlterUserScramCredentialsRequest request;
-    auto& deletion = request.deletions.emplace_back();
-    deletion.name = options.name;
-    deletion.mechanism = static_cast<int8_t>(mechanism);
-    TRY(session->change(std::move(request), &wire::AlterUserScramCredentialsResponse::results));
-  }
-  return {};
+  return client::delete_user(*session, options.name);
 }
 
 Status execute(const UserList&, const CommandContext& context) {
   TRY_ASSIGN(const auto session, Session::open(context.connection));
-  TRY_ASSIGN(const ScramUsers users, describe_users(*session));
+  TRY_ASSIGN(const client::ScramUsers users, client::describe_users(*session));
   Table table({{"user", "USER"}, {"mechanism", "MECHANISM"}, {"iterations", "ITERATIONS"}});
   for (const auto& [user, credentials] : users) {
     for (const auto& [mechanism, iterations] : credentials)

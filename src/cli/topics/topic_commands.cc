@@ -7,11 +7,9 @@
 #include "cli/output/table.h"
 #include "cli/topics/config_commands.h"
 #include "cli/topics/topic_durability.h"
-#include "client/offsets.h"
-#include "wire/messages/create_partitions.h"
-#include "wire/messages/create_topics.h"
-#include "wire/messages/delete_records.h"
-#include "wire/messages/delete_topics.h"
+#include "client/admin/group_description.h"
+#include "client/admin/records.h"
+#include "client/admin/topics.h"
 
 namespace millrace::cli {
 namespace {
@@ -42,48 +40,37 @@ int64_t replication_factor(const client::TopicInfo& topic) {
 }  // namespace
 
 ExitCode run(const TopicCreate& options, const CommandContext& context) {
-  wire::CreateTopicsRequest request;
-  request.validate_only = options.dry_run;
-  request.timeout_ms = static_cast<int32_t>(context.connection.timeout_ms);
+  std::vector<client::NewTopic> topics;
   for (const std::string& name : options.names) {
-    auto& t = request.topics.emplace_back();
-    t.name = name;
-    t.num_partitions = options.partitions;
-    t.replication_factor = options.replication_factor;
+    topics.push_back({name, options.partitions, options.replication_factor});
     for (const std::string& text : options.configs) {
       const auto pair = parse_pair(text);
       if (!pair.ok()) return fail(pair.error());
-      auto& c = t.configs.emplace_back();
-      c.name = pair->first;
-      c.value = pair->second;
+      topics.back().configs[pair->first] = pair->second;
     }
   }
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  const auto error_of = [](const wire::CreateTopicsResponse& r) {
-    return r.topics.empty() ? ErrorCode::none : error_from_wire(r.topics[0].error_code);
-  };
-  const auto response =
-      (*session)->call<wire::CreateTopicsRequest>(client::Target::controller(), std::move(request), error_of);
-  if (!response.ok()) return fail(response.error());
+  const auto results = client::create_topics(**session, topics, options.dry_run);
+  if (!results.ok()) return fail(results.error());
   Outcome outcome;
   Table table({{"topic", "TOPIC"},
                {"topic_id", "ID"},
                {"partitions", "PARTITIONS"},
                {"replication_factor", "REPLICATION"},
                {"created", "CREATED"}});
-  for (const auto& t : response->topics) {
-    const ErrorCode code = error_from_wire(t.error_code);
+  for (const client::TopicResult& t : *results) {
+    const ErrorCode code = t.status.code();
     if (code == ErrorCode::topic_already_exists && options.if_not_exists) {
       table.add({t.name, {}, {}, {}, false});
       continue;
     }
     if (code != ErrorCode::none) {
-      outcome.add(fail_about("topic " + t.name, Error(code, t.error_message.value_or(""))));
+      outcome.add(fail_about("topic " + t.name, t.status.error()));
       continue;
     }
-    table.add({t.name, t.topic_id.is_zero() ? Cell() : Cell(t.topic_id.to_string()),
-               t.num_partitions < 0 ? Cell() : Cell(int64_t{t.num_partitions}),
+    table.add({t.name, t.id.is_zero() ? Cell() : Cell(t.id.to_string()),
+               t.partitions < 0 ? Cell() : Cell(int64_t{t.partitions}),
                t.replication_factor < 0 ? Cell() : Cell(int64_t{t.replication_factor}), !options.dry_run});
   }
   if (table.size() == 0) return outcome.code;
@@ -133,10 +120,7 @@ ExitCode run(const TopicDescribe& options, const CommandContext& context) {
     for (const size_t i : {size_t{0}, size_t{1}}) {
       auto asked = with_leader;
       for (auto& [where, timestamp] : asked) timestamp = i == 0 ? client::kEarliest : client::kLatest;
-      auto found = (*session)->wait<std::map<client::TopicPartition, client::OffsetAt>>([&](auto done) {
-        client::list_offsets((*session)->client(), asked, false, context.connection.timeout_ms,
-                             std::move(done));
-      });
+      auto found = client::offsets_at(**session, asked);
       if (!found.ok()) return fail(found.error());
       ends[i] = std::move(found).value();
     }
@@ -219,26 +203,16 @@ ExitCode run(const TopicDelete& options, const CommandContext& context) {
   if (const Status s = confirm(options.yes, "deleting topics"); !s.ok()) return fail(s.error());
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  wire::DeleteTopicsRequest request;
-  request.timeout_ms = static_cast<int32_t>(context.connection.timeout_ms);
-  request.topic_names = options.names;
-  for (const std::string& name : options.names) request.topics.emplace_back().name = name;
-  const auto error_of = [](const wire::DeleteTopicsResponse& r) {
-    const ErrorCode code = r.responses.empty() ? ErrorCode::none : error_from_wire(r.responses[0].error_code);
-    return code == ErrorCode::unknown_topic_or_partition ? ErrorCode::none : code;  // final: no retry
-  };
-  const auto response =
-      (*session)->call<wire::DeleteTopicsRequest>(client::Target::controller(), std::move(request), error_of);
-  if (!response.ok()) return fail(response.error());
+  const auto results = client::delete_topics(**session, options.names);
+  if (!results.ok()) return fail(results.error());
   Outcome outcome;
   Table table({{"topic", "TOPIC"}, {"deleted", "DELETED"}});
-  for (const auto& t : response->responses) {
-    const ErrorCode code = error_from_wire(t.error_code);
-    const std::string name = t.name.value_or(t.topic_id.to_string());
+  for (const client::TopicResult& t : *results) {
+    const ErrorCode code = t.status.code();
     if (code == ErrorCode::none || (code == ErrorCode::unknown_topic_or_partition && options.if_exists)) {
-      table.add({name, code == ErrorCode::none});
+      table.add({t.name, code == ErrorCode::none});
     } else {
-      outcome.add(fail_about("topic " + name, Error(code, t.error_message.value_or(""))));
+      outcome.add(fail_about("topic " + t.name, t.status.error()));
     }
   }
   if (table.size() == 0) return outcome.code;
@@ -248,27 +222,8 @@ ExitCode run(const TopicDelete& options, const CommandContext& context) {
 ExitCode run(const TopicAddPartitions& options, const CommandContext& context) {
   auto session = Session::open(context.connection);
   if (!session.ok()) return fail(session.error());
-  wire::CreatePartitionsRequest request;
-  request.validate_only = options.dry_run;
-  request.timeout_ms = static_cast<int32_t>(context.connection.timeout_ms);
-  auto& t = request.topics.emplace_back();
-  t.name = options.name;
-  t.count = options.total;
-  t.assignments.reset();
-  const auto error_of = [](const wire::CreatePartitionsResponse& r) {
-    const ErrorCode code = r.results.empty() ? ErrorCode::none : error_from_wire(r.results[0].error_code);
-    return code == ErrorCode::unknown_topic_or_partition ? ErrorCode::none : code;
-  };
-  const auto response = (*session)->call<wire::CreatePartitionsRequest>(client::Target::controller(),
-                                                                        std::move(request), error_of);
-  if (!response.ok()) return fail(response.error());
-  if (response->results.empty()) return fail(Error(ErrorCode::corrupt, "the broker's response is empty"));
-  const auto& r = response->results[0];
-  if (r.error_code != 0) {
-    return fail_about("topic " + options.name,
-                      Error(error_from_wire(r.error_code), r.error_message.value_or("")));
-  }
-  return ExitCode::ok;
+  const Status done = client::add_partitions(**session, options.name, options.total, options.dry_run);
+  return done.ok() ? ExitCode::ok : fail_about("topic " + options.name, done.error());
 }
 
 ExitCode run(const TopicDeleteRecords& options, const CommandContext& context) {
@@ -293,35 +248,14 @@ ExitCode run(const TopicDeleteRecords& options, const CommandContext& context) {
   Outcome outcome;
   Table table({{"topic", "TOPIC"}, {"partition", "PARTITION"}, {"start_offset", "START"}});
   for (const int32_t partition : partitions) {
-    wire::DeleteRecordsRequest request;
-    request.timeout_ms = static_cast<int32_t>(context.connection.timeout_ms);
-    auto& t = request.topics.emplace_back();
-    t.name = options.name;
-    auto& p = t.partitions.emplace_back();
-    p.partition_index = partition;
-    p.offset = before->kind == OffsetSpec::Kind::end ? -1 : before->value;
-    const auto error_of = [](const wire::DeleteRecordsResponse& r) {
-      return r.topics.empty() || r.topics[0].partitions.empty()
-                 ? ErrorCode::none
-                 : error_from_wire(r.topics[0].partitions[0].error_code);
-    };
-    const auto response = (*session)->call<wire::DeleteRecordsRequest>(
-        client::Target::leader(options.name, partition), std::move(request), error_of);
-    const std::string name = options.name + "-" + std::to_string(partition);
-    if (!response.ok()) {
-      outcome.add(fail_about(name, response.error()));
-      continue;
+    const Result<int64_t> start =
+        client::delete_records(**session, {options.name, partition},
+                               before->kind == OffsetSpec::Kind::end ? client::kLatest : before->value);
+    if (start.ok()) {
+      table.add({options.name, int64_t{partition}, *start});
+    } else {
+      outcome.add(fail_about(options.name + "-" + std::to_string(partition), start.error()));
     }
-    if (response->topics.empty() || response->topics[0].partitions.empty()) {
-      outcome.add(fail_about(name, Error(ErrorCode::corrupt, "the broker's response is empty")));
-      continue;
-    }
-    const auto& r = response->topics[0].partitions[0];
-    if (r.error_code != 0) {
-      outcome.add(fail_about(name, Error(error_from_wire(r.error_code))));
-      continue;
-    }
-    table.add({options.name, int64_t{partition}, r.low_watermark});
   }
   if (table.size() == 0) return outcome.code;
   return finish(outcome.code, print(table.render(context.output)));

@@ -6,26 +6,20 @@
 #include <set>
 #include <utility>
 
+#include "client/admin/configs.h"
+#include "client/admin/log_dirs.h"
 #include "meta/options.h"
-#include "wire/messages/describe_configs.h"
-#include "wire/messages/describe_log_dirs.h"
 
 namespace millrace::cli {
 namespace {
 
-constexpr int8_t kTopicConfigs = 2;
 constexpr char kDurabilityKey[] = "durability";
 constexpr char kMinInsyncKey[] = "min.insync.replicas";
 
 void read_configs(Session& session, const std::string& topic, TopicDurability& out) {
-  wire::DescribeConfigsRequest request;
-  auto& r = request.resources.emplace_back();
-  r.resource_type = kTopicConfigs;
-  r.resource_name = topic;
-  r.configuration_keys = {kDurabilityKey, kMinInsyncKey};
-  const auto response = session.call<wire::DescribeConfigsRequest>(client::Target::any(), std::move(request));
-  if (!response.ok() || response->results.empty()) return;
-  for (const auto& c : response->results[0].configs) {
+  const auto described = client::describe_configs(session, {.topic = topic}, {kDurabilityKey, kMinInsyncKey});
+  if (!described.ok()) return;
+  for (const auto& c : described->configs) {
     if (c.name == kDurabilityKey) out.mode = c.value;
     if (c.name != kMinInsyncKey) continue;
     if (const auto value = meta::parse_config_int(c.value.value_or("")); value.ok()) out.min_insync = *value;
@@ -52,14 +46,10 @@ TopicDurability topic_durability(Session& session, const client::TopicInfo& topi
     if (p.leader >= 0) led[p.leader].insert(p.id);
   }
   for (const auto& [leader, partitions] : led) {
-    wire::DescribeLogDirsRequest request;
-    auto& asked = request.topics.emplace().emplace_back();
-    asked.topic = topic.name;
-    asked.partitions.assign(partitions.begin(), partitions.end());
     const auto response =
-        session.call<wire::DescribeLogDirsRequest>(client::Target::broker(leader), std::move(request));
+        client::describe_log_dirs(session, leader, client::PartitionsByTopic{{topic.name, partitions}});
     if (!response.ok()) continue;
-    for (const auto& directory : response->results) {
+    for (const auto& directory : *response) {
       if (directory.sync_micros < 0) continue;
       for (const auto& t : directory.topics) {
         if (t.name != topic.name) continue;

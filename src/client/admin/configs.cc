@@ -45,6 +45,27 @@ Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
   return std::move(response.results[0]);
 }
 
+Result<std::map<std::string, std::string>> config_of_topics(Session& session,
+                                                            const std::vector<std::string>& topics,
+                                                            const std::string& key) {
+  constexpr size_t kTopicsPerRequest = 1'000;
+  std::map<std::string, std::string> out;
+  for (auto topic = topics.begin(); topic != topics.end();) {
+    wire::DescribeConfigsRequest request;
+    for (; topic != topics.end() && request.resources.size() < kTopicsPerRequest; ++topic) {
+      auto& r = request.resources.emplace_back();
+      r.resource_type = kTopicResource;
+      r.resource_name = *topic;
+      r.configuration_keys = std::vector<std::string>{key};
+    }
+    TRY_ASSIGN(const auto response, session.call(Target::any(), std::move(request)));
+    for (const auto& r : response.results) {
+      for (const auto& c : r.configs) out[r.resource_name] = c.value.value_or("");
+    }
+  }
+  return out;
+}
+
 Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
                       bool validate_only) {
   const WireResource where = wire_resource(resource);

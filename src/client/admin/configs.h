@@ -21,6 +21,11 @@ using ConfigChanges = std::vector<std::pair<std::string, std::optional<std::stri
 /// The values of `keys` (empty: of all keys), with their synonyms. Errors: the broker's code for the resource.
 Result<wire::DescribeConfigsResponse::DescribeConfigsResult> describe_configs(
     Session& session, const ConfigResource& resource, const std::vector<std::string>& keys = {});
+/// The value of one key, by topic. Leaves out the topics that the broker does not describe. Errors: those of
+/// Session::call().
+Result<std::map<std::string, std::string>> config_of_topics(Session& session,
+                                                            const std::vector<std::string>& topics,
+                                                            const std::string& key);
 /// Applies all changes or none (KIP-339). Errors: the broker's code for the resource.
 Status change_configs(Session& session, const ConfigResource& resource, const ConfigChanges& changes,
                       bool validate_only = false);

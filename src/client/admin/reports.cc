@@ -1,4 +1,4 @@
-#include "cli/monitoring/reports.h"
+#include "client/admin/reports.h"
 
 #include <algorithm>
 #include <charconv>
@@ -6,15 +6,15 @@
 
 #include "wire/messages/describe_configs.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 
 Result<std::string> read_report(Session& session, int32_t broker, std::string_view name) {
   wire::DescribeConfigsRequest request;
   request.resources.emplace_back().resource_type = kReportResource;
   request.resources.back().resource_name = name;
-  const client::CallOptions options{.timeout_ms = std::min<int64_t>(session.timeout_ms(), 5'000)};
+  const CallOptions options{.timeout_ms = std::min<int64_t>(session.timeout_ms(), 5'000)};
   const auto response = session.wait<wire::DescribeConfigsResponse>([&](auto done) {
-    session.client().call(client::Target::broker(broker), request, options, nullptr, std::move(done));
+    session.client().call(Target::broker(broker), request, options, nullptr, std::move(done));
   });
   if (!response.ok()) return response.error();
   const ErrorCode code =
@@ -94,4 +94,4 @@ void MetricsPage::add(const MetricsPage& other) {
   }
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/broker_report.h"
-#include "cli/session.h"
+#include "client/session.h"
 
-namespace millrace::cli {
+namespace millrace::client {
 
 /// Waits at most five seconds. Errors: cluster_authorization_failed, unsupported_version (the broker has no
 /// reports, like Apache Kafka), and those of Client::call().
@@ -40,4 +40,4 @@ class MetricsPage {
   std::map<std::string, Series> metrics_;
 };
 
-}  // namespace millrace::cli
+}  // namespace millrace::client

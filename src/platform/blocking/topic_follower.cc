@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "client/admin/records.h"
 #include "platform/blocking/consumer.h"
 #include "platform/blocking/without_exceptions.h"
 
@@ -108,19 +109,10 @@ Result<client::TopicInfo> TopicFollower::current_topic(int64_t timeout_ms) {
 
 Result<TopicFollower::Offsets> TopicFollower::offsets_of(const client::TopicInfo& topic, int64_t timestamp,
                                                          int64_t timeout_ms) {
-  using Found = std::map<client::TopicPartition, client::OffsetAt>;
-  Offsets out;
-  for (const client::PartitionInfo& p : topic.partitions) out[{topic_, p.id}] = timestamp;
+  client::Partitions partitions;
+  for (const client::PartitionInfo& p : topic.partitions) partitions.push_back({topic_, p.id});
   // The high watermark: an open transaction holds the last stable offset below acknowledged records.
-  const auto ask = [&](client::Done<Found> done) {
-    client::list_offsets(session_->client(), out, false, timeout_ms, std::move(done));
-  };
-  TRY_ASSIGN(const Found found, session_->wait<Found>(ask));
-  for (const auto& [where, at] : found) {
-    if (at.error != ErrorCode::none) return Error(at.error, "no offset for " + to_string(where));
-    out[where] = at.offset;
-  }
-  return out;
+  return client::log_offsets(*session_, partitions, timestamp, false, timeout_ms);
 }
 
 bool TopicFollower::reached(const Offsets& ends) const {

@@ -5,8 +5,6 @@
 #include "client/admin/topics.h"
 #include "platform/rest/v3_address.h"
 #include "security/acls/acl.h"
-#include "wire/messages/create_partitions.h"
-#include "wire/messages/create_topics.h"
 
 namespace millrace::rest {
 namespace {
@@ -95,18 +93,18 @@ Result<Resources> topic_resources(const ProxyCall& call) {
 }
 
 /// `given` maps partition ids to lists of broker ids.
-Status read_assignments(const Json& given, wire::CreateTopicsRequest::CreatableTopic& topic) {
+Status read_assignments(const Json& given, client::NewTopic& topic) {
   const Error wrong =
       problem(Problem::unprocessable, R"(replicas_assignments must have the form {"0":[1,2],"1":[2,3]})");
   if (!given.is_object()) return wrong;
   for (const auto& item : given.items()) {
     const auto partition = parse_integer(item.key(), 0, INT32_MAX);
     if (!partition || !item.value().is_array()) return wrong;
-    topic.assignments.emplace_back().partition_index = static_cast<int32_t>(*partition);
+    std::vector<int32_t>& brokers = topic.assignments[static_cast<int32_t>(*partition)];
     for (const Json& id : item.value()) {
       const auto broker = parse_integer(serde::dump_json(id), 0, INT32_MAX);
       if (!broker) return wrong;
-      topic.assignments.back().broker_ids.push_back(static_cast<int32_t>(*broker));
+      brokers.push_back(static_cast<int32_t>(*broker));
     }
   }
   return {};
@@ -114,28 +112,27 @@ Status read_assignments(const Json& given, wire::CreateTopicsRequest::CreatableT
 
 Answer post_topic(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
-  wire::CreateTopicsRequest request;
-  request.timeout_ms = static_cast<int32_t>(call.session().timeout_ms());
-  TRY_ASSIGN(request.validate_only, flag_in(body, "validate_only", false));
-  auto& topic = request.topics.emplace_back();
+  TRY_ASSIGN(const bool validate_only, flag_in(body, "validate_only", false));
+  client::NewTopic topic;
   TRY_ASSIGN(topic.name, text_in(body, "topic_name"));
   TRY_ASSIGN(const int64_t partitions, integer_in(body, "partitions_count", -1, INT32_MAX, -1));
   TRY_ASSIGN(const int64_t replicas, integer_in(body, "replication_factor", -1, INT16_MAX, -1));
-  topic.num_partitions = static_cast<int32_t>(partitions);
+  topic.partitions = static_cast<int32_t>(partitions);
   topic.replication_factor = static_cast<int16_t>(replicas);
   if (has_member(body, "replicas_assignments")) TRY(read_assignments(body["replicas_assignments"], topic));
   TRY_ASSIGN(const auto configs, list_in(body, "configs"));
   for (const Json& config : configs) {
     if (!has_member(config, "value")) continue;
-    TRY_ASSIGN(topic.configs.emplace_back().name, text_in(config, "name"));
-    TRY_ASSIGN(topic.configs.back().value, text_in(config, "value"));
+    TRY_ASSIGN(const std::string key, text_in(config, "name"));
+    TRY_ASSIGN(topic.configs[key], text_in(config, "value"));
   }
-  TRY_ASSIGN(const auto results, call.session().change(request, &wire::CreateTopicsResponse::topics));
+  TRY_ASSIGN(const auto results, client::create_topics(call.session(), {topic}, validate_only));
+  TRY(results[0].status);
   // The broker reports -1 to a caller that may not describe the topic's configuration.
-  const TopicSummary created{topic.name, std::max<int64_t>({results[0].num_partitions, partitions, 0}),
+  const TopicSummary created{topic.name, std::max<int64_t>({results[0].partitions, partitions, 0}),
                              std::max<int64_t>({results[0].replication_factor, replicas, 0})};
-  http::Response response = json_response(topic_resource(call, created), request.validate_only ? 200 : 201);
-  if (request.validate_only) return response;
+  http::Response response = json_response(topic_resource(call, created), validate_only ? 200 : 201);
+  if (validate_only) return response;
   (void)call.session().topic(topic.name);  // waits until the next request will find the topic
   response.headers.emplace_back("location", Address::of_cluster(call).item("topic", topic.name).url);
   return response;
@@ -145,14 +142,7 @@ Answer add_partitions(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
   TRY_ASSIGN(const int64_t count, integer_in(body, "partitions_count", 1, INT32_MAX));
   TRY_ASSIGN(const client::TopicInfo before, call.topic());
-  wire::CreatePartitionsRequest request;
-  request.timeout_ms = static_cast<int32_t>(call.session().timeout_ms());
-  auto& topic = request.topics.emplace_back();
-  topic.name = before.name;
-  topic.count = static_cast<int32_t>(count);
-  topic.assignments.reset();
-  TRY(call.session().change(std::move(request), &wire::CreatePartitionsResponse::results));
-  call.session().on_loop([&] { call.session().client().forget_topic(before.name); });
+  TRY(client::add_partitions(call.session(), before.name, static_cast<int32_t>(count)));
   const int64_t replicas = before.partitions.empty() ? 0 : std::ssize(before.partitions[0].replicas);
   return json_response(topic_resource(call, {before.name, count, replicas, before.internal}));
 }

@@ -19,7 +19,6 @@ Result<std::optional<TopicShape>> topic_shape(client::Session& session, const st
 }
 
 Status ensure_topic(client::Session& session, const client::NewTopic& topic) {
-  constexpr int64_t kSpreadMs = 2'000;
   TRY_ASSIGN(const auto existing, topic_shape(session, topic.name));
   if (existing) return {};
   const Status created = client::create_topic(session, topic);
@@ -27,25 +26,7 @@ Status ensure_topic(client::Session& session, const client::NewTopic& topic) {
     return Error(created.code(), fmt::format("Cannot create the topic '{}': {} ({})", topic.name,
                                              created.error().message, error_name(created.code())));
 
-  // The next statement may ask any broker. One that is slow or down is not waited for.
-  TRY_ASSIGN(const client::ClusterView view, session.metadata(std::vector<std::string>()));
-  wire::MetadataRequest request;
-  request.allow_auto_topic_creation = false;
-  request.topics.emplace().emplace_back().name = topic.name;
-  const int64_t deadline_ms = session.mono_ms() + kSpreadMs;
-  for (const auto& broker : view.brokers()) {
-    const auto ask = [&](client::Done<wire::MetadataResponse> done) {
-      session.client().call<wire::MetadataRequest>(client::Target::broker(broker.first), request,
-                                                   {.timeout_ms = kSpreadMs, .once = true}, nullptr,
-                                                   std::move(done));
-    };
-    while (session.mono_ms() < deadline_ms) {
-      const auto answer = session.wait<wire::MetadataResponse>(ask);
-      if (!answer.ok() || answer->topics.empty() || answer->topics[0].error_code == 0) break;
-      TRY(session.pause(10));
-    }
-  }
-  return {};
+  return client::await_topic(session, topic.name);  // the next statement may ask any broker
 }
 
 Result<std::vector<int64_t>> stable_end_offsets(client::Session& session, const std::string& name) {

@@ -1,9 +1,9 @@
 #include "platform/streams/runtime/task_set.h"
 
 #include "base/contains.h"
+#include "client/admin/records.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/state/state_directory.h"
-#include "wire/messages/delete_records.h"
 
 namespace millrace::streams {
 namespace {
@@ -398,16 +398,8 @@ Status TaskSet::commit(Checkpoint when) {
 void TaskSet::purge() {
   const auto purge = [this](TaskFeed& feed) {
     if (feed.committed <= feed.purged) return;
-    wire::DeleteRecordsRequest request;
-    request.topics.emplace_back().name = feed.where.topic;
-    auto& p = request.topics[0].partitions.emplace_back();
-    p.partition_index = feed.where.partition;
-    p.offset = feed.purged = feed.committed;
-    const client::Target leader = client::Target::leader(feed.where.topic, feed.where.partition);
-    request.timeout_ms = 1'000;  // Produce requests wait behind it
-    session_.on_loop([&] {
-      session_.client().call(leader, std::move(request), {.once = true}, nullptr, [](const auto&) {});
-    });
+    feed.purged = feed.committed;
+    client::purge_records(session_, feed.where, feed.purged);
   };
   for (const auto& [id, task] : tasks_) {
     for (TaskFeed& log : task->changelogs()) purge(log);

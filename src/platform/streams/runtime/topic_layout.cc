@@ -2,13 +2,13 @@
 
 #include "base/crc32c.h"
 #include "client/admin/configs.h"
+#include "client/admin/group_changes.h"
 #include "client/admin/group_description.h"
+#include "client/admin/records.h"
 #include "client/admin/topics.h"
 #include "platform/blocking/session.h"
 #include "platform/streams/runtime/application.h"
 #include "platform/streams/runtime/committed_state.h"
-#include "wire/messages/delete_groups.h"
-#include "wire/messages/leave_group.h"
 
 namespace millrace::streams {
 namespace {
@@ -30,22 +30,6 @@ Result<client::GroupOffsets> committed_offsets(client::Session& session, const T
   if (committed.code() == ErrorCode::group_id_not_found) return client::GroupOffsets();
   if (committed.ok()) std::erase_if(*committed, [](const auto& entry) { return entry.second.offset < 0; });
   return committed;
-}
-
-Result<Offsets> listed_offsets(client::Session& session, const client::Partitions& partitions, int64_t which,
-                               bool read_committed) {
-  Offsets out;
-  for (const client::TopicPartition& where : partitions) out[where] = which;
-  TRY_ASSIGN(client::PartitionOffsets found, client::offsets_at(session, out, read_committed));
-  for (auto& [where, offset] : out) {
-    const client::OffsetAt& at = found[where];
-    offset = at.offset;
-    if (at.error == ErrorCode::none && offset >= 0) continue;
-    return Error(at.error == ErrorCode::none ? ErrorCode::offset_not_available : at.error,
-                 fmt::format("the {} of {} is not known", which == client::kLatest ? "end" : "start",
-                             client::to_string(where)));
-  }
-  return out;
 }
 
 std::vector<size_t> internal_outputs(const Topology& topology, const SubTopology& sub) {
@@ -75,18 +59,6 @@ Status check_state_not_lost(client::Session& session, const Topology& topology, 
   if (again.ok()) return {};
   if (again.code() != ErrorCode::unknown_topic_or_partition) return again.error();
   return lasting_error(again.code(), fmt::format("topic {} is missing, and with it the state", missing.name));
-}
-
-// Static members do not leave by themselves.
-Status remove_static_members(client::Session& session, const std::string& group) {
-  TRY_ASSIGN(const client::GroupDescription description, client::describe_group(session, group));
-  wire::LeaveGroupRequest request;
-  request.group_id = group;
-  for (const auto& member : description.members) {
-    if (member.instance_id) request.members.emplace_back().group_instance_id = member.instance_id;
-  }
-  if (!request.members.empty()) TRY(session.call(client::Target::coordinator(group), std::move(request)));
-  return {};
 }
 
 }  // namespace
@@ -223,7 +195,7 @@ Status TopicLayout::check_current(client::Session& session, const Topology& topo
 
 Result<Offsets> end_offsets(client::Session& session, const client::Partitions& partitions,
                             bool read_committed) {
-  return listed_offsets(session, partitions, client::kLatest, read_committed);
+  return client::log_offsets(session, partitions, client::kLatest, read_committed);
 }
 
 Error lasting_error(ErrorCode code, std::string_view what) {
@@ -241,7 +213,7 @@ Error offset_beyond_end(const Topology& topology, const client::TopicPartition& 
 }
 
 Result<Offsets> start_offsets(client::Session& session, const client::Partitions& partitions) {
-  return listed_offsets(session, partitions, client::kEarliest, false);
+  return client::log_offsets(session, partitions, client::kEarliest, false);
 }
 
 Status remove_changelog_retention(client::Session& session, const Topology& topology) {
@@ -257,12 +229,10 @@ Status remove_changelog_retention(client::Session& session, const Topology& topo
 
 // The group goes first: its deletion fails while an instance still runs, and then no topic is deleted.
 Status delete_from_cluster(blocking::Session& session, const Topology& topology) {
-  (void)remove_static_members(session, topology.application_id);  // the next request fails if any is left
-  wire::DeleteGroupsRequest request;
-  request.groups_names = {topology.application_id};
-  const auto group = session.change(std::move(request), &wire::DeleteGroupsResponse::results,
-                                    client::Target::coordinator(topology.application_id));
-  if (!group.ok() && group.code() != ErrorCode::group_id_not_found) return group.error();
+  (void)client::remove_static_members(session,
+                                      topology.application_id);  // the next request fails if any is left
+  const Status group = client::delete_group(session, topology.application_id);
+  if (group.code() != ErrorCode::group_id_not_found) TRY(group);
   std::vector<std::string> names;
   for (const Topic& topic : topology.topics) {
     if (topic.role != TopicRole::external) names.push_back(topic.name);

@@ -1,0 +1,45 @@
+#include "client/admin/nodes.h"
+
+#include "wire/messages/add_raft_voter.h"
+#include "wire/messages/remove_raft_voter.h"
+#include "wire/messages/unregister_broker.h"
+
+namespace millrace::client {
+namespace {
+
+template <class Request>
+Status change_node(Session& session, const Request& request, ErrorCode done_before,
+                   int64_t deadline_mono_ms) {
+  const Status done = with_retries(session, deadline_mono_ms, [&]() -> Status {
+    TRY_ASSIGN(const auto response, session.call(Target::any(), request));
+    return status_of_result(response);
+  });
+  return done.code() == done_before ? Status() : done;
+}
+
+}  // namespace
+
+Status add_voter(Session& session, const QuorumReplica& observer, int64_t deadline_mono_ms) {
+  wire::AddRaftVoterRequest request;
+  request.cluster_id.reset();
+  request.timeout_ms = static_cast<int32_t>(session.timeout_ms());
+  request.voter_id = observer.node;
+  request.voter_directory_id = observer.directory;
+  return change_node(session, request, ErrorCode::duplicate_voter, deadline_mono_ms);
+}
+
+Status remove_voter(Session& session, const QuorumReplica& voter, int64_t deadline_mono_ms) {
+  wire::RemoveRaftVoterRequest request;
+  request.cluster_id.reset();
+  request.voter_id = voter.node;
+  request.voter_directory_id = voter.directory;
+  return change_node(session, request, ErrorCode::voter_not_found, deadline_mono_ms);
+}
+
+Status unregister_broker(Session& session, int32_t broker, int64_t deadline_mono_ms) {
+  wire::UnregisterBrokerRequest request;
+  request.broker_id = broker;
+  return change_node(session, request, ErrorCode::broker_id_not_registered, deadline_mono_ms);
+}
+
+}  // namespace millrace::client

@@ -1,0 +1,71 @@
+#include "client/admin/records.h"
+
+#include <fmt/core.h>
+
+#include "wire/messages/delete_records.h"
+
+namespace millrace::client {
+namespace {
+
+wire::DeleteRecordsRequest records_before(const TopicPartition& where, int64_t offset, int64_t timeout_ms) {
+  wire::DeleteRecordsRequest request;
+  request.timeout_ms = static_cast<int32_t>(timeout_ms);
+  request.topics.emplace_back().name = where.topic;
+  auto& p = request.topics[0].partitions.emplace_back();
+  p.partition_index = where.partition;
+  p.offset = offset;
+  return request;
+}
+
+}  // namespace
+
+Result<std::map<TopicPartition, int64_t>> log_offsets(Session& session, const Partitions& partitions,
+                                                      int64_t which, bool read_committed,
+                                                      int64_t timeout_ms) {
+  using Found = std::map<TopicPartition, OffsetAt>;
+  std::map<TopicPartition, int64_t> out;
+  for (const TopicPartition& where : partitions) out[where] = which;
+  const auto ask = [&](Done<Found> done) {
+    list_offsets(session.client(), out, read_committed, timeout_ms > 0 ? timeout_ms : session.timeout_ms(),
+                 std::move(done));
+  };
+  TRY_ASSIGN(Found found, session.wait<Found>(ask));
+  for (auto& [where, offset] : out) {
+    const OffsetAt& at = found[where];
+    offset = at.offset;
+    if (at.error == ErrorCode::none && offset >= 0) continue;
+    return Error(
+        at.error == ErrorCode::none ? ErrorCode::offset_not_available : at.error,
+        fmt::format("the {} of {} is not known", which == kLatest ? "end" : "start", to_string(where)));
+  }
+  return out;
+}
+
+Result<int64_t> log_offset(Session& session, const TopicPartition& where, int64_t which) {
+  TRY_ASSIGN(const auto found, log_offsets(session, {where}, which));
+  return found.begin()->second;
+}
+
+Result<int64_t> delete_records(Session& session, const TopicPartition& where, int64_t offset) {
+  const auto error_of = [](const wire::DeleteRecordsResponse& r) {
+    return r.topics.empty() || r.topics[0].partitions.empty()
+               ? ErrorCode::corrupt
+               : error_from_wire(r.topics[0].partitions[0].error_code);
+  };
+  TRY_ASSIGN(const auto response,
+             session.call(Target::leader(where.topic, where.partition),
+                          records_before(where, offset, session.timeout_ms()), error_of));
+  TRY(Status(error_of(response)));
+  return response.topics[0].partitions[0].low_watermark;
+}
+
+void purge_records(Session& session, const TopicPartition& where, int64_t offset) {
+  constexpr int64_t kPurgeMs = 1'000;  // Produce requests wait behind it
+  session.on_loop([&] {
+    session.client().call(Target::leader(where.topic, where.partition),
+                          records_before(where, offset, kPurgeMs), {.once = true}, nullptr,
+                          [](const auto&) {});
+  });
+}
+
+}  // namespace millrace::client
