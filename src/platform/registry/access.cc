@@ -3,9 +3,6 @@
 #include <fmt/core.h>
 
 #include "base/text.h"
-#include "platform/blocking/session.h"
-#include "platform/service/caller_logins.h"
-#include "security/acls/acl.h"
 
 namespace millrace::registry {
 namespace {
@@ -23,21 +20,6 @@ std::string topic_of_subject(const std::string& subject) {
 Operation operation_of(Action action) {
   if (action == Action::add) return Operation::write;
   return action == Action::remove ? Operation::remove : Operation::alter_configs;
-}
-
-/// Whether the session's user may do at least one of these operations on topics.
-Result<bool> may_do_any(client::Session& session, const std::map<std::string, Operation>& wanted) {
-  wire::MetadataRequest request;
-  request.allow_auto_topic_creation = false;
-  request.include_topic_authorized_operations = true;
-  request.topics.emplace();
-  for (const auto& entry : wanted) request.topics->emplace_back().name = entry.first;
-  TRY_ASSIGN(const wire::MetadataResponse response, session.call(client::Target::any(), std::move(request)));
-  return std::ranges::any_of(response.topics, [&](const auto& topic) {
-    const auto found = wanted.find(topic.name.value_or(""));
-    return found != wanted.end() &&
-           (topic.topic_authorized_operations & security::bit_of(found->second)) != 0;
-  });
 }
 
 }  // namespace
@@ -63,7 +45,7 @@ Result<std::vector<Grant>> parse_grants(std::string_view text) {
   return grants;
 }
 
-Status check_access(const blocking::Session& session, const std::string& schemas_topic,
+Status check_access(service::Callers<>& callers, const std::string& schemas_topic,
                     std::span<const Grant> grants, const http::Request& request, Action action,
                     const std::string& subject) {
   using Kind = http::Credentials::Kind;
@@ -72,6 +54,7 @@ Status check_access(const blocking::Session& session, const std::string& schemas
   if (std::ranges::any_of(grants,
                           [&](const Grant& g) { return g.allows(request.principal, action, subject); }))
     return {};
+  const blocking::Session& session = callers.own().session();
   const auto& own_login = session.client().options().login;
   // The registry is anonymous at the brokers, so anyone can write to its topic.
   if (!own_login && !session.tls() && grants.empty()) return {};
@@ -81,15 +64,12 @@ Status check_access(const blocking::Session& session, const std::string& schemas
   if (own_login && (kind == Kind::basic || kind == Kind::bearer)) {
     std::map<std::string, Operation> wanted{{schemas_topic, Operation::write}};
     if (!topic.empty()) wanted.emplace(topic, operation_of(action));
-    for (const security::LoginConfig& login : service::logins_of_caller(
-             request.credentials, own_login->config().mechanism, session.tls() != nullptr)) {
-      const Result<bool> allowed = may_do_any(*session.with_login(login), wanted);
-      if (allowed.code() == ErrorCode::sasl_authentication_failed ||
-          allowed.code() == ErrorCode::unsupported_sasl_mechanism)
-        continue;
+    const auto caller = callers.of(request.credentials);
+    const Result<bool> allowed = caller.ok() ? (*caller)->may_do_any(wanted) : caller.error();
+    // A user whom only the listener knows has no rights at the brokers.
+    if (allowed.code() != ErrorCode::sasl_authentication_failed) {
       TRY(allowed);
       if (*allowed) return {};
-      break;
     }
     for (const auto& [name, operation] : wanted)
       remedy += fmt::format(", or {} on topic {}", security::name_of(operation), name);

@@ -8,10 +8,7 @@
 #pragma once
 
 #include "platform/registry/endpoints.h"
-
-namespace millrace::blocking {
-class Session;
-}
+#include "platform/service/callers.h"
 
 namespace millrace::registry {
 
@@ -26,7 +23,7 @@ struct Grant {
 Result<std::vector<Grant>> parse_grants(std::string_view text);
 
 /// Blocks. Errors: permission_denied, and those of the request to the broker.
-Status check_access(const blocking::Session& session, const std::string& schemas_topic,
+Status check_access(service::Callers<>& callers, const std::string& schemas_topic,
                     std::span<const Grant> grants, const http::Request& request, Action action,
                     const std::string& subject);
 

@@ -127,7 +127,7 @@ Changes::Attempt Changes::attempt(const Endpoint& endpoint, const http::Request&
       return response_of(Refusal{Code::not_the_writer, "The writer or the subject's alias has changed."});
     return commit(endpoint, call, std::move(outcome).value());
   }
-  const Status allowed = check_access(session_, options_.topic.name, options_.grants, request,
+  const Status allowed = check_access(callers_, options_.topic.name, options_.grants, request,
                                       endpoint.action, changed_subject(endpoint, call));
   if (allowed.code() == ErrorCode::permission_denied)
     return response_of(Refusal{Code::forbidden, allowed.error().message});

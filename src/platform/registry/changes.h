@@ -21,8 +21,8 @@ struct RegistryOptions {
   Policy policy{};
   std::vector<Grant> grants{};
   bool may_lead = true;
-  int64_t write_timeout_ms = 15'000;  ///< no further attempt starts after this time
-  security::TlsConfig peer_tls{};     ///< towards other instances
+  int64_t write_timeout_ms = 0;    ///< no further attempt starts after this time
+  security::TlsConfig peer_tls{};  ///< towards other instances
 };
 
 http::Response response_of(Outcome outcome);
@@ -37,8 +37,11 @@ class Changes {
   http::Response execute(const Endpoint& endpoint, const http::Request& request);
   /// The same for a request to kForwardedPath. Answers 401 if its signature is wrong.
   http::Response execute_forwarded(const http::Request& request);
-  /// Ends requests to other instances.
-  void cancel() { cancelled_ = true; }
+  /// Ends requests to other instances, and the checks of rights.
+  void cancel() {
+    cancelled_ = true;
+    callers_.cancel();
+  }
 
  private:
   /// A Refusal means that another attempt is safe and can help.
@@ -63,6 +66,7 @@ class Changes {
   const Trace trace_;
   const http::Client prober_;
   const http::Client forwarder_;
+  service::Callers<> callers_{session_, {.separate_logins = true}};
   std::atomic<bool> cancelled_{false};
   std::mutex mutex_;  // for writer_
   Writer writer_;

@@ -1,8 +1,6 @@
 #include "platform/registry/schemas_topic.h"
 
-#include "client/admin/configs.h"
 #include "client/admin/group_description.h"
-#include "client/admin/topics.h"
 #include "client/offsets.h"
 #include "platform/registry/history.h"
 #include "record/builder.h"
@@ -24,28 +22,20 @@ SchemasTopic::SchemasTopic(blocking::Session& session, TopicOptions options, Tra
     : session_(session),
       options_(std::move(options)),
       trace_(std::move(trace)),
-      follower_(session, options_.name, events()) {}
+      topic_(session,
+             {.name = options_.name,
+              .replication_factor = options_.replication_factor,
+              .required = {{"cleanup.policy", "compact"}},
+              .configs = options_.configs,
+              .recreates = true},
+             trace_,
+             {.apply = [this](const client::FetchedBatch& batch) { apply(batch); },
+              .publish = [this] { publish(std::make_shared<const Store>(store_)); },
+              .reset = [this] { start_over(); },
+              .caught_up = [this] { check_history(); }}) {}
 
-blocking::TopicFollower::Events SchemasTopic::events() {
-  blocking::TopicFollower::Events out;
-  out.on_batch = [this](const client::FetchedBatch& batch) { apply(batch); };
-  out.on_caught_up = [this] {
-    publish(std::make_shared<const Store>(store_));
-    check_history();
-  };
-  out.on_reset = [this] { start_over(); };
-  out.on_error = [this](const Error& error) {
-    if (error.code == ErrorCode::unknown_topic_or_partition && !has_records_)
-      return publish(std::make_shared<const Store>());
-    trace_.warn("cannot read topic {}: {} ({})", options_.name, error.message, error_name(error.code));
-    // At once, so that the loss is recorded before an instance that knows no ids creates the topic and assigns one.
-    if (error.code == ErrorCode::unknown_topic_or_partition) (void)create();  // the next error tries again
-  };
-  return out;
-}
-
+// What was read is kept as earlier(), because its ids may still be in records.
 void SchemasTopic::start_over() {
-  trace_.warn("topic {} was created again or truncated; reading it from the start", options_.name);
   publish(nullptr);
   if (first_offset_) {
     StorePtr kept = std::make_shared<const Store>(remembered(store_, earlier().get()));
@@ -65,7 +55,6 @@ void SchemasTopic::check_history() {
 }
 
 void SchemasTopic::apply(const client::FetchedBatch& batch) {
-  has_records_ = true;
   const bool loaded = snapshot() != nullptr;
   if (!first_offset_) first_offset_ = batch.records.front().offset;
   for (const client::FetchedRecord& r : batch.records) {
@@ -75,16 +64,15 @@ void SchemasTopic::apply(const client::FetchedBatch& batch) {
     if (decoded.ok()) {
       const History* history = loaded ? std::get_if<History>(&*decoded) : nullptr;
       // This instance must not go on serving schemas that the others cannot read.
-      if (history != nullptr && history->log_start > *first_offset_) return follower_.restart();
+      if (history != nullptr && history->log_start > *first_offset_) return topic_.restart();
       store_.apply(*decoded, key);
       if (history != nullptr && !history->loss.empty())
         trace_.error("{}", check_no_loss(store_).error().message);
-    } else if (uint64_t held_back = 0; skipped_.admit(session_.mono_ms(), held_back)) {
-      trace_.warn("skipping offset {} of topic {}: {}", r.offset, options_.name, decoded.error().message);
+    } else {
+      topic_.skip(r.offset, decoded.error().message);
     }
   }
   next_offset_ = batch.next_offset();
-  if (loaded) publish(std::make_shared<const Store>(store_));
 }
 
 void SchemasTopic::publish(StorePtr store) {
@@ -104,56 +92,41 @@ StorePtr SchemasTopic::earlier() const {
 
 Result<StorePtr> SchemasTopic::current() {
   constexpr int64_t kSyncMs = 2'000;
-  const Status synced = follower_.sync(kSyncMs);
-  if (synced.code() != ErrorCode::unknown_topic_or_partition) {
-    TRY(synced);
-  } else if (has_records_) {
+  const Status synced = topic_.sync(kSyncMs);
+  if (synced.code() == ErrorCode::unknown_topic_or_partition) {
     return Error(synced.code(),
                  fmt::format("topic {} is gone; create it again with cleanup.policy=compact, and "
                              "do not stop this registry, which knows the ids in use",
                              options_.name));
   }
+  TRY(synced);
   if (StorePtr store = snapshot()) return store;
   return Error(ErrorCode::timed_out, "the schemas are being loaded");
 }
 
 Status SchemasTopic::prepare_for_writes() {
-  if (session_.topic(options_.name).code() == ErrorCode::unknown_topic_or_partition) TRY(create());
-  TRY_ASSIGN(const client::TopicInfo topic, session_.topic(options_.name));
-  TRY_ASSIGN(const auto described,
-             client::describe_configs(session_, {.topic = options_.name}, {"cleanup.policy"}));
-  if (topic.partitions.size() != 1 || described.configs.size() != 1 ||
-      described.configs[0].value != "compact")
+  if (session_.topic(options_.name).code() == ErrorCode::unknown_topic_or_partition) TRY(topic_.create());
+  TRY_ASSIGN(const bool safe, topic_.is_safe());
+  if (!safe)
     return Error(ErrorCode::invalid_config,
                  fmt::format("topic {} must have one partition and cleanup.policy=compact", options_.name));
   TRY_ASSIGN(const StorePtr store, current());
   TRY(record_loss(*store));
   // The follower notices a shorter log only as long as nothing is appended to it.
   const int64_t read = next_offset_;
-  TRY_ASSIGN(const int64_t end, list_offset(client::kLatest));
+  TRY_ASSIGN(const int64_t end, topic_.offset(client::kLatest));
   if (end < read) return Error(ErrorCode::offset_out_of_range, "topic " + options_.name + " was truncated");
-  return has_records_ && store->claim().term < 0 ? check_no_peer_runs() : Status();
+  // Records without a claim were written by another kind of registry, which the broker would not fence.
+  return topic_.has_records() && store->claim().term < 0 ? check_no_peer_runs() : Status();
 }
 
 Status SchemasTopic::record_loss(const Store& store) {
-  TRY_ASSIGN(const int64_t start, list_offset(client::kEarliest));
+  TRY_ASSIGN(const int64_t start, topic_.offset(client::kEarliest));
   const std::vector<Record> records = loss_records(store, earlier().get(), start);
   if (records.empty()) return {};
   // Without a producer id: any instance may stop the changes, and the writer stays the writer.
   TRY(produce({-1, -1, -1}, store.encode(records)));
   return Error(ErrorCode::offset_out_of_range, "topic " + options_.name + " has lost records");
-}
-
-Result<int64_t> SchemasTopic::list_offset(int64_t which) {
-  using Found = std::map<client::TopicPartition, client::OffsetAt>;
-  const client::TopicPartition where{options_.name, 0};
-  const auto ask = [&](client::Done<Found> done) {
-    client::list_offsets(session_.client(), {{where, which}}, false, session_.timeout_ms(), std::move(done));
-  };
-  TRY_ASSIGN(Found found, session_.wait<Found>(ask));
-  const client::OffsetAt& at = found[where];
-  if (at.error != ErrorCode::none) return Error(at.error, "no offset for " + to_string(where));
-  return at.offset;
 }
 
 Result<int64_t> SchemasTopic::lost_term() {
@@ -174,19 +147,6 @@ Result<int64_t> SchemasTopic::lost_term() {
   return term;
 }
 
-Status SchemasTopic::create() {
-  TRY_ASSIGN(const client::ClusterView view, session_.metadata(std::vector<std::string>{options_.name}));
-  const auto replicas =
-      static_cast<int16_t>(std::min<int64_t>(options_.replication_factor, std::ssize(view.brokers())));
-  client::NewTopic topic{options_.name, 1, replicas, options_.configs};
-  topic.configs["cleanup.policy"] = "compact";
-  topic.configs.emplace("unclean.leader.election.enable", "false");
-  topic.configs.emplace("min.insync.replicas", replicas >= 3 ? "2" : "1");
-  const Status created = client::create_topic(session_, topic);
-  if (created.ok()) trace_.info("created topic {} with replication factor {}", options_.name, replicas);
-  return created.code() == ErrorCode::topic_already_exists ? Status() : created;
-}
-
 Status SchemasTopic::check_no_peer_runs() {
   TRY_ASSIGN(const auto groups, client::list_groups(session_));
   const auto peers = groups.find(options_.peer_group);
@@ -198,10 +158,11 @@ Status SchemasTopic::check_no_peer_runs() {
 
 Status SchemasTopic::append(const ProducerStamp& stamp, const std::vector<RawRecord>& records) {
   TRY_ASSIGN(const int64_t offset, produce(stamp, records));
-  if (offset < 0) return follower_.sync(session_.timeout_ms());
-  return follower_.wait_for(0, offset + std::ssize(records), session_.timeout_ms());
+  if (offset < 0) return topic_.sync(session_.timeout_ms());
+  return topic_.wait_for(offset + std::ssize(records));
 }
 
+// Not by a client::Producer: the producer id and epoch are the writer's term (writer.h).
 Result<int64_t> SchemasTopic::produce(const ProducerStamp& stamp, const std::vector<RawRecord>& records) {
   constexpr int16_t kLastVersionByName = 12;
   record::BatchBuilder batch({.producer_id = ProducerId(stamp.id),

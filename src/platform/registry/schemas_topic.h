@@ -1,22 +1,19 @@
 // The topic `_schemas` in a cluster: follows it into snapshots of the Store, creates it, and appends to it.
 #pragma once
 
-#include "base/trace.h"
-#include "platform/blocking/topic_follower.h"
 #include "platform/registry/writer.h"
+#include "platform/service/state_topic.h"
 
 namespace millrace::registry {
 
 struct TopicOptions {
-  std::string name = "_schemas";
-  int64_t replication_factor = 3;  ///< lowered to the number of brokers
+  std::string name{};
+  int64_t replication_factor = 0;
   std::map<std::string, std::string> configs{};
-  std::string peer_group =
-      "schema-registry";  ///< in which Confluent's registry or Karapace elects its writer
+  std::string peer_group{};  ///< in which Confluent's registry or Karapace elects its writer
 };
 
-/// Thread-safe. A topic that does not exist counts as empty. It is created for the first change and not at the
-/// start, when only some brokers of a new cluster may be running.
+/// Thread-safe.
 class SchemasTopic final : public SchemaLog {
  public:
   SchemasTopic(blocking::Session& session, TopicOptions options, Trace trace);
@@ -24,7 +21,7 @@ class SchemasTopic final : public SchemaLog {
   StorePtr snapshot() const override;
   Status append(const ProducerStamp& stamp, const std::vector<RawRecord>& records) override;
   /// A snapshot with every change that any instance acknowledged before this call. Errors as
-  /// TopicFollower::sync().
+  /// StateTopic::sync().
   Result<StorePtr> current();
   /// The state before the topic was last read again (history.h), or null.
   StorePtr earlier() const;
@@ -37,24 +34,21 @@ class SchemasTopic final : public SchemaLog {
   /// For Writer::acquire(). The broker still fences with the term of a deleted claim. Errors of the request.
   Result<int64_t> lost_term();
   /// Ends waiting calls.
-  void stop() { follower_.stop(); }
+  void stop() { topic_.stop(); }
+  std::string loading_reason() const { return topic_.loading_reason(); }
 
  private:
-  blocking::TopicFollower::Events events();
   void apply(const client::FetchedBatch& batch);
   void publish(StorePtr store);
   void start_over();
   void check_history();
-  Result<int64_t> list_offset(int64_t which);
   /// Returns the batch's offset, or -1 if the broker had it already.
   Result<int64_t> produce(const ProducerStamp& stamp, const std::vector<RawRecord>& records);
-  Status create();
   Status check_no_peer_runs();
 
   blocking::Session& session_;
   const TopicOptions options_;
   const Trace trace_;
-  std::atomic<bool> has_records_{false};  // also in an earlier topic of this name
   std::atomic<int64_t> next_offset_{0};
   mutable std::mutex mutex_;  // for the next two
   StorePtr published_;
@@ -64,8 +58,8 @@ class SchemasTopic final : public SchemaLog {
   Store store_;
   std::optional<int64_t> first_offset_;  // of the records in store_
   RecordDecoder decoder_;
-  TraceLimit skipped_{10};
-  blocking::TopicFollower follower_;
+
+  service::StateTopic topic_;
 };
 
 }  // namespace millrace::registry

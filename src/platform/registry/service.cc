@@ -4,8 +4,9 @@
 #include "base/text.h"
 #include "io/posix_random.h"
 #include "platform/registry/changes.h"
-#include "platform/registry/compatibility.h"
 #include "platform/registry/history.h"
+#include "platform/registry/options.h"
+#include "platform/service/options.h"
 #include "platform/service/peers.h"
 
 namespace millrace::registry {
@@ -21,36 +22,26 @@ struct RegistrySetup {
 };
 
 Result<RegistrySetup> read_registry_setup(const service::Settings& settings) {
+  TRY_ASSIGN(const service::Options options, service::Options::read(kOptions, settings));
   RegistrySetup setup;
   TRY_ASSIGN(setup.server, settings.http_server());
   TRY_ASSIGN(setup.brokers, settings.brokers("kafkastore."));
   if (setup.brokers.client_id.empty()) setup.brokers.client_id = "schema-registry";
-  setup.host_name = settings.text("host.name");
+  setup.host_name = options.text("host.name");
   if (!setup.host_name.empty()) setup.server.allowed_hosts.push_back(setup.host_name);
 
   RegistryOptions& o = setup.options;
   o.peer_tls = service::peer_tls(setup.server.tls);
-  o.topic.name = settings.text("kafkastore.topic", o.topic.name);
-  o.topic.peer_group = settings.text("schema.registry.group.id", o.topic.peer_group);
+  o.topic.name = options.text("kafkastore.topic");
+  o.topic.peer_group = options.text("schema.registry.group.id");
   for (const auto& config : settings.with_prefix("kafkastore.topic.config.")) o.topic.configs.insert(config);
-  TRY_ASSIGN(o.topic.replication_factor, settings.number("kafkastore.topic.replication.factor",
-                                                         o.topic.replication_factor, 1, INT16_MAX));
-  TRY_ASSIGN(o.write_timeout_ms, settings.number("write.timeout.ms", o.write_timeout_ms, 1, 100'000));
-  TRY_ASSIGN(o.may_lead, settings.flag("master.eligibility", true));
-  TRY_ASSIGN(o.may_lead, settings.flag("leader.eligibility", o.may_lead));
-  TRY_ASSIGN(o.grants, parse_grants(settings.text("subject.writers")));
-  TRY_ASSIGN(o.policy.mode_mutable, settings.flag("mode.mutability", true));
-  TRY_ASSIGN(
-      const int64_t bytes_max,
-      settings.number("store.max.bytes", static_cast<int64_t>(o.policy.store_bytes_max), 1, INT64_MAX));
-  o.policy.store_bytes_max = static_cast<size_t>(bytes_max);
-  const std::string name = settings.text("schema.compatibility.level",
-                                         settings.text("avro.compatibility.level", o.policy.compatibility));
-  const Level* level = find_level(name);
-  if (level == nullptr)
-    return Error(ErrorCode::invalid_config,
-                 fmt::format("schema.compatibility.level: '{}' is not a compatibility level", name));
-  o.policy.compatibility = level->name;
+  o.topic.replication_factor = options.number("kafkastore.topic.replication.factor");
+  o.write_timeout_ms = options.number("write.timeout.ms");
+  o.may_lead = options.flag("leader.eligibility");
+  TRY_ASSIGN(o.grants, parse_grants(options.text("subject.writers")));
+  o.policy.mode_mutable = options.flag("mode.mutability");
+  o.policy.store_bytes_max = static_cast<size_t>(options.number("store.max.bytes"));
+  o.policy.compatibility = options.text("schema.compatibility.level");
   return setup;
 }
 
@@ -85,7 +76,9 @@ class RegistryService final : public service::Service {
     connection.options.unknown_topic_grace_ms = 0;  // the topic is missing until the first change
     connection.options.retry_backoff_ms_max = 200;
     session_ = std::make_unique<blocking::Session>(std::move(connection));
-    TRY_ASSIGN(server_, http::Server::start(setup_.server, api(), std::move(environment)));
+    http::Api routes = api();
+    service::add_health_route(routes, environment, [this] { return health(); });  // reads need no broker
+    TRY_ASSIGN(server_, http::Server::start(setup_.server, std::move(routes), std::move(environment)));
     topic_ = std::make_unique<SchemasTopic>(*session_, setup_.options.topic, trace);
     const WriterClaim self{.instance = instance_,
                            .url = service::advertised_url(server_->bound(), setup_.host_name),
@@ -95,7 +88,13 @@ class RegistryService final : public service::Service {
     return {};
   }
 
-  bool ready() const override { return snapshot() != nullptr; }
+  service::Health health() const override {
+    using State = service::Health::State;
+    const StorePtr store = snapshot();
+    if (!store) return {State::starting, started_ ? topic_->loading_reason() : "the registry is starting"};
+    const Checked<> whole = check_no_loss(*store);
+    return whole.ok() ? service::Health() : service::Health{State::degraded, whole.error().message};
+  }
   std::vector<http::ListenerUrl> bound() const override { return server_->bound(); }
 
  private:

@@ -1,4 +1,4 @@
-// The schema registry as a service of a process. docs/guides/schema-registry.md lists its keys.
+// The schema registry as a service of a process. options.h has its keys.
 #pragma once
 
 #include "platform/service/service.h"

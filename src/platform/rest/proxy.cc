@@ -17,7 +17,11 @@ Proxy::Proxy(ProxyConfig config, blocking::SessionSetup setup)
       workers_(kWorkerThreads, "rest"),
       root_(std::move(setup)),
       loop_(root_.client().loop()),
-      callers_(config_, root_),
+      callers_(root_,
+               {.separate_logins = config_.forwards_logins,
+                .logins_max = static_cast<size_t>(config_.callers_max),
+                .refuses_when_full = true},
+               config_),
       instances_(config_, root_) {
   expire_later();
 }
@@ -47,7 +51,12 @@ std::string Proxy::base_url(const http::Request& request) const {
 Result<std::shared_ptr<Caller>> Proxy::admit(const http::Request& request) {
   if (request.param("topic_name").size() > kTopicNameBytesMax)
     return Error(ErrorCode::invalid_topic_exception, "the topic name is too long");
-  TRY_ASSIGN(std::shared_ptr<Caller> caller, callers_.of(request));
+  Result<std::shared_ptr<Caller>> found = callers_.of(request.credentials);
+  if (found.code() == ErrorCode::permission_denied)
+    return problem(Problem::authentication, found.error().message);
+  if (found.code() == ErrorCode::limit_exceeded)
+    return problem(Problem::overloaded, "too many users at once (client.logins.max)");
+  TRY_ASSIGN(std::shared_ptr<Caller> caller, std::move(found));
   const std::string id = request.param("cluster_id");
   if (id.empty()) return caller;
   std::unique_lock lock(mutex_);

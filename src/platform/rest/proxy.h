@@ -26,7 +26,7 @@ class Proxy {
   /// The start of the URLs in responses.
   std::string base_url(const http::Request& request) const;
   /// The caller of the request, after checking the parameters {cluster_id} and {topic_name} if it has them.
-  /// Blocks if the cluster's id is not known yet.
+  /// Blocks if the credentials or the cluster's id are not known yet.
   Result<std::shared_ptr<Caller>> admit(const http::Request& request);
   /// Makes blocking calls to brokers fail, so that the HTTP server can stop.
   void cancel();

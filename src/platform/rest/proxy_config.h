@@ -1,4 +1,4 @@
-// The settings of the REST proxy. docs/guides/rest-proxy.md describes the keys.
+// The settings of the REST proxy. options.h has the keys.
 #pragma once
 
 #include "client/consumer.h"

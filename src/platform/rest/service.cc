@@ -21,11 +21,15 @@ class RestService final : public service::Service {
     for (const auto add : {add_v2_metadata, add_v2_produce, add_v2_consumers, add_v3_cluster, add_v3_configs,
                            add_v3_acls, add_v3_groups, add_v3_produce})
       add(routes);
-    TRY_ASSIGN(server_, http::Server::start(config_.server, {.name = "rest", .routes = routes.take()},
-                                            std::move(environment)));
+    http::Api api{.name = "rest", .routes = routes.take()};
+    // With separate logins the proxy has no account with which it could ask a broker.
+    service::add_health_route(
+        api, environment, [this] { return health(); },
+        [this] { return config_.forwards_logins ? nullptr : &proxy_->callers().own().session(); });
+    TRY_ASSIGN(server_, http::Server::start(config_.server, std::move(api), std::move(environment)));
     return {};
   }
-  bool ready() const override { return server_ != nullptr; }
+  service::Health health() const override { return {}; }  // it has no state to load
   std::vector<http::ListenerUrl> bound() const override { return server_->bound(); }
 
  private:

@@ -94,7 +94,7 @@ Answer create_instance(const ProxyCall& call) {
     return problem(Problem::consumer_config, "name must have 1 to 255 bytes");
 
   const auto token = std::make_shared<std::string>(call.request.credentials.secret);
-  TRY_ASSIGN(auto session, call.proxy.callers().open(call.request.credentials, token));
+  std::unique_ptr<blocking::Session> session = call.caller->open(token);
   TRY(call.proxy.instances().add(
       name, std::make_shared<ConsumerInstance>(std::move(session), token, call.proxy.workers(), name.group,
                                                config)));

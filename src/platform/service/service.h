@@ -7,11 +7,12 @@
 
 #include "base/result.h"
 #include "platform/http/server.h"
+#include "platform/service/health.h"
 #include "platform/service/settings.h"
 
 namespace millrace::service {
 
-/// All functions are called on one thread.
+/// The process calls all functions on one thread.
 class Service {
  public:
   /// Stops the service, in bounded time even if no broker answers. Also after a failed start().
@@ -20,8 +21,8 @@ class Service {
   /// Binds the listeners and starts the threads. Does not wait for brokers: the service keeps trying to reach
   /// them, and answers with errors meanwhile. Errors: already_exists (a port is taken), invalid_config.
   virtual Status start(http::ServerEnvironment environment) = 0;
-  /// True once the service has loaded its state and answers requests.
-  virtual bool ready() const = 0;
+  /// What the service knows without asking a broker. Thread-safe; does not block.
+  virtual Health health() const = 0;
   /// The listeners with the ports that are really bound. After start().
   virtual std::vector<http::ListenerUrl> bound() const = 0;
 };

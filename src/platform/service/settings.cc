@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "io/local_file.h"
+#include "platform/service/options.h"
 
 namespace millrace::service {
 
@@ -16,20 +17,6 @@ std::optional<std::string> Settings::find(std::string_view key) const {
 
 std::string Settings::text(std::string_view key, std::string_view otherwise) const {
   return find(key).value_or(std::string(otherwise));
-}
-
-Result<int64_t> Settings::number(std::string_view key, int64_t otherwise, int64_t least, int64_t most) const {
-  const std::optional<std::string> given = find(key);
-  if (!given) return otherwise;
-  if (const auto value = parse_integer(*given, least, most)) return *value;
-  return Error(ErrorCode::invalid_config,
-               fmt::format("{}: '{}' is not a number from {} to {}", key, *given, least, most));
-}
-
-Result<bool> Settings::flag(std::string_view key, bool otherwise) const {
-  const std::string given = upper_case(text(key, otherwise ? "true" : "false"));
-  if (given == "TRUE" || given == "FALSE") return given == "TRUE";
-  return Error(ErrorCode::invalid_config, fmt::format("{}: expected true or false", key));
 }
 
 Settings::Values Settings::with_prefix(std::string_view prefix) const {
@@ -90,7 +77,10 @@ Result<http::ClientConfig> Settings::http_client(std::string_view prefix) const 
 }
 
 Result<http::ServerConfig> Settings::http_server() const {
-  TRY_ASSIGN(const bool allowed, flag("allow.unauthenticated", false));
+  constexpr Option kConsent[] = {
+      {.name = "allow.unauthenticated", .type = OptionType::flag, .default_value = "false"}};
+  TRY_ASSIGN(const Options consent, Options::read(kConsent, *this));
+  const bool allowed = consent.flag("allow.unauthenticated");
   return http::server_config_of([this](std::string_view key) { return find(key); }, "http://127.0.0.1:0",
                                 allowed);
 }

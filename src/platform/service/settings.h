@@ -1,5 +1,6 @@
 // The configuration of one service, under the key names of the program that it replaces (`listeners`,
 // `kafkastore.topic`). File, environment and command line are merged, and references to secrets are resolved.
+// A service reads its own keys through its table (options.h).
 #pragma once
 
 #include <cstdint>
@@ -25,10 +26,10 @@ class Settings {
 
   explicit Settings(Values values = {}) : values_(std::move(values)) {}
 
+  /// Does not count as reading them.
+  const Values& values() const { return values_; }
   std::optional<std::string> find(std::string_view key) const;
   std::string text(std::string_view key, std::string_view otherwise = "") const;
-  Result<int64_t> number(std::string_view key, int64_t otherwise, int64_t least, int64_t most) const;
-  Result<bool> flag(std::string_view key, bool otherwise) const;
   /// The keys that begin with `prefix`, without it.
   Values with_prefix(std::string_view prefix) const;
   /// How to reach the brokers: the keys of a Kafka client behind `prefix`, such as "kafkastore.". The

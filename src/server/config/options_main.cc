@@ -1,4 +1,4 @@
-// millrace_options_dump: prints the option table as JSON, for the documentation and for the test that
+// millrace_options_dump: prints the option tables as JSON, for the documentation and for the test that
 // compares it with config/. With --check FILE... it loads properties files and prints the broker's messages
 // about them.
 #include <fmt/core.h>
@@ -8,6 +8,7 @@
 #include <string>
 
 #include "meta/options.h"
+#include "platform/streams/runtime/options.h"
 #include "server/config/config.h"
 
 namespace {
@@ -39,6 +40,27 @@ ordered_json describe(const OptionDef& option) {
   return j;
 }
 
+ordered_json describe(const millrace::service::Option& option) {
+  constexpr const char* kTypeNames[] = {"STRING", "LONG", "BOOLEAN", "STRING"};
+  const auto or_null = [](std::string_view text) {
+    return text.empty() ? ordered_json(nullptr) : ordered_json(text);
+  };
+  ordered_json j;
+  j["name"] = option.name;
+  j["type"] = kTypeNames[static_cast<size_t>(option.type)];
+  j["default"] = or_null(option.default_value);
+  j["doc"] = option.doc;
+  j["min"] = option.min;
+  j["max"] = option.max == INT64_MAX ? ordered_json(nullptr) : ordered_json(option.max);
+  j["allowed"] = millrace::meta::parse_config_list(option.allowed);
+  j["older_name"] = or_null(option.older_name);
+  j["required"] = option.required;
+  j["secret"] = option.secret;
+  j["url_of"] = or_null(option.url_of);
+  j["data_folder"] = or_null(option.data_folder);
+  return j;
+}
+
 int dump() {
   ordered_json all;
   all["broker"] = ordered_json::array();
@@ -49,6 +71,13 @@ int dump() {
   for (const OptionDef& option : millrace::meta::group_options()) all["group"].push_back(describe(option));
   all["kafka_known"] = ordered_json::array();
   for (const std::string_view key : millrace::meta::kafka_known_keys()) all["kafka_known"].push_back(key);
+  for (const millrace::server::ServiceRole& role : millrace::server::kServiceRoles) {
+    ordered_json& service = all["services"][std::string(role.name)];
+    service["title"] = role.title;
+    service["variable_prefix"] = role.variable_prefix;
+    for (const auto& option : role.options) service["options"].push_back(describe(option));
+  }
+  for (const auto& option : millrace::streams::kOptions) all["streams"].push_back(describe(option));
   fmt::print("{}\n", all.dump(1));
   return 0;
 }

@@ -6,6 +6,10 @@
 #include <string>
 #include <string_view>
 
+#include "platform/registry/options.h"
+#include "platform/rest/options.h"
+#include "platform/sql/service/options.h"
+
 namespace millrace::server {
 
 struct ServiceRole {
@@ -15,15 +19,16 @@ struct ServiceRole {
   std::string_view variable_prefix;     // in Confluent's container image
   std::string_view bootstrap_variable;  // which that image requires
   std::string_view client_prefix;       // of the keys with which it connects to brokers
-  std::string_view health_path;         // fails with 5xx unless the service works
+  service::OptionTable options;
 };
 
-/// In the order of their start.
+/// In the order of their start: a service finds those before it (Option::url_of). Each row has a factory in
+/// server/services/services.cc.
 inline constexpr ServiceRole kServiceRoles[] = {
     {"registry", "schema registry", 8081, "SCHEMA_REGISTRY_", "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS",
-     "kafkastore.", "/config"},
-    {"rest", "REST proxy", 8082, "KAFKA_REST_", "KAFKA_REST_BOOTSTRAP_SERVERS", "client.", "/brokers"},
-    {"sql", "SQL server", 8088, "KSQL_", "KSQL_BOOTSTRAP_SERVERS", "", "/healthcheck"},
+     "kafkastore.", registry::kOptions},
+    {"rest", "REST proxy", 8082, "KAFKA_REST_", "KAFKA_REST_BOOTSTRAP_SERVERS", "client.", rest::kOptions},
+    {"sql", "SQL server", 8088, "KSQL_", "KSQL_BOOTSTRAP_SERVERS", "", sql::kOptions},
 };
 
 /// The keys of one service, without the name of its role.

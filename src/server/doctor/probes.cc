@@ -41,11 +41,8 @@ Result<http::Response> request_health(const DaemonOptions& options) {
   const ServiceRole& role = *config.service_roles.front();
   TRY_ASSIGN(const http::ServerConfig served, service_listeners(role, config));
   const http::ListenerUrl& url = served.listeners.front();
-  TRY_ASSIGN(http::Response response,
-             ask_own_listener({url.endpoint.host, url.endpoint.port},
-                              url.tls ? std::optional(served.tls) : std::nullopt, role.health_path));
-  if (response.status == 401) response.status = 200;  // without a login, an answer is all that can be checked
-  return response;
+  return ask_own_listener({url.endpoint.host, url.endpoint.port},
+                          url.tls ? std::optional(served.tls) : std::nullopt, "/health");
 }
 
 }  // namespace

@@ -1,20 +1,11 @@
 #include "server/logins/http_logins.h"
 
 #include <algorithm>
-#include <future>
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
 #include "broker/cluster/login_credentials.h"
-#include "client/addresses.h"
-#include "io/posix_clock.h"
-#include "io/posix_random.h"
-#include "link/broker_link.h"
-#include "link/client_session.h"
-#include "millrace/version.h"
-#include "net/tcp_network.h"
-#include "net/tls_context.h"
-#include "platform/service/caller_logins.h"
+#include "platform/service/callers.h"
 
 namespace millrace::server {
 namespace {
@@ -36,72 +27,6 @@ Result<http::Identity> identity_in_token(std::string_view token) {
     identity.expiry_ms = static_cast<int64_t>(std::clamp(claims["exp"].get<double>(), 0.0, 1e11) * 1000);
   return identity;
 }
-
-class TrialLogins {
- public:
-  explicit TrialLogins(client::ClientProperties brokers) : brokers_(std::move(brokers)) { loop_.start(); }
-
-  Result<http::Identity> check(const http::Credentials& caller) {
-    net::TcpOptions options;
-    if (brokers_.tls) {
-      TRY_ASSIGN(options.tls_client, net::TlsContext::load(*brokers_.tls, net::TlsRole::client));
-    }
-    net::TcpNetwork network(loop_, options);
-    const SaslMechanism own = brokers_.login ? brokers_.login->mechanism : SaslMechanism::scram_sha_512;
-    for (const security::LoginConfig& login :
-         service::logins_of_caller(caller, own, brokers_.tls.has_value())) {
-      const Status outcome = at_any_broker(network, login);
-      if (outcome.ok() && login.mechanism == SaslMechanism::oauthbearer)
-        return identity_in_token(caller.secret);
-      if (outcome.ok()) return http::Identity{security::Principal::user(caller.user)};
-      if (outcome.code() != ErrorCode::sasl_authentication_failed &&
-          outcome.code() != ErrorCode::unsupported_sasl_mechanism)
-        return Error(ErrorCode::io_error, outcome.error().message);
-    }
-    return Error(ErrorCode::permission_denied, "the broker refused the credentials");
-  }
-
- private:
-  Status at_any_broker(io::Network& network, const security::LoginConfig& login) {
-    TRY_ASSIGN(const std::vector<io::Endpoint> addresses, client::parse_bootstrap(brokers_.bootstrap));
-    Status outcome = ErrorCode::closed;
-    const size_t first = last_reached_;
-    for (size_t i = first; i < first + addresses.size(); ++i) {
-      outcome = at_broker(network, addresses[i % addresses.size()], login);
-      if (!outcome.ok() && !link::is_login_error(outcome.code())) continue;
-      last_reached_ = i % addresses.size();
-      break;
-    }
-    return outcome;
-  }
-
-  Status at_broker(io::Network& network, const io::Endpoint& address, const security::LoginConfig& login) {
-    const link::BrokerLink::Options options{
-        .client_id = "millrace-http-login",
-        .connect_timeout_ms = kTrialLoginMs,
-        .negotiation = link::BrokerLink::Negotiation{std::string(kVersion), kTrialLoginMs},
-        .login = std::make_shared<security::ClientLogin>(login,
-                                                         [this](MutableByteView out) { random_.fill(out); })};
-    const auto done = std::make_shared<std::promise<Status>>();
-    std::future<Status> outcome = done->get_future();
-    loop_.post([&, done] {
-      const auto trial = std::make_shared<link::BrokerLink>(loop_, network, clock_, address, options);
-      trial->when_ready([this, trial, done](const Status& status) {
-        loop_.post([trial, done, status] {
-          trial->close();
-          done->set_value(status);
-        });
-      });
-    });
-    return outcome.get();
-  }
-
-  const client::ClientProperties brokers_;
-  io::PosixClock clock_;
-  io::PosixRandom random_;
-  std::atomic<size_t> last_reached_{0};
-  net::LoopThread loop_{{"http-login", 0}};
-};
 
 }  // namespace
 
@@ -132,8 +57,16 @@ Result<http::Identity> authenticate_in_node(const http::Credentials& caller,
 }
 
 http::Authenticator broker_authenticator(client::ClientProperties brokers) {
-  return [logins = std::make_shared<TrialLogins>(std::move(brokers))](const http::Credentials& caller) {
-    return logins->check(caller);
+  brokers.client_id = "millrace-http-login";
+  return [brokers](const http::Credentials& caller) -> Result<http::Identity> {
+    // Opened for each check, so that it reads renewed certificates.
+    TRY_ASSIGN(const auto root, blocking::Session::open(brokers, kTrialLoginMs));
+    const auto session = service::log_in(*root, caller);
+    if (session.code() == ErrorCode::sasl_authentication_failed)
+      return Error(ErrorCode::permission_denied, "the broker refused the credentials");
+    if (!session.ok()) return Error(ErrorCode::io_error, session.error().message);
+    if (caller.kind == http::Credentials::Kind::bearer) return identity_in_token(caller.secret);
+    return http::Identity{security::Principal::user(caller.user)};
   };
 }
 

@@ -15,6 +15,7 @@
 namespace millrace::server {
 namespace {
 
+/// In the order of kServiceRoles.
 constexpr service::Factory kServiceFactories[] = {registry::make_service, rest::make_service,
                                                   sql::make_service};
 static_assert(std::size(kServiceFactories) == std::size(kServiceRoles));
@@ -54,8 +55,10 @@ Result<ServiceKeys> completed_keys(const ServiceRole& role, const ServerConfig& 
   const auto given = config.services.find(role.name);
   ServiceKeys keys = given == config.services.end() ? ServiceKeys() : given->second;
   keys.emplace("listeners", fmt::format("http://localhost:{}", port));
-  if (role.name == "sql" && config.is_node() && !config.log_dirs.empty())
-    keys.emplace("ksql.streams.state.dir", config.log_dirs.front() + "/sql-state");
+  for (const service::Option& option : role.options) {
+    if (!option.data_folder.empty() && config.is_node() && !config.log_dirs.empty())
+      keys.emplace(option.name, fmt::format("{}/{}", config.log_dirs.front(), option.data_folder));
+  }
   if (!host.bootstrap.empty()) keys.emplace("bootstrap.servers", host.bootstrap);
   const std::string prefix(role.client_prefix);
   if (config.listeners.empty() || keys.contains("bootstrap.servers") ||
@@ -95,8 +98,11 @@ Status Services::start(const ServerConfig& config, const ServiceHost& host) {
 Status Services::start_one(const ServiceRole& role, const ServerConfig& config, const ServiceHost& host,
                            int port) {
   TRY_ASSIGN(ServiceKeys keys, completed_keys(role, config, host, port));
-  for (const Running& earlier : running_) {
-    if (earlier.role->name == "registry") keys.emplace("schema.registry.url", earlier.url);
+  for (const service::Option& option : role.options) {
+    for (const Running& earlier : running_) {
+      if (option.url_of == earlier.role->name && !keys.contains(option.older_name))
+        keys.emplace(option.name, earlier.url);
+    }
   }
   const service::Settings settings(std::move(keys));
   TRY_ASSIGN(std::unique_ptr<service::Service> instance, create_service(role, settings));
@@ -128,7 +134,8 @@ void Services::stop() {
 }
 
 bool Services::ready() const {
-  return std::all_of(running_.begin(), running_.end(), [](const Running& r) { return r.instance->ready(); });
+  return std::all_of(running_.begin(), running_.end(),
+                     [](const Running& r) { return r.instance->health().works(); });
 }
 
 Status check_services(const ServerConfig& config) {

@@ -1,9 +1,7 @@
 // Follows the command topic and appends to it. The first command creates the topic. Thread-safe.
 #pragma once
 
-#include "base/trace.h"
-#include "platform/blocking/producer.h"
-#include "platform/blocking/topic_follower.h"
+#include "platform/service/state_topic.h"
 #include "platform/sql/service/service_config.h"
 #include "platform/sql/service/service_state.h"
 
@@ -19,26 +17,19 @@ class CommandTopic {
   Status sync();
   /// Waits until `on_state` has seen the record. After timed_out the command may still take effect.
   Status append(const StoredCommand& command);
-  void stop() { follower_.stop(); }
+  void stop() { topic_.stop(); }
+  std::string loading_reason() const { return topic_.loading_reason(); }
 
  private:
-  blocking::TopicFollower::Events events();
-  void publish();
-  Status create();
+  void apply(const client::FetchedBatch& batch);
+  Status prepare_first_command();
 
-  const ServiceConfig& config_;
-  const std::string name_;
   blocking::Session& session_;
   const FunctionRegistry& functions_;
   const Trace trace_;
   const std::function<void(StatePtr)> on_state_;
-  blocking::Producer producer_;
-  std::atomic<bool> has_records_{false};
-  std::atomic<bool> loaded_{false};
-  // Of the follower's thread.
-  ServiceState state_;
-  TraceLimit skipped_{10, 60'000};
-  blocking::TopicFollower follower_;
+  ServiceState state_;  // on the follower's thread
+  service::StateTopic topic_;
 };
 
 }  // namespace millrace::sql

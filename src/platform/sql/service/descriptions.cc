@@ -137,7 +137,7 @@ class CatalogDescriber {
       out["writeQueries"].push_back(summary(*query));
       if (!extended) continue;
       const Result<Json> offsets =
-          offset_summary(call_.engine.callers.server().session(), call_.engine.config.application_id(*query));
+          offset_summary(call_.engine.callers.own().session(), call_.engine.config.application_id(*query));
       if (offsets.ok()) {
         out["queryOffsetSummaries"].push_back(*offsets);
       } else {

@@ -26,9 +26,9 @@ Engine::Engine(const ServiceConfig& settings, const FunctionRegistry& known_func
       url(std::move(own_url)),
       trace(parent_trace),
       session(std::move(connection)),
-      callers(config, session),
+      callers(session, {.separate_logins = config.separate_logins}, config),
       log(config.log, session, trace),
-      runner(config, callers.server(), directory, log, url, trace),
+      runner(config, callers.own(), directory, log, url, trace),
       peers(peer_client(config, 5'000)),
       scanning_peers(peer_client(config, 600'000)),
       jobs({.requests = config.requests_max,
@@ -38,7 +38,7 @@ Engine::Engine(const ServiceConfig& settings, const FunctionRegistry& known_func
   if (config.headless) {
     headless_ = std::thread([this] { run_headless(); });
   } else {
-    commands_.emplace(config, callers.server().session(), functions, trace,
+    commands_.emplace(config, callers.own().session(), functions, trace,
                       [this](StatePtr next) { publish(std::move(next)); });
   }
 }
@@ -66,6 +66,17 @@ Result<StatePtr> Engine::state() const {
                                                 config.command_topic(), state_->damage));
 }
 
+service::Health Engine::health() const {
+  using State = service::Health::State;
+  const std::lock_guard lock(mutex_);
+  if (!state_)
+    return {State::starting,
+            commands_ ? commands_->loading_reason() : "ksql.queries.file does not run yet; see the log"};
+  if (state_->damage.empty()) return {};
+  return {State::unavailable,
+          fmt::format("the command topic {} cannot be used; see the log", config.command_topic())};
+}
+
 Result<StatePtr> Engine::current_state() {
   TRY(commands_->sync());
   {
@@ -80,11 +91,11 @@ Result<StatePtr> Engine::current_state() {
 // The first request does this, so that a server that nobody uses creates no topic.
 Status Engine::create_processing_log(const ServiceState& base) {
   const bool needs_stream = base.unused && !config.log.stream.empty();
-  if (needs_stream || !has_log_) TRY(log.create_topic(callers.server().session()));
+  if (needs_stream || !has_log_) TRY(log.create_topic(callers.own().session()));
   has_log_ = true;
   if (!needs_stream) return {};
   TRY_ASSIGN(const ast::Statement statement, parse_statement(log.create_stream_statement()));
-  TRY_ASSIGN(const Prepared prepared, prepare(statement, environment(base.catalog, callers.server(), {})));
+  TRY_ASSIGN(const Prepared prepared, prepare(statement, environment(base.catalog, callers.own(), {})));
   TRY(submit(base,
              {.id = fmt::format("stream/`{}`/create", config.log.stream), .command = prepared.command}));
   return {};
@@ -130,7 +141,7 @@ void Engine::run_headless() {
     if (loaded.ok() || loaded.code() == ErrorCode::cancelled) return;
     if (std::exchange(reported, loaded.error().message) != loaded.error().message)
       trace.error("ksql.queries.file: {} (retrying)", reported);
-  } while (callers.server().session().pause(1'000).ok());
+  } while (callers.own().session().pause(1'000).ok());
 }
 
 Status Engine::load_queries_file() {
@@ -146,8 +157,7 @@ Status Engine::load_queries_file() {
     // A query keeps its id, and so its offsets and state, when other statements are added to the file.
     loaded.catalog.next_query_number =
         statement.kind == ast::StatementKind::insert_select ? insert_count++ : 0;
-    TRY_ASSIGN(Prepared prepared,
-               prepare(statement, environment(loaded.catalog, callers.server(), overrides)));
+    TRY_ASSIGN(Prepared prepared, prepare(statement, environment(loaded.catalog, callers.own(), overrides)));
     if (prepared.change.skipped) continue;
     if (const PersistentQueryPtr& query = prepared.change.query; query) {
       const auto same = loaded.catalog.queries.find(query->id);
@@ -156,12 +166,12 @@ Status Engine::load_queries_file() {
                         fmt::format("The queries of {} and {} would both have the id {}. Rename one of them.",
                                     same->second->sink, query->sink, query->id));
     }
-    TRY(create_resources(prepared, callers.server()));
+    TRY(create_resources(prepared, callers.own()));
     prepared.command.overrides = overrides;
     TRY_ASSIGN(Change change, sql::apply(prepared.command, loaded.catalog, functions));
     loaded.catalog = std::move(change.catalog);
   }
-  TRY(log.create_topic(callers.server().session()));
+  TRY(log.create_topic(callers.own().session()));
   publish(std::make_shared<const ServiceState>(std::move(loaded)));
   return {};
 }

@@ -1,6 +1,7 @@
 // The parts of a running SQL server. Thread-safe.
 #pragma once
 
+#include "platform/service/health.h"
 #include "platform/sql/service/command_topic.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/service/jobs.h"
@@ -19,6 +20,7 @@ class Engine {
 
   /// The latest state that this server knows. Errors: not ready, degraded.
   Result<StatePtr> state() const;
+  service::Health health() const;
   /// As state(), with every command that has been acknowledged anywhere.
   Result<StatePtr> current_state();
   /// Stores a command that was prepared for `base`. Nothing if another command came first.

@@ -224,8 +224,8 @@ Status serve_forwarded_pull(ClientCall& call) {
              parse_statement(serde::string_member(body, "statement").value_or("")));
   TRY_ASSIGN(const StatePtr state, call.engine.state());
   TRY_ASSIGN(const Selection selection,
-             plan_select(statement.query, call.engine.environment(
-                                              state->catalog, call.engine.callers.server(), call.overrides)));
+             plan_select(statement.query,
+                         call.engine.environment(state->catalog, call.engine.callers.own(), call.overrides)));
   if (selection.kind != Selection::Kind::table_pull ||
       serde::string_member(body, "result") != result_name(selection))
     return refusal(Refusal::not_ready, "the table has just been replaced");

@@ -4,6 +4,7 @@
 #include "base/json_string.h"
 #include "base/metrics.h"
 #include "millrace/version.h"
+#include "platform/service/health.h"
 #include "platform/sql/service/cluster.h"
 #include "platform/sql/service/handlers.h"
 
@@ -13,31 +14,10 @@ namespace {
 /// Clients choose routes and syntax by the version, so /info has that of the ksqlDB whose interface this is.
 constexpr char kInterfaceVersion[] = "0.29.0";
 
-/// On the session's loop.
-void probe_brokers(client::Session& session, client::Done<wire::MetadataResponse> done) {
-  constexpr int64_t kProbeMs = 3'000;  // below the usual time limits of health checks
-  wire::MetadataRequest request;
-  request.topics.emplace();
-  const auto once =
-      [pending = std::make_shared<decltype(done)>(std::move(done))](Result<wire::MetadataResponse> answer) {
-        if (*pending) std::exchange(*pending, nullptr)(std::move(answer));
-      };
-  // The limit of a call does not cover the handshake of a new connection.
-  io::Loop& loop = session.client().loop();
-  const auto timer =
-      loop.call_after(kProbeMs, [once] { once(Error(ErrorCode::timed_out, "No broker answers.")); });
-  session.client().call<wire::MetadataRequest>(client::Target::any(), request, {.timeout_ms = kProbeMs},
-                                               nullptr,
-                                               [once, &loop, timer](Result<wire::MetadataResponse> answer) {
-                                                 loop.cancel(timer);
-                                                 once(std::move(answer));
-                                               });
-}
-
 Result<std::string> kafka_cluster_id(const ClientCall& call) {
-  client::Session& session = call.engine.callers.server().session();
+  client::Session& session = call.engine.callers.own().session();
   const auto ask = [&](client::Done<wire::MetadataResponse> done) {
-    probe_brokers(session, std::move(done));
+    service::probe_brokers(session, std::move(done));
   };
   TRY_ASSIGN(const auto response, session.wait<wire::MetadataResponse>(ask));
   return response.cluster_id.value_or("");
@@ -71,22 +51,11 @@ void respond_health(http::Exchange& exchange, bool loaded, bool connected) {
   respond_json(exchange, body, loaded && connected ? 200 : 503);
 }
 
-/// Anybody may ask, so health checks take no job, and those that overlap share one request to the brokers.
-/// `waiting` is used on the session's loop only.
-void serve_health(Engine& engine, const std::shared_ptr<std::vector<http::ExchangePtr>>& waiting,
-                  const http::ExchangePtr& exchange) {
-  constexpr size_t kWaitingMax = 256;
-  client::Session* session = &engine.callers.server().session();
-  session->client().loop().post([session, waiting, exchange, loaded = engine.state().ok()] {
-    if (waiting->size() == kWaitingMax)
-      return exchange->respond(failure_response(
-          error_entity(refusal(Refusal::overloaded, "Too many health checks are waiting."))));
-    waiting->push_back(exchange);
-    if (waiting->size() > 1) return;
-    probe_brokers(*session, [waiting, loaded](const Result<wire::MetadataResponse>& answer) {
-      for (const http::ExchangePtr& one : std::exchange(*waiting, {}))
-        respond_health(*one, loaded, answer.ok());
-    });
+/// Anybody may ask, so health checks take no job.
+void serve_health(Engine& engine, const service::BrokerProbe& probe, const http::ExchangePtr& exchange) {
+  probe.run(engine.callers.own().session(), [exchange, loaded = engine.state().ok()](const Status& reached) {
+    if (reached.code() != ErrorCode::limit_exceeded) return respond_health(*exchange, loaded, reached.ok());
+    exchange->respond(failure_response(error_entity(refusal(Refusal::overloaded, reached.error().message))));
   });
 }
 
@@ -166,11 +135,10 @@ http::Api sql_api(const EngineSource& engine, bool headless) {
                         .summary = "Whether the statements are loaded",
                         .immediate = ready,
                         .open = true});
-  const auto health = [&engine, waiting = std::make_shared<std::vector<http::ExchangePtr>>()](
-                          const http::ExchangePtr& exchange) {
+  const auto health = [&engine, probe = service::BrokerProbe()](const http::ExchangePtr& exchange) {
     Engine* running = engine;
     if (running == nullptr) return exchange->respond(not_started());
-    serve_health(*running, waiting, exchange);
+    serve_health(*running, probe, exchange);
   };
   api.routes.push_back({.method = "GET",
                         .path = "/healthcheck",

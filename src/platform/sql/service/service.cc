@@ -29,6 +29,9 @@ class SqlService final : public service::Service {
     add_sql_metrics(metrics_, started_);
     http::Api api = sql_api(started_, config_.headless.has_value());
     api.metrics = &metrics_;
+    service::add_health_route(
+        api, environment, [this] { return health(); },
+        [this] { return &started_.load()->callers.own().session(); });
     TRY_ASSIGN(server_, http::Server::start(config_.server, std::move(api), std::move(environment)));
     const std::string url = config_.advertised_url.empty()
                                 ? service::advertised_url(bound(), config_.host_name)
@@ -37,7 +40,11 @@ class SqlService final : public service::Service {
     started_ = engine_.get();
     return {};
   }
-  bool ready() const override { return engine_ && engine_->state().ok(); }
+  service::Health health() const override {
+    const Engine* engine = started_;
+    return engine ? engine->health()
+                  : service::Health{service::Health::State::starting, "the server is starting"};
+  }
   std::vector<http::ListenerUrl> bound() const override { return server_->bound(); }
 
  private:

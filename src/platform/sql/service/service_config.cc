@@ -5,9 +5,12 @@
 #include "base/text.h"
 #include "io/local_file.h"
 #include "platform/http/syntax.h"
+#include "platform/service/callers.h"
+#include "platform/service/options.h"
 #include "platform/service/peers.h"
 #include "platform/sql/catalog/command.h"
 #include "platform/sql/service/errors.h"
+#include "platform/sql/service/options.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/syntax/property_name.h"
 
@@ -28,13 +31,10 @@ constexpr std::pair<std::string_view, uint64_t> kSessionRuntimeKeys[] = {
 
 SqlSettings default_properties() {
   SqlSettings all = default_plan_settings();
-  all.insert({{kStandbyReadsKey, "false"},
-              {kStandbyLagKey, std::to_string(INT64_MAX)},
-              {kPullWaitKey, "5000"},
-              {kFailOnBadInputKey, "false"},
-              {kFailOnLargeResultKey, "true"},
-              {kSubstitutionKey, "true"},
-              {"ksql.streams.auto.offset.reset", "latest"}});
+  for (const char* key : {kStandbyReadsKey, kStandbyLagKey, kPullWaitKey, kFailOnBadInputKey,
+                          kFailOnLargeResultKey, kSubstitutionKey})
+    all.emplace(key, service::find_option(kOptions, key)->default_value);
+  all.emplace("ksql.streams.auto.offset.reset", "latest");
   return all;
 }
 
@@ -57,6 +57,7 @@ Status read_properties(const service::Settings& settings, SqlSettings& out) {
   for (auto& [key, value] : out) {
     TRY_ASSIGN(value, checked_property(key, settings.text(key, value)));
   }
+  // As in ksqlDB, a key of the runtime counts with or without its prefix.
   for (const std::string& key : settings.unread()) {
     std::string_view name = key;
     take_prefix(name, kRuntimePrefix);
@@ -67,17 +68,17 @@ Status read_properties(const service::Settings& settings, SqlSettings& out) {
   return {};
 }
 
-Status read_processing_log(const service::Settings& settings, ServiceConfig& out) {
+void read_processing_log(const service::Options& options, ServiceConfig& out) {
   const std::string stem = "ksql.logging.processing.";
-  TRY_ASSIGN(const bool topic, settings.flag(stem + "topic.auto.create", true));
-  TRY_ASSIGN(const bool stream, settings.flag(stem + "stream.auto.create", true));
-  if (topic) out.log.topic = settings.text(stem + "topic.name", out.service_id + "ksql_processing_log");
-  if (topic && stream)
-    out.log.stream = upper_case(settings.text(stem + "stream.name", "KSQL_PROCESSING_LOG"));
-  TRY_ASSIGN(out.log.partitions, settings.number(stem + "topic.partitions", 1, 1, 10'000));
-  TRY_ASSIGN(out.log.replicas, settings.number(stem + "topic.replication.factor", -1, -1, INT16_MAX));
-  TRY_ASSIGN(out.log.include_rows, settings.flag(stem + "rows.include", false));
-  return {};
+  const bool topic = options.flag(stem + "topic.auto.create");
+  const bool stream = options.flag(stem + "stream.auto.create");
+  const std::string name = stem + "topic.name";
+  if (topic)
+    out.log.topic = options.is_set(name) ? options.text(name) : out.service_id + "ksql_processing_log";
+  if (topic && stream) out.log.stream = upper_case(options.text(stem + "stream.name"));
+  out.log.partitions = options.number(stem + "topic.partitions");
+  out.log.replicas = options.number(stem + "topic.replication.factor");
+  out.log.include_rows = options.flag(stem + "rows.include");
 }
 
 Result<std::vector<ast::Statement>> read_queries_file(const std::string& path) {
@@ -102,41 +103,17 @@ Result<std::vector<ast::Statement>> read_queries_file(const std::string& path) {
   return statements;
 }
 
-bool presents_certificate(const security::TlsConfig& tls) {
-  return !tls.keystore_location.empty() || !tls.key_location.empty() || !tls.key_pem.empty();
-}
-
-/// Without client.login.shared, a caller must have no rights but its own.
-Status choose_logins(const service::Settings& settings, ServiceConfig& out) {
-  TRY_ASSIGN(const bool shared, settings.flag("client.login.shared", false));
-  if (shared || out.headless) return {};
-  const std::string hint = ", or set client.login.shared=true to give all callers the rights of the server";
-  if (presents_certificate(out.schemas.http.tls) || presents_certificate(out.connect.tls) ||
-      (out.schemas.urls + out.connect_url).find('@') != std::string::npos)
-    return bad_statement("log in at the registry and at Connect only with basic.auth.user.info" + hint);
-  out.separate_logins = out.brokers.login && out.server.needs_login();
-  const bool identified = out.brokers.login || (out.brokers.tls && presents_certificate(*out.brokers.tls)) ||
-                          out.server.needs_login() ||
-                          out.server.tls.client_auth != security::ClientAuth::none ||
-                          !out.schemas.http.credentials.user.empty() || !out.connect.credentials.user.empty();
-  if (identified && !out.separate_logins)
-    return bad_statement(
-        "callers must log in as users of the cluster: set authentication.method and a security.protocol with "
-        "SASL" +
-        hint);
-  return {};
-}
-
-std::string url_setting(const service::Settings& settings, std::string_view key) {
-  std::string url = settings.text(key);
+std::string url_setting(const service::Options& options, std::string_view key) {
+  std::string url = options.text(key);
   if (url.ends_with('/')) url.pop_back();
   return url;
 }
 
-Status read_connections(const service::Settings& settings, ServiceConfig& out) {
+Status read_connections(const service::Options& options, ServiceConfig& out) {
+  const service::Settings& settings = options.settings();
   TRY_ASSIGN(out.server, settings.http_server());
-  out.host_name = settings.text("host.name");
-  out.advertised_url = url_setting(settings, "ksql.advertised.listener");
+  out.host_name = options.text("host.name");
+  out.advertised_url = url_setting(options, "ksql.advertised.listener");
   const std::string url = out.advertised_url.empty()
                               ? service::advertised_url(out.server.listeners, out.host_name)
                               : out.advertised_url;
@@ -147,59 +124,57 @@ Status read_connections(const service::Settings& settings, ServiceConfig& out) {
 
   TRY_ASSIGN(out.brokers, settings.brokers(""));
   if (out.brokers.client_id.empty()) out.brokers.client_id = "millrace-sql";
-  out.schemas.urls = settings.text("ksql.schema.registry.url", settings.text("schema.registry.url"));
+  out.schemas.urls = options.text("ksql.schema.registry.url");
   TRY_ASSIGN(out.schemas.http, settings.http_client("ksql.schema.registry."));
   out.schemas.http.timeout_ms = 10'000;
   out.schemas.retries = 1;
-  out.connect_url = url_setting(settings, "ksql.connect.url");
+  out.connect_url = url_setting(options, "ksql.connect.url");
   TRY_ASSIGN(out.connect, settings.http_client("ksql.connect."));
-  return choose_logins(settings, out);
-}
-
-Status read_budgets(const service::Settings& settings, ServiceConfig& out) {
-  streams::StateLimits& state = out.state_limits;
-  TRY_ASSIGN(const int64_t block_cache_bytes,
-             settings.number("ksql.plugins.rocksdb.cache.size", 16 << 20, 1 << 20, INT64_MAX));
-  state.block_cache_bytes = static_cast<size_t>(block_cache_bytes);
-  TRY_ASSIGN(state.free_bytes_min,
-             settings.number("ksql.state.free.bytes.min", state.free_bytes_min, -1, INT64_MAX));
-  TRY_ASSIGN(state.transient_bytes_max, settings.number("ksql.query.transient.max.bytes.state",
-                                                        state.transient_bytes_max, 0, INT64_MAX));
-  TRY_ASSIGN(out.push_cache_bytes_max, settings.number("ksql.query.transient.max.bytes.buffering.total",
-                                                       int64_t{2} << 30, -1, INT64_MAX));
-  TRY_ASSIGN(
-      out.persistent_cache_bytes_max,
-      settings.number("ksql.query.persistent.max.bytes.buffering.total", int64_t{4} << 30, -1, INT64_MAX));
-  for (int64_t* total : {&out.push_cache_bytes_max, &out.persistent_cache_bytes_max}) {
-    if (*total < 0) *total = INT64_MAX;
-  }
+  if (options.flag("client.login.shared") || out.headless) return {};  // a headless server has no callers
+  TRY_ASSIGN(out.separate_logins, service::separates_logins(out.server, out.brokers,
+                                                            {{out.schemas.urls, out.schemas.http},
+                                                             {out.connect_url, out.connect}}));
   return {};
 }
 
+void read_budgets(const service::Options& options, ServiceConfig& out) {
+  streams::StateLimits& state = out.state_limits;
+  state.block_cache_bytes = static_cast<size_t>(options.number("ksql.plugins.rocksdb.cache.size"));
+  state.free_bytes_min = options.number("ksql.state.free.bytes.min");
+  state.transient_bytes_max = options.number("ksql.query.transient.max.bytes.state");
+  out.push_cache_bytes_max = options.number("ksql.query.transient.max.bytes.buffering.total");
+  out.persistent_cache_bytes_max = options.number("ksql.query.persistent.max.bytes.buffering.total");
+  for (int64_t* total : {&out.push_cache_bytes_max, &out.persistent_cache_bytes_max}) {
+    if (*total < 0) *total = INT64_MAX;
+  }
+}
+
 Status read_service_config(const service::Settings& settings, ServiceConfig& out) {
-  out.service_id = settings.text("ksql.service.id", "default_");
+  TRY_ASSIGN(const service::Options options, service::Options::read(kOptions, settings));
+  out.service_id = options.text("ksql.service.id");
   if (out.service_id.empty() || out.service_id.size() > 64 ||
       !std::ranges::all_of(out.service_id, [](char c) { return http::is_alphanumeric_or(c, "._-"); }))
     return bad_statement("ksql.service.id must have 1 to 64 letters, digits, '.', '_' or '-'");
-  if (const std::string path = settings.text("ksql.queries.file"); !path.empty()) {
+  if (const std::string path = options.text("ksql.queries.file"); !path.empty()) {
     auto statements = read_queries_file(path);
     if (!statements.ok())
       return bad_statement(fmt::format("ksql.queries.file {}: {}", path, statements.error().message));
     out.headless = std::move(*statements);
   }
-  TRY(read_connections(settings, out));
-  out.state_directory = settings.text("ksql.streams.state.dir",
-                                      fmt::format("/tmp/millrace-sql-{}-{}-{}", getuid(), out.service_id,
-                                                  out.server.listeners.front().endpoint.port));
-  TRY(read_budgets(settings, out));
-  out.extension_directory = settings.text("ksql.extension.dir");
-  TRY_ASSIGN(out.command_replicas, settings.number("ksql.internal.topic.replicas", 3, 1, INT16_MAX));
-  TRY_ASSIGN(out.push_queries_max, settings.number("ksql.max.push.queries", 100, 0, 5'000));
-  TRY_ASSIGN(out.requests_max,
-             settings.number("ksql.max.concurrent.requests", out.push_queries_max + 400, 1, 10'000));
-  TRY_ASSIGN(out.persistent_queries_max,
-             settings.number("ksql.query.persistent.active.limit", 200, 0, INT32_MAX));
-  TRY(read_processing_log(settings, out));
+  TRY(read_connections(options, out));
+  out.state_directory = options.is_set("ksql.streams.state.dir")
+                            ? options.text("ksql.streams.state.dir")
+                            : fmt::format("/tmp/millrace-sql-{}-{}-{}", getuid(), out.service_id,
+                                          out.server.listeners.front().endpoint.port);
+  read_budgets(options, out);
+  out.extension_directory = options.text("ksql.extension.dir");
+  out.command_replicas = options.number("ksql.internal.topic.replicas");
+  out.push_queries_max = options.number("ksql.max.push.queries");
+  out.requests_max = options.is_set("ksql.max.concurrent.requests")
+                         ? options.number("ksql.max.concurrent.requests")
+                         : out.push_queries_max + 400;
+  out.persistent_queries_max = options.number("ksql.query.persistent.active.limit");
+  read_processing_log(options, out);
   return read_properties(settings, out.properties);
 }
 

@@ -1,0 +1,222 @@
+#include "platform/service/callers.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace millrace::service {
+namespace {
+
+using security::SaslMechanism;
+
+constexpr int64_t kGrantMs = 10'000;
+constexpr size_t kGrantedTopicsMax = 10'000;
+constexpr int64_t kCallerIdleMs = 300'000;
+
+/// In the order in which to try them: a password does not tell for which mechanism it is stored. The service's own
+/// mechanism is the likeliest.
+std::vector<security::LoginConfig> possible_logins(const blocking::Session& root,
+                                                   const http::Credentials& caller) {
+  if (caller.kind == http::Credentials::Kind::bearer) {
+    const auto token = [secret = caller.secret] { return Result<std::string>(secret); };
+    return {{.mechanism = SaslMechanism::oauthbearer, .bearer_token = token}};
+  }
+  const auto& own_login = root.client().options().login;
+  const SaslMechanism own = own_login ? own_login->config().mechanism : SaslMechanism::scram_sha_512;
+  std::vector<security::LoginConfig> all;
+  for (const auto mechanism :
+       {SaslMechanism::scram_sha_512, SaslMechanism::scram_sha_256, SaslMechanism::plain}) {
+    if (mechanism == SaslMechanism::plain && !root.tls() && mechanism != own)
+      continue;  // reveals the password
+    all.push_back({mechanism, caller.user, caller.secret});
+    if (mechanism == own) std::swap(all.front(), all.back());
+  }
+  return all;
+}
+
+Status reach_broker(blocking::Session& session) {
+  TRY(session.metadata(std::vector<std::string>()));
+  return {};
+}
+
+Result<std::unique_ptr<blocking::Session>> first_accepted(
+    const blocking::Session& root, const http::Credentials& credentials,
+    const std::function<Status(blocking::Session&)>& reach) {
+  using Kind = http::Credentials::Kind;
+  if (credentials.kind != Kind::basic && credentials.kind != Kind::bearer)
+    return Error(ErrorCode::permission_denied, "The request needs a password or a token.");
+  for (const security::LoginConfig& login : possible_logins(root, credentials)) {
+    std::unique_ptr<blocking::Session> session = root.with_login(login);
+    const Status reached = reach(*session);
+    if (reached.ok()) return session;
+    if (reached.code() != ErrorCode::sasl_authentication_failed &&
+        reached.code() != ErrorCode::unsupported_sasl_mechanism)
+      return reached.error();
+  }
+  return Error(ErrorCode::sasl_authentication_failed, "The brokers refuse this login.");
+}
+
+/// The operations that the session's user may do on `topics`, or on all topics (nullopt).
+Result<std::map<std::string, security::Operations>> authorized_operations(
+    client::Session& session, const std::optional<std::vector<std::string>>& topics) {
+  wire::MetadataRequest request;
+  request.allow_auto_topic_creation = false;
+  request.include_topic_authorized_operations = true;
+  request.topics.reset();
+  if (topics) {
+    request.topics.emplace();
+    for (const std::string& name : *topics) request.topics->emplace_back().name = name;
+  }
+  TRY_ASSIGN(const auto response, session.call(client::Target::any(), std::move(request)));
+  std::map<std::string, security::Operations> out;
+  for (const auto& topic : response.topics) out[topic.name.value_or("")] = topic.topic_authorized_operations;
+  return out;
+}
+
+bool presents_certificate(const security::TlsConfig& tls) {
+  return !tls.keystore_location.empty() || !tls.key_location.empty() || !tls.key_pem.empty();
+}
+
+}  // namespace
+
+Result<std::unique_ptr<blocking::Session>> log_in(const blocking::Session& root,
+                                                  const http::Credentials& credentials) {
+  return first_accepted(root, credentials, reach_broker);
+}
+
+Result<bool> separates_logins(const http::ServerConfig& server, const client::ClientProperties& brokers,
+                              std::initializer_list<Upstream> upstreams) {
+  const auto refuse = [](std::string_view remedy) {
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format("{}, or set client.login.shared=true to give all callers the rights of the service",
+                    remedy));
+  };
+  bool identified = brokers.login || (brokers.tls && presents_certificate(*brokers.tls)) ||
+                    server.needs_login() || server.tls.client_auth != security::ClientAuth::none;
+  for (const Upstream& upstream : upstreams) {
+    // A caller's credentials replace basic.auth.user.info, but neither a certificate nor a login in the URL.
+    if (presents_certificate(upstream.client.tls) || upstream.urls.find('@') != std::string_view::npos)
+      return refuse("log in at other services neither with a certificate nor with a password in the URL");
+    identified = identified || upstream.client.credentials.kind != http::Credentials::Kind::none;
+  }
+  if (identified && !(brokers.login && server.needs_login()))
+    return refuse(
+        "callers must log in as users of the cluster: set authentication.method and a security.protocol with "
+        "SASL");
+  return identified;
+}
+
+Status Caller::check(security::Operation operation, const std::string& topic) {
+  if (!restricted_) return {};
+  {
+    const std::lock_guard lock(granted_mutex_);
+    if (session_->mono_ms() >= granted_until_ms_ || granted_.size() > kGrantedTopicsMax) {
+      granted_.clear();
+      granted_until_ms_ = session_->mono_ms() + kGrantMs;
+    }
+    if (granted_.contains(topic) && (granted_[topic] & security::bit_of(operation)) != 0) return {};
+  }
+  TRY_ASSIGN(auto allowed, authorized_operations(*session_, std::vector{topic}));
+  if ((allowed[topic] & security::bit_of(operation)) == 0)
+    return Error(ErrorCode::topic_authorization_failed,
+                 fmt::format("Authorization denied: this needs {} on the topic '{}'.",
+                             security::name_of(operation), topic));
+  const std::lock_guard lock(granted_mutex_);
+  granted_[topic] = allowed[topic];
+  return {};
+}
+
+Status Caller::check_any() {
+  if (!restricted_) return {};
+  TRY_ASSIGN(const auto allowed, authorized_operations(*session_, std::nullopt));
+  const security::Operations wanted =
+      security::bit_of(security::Operation::read) | security::bit_of(security::Operation::write);
+  if (std::ranges::any_of(allowed, [&](const auto& topic) { return (topic.second & wanted) != 0; }))
+    return {};
+  return Error(ErrorCode::topic_authorization_failed,
+               "Authorization denied: this needs Read or Write on at least one topic.");
+}
+
+Result<bool> Caller::may_do_any(const std::map<std::string, security::Operation>& wanted) {
+  if (!restricted_) return true;
+  std::vector<std::string> names;
+  for (const auto& entry : wanted) names.push_back(entry.first);
+  TRY_ASSIGN(auto allowed, authorized_operations(*session_, names));
+  return std::ranges::any_of(
+      wanted, [&](const auto& w) { return (allowed[w.first] & security::bit_of(w.second)) != 0; });
+}
+
+CallerCache::CallerCache(const blocking::Session& root, CallerPolicy policy, Make make)
+    : own_(make({root.sibling(), std::nullopt})), policy_(policy), make_(std::move(make)) {}
+
+CallerCache::~CallerCache() {
+  own_->release();
+  for (auto& [key, slot] : slots_) slot.caller->release();
+}
+
+Result<std::shared_ptr<Caller>> CallerCache::find_or_log_in(const http::Credentials& credentials) {
+  if (!policy_.separate_logins) return own_;
+  const std::tuple key{credentials.kind, credentials.user, credentials.secret};
+  std::unique_lock lock(mutex_);
+  if (!slots_.contains(key)) {
+    // A login takes milliseconds, so other callers do not wait for it. Two requests may log in for the same key.
+    lock.unlock();
+    TRY_ASSIGN(auto session, first_accepted(own_->session(), credentials,
+                                            [this](blocking::Session& s) { return try_login(s); }));
+    lock.lock();
+    if (own_->session().cancelled()) return Error(ErrorCode::cancelled, "The service is stopping.");
+    if (!slots_.contains(key)) {
+      if (!make_room()) return Error(ErrorCode::limit_exceeded, "Too many users at once.");
+      slots_[key].caller = make_({std::move(session), credentials});
+    }
+  }
+  Slot& found = slots_.at(key);
+  found.used_ms = own_->session().mono_ms();
+  return found.caller;
+}
+
+Status CallerCache::try_login(blocking::Session& session) {
+  std::unique_lock lock(mutex_);
+  if (own_->session().cancelled()) session.cancel();
+  trials_.insert(&session);
+  lock.unlock();
+  Status reached = reach_broker(session);
+  lock.lock();
+  trials_.erase(&session);
+  return reached;
+}
+
+// A caller is idle if the cache has the only reference to it.
+void CallerCache::drop_idle_since(int64_t ms) {
+  std::erase_if(slots_, [ms](const auto& slot) {
+    return slot.second.used_ms <= ms && slot.second.caller.use_count() == 1;
+  });
+}
+
+bool CallerCache::make_room() {
+  drop_idle_since(own_->session().mono_ms() - kCallerIdleMs);
+  while (slots_.size() >= policy_.logins_max) {
+    int64_t oldest_ms = INT64_MAX;
+    for (const auto& [key, slot] : slots_) {
+      if (slot.caller.use_count() == 1) oldest_ms = std::min(oldest_ms, slot.used_ms);
+    }
+    if (oldest_ms == INT64_MAX) return !policy_.refuses_when_full;
+    drop_idle_since(oldest_ms);
+  }
+  return true;
+}
+
+void CallerCache::expire() {
+  const std::lock_guard lock(mutex_);
+  drop_idle_since(own_->session().mono_ms() - kCallerIdleMs);
+}
+
+void CallerCache::cancel() {
+  const std::lock_guard lock(mutex_);
+  own_->session().cancel();
+  for (blocking::Session* trial : trials_) trial->cancel();
+  for (auto& [key, slot] : slots_) slot.caller->session().cancel();
+}
+
+}  // namespace millrace::service
