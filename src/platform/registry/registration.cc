@@ -74,12 +74,14 @@ Checked<Proposal> read_proposal(const RegistryCall& call, const serde::Json& bod
 
   TRY_ASSIGN(p.sent, requested_content(body));
   const Version* latest = call.store.version(p.subject, kLatestVersion);
+  // A request with only metadata or rules means the latest schema with these.
   if (p.sent.text.empty()) {
     if (latest == nullptr || (p.sent.metadata.empty() && p.sent.rule_set.empty()))
       return invalid_schema("the schema is empty");
     p.sent = {latest->content->format, latest->content->text, latest->content->references, p.sent.metadata,
               p.sent.rule_set};
   }
+  // A reference to the latest version is stored with its number, so that it keeps its meaning.
   for (SchemaReference& r : p.sent.references) {
     if (const Version* target = call.store.version(resolve_subject(r.subject, p.subject), r.version))
       r.version = target->number;
@@ -125,6 +127,7 @@ Checked<const Version*> find_proposed(const Store& store, const Proposal& p,
     if (v->content->text == p.sent.text) return &*v;
     candidates.push_back(&*v);
   }
+  // Parsing is slow, so it comes only after all texts have been compared.
   for (const Version* v : candidates) {
     TRY(check_budget(p));
     if (same_when_parsed(store, p, *v)) return v;
@@ -204,6 +207,7 @@ Uuid choose_guid(const Store& store, const SchemaContent& content) {
   }
 }
 
+// Equal schemas of one context share an id. An import brings its id, which must not belong to another schema.
 Checked<int32_t> choose_id(const Store& store, const Proposal& p, const Uuid& guid) {
   const std::string_view context = split_subject(p.subject).context;
   for (const SubjectVersion& place : p.importing ? store.uses(p.id) : store.uses(guid)) {
@@ -229,6 +233,7 @@ Outcome register_proposal(const RegistryCall& call, Proposal p) {
   const auto eligible = [&](const Version& v) {
     return !v.deleted && (p.id == 0 || p.id == v.id) && (p.version == 0 || &v == named);
   };
+  // Before the checks: serializers register their schema at every start, also when the subject is read-only.
   TRY_ASSIGN(const Version* existing, find_proposed(store, p, eligible));
   if (existing != nullptr) return call.describe(p.subject, *existing);
 

@@ -55,6 +55,8 @@ const Store::Uses& uses_or_none(const Store::Uses* uses) {
 
 }  // namespace
 
+// Compaction compares keys as bytes, and other registries spell the same key differently. Those spellings are
+// remembered, so that encode() writes a tombstone for each and compaction removes the old record.
 void Store::apply(const Record& record, std::string_view key) {
   std::visit([this](const auto& r) { fold(r); }, record);
   const std::optional<bool> removal = removes_key(record);
@@ -81,6 +83,7 @@ void Store::fold(const SchemaRecord& record) {
   remove(place);
   const Version& added = record.version;
   if (record.opaque) {
+    // A schema that cannot be read here still takes its version number and its id.
     opaque_[place.subject][place.version] = added.id;
     opaque_ids_[added.id].insert(place);
     fold(IdMarks{{{std::string(split_subject(place.subject).context), added.id}}});
@@ -96,6 +99,7 @@ void Store::fold(const SchemaRecord& record) {
 
   const std::string context(split_subject(place.subject).context);
   contexts_.insert(context);
+  // remove() never lowers the mark: records in topics may still have the id of a deleted schema.
   int32_t& highest = id_marks_.highest[context];
   highest = std::max(highest, added.id);
 }

@@ -45,6 +45,7 @@ struct ConsumerInstance::Page {
         const client::FetchedRecord& r = batch.records.front();
         bytes += (r.key ? r.key->size() : 0) + (r.value ? r.value->size() : 0);
         const size_t before = body.size();
+        // The first record is sent whatever its size, or the consumer could never pass it.
         if (before > 1 && (bytes > bytes_max || before > kPageBytes)) return;
         body.append(before > 1 ? "," : "").append(head);
         Status done = append_embedded(format, r, serde::RecordPart::key, reader, schemas, body);
@@ -128,6 +129,8 @@ Status ConsumerInstance::assign(const std::set<client::TopicPartition>& partitio
   TRY_ASSIGN(const Offsets defaults, look_up(resets));
   return session_->wait<void>([&](const client::Done<void>& done) {
     if (wanted_.pattern || !wanted_.topics.empty()) return done(mixed_modes());
+    // A partition that stays assigned keeps its position; a new one starts at its committed offset, else by
+    // auto.offset.reset.
     Offsets current = sent_offsets();
     for (const auto& start : wanted_.assigned) {
       if (!wanted_.without_offset.contains(start.first)) current.insert(start);
@@ -263,6 +266,7 @@ Result<Offsets> ConsumerInstance::look_up(const Offsets& timestamps) {
       out[where] = at.offset;
     }
   }
+  // A time after the last record means the end of the partition.
   if (too_late.empty()) return out;
   TRY_ASSIGN(Offsets ends, look_up(too_late));
   out.merge(ends);
@@ -289,6 +293,7 @@ Status ConsumerInstance::seek(const Offsets& offsets) {
   });
 }
 
+// The consumer's position is ahead of the caller by the records that are fetched but not sent.
 Offsets ConsumerInstance::sent_offsets() const {
   Offsets out;
   if (!consumer_ || revoked_) return out;
@@ -316,6 +321,7 @@ void ConsumerInstance::commit_periodically() {
 }
 
 void ConsumerInstance::commit_confirmed(client::Done<void> done) {
+  // The last response may have been lost, so only the next read confirms its records. merge() keeps these entries.
   Offsets offsets = unconfirmed_;
   offsets.merge(sent_offsets());
   if (!config_.consumer.commit || offsets == committed_) return done({});
@@ -355,6 +361,7 @@ void ConsumerInstance::read(Read request) {
     end_read(std::string("[]"));
     read_ = request;
     read_ended_ms_ = INT64_MAX;
+    // A bearer token expires. The next login at a broker uses that of the latest read.
     *token_ = request.exchange->request().credentials.secret;
     if (!wanted_.without_offset.empty())
       return end_read(problem(Problem::kafka,
@@ -412,6 +419,7 @@ void ConsumerInstance::encode_page() {
 
 void ConsumerInstance::send_page(Page& page) {
   encoding_ = false;
+  // A seek, a rebalance or another read came while the worker encoded.
   if (page_outdated_) return continue_read();
   if (read_->exchange->is_closed()) return end_read(std::string());  // the next read gets these records
   if (page.first_offsets.empty()) return end_read(page.stopped_by.error());

@@ -26,6 +26,7 @@ void Sender::send(Shipment shipment) {
   const std::string topic = shipment.topic;
   const bool first = !waiting_.contains(topic);
   const client::TopicInfo* known = client_.view().topic(topic);
+  // A shipment must not overtake those that wait for the metadata of its topic.
   if (first && known != nullptr && has_partitions_for(*known, shipment)) return dispatch(std::move(shipment));
   waiting_[topic].push_back(std::move(shipment));
   if (first) look_up(topic);

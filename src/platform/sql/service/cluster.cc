@@ -90,6 +90,7 @@ Status check_peer_signature(const ClientCall& call) {
       "This route is for the servers of one service, whose clocks must agree within five minutes.");
 }
 
+// There is no list of servers: they are known as the hosts of tasks. One that does not answer gets null.
 Json gather_reports(const ClientCall& call) {
   const Engine& engine = call.engine;
   std::set<std::string> urls{engine.url};

@@ -121,6 +121,7 @@ void QueryRunner::reconcile(const ServiceState& state) {
   for (const auto& [id, query] : catalog.queries) {
     if (find(*query)) next.insert(outdated.extract(id));
   }
+  // All are asked to stop before the first is waited for, so that they stop in parallel.
   for (const auto& [id, running] : outdated) {
     if (running->application_) running->application_->request_stop();
   }
@@ -183,6 +184,8 @@ Status QueryRunner::start(const PersistentQuery& query, const ServiceState& stat
   return {};
 }
 
+// Every server does this for every ended query: the server that took the statement may have crashed, and the
+// group can be deleted only after its last member has left.
 void QueryRunner::clean_up(const ServiceState& state) {
   std::set<std::string> needed;
   for (const auto& [id, query] : state.catalog.queries) needed.insert(config_.application_id(*query));
@@ -207,6 +210,8 @@ void QueryRunner::clean_up(const ServiceState& state) {
   }
 }
 
+// Completes DELETE TOPIC if the server that took the statement did not. By id, so that a later topic of the same
+// name stays.
 void QueryRunner::finish_deletions(const ServiceState& state) {
   std::erase_if(deleted_, [&](const Uuid& id) { return !contains(state.deleted_topics, id); });
   if (std::ranges::all_of(state.deleted_topics, [this](const Uuid& id) { return deleted_.contains(id); }))

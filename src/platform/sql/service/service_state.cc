@@ -85,6 +85,7 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
                                change.query ? change.query->id : ""};
   append_bounded(state.outcomes, std::make_shared<const CommandOutcome>(outcome), ServiceState::kOutcomesMax);
   state.unused = stored.clears;
+  // All servers read the same first nonce, so it serves as the key of their signatures.
   if (state.sequence++ == 0) state.secret = stored.nonce;
   return {};
 }
@@ -125,12 +126,15 @@ bool ServiceState::fold(std::string_view record, const FunctionRegistry& functio
   const std::optional<int64_t> version =
       json.ok() ? serde::integer_member(*json, kCommandMark) : std::nullopt;
   if (!version) {
+    // A foreign record among commands is skipped. As the first record, it shows that the topic is not ours.
     if (sequence > 0) return false;
     damage = "It was written by another program, such as ksqlDB. " + start_again;
     return true;
   }
   const StoredCommand stored = decode_command(*json);
   for (const Uuid& topic : stored.keeps) std::erase(deleted_topics, topic);
+  // A command counts only at the sequence for which it was prepared. One with a lower sequence has lost against
+  // another server's command, or is a retry; a higher one shows a gap.
   if (*version != kCommandVersion) {
     damage = "It has a command of a newer version of Millrace. Upgrade this server.";
   } else if (stored.sequence > sequence) {
