@@ -6,7 +6,7 @@
 #include "platform/sql/planner/queries.h"
 #include "platform/sql/service/cluster.h"
 #include "platform/sql/service/handlers.h"
-#include "platform/sql/service/row_writer.h"
+#include "platform/sql/service/queries/row_writer.h"
 #include "platform/sql/service/topics.h"
 
 namespace millrace::sql {

@@ -5,7 +5,7 @@
 #include "platform/sql/service/command_topic.h"
 #include "platform/sql/service/errors.h"
 #include "platform/sql/service/jobs.h"
-#include "platform/sql/service/query_runner.h"
+#include "platform/sql/service/queries/query_runner.h"
 
 namespace millrace::sql {
 

@@ -5,7 +5,7 @@
 #include "platform/blocking/consumer.h"
 #include "platform/registry/client/record_codec.h"
 #include "platform/sql/expression/values.h"
-#include "platform/sql/service/query_kinds.h"
+#include "platform/sql/service/queries/query_kinds.h"
 #include "platform/sql/service/topics.h"
 
 namespace millrace::sql {

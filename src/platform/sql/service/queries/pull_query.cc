@@ -7,7 +7,7 @@
 #include "platform/http/syntax.h"
 #include "platform/sql/service/cluster.h"
 #include "platform/sql/service/handlers.h"
-#include "platform/sql/service/query_kinds.h"
+#include "platform/sql/service/queries/query_kinds.h"
 
 namespace millrace::sql {
 namespace {

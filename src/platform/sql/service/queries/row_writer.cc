@@ -1,4 +1,4 @@
-#include "platform/sql/service/row_writer.h"
+#include "platform/sql/service/queries/row_writer.h"
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>

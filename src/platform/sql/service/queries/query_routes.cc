@@ -3,7 +3,7 @@
 #include "io/posix_random.h"
 #include "platform/http/websocket.h"
 #include "platform/sql/service/handlers.h"
-#include "platform/sql/service/query_kinds.h"
+#include "platform/sql/service/queries/query_kinds.h"
 
 namespace millrace::sql {
 namespace {

@@ -3,7 +3,7 @@
 
 #include "platform/sql/planner/queries.h"
 #include "platform/sql/service/call.h"
-#include "platform/sql/service/row_writer.h"
+#include "platform/sql/service/queries/row_writer.h"
 
 namespace millrace::sql {
 

@@ -1,4 +1,4 @@
-#include "platform/sql/service/query_runner.h"
+#include "platform/sql/service/queries/query_runner.h"
 
 #include "base/contains.h"
 #include "base/crc32c.h"
