@@ -45,7 +45,8 @@ class MemoryLog : public SchemaLog {
   }
 
   /// The body of the answer, or the error code.
-  std::string run(Outcome (*endpoint)(const Call&), const http::Fields& parameters, std::string body = "") {
+  std::string run(Outcome (*endpoint)(const RegistryCall&), const http::Fields& parameters,
+                  std::string body = "") {
     const http::Request request{
         .path_params = parameters, .query_params = parameters, .body = std::move(body)};
     const Outcome outcome = endpoint({store, policy, request});
