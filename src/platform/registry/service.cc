@@ -77,7 +77,7 @@ class RegistryService final : public service::Service {
     connection.options.retry_backoff_ms_max = 200;
     session_ = std::make_unique<blocking::Session>(std::move(connection));
     http::Api routes = api();
-    service::add_health_route(routes, environment, [this] { return health(); });  // reads need no broker
+    service::add_health_route(routes, [this] { return health(); });  // reads need no broker
     TRY_ASSIGN(server_, http::Server::start(setup_.server, std::move(routes), std::move(environment)));
     topic_ = std::make_unique<SchemasTopic>(*session_, setup_.options.topic, trace);
     const WriterClaim self{.instance = instance_,

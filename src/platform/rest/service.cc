@@ -24,7 +24,7 @@ class RestService final : public service::Service {
     http::Api api{.name = "rest", .routes = routes.take()};
     // With separate logins the proxy has no account with which it could ask a broker.
     service::add_health_route(
-        api, environment, [this] { return health(); },
+        api, [this] { return health(); },
         [this] { return config_.forwards_logins ? nullptr : &proxy_->callers().own().session(); });
     TRY_ASSIGN(server_, http::Server::start(config_.server, std::move(api), std::move(environment)));
     return {};

@@ -51,9 +51,8 @@ void BrokerProbe::run(client::Session& session, Done done) const {
   });
 }
 
-void add_health_route(http::Api& api, const http::ServerEnvironment& environment,
-                      std::function<Health()> health, std::function<client::Session*()> brokers) {
-  if (environment.metrics) return;  // the process has an admin listener
+void add_health_route(http::Api& api, std::function<Health()> health,
+                      std::function<client::Session*()> brokers) {
   const auto serve = [health, brokers, probe = BrokerProbe()](const http::ExchangePtr& exchange) {
     const Health own = health();
     client::Session* session = own.works() ? brokers() : nullptr;

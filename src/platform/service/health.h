@@ -35,12 +35,12 @@ class BrokerProbe {
   std::shared_ptr<std::vector<Done>> waiting_ = std::make_shared<std::vector<Done>>();  // on the loop
 };
 
-/// Adds GET /health, without a login: 200 or 503, and {"status": ..., "reason": ...} as a node answers it. As with
-/// /metrics, a service beside a broker has none. Both functions run on the server's thread and must not block.
+/// Adds GET /health, without a login: 200 or 503, and {"status": ..., "reason": ...} as a node answers it.
+/// Both functions run on the server's thread and must not block.
 /// `brokers` is called if the service works. It returns the session with which the service must reach a broker to
 /// be healthy, or null.
 void add_health_route(
-    http::Api& api, const http::ServerEnvironment& environment, std::function<Health()> health,
+    http::Api& api, std::function<Health()> health,
     std::function<client::Session*()> brokers = [] { return nullptr; });
 
 }  // namespace millrace::service

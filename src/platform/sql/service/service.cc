@@ -30,8 +30,7 @@ class SqlService final : public service::Service {
     http::Api api = sql_api(started_, config_.headless.has_value());
     api.metrics = &metrics_;
     service::add_health_route(
-        api, environment, [this] { return health(); },
-        [this] { return &started_.load()->callers.own().session(); });
+        api, [this] { return health(); }, [this] { return &started_.load()->callers.own().session(); });
     TRY_ASSIGN(server_, http::Server::start(config_.server, std::move(api), std::move(environment)));
     const std::string url = config_.advertised_url.empty()
                                 ? service::advertised_url(bound(), config_.host_name)
