@@ -1,9 +1,9 @@
 # One Millrace node. Build from the repository's root:  docker build -f docker/Dockerfile -t millrace .
 FROM docker.io/library/debian:12 AS build
 WORKDIR /src
-COPY scripts/install_packages scripts/
-COPY scripts/packages scripts/packages
-RUN apt-get update && scripts/install_packages build
+COPY scripts/dev/install_packages scripts/dev/
+COPY scripts/dev/packages scripts/dev/packages
+RUN apt-get update && scripts/dev/install_packages build
 COPY CMakeLists.txt CMakePresets.json LICENSE ./
 COPY cmake cmake
 COPY proto proto
@@ -16,8 +16,8 @@ COPY packaging packaging
 RUN cmake --install build/release --component server --prefix /out --strip
 
 FROM docker.io/library/debian:12-slim
-COPY scripts/install_packages /tmp/install/
-COPY scripts/packages/run.txt /tmp/install/packages/
+COPY scripts/dev/install_packages /tmp/install/
+COPY scripts/dev/packages/run.txt /tmp/install/packages/
 # User id and data directory are those of Apache's and Confluent's images, so that volumes in compose files still fit.
 RUN apt-get update && /tmp/install/install_packages run && apt-get clean && rm -rf /var/lib/apt/lists/* /tmp/install \
  && useradd --no-log-init --uid 1000 --user-group --home-dir /var/lib/kafka/data --shell /usr/sbin/nologin millrace \

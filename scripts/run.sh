@@ -15,7 +15,7 @@ if [ "${1:-}" = --build-only ]; then
   build_only=1
   shift
 fi
-scripts/install_packages build
+scripts/dev/install_packages build
 [ -f build/release/build.ninja ] || cmake --preset release
 cmake --build build/release --target millrace
 [ -z "$build_only" ] || exit 0

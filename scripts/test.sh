@@ -30,7 +30,7 @@ mkdir -p "$logs"
 passed=0 failed=0 skipped=0
 summary=()
 # Seeds that nobody has run, the same ones for each run of a commit.
-seed=$(scripts/commit_seed)
+seed=$(tests/sim/commit_seed)
 
 record() {  # name passed failed seconds note
   passed=$((passed + $2))
@@ -131,18 +131,18 @@ background() {
     --seeds "$seed..$((seed + 499))" --jobs "$jobs"
   execute planted-bugs "${idle[@]}" build/release/millrace-storage-sim --plant all --seeds 1..2000 --jobs "$jobs"
   execute storage-asan "${idle[@]}" build/asan/millrace-storage-sim --seeds "$((seed + 3000))..$((seed + 3149))" --jobs "$jobs"
-  execute same-hashes "${idle[@]}" scripts/same_hashes "$((seed + 3000))..$((seed + 3003))"
+  execute same-hashes "${idle[@]}" tests/sim/same_hashes "$((seed + 3000))..$((seed + 3003))"
   wait
 }
 
-scripts/install_packages build run release test || { echo "0 passed, 1 failed"; exit 1; }
+scripts/dev/install_packages build run release test || { echo "0 passed, 1 failed"; exit 1; }
 export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0 UBSAN_OPTIONS=print_stacktrace=1
 echo "seeds of this commit: from $seed on"
 
 if [ -z "$quick" ]; then
   clients=(--only 'confluent,java-tools')
   [ -n "$zoo" ] && clients=()
-  execute install-clients scripts/client_zoo --install-only "${clients[@]}" &
+  execute install-clients tests/zoo/run --install-only "${clients[@]}" &
 fi
 echo "== build-release"
 release=''
@@ -152,7 +152,7 @@ build release $target
 report build-release && release=1
 wait
 [ -z "$quick" ] && [ -n "$release" ] && background &
-suite lint scripts/lint
+suite lint scripts/check/lint
 if [ -n "$release" ]; then
   suite ctest-release ctest --test-dir build/release --output-on-failure --timeout 600 -j "$jobs" -L "$labels"
 fi
@@ -173,90 +173,90 @@ run() {
 }
 
 if [ -n "$release" ]; then
-  run recovery tests/e2e/recovery.py
-  run partitions tests/e2e/partitions.py
-  run durability tests/e2e/durability.py
-  run ends tests/e2e/ends.py
-  run bad-input tests/e2e/bad_input.py
-  run registry-bad-input tests/e2e/registry_bad_input.py
-  run rest-bad-input tests/e2e/rest_bad_input.py
-  run quotas tests/e2e/quotas.py
-  run schema-validation tests/e2e/schema_validation.py
-  run records tests/e2e/records.py
-  run cli tests/e2e/cli.py
-  run perf tests/e2e/perf.py
-  run disk-care tests/e2e/disk_care.py
-  run service tests/e2e/service.py
-  run listening tests/e2e/listening.py
-  run tls tests/e2e/tls.py
-  run http_listeners tests/e2e/http_listeners.py
-  run cluster tests/e2e/cluster.py
-  run accidents tests/e2e/accidents.py
-  run secure-cluster tests/e2e/secure_cluster.py
-  run groups tests/e2e/groups.py
-  run authentication tests/e2e/authentication.py
-  run authorization tests/e2e/authorization.py
-  run service-roles tests/e2e/service_roles.py
-  run users tests/e2e/users.py
-  run sql tests/e2e/sql.py
-  run registry tests/e2e/registry.py
-  run registry-failover tests/e2e/registry_failover.py
-  run sql-cli tests/e2e/sql_cli.py
-  run sql-tutorial tests/e2e/sql_tutorial.py
-  run sql-failover tests/e2e/sql_failover.py
-  run sql-accidents tests/e2e/sql_accidents.py
-  run sql-rights tests/e2e/sql_rights.py
-  run sql-full-disk tests/e2e/sql_full_disk.py
-  run formats tests/e2e/formats.py
-  run transactions tests/e2e/transactions.py
-  run admin-answers tests/e2e/admin_answers.py
-  run advertised tests/e2e/advertised_versions.py
-  run limits tests/e2e/coordinator_limits.py
+  run recovery tests/e2e/storage/test_recovery.py
+  run partitions tests/e2e/storage/test_partitions.py
+  run durability tests/e2e/storage/test_durability.py
+  run ends tests/e2e/protocol/test_ends.py
+  run bad-input tests/e2e/protocol/test_bad_input.py
+  run registry-bad-input tests/e2e/registry/test_registry_bad_input.py
+  run rest-bad-input tests/e2e/rest/test_rest_bad_input.py
+  run quotas tests/e2e/protocol/test_quotas.py
+  run schema-validation tests/e2e/registry/test_schema_validation.py
+  run records tests/e2e/protocol/test_records.py
+  run cli tests/e2e/operations/test_cli.py
+  run perf tests/e2e/operations/test_perf.py
+  run disk-care tests/e2e/storage/test_disk_care.py
+  run service tests/e2e/operations/test_service.py
+  run listening tests/e2e/security/test_listening.py
+  run tls tests/e2e/security/test_tls.py
+  run http_listeners tests/e2e/security/test_http_listeners.py
+  run cluster tests/e2e/cluster/test_cluster.py
+  run accidents tests/e2e/cluster/test_accidents.py
+  run secure-cluster tests/e2e/security/test_secure_cluster.py
+  run groups tests/e2e/protocol/test_groups.py
+  run authentication tests/e2e/security/test_authentication.py
+  run authorization tests/e2e/security/test_authorization.py
+  run service-roles tests/e2e/operations/test_service_roles.py
+  run users tests/e2e/security/test_users.py
+  run sql tests/e2e/sql/test_sql.py
+  run registry tests/e2e/registry/test_registry.py
+  run registry-failover tests/e2e/registry/test_registry_failover.py
+  run sql-cli tests/e2e/sql/test_sql_cli.py
+  run sql-tutorial tests/e2e/sql/test_sql_tutorial.py
+  run sql-failover tests/e2e/sql/test_sql_failover.py
+  run sql-accidents tests/e2e/sql/test_sql_accidents.py
+  run sql-rights tests/e2e/sql/test_sql_rights.py
+  run sql-full-disk tests/e2e/sql/test_sql_full_disk.py
+  run formats tests/e2e/storage/test_formats.py
+  run transactions tests/e2e/protocol/test_transactions.py
+  run admin-answers tests/e2e/protocol/test_admin_answers.py
+  run advertised tests/e2e/protocol/test_advertised_versions.py
+  run limits tests/e2e/protocol/test_coordinator_limits.py
   if [ -z "$quick" ]; then
     if [ -n "$zoo" ]; then
-      run client-zoo scripts/client_zoo
-      run zoo-logins tests/e2e/zoo_logins.py
-      suite zoo-registry build/zoo/venv/bin/python tests/e2e/zoo_registry.py
-      suite zoo-sql build/zoo/sql/venv/bin/python tests/e2e/zoo_sql.py
-      suite protobuf-corpus build/zoo/venv/bin/python tests/e2e/protobuf_corpus.py
+      run client-zoo tests/zoo/run
+      run zoo-logins tests/e2e/ecosystem/test_zoo_logins.py
+      suite zoo-registry build/zoo/venv/bin/python tests/e2e/ecosystem/test_zoo_registry.py
+      suite zoo-sql build/zoo/sql/venv/bin/python tests/e2e/ecosystem/test_zoo_sql.py
+      suite protobuf-corpus build/zoo/venv/bin/python tests/e2e/registry/test_protobuf_corpus.py
       run mission scripts/mission
-      run messages scripts/check_messages --msgc build/release/msgc --jar build/zoo/java/clients-4/kafka-clients-*.jar
-      run messages-self scripts/check_messages --msgc build/release/msgc --self-test \
+      run messages scripts/check/messages --msgc build/release/msgc --jar build/zoo/java/clients-4/kafka-clients-*.jar
+      run messages-self scripts/check/messages --msgc build/release/msgc --self-test \
         --jar build/zoo/java/clients-4/kafka-clients-*.jar
     fi
     # These speak through confluent-kafka, from the zoo's environment, or need Apache Kafka's own jars.
     if [ -x build/zoo/venv/bin/python ]; then
-      suite rest-proxy build/zoo/venv/bin/python tests/e2e/rest_proxy.py
-      suite compaction build/zoo/venv/bin/python tests/e2e/compaction.py
-      suite overload build/zoo/venv/bin/python tests/e2e/overload.py
-      suite kill9 build/zoo/venv/bin/python tests/e2e/kill9.py --rounds 20
-      suite power-cut build/zoo/venv/bin/python tests/e2e/power_cut.py
-      suite share-groups build/zoo/venv/bin/python tests/e2e/share_groups.py
-      suite cli-coordinators build/zoo/venv/bin/python tests/e2e/cli_coordinators.py
-      suite monitoring build/zoo/venv/bin/python tests/e2e/monitoring.py
-      suite dev build/zoo/venv/bin/python tests/e2e/dev.py
-      suite cut-off build/zoo/venv/bin/python tests/e2e/cut_off.py
-      suite consumer-groups build/zoo/venv/bin/python tests/e2e/consumer_groups.py
-      suite replication build/zoo/venv/bin/python tests/e2e/replication.py --seconds 5
+      suite rest-proxy build/zoo/venv/bin/python tests/e2e/rest/test_rest_proxy.py
+      suite compaction build/zoo/venv/bin/python tests/e2e/storage/test_compaction.py
+      suite overload build/zoo/venv/bin/python tests/e2e/protocol/test_overload.py
+      suite kill9 build/zoo/venv/bin/python tests/e2e/storage/test_kill9.py --rounds 20
+      suite power-cut build/zoo/venv/bin/python tests/e2e/storage/test_power_cut.py
+      suite share-groups build/zoo/venv/bin/python tests/e2e/protocol/test_share_groups.py
+      suite cli-coordinators build/zoo/venv/bin/python tests/e2e/operations/test_cli_coordinators.py
+      suite monitoring build/zoo/venv/bin/python tests/e2e/operations/test_monitoring.py
+      suite dev build/zoo/venv/bin/python tests/e2e/cluster/test_dev.py
+      suite cut-off build/zoo/venv/bin/python tests/e2e/cluster/test_cut_off.py
+      suite consumer-groups build/zoo/venv/bin/python tests/e2e/protocol/test_consumer_groups.py
+      suite replication build/zoo/venv/bin/python tests/e2e/cluster/test_replication.py --seconds 5
     else
       skip confluent 'confluent-kafka could not be installed (see install-clients.log)'
     fi
-    run packages tests/packaging/release.py
-    run disk-fail tests/e2e/disk_fail.py
-    run log-dirs tests/e2e/log_dirs.py
-    run moved-partitions tests/e2e/moved_partitions.py
-    run disk-full tests/e2e/disk_full.py
-    run busy-logs tests/e2e/busy_logs.py
+    run packages tests/packaging/test_release.py
+    run disk-fail tests/e2e/storage/test_disk_fail.py
+    run log-dirs tests/e2e/storage/test_log_dirs.py
+    run moved-partitions tests/e2e/storage/test_moved_partitions.py
+    run disk-full tests/e2e/storage/test_disk_full.py
+    run busy-logs tests/e2e/storage/test_busy_logs.py
     if [ -x build/zoo/venv/bin/python ] && compgen -G 'build/zoo/java/tools/kafka_2.13-*.jar' > /dev/null; then
-      suite kafka-exchange build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
-      suite client-metrics build/zoo/venv/bin/python tests/e2e/client_metrics.py
-      suite admin-client python3 tests/e2e/admin_client.py
-      suite java-clients build/zoo/venv/bin/python tests/e2e/java_clients.py
-      suite avro-java tests/avro/compare
-      suite sql-java-time tests/sql/java_time/compare
-      suite streams-java tests/streams/compare
-      suite kafka-platform build/zoo/venv/bin/python tests/e2e/kafka_platform.py
-      suite kafka-streams build/zoo/venv/bin/python tests/e2e/kafka_streams.py
+      suite kafka-exchange build/zoo/venv/bin/python tests/e2e/storage/test_kafka_exchange.py
+      suite client-metrics build/zoo/venv/bin/python tests/e2e/protocol/test_client_metrics.py
+      suite admin-client python3 tests/e2e/protocol/test_admin_client.py
+      suite java-clients build/zoo/venv/bin/python tests/e2e/ecosystem/test_java_clients.py
+      suite avro-java tests/differential/avro/compare
+      suite sql-java-time tests/differential/java_time/compare
+      suite streams-java tests/differential/streams/compare
+      suite kafka-platform build/zoo/venv/bin/python tests/e2e/ecosystem/test_kafka_platform.py
+      suite kafka-streams build/zoo/venv/bin/python tests/e2e/ecosystem/test_kafka_streams.py
     else
       skip kafka-jars "Apache Kafka's jars could not be installed (see install-clients.log)"
     fi
@@ -265,11 +265,11 @@ fi
 
 if [ -z "$quick" ] && [ -n "$release" ]; then
   if [ -x build/zoo/venv/bin/python ]; then
-    suite failover build/zoo/venv/bin/python tests/e2e/failover.py --short
-    suite cluster-operation build/zoo/venv/bin/python tests/e2e/cluster_operation.py
+    suite failover build/zoo/venv/bin/python tests/e2e/cluster/test_failover.py --short
+    suite cluster-operation build/zoo/venv/bin/python tests/e2e/cluster/test_cluster_operation.py
     if [ -n "$zoo" ]; then  # whose clients it runs
-      suite rolling build/zoo/venv/bin/python tests/e2e/rolling.py rolling --clients java-4,confluent,franz-go,kafkajs --calm 1
-      suite exactly-once build/zoo/venv/bin/python tests/e2e/exactly_once.py
+      suite rolling build/zoo/venv/bin/python tests/e2e/cluster/test_rolling.py rolling --clients java-4,confluent,franz-go,kafkajs --calm 1
+      suite exactly-once build/zoo/venv/bin/python tests/e2e/protocol/test_exactly_once.py
     fi
   else
     skip clusters 'confluent-kafka could not be installed (see install-clients.log)'
@@ -280,14 +280,14 @@ if [ -z "$quick" ] && [ -n "$release" ]; then
   # Suites that check rates or count costs have the machine to themselves.
   [ -x build/zoo/venv/bin/python ] && suite chaos build/zoo/venv/bin/python tests/chaos/run --seed "$seed" --minutes 2
   run bench-idle bench/idle
-  run costs tests/gates/costs.py
+  run costs tests/gates/test_costs.py
 fi
 
 mkdir -p build/test-times
 {
   echo
   echo "== slowest files to compile (ms; unity files hold several; what ccache answered is fast)"
-  python3 scripts/slowest_files build/release build/asan
+  python3 scripts/dev/slowest_files build/release build/asan
   echo
   echo "== suites, $SECONDS s in all"
   printf '%s\n' "${summary[@]}"

@@ -300,7 +300,7 @@ def kafka_version():
 def install_kafka():
     """The jars, by the client zoo's Maven project."""
     if kafka_version() is None:
-        subprocess.run([ROOT / "scripts/client_zoo", "--install-only", "--only", "java-tools"], check=True)
+        subprocess.run([ROOT / "tests/zoo/run", "--install-only", "--only", "java-tools"], check=True)
     if kafka_version() is None:
         sys.exit(f"Apache Kafka's jars are not in {KAFKA_LIBS}")
 
@@ -309,7 +309,7 @@ def confluent_python():
     """A Python with confluent-kafka, by the client zoo; installed by the first who asks."""
     python = ROOT / "build/zoo/venv/bin/python"
     if not python.exists():
-        subprocess.run([ROOT / "scripts/client_zoo", "--install-only", "--only", "confluent"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run([ROOT / "tests/zoo/run", "--install-only", "--only", "confluent"], check=True, stdout=subprocess.DEVNULL)
     if not python.exists():
-        raise RuntimeError("confluent-kafka could not be installed (scripts/client_zoo --install-only --only confluent)")
+        raise RuntimeError("confluent-kafka could not be installed (tests/zoo/run --install-only --only confluent)")
     return python

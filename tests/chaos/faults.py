@@ -178,7 +178,7 @@ class Tools:
             self.missing["latency and loss by netem"] = "the kernel has no netem: slow-link (tbf) and flap stand for them"
 
     def disk_fails(self):
-        library = compile_shim(ROOT / "tests/e2e/disk_shim.c", self.folder)
+        library = compile_shim(ROOT / "tests/e2e/lib/disk_shim.c", self.folder)
         control = self.folder / "probe.rules"
         control.write_text(f"sync {self.folder} 1 1 error {EIO}\n")
         script = (f"import os\nf = open('{self.folder}/probe.data', 'wb')\nf.write(b'x')\nf.flush()\n"

@@ -1,4 +1,4 @@
-# libFuzzer targets (clang only): scripts/fuzz builds and runs them.
+# libFuzzer targets (clang only): tests/fuzz/run builds and runs them.
 if(NOT CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   message(FATAL_ERROR "MILLRACE_FUZZ needs clang")
 endif()

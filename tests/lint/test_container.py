@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """The container files hold together without a container engine: every COPY source exists, the last stage runs as an
-ordinary user with exec-form entry point and health check, its packages are those of scripts/packages, and the settings
+ordinary user with exec-form entry point and health check, its packages are those of scripts/dev/packages, and the settings
 it starts with name keys of the table. usage: container.py [source root]
 """
 import glob

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Plants one violation of each kind in a small tree and sees scripts/check_layers name its file and line; the clean
+"""Plants one violation of each kind in a small tree and sees scripts/check/layers name its file and line; the clean
 tree, full of look-alikes in comments, strings and method names, has to pass.
 
 usage: planted_violations.py [source root]
@@ -105,7 +105,7 @@ PLANTED = [
     ("src/log/segment.h", "#include <log/index.h>", "include", "quotes"),
     ("src/broker/handlers/a.cc", '#include "broker/broker.h"', "include", "a handler includes"),
     ("src/broker/handlers/a.cc", '#include "broker/server.h"', "include", "through src/broker/server.h"),
-    ("src/cellar/x.h", "#pragma once", "ladder", "not in scripts/layers.txt"),
+    ("src/cellar/x.h", "#pragma once", "ladder", "not in scripts/check/layers.txt"),
     ("src/stray.cc", "int x();", "include", "outside every room"),
     ("src/log/segment.h", "inline auto t() { return std::chrono::steady_clock::now(); }", "world", "clock"),
     ("src/log/segment.h", "inline auto t() { return ::time(nullptr); }", "world", "clock"),
@@ -180,7 +180,7 @@ def write(root, name, text, append=False):
 
 
 def check(root):
-    done = subprocess.run([sys.executable, ROOT / "scripts" / "check_layers", "--root", root], text=True,
+    done = subprocess.run([sys.executable, ROOT / "scripts/check/layers", "--root", root], text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     return done.returncode, done.stdout
 
@@ -196,7 +196,7 @@ def main():
 
     with tempfile.TemporaryDirectory(prefix="millrace-lint-") as name:
         root = pathlib.Path(name)
-        write(root, "scripts/layers.txt", (ROOT / "scripts" / "layers.txt").read_text())
+        write(root, "scripts/check/layers.txt", (ROOT / "scripts/check/layers.txt").read_text())
         for path, text in CLEAN.items():
             write(root, path, text)
         code, output = check(root)
@@ -224,7 +224,7 @@ def main():
             code, output = check(root)
             expect(code == 0 and "1 waived" in output, f"waived: {text}", output)
             target.unlink() if before is None else target.write_text(before)
-        write(root, "scripts/layers.txt", "log: base meta\nmeta: log\n")
+        write(root, "scripts/check/layers.txt", "log: base meta\nmeta: log\n")
         code, output = check(root)
         expect(code != 0 and "include each other" in output, "a ladder with a cycle is refused", output)
     count = len(PLANTED) + len(WAIVED) + 2

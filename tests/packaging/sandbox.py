@@ -73,7 +73,7 @@ def workspace(*programs):
     """A folder in memory, and a private /run. Only this process sees its mounts, so none can stay behind."""
     missing = [p for p in ("mmdebstrap", "ip", *programs) if not shutil.which(p)] + ["root"] * (os.geteuid() != 0)
     if missing:
-        sys.exit(f"SKIPPED, nothing was tested: needs {', '.join(missing)} (scripts/install_packages release containers)")
+        sys.exit(f"SKIPPED, nothing was tested: needs {', '.join(missing)} (scripts/dev/install_packages release containers)")
     unshare(CLONE_NEWNS)
     resolver = pathlib.Path("/etc/resolv.conf").resolve()
     name_servers = resolver.read_text()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The files of scripts/release, without installing them. services.py and containers.py are the long runs that do.
+"""The files of scripts/dev/release, without installing them. services.py and containers.py are the long runs that do.
 
 usage: release.py [BUILD_DIRECTORY]       default: build/release
 """
@@ -20,7 +20,7 @@ def main():
         def there(script):
             return sh(f"cd {work}; {script}")
 
-        release = f"SOURCE_DATE_EPOCH=1700000000 {ROOT}/scripts/release --build {build} --out"
+        release = f"SOURCE_DATE_EPOCH=1700000000 {ROOT}/scripts/dev/release --build {build} --out"
         there(f"{release} .; umask 077; TZ=Asia/Tokyo {release} again")
         checks.equal("another time, folder and umask give the same bytes", there("cat again/SHA256SUMS"), there("cat SHA256SUMS"))
         checks.equal("the checksums are right", there("sha256sum --check SHA256SUMS").count(": OK"), 3)

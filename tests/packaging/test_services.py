@@ -228,7 +228,7 @@ def check_cluster(three, fourth):
 def main():
     build = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else ROOT / "build/release"
     with workspace("systemd-nspawn", "lintian", "dh") as work, contextlib.ExitStack() as running:
-        sh(f"scripts/release --build {build} --out {work}/old; scripts/release --build {build} --out {work}/new --suffix +1")
+        sh(f"scripts/dev/release --build {build} --out {work}/old; scripts/dev/release --build {build} --out {work}/new --suffix +1")
         with checks.group("lintian"):
             checks.equal("lintian has no error and no warning", sh(f"lintian {work}/old/*.deb"), "")
         with checks.group("a bare root"):

@@ -1,4 +1,4 @@
-# Millrace's side of tests/avro/compare.
+# Millrace's side of tests/differential/avro/compare.
 add_executable(millrace-avro-probe probe_main.cc)
 target_link_libraries(millrace-avro-probe PRIVATE millrace_serde millrace_warnings)
 millrace_unoptimized(millrace-avro-probe)

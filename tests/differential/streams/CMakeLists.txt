@@ -1,4 +1,4 @@
-# The probe is Millrace's side of tests/streams/compare. The example is an application for tests/mission.
+# The probe is Millrace's side of tests/differential/streams/compare. The example is an application for tests/mission.
 foreach(name probe example)
   add_executable(millrace-streams-${name} ${name}_main.cc)
   target_link_libraries(millrace-streams-${name} PRIVATE millrace_streams millrace_warnings)

@@ -45,7 +45,7 @@ public class Compare {
         failed.add(number);
         if (failed.size() > SHOWN_MAX) continue;
         Program small = compare.reduce(program, outcome.inputs + 1);
-        System.out.printf("FAILED: tests/streams/compare 1 %d%n%s%s%n%n", number, small.text(), compare.run(small).difference);
+        System.out.printf("FAILED: tests/differential/streams/compare 1 %d%n%s%s%n%n", number, small.text(), compare.run(small).difference);
       } else if (outcome.inputs < program.inputs().size()) {
         endedEarly++;
       }

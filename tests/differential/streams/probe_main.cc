@@ -1,4 +1,4 @@
-// Millrace's side of tests/streams/compare. Reads programs (Program.java) from standard input. For each input
+// Millrace's side of tests/differential/streams/compare. Reads programs (Program.java) from standard input. For each input
 // record it prints the records that it caused, and an empty line. KafkaRun.java has the same functions.
 #include <fmt/format.h>
 #include <fmt/ranges.h>

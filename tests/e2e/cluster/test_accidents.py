@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its own.
 
-    tests/e2e/accidents.py [WORD...]      only the sections whose heading has one of the words
+    tests/e2e/cluster/test_accidents.py [WORD...]      only the sections whose heading has one of the words
 """
 
 import concurrent.futures

@@ -8,7 +8,7 @@ leaders elected, a broker added, the load spread, brokers drained, decommissione
 usage: cluster_operation.py [--operations N] [--seed N] [--brokers N] [--keep]
   --operations N   instead: N operations by chance (a broker added or decommissioned, partitions reassigned, leaders elected)
   --brokers N      with --operations: how many brokers vote
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster_operation.py (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_cluster_operation.py (see tests/zoo/run).
 """
 
 import argparse

@@ -8,7 +8,7 @@ must work without it.
   pause     it accepts connections and answers nothing
 
 usage: cut_off.py [SCENARIO...] [--speed]
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cut_off.py (see scripts/client_zoo). Needs kcat.
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_cut_off.py (see tests/zoo/run). Needs kcat.
 """
 
 import argparse

@@ -4,7 +4,7 @@ that leads is killed, stopped, paused and cut off by `millrace dev` commands and
 `millrace verify history`. Also: who answers commands, what they refuse, and where the data go.
 
 usage: dev.py [--port BASE] [--keep]
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/dev.py (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_dev.py (see tests/zoo/run).
 """
 
 import argparse

@@ -14,7 +14,7 @@ and consumers work. What clients saw goes into one history for each scenario, ju
 Each broker gets a network namespace of its own where that is allowed (root, unshare, ip), else ports on loopback; `cut` needs
 namespaces and is skipped, loudly, without. Correctness fails the run; speed is printed, and judged only with --speed.
 
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/failover.py (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_failover.py (see tests/zoo/run).
 """
 
 import pathlib

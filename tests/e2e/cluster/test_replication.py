@@ -8,7 +8,7 @@
 - a replica whose disk changed a bit is copied from the others, found at a start or while it serves;
 - with two of three brokers gone acks=all is refused or waits, it is never acknowledged.
 
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/replication.py (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_replication.py (see tests/zoo/run).
 """
 
 import argparse
@@ -27,7 +27,7 @@ from harness import Checks, eventually  # noqa: E402
 try:
     from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 except ImportError:
-    sys.exit("replication: confluent-kafka is missing; run scripts/client_zoo --install-only --only confluent, then start "
+    sys.exit("replication: confluent-kafka is missing; run tests/zoo/run --install-only --only confluent, then start "
              "this with build/zoo/venv/bin/python")
 
 TOPIC, PARTITIONS = "replicated", 3

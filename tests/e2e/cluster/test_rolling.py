@@ -11,8 +11,8 @@ application; its history is judged by `millrace verify history`: nothing lost, n
 
 usage: rolling.py [SCENARIO...] [--brokers N] [--clients NAME,...] [--rolls N] [--speed] [--loopback] [--port-base PORT]
 Each broker gets a network namespace of its own where that is allowed, else ports on loopback. The clients come from
-scripts/client_zoo --install-only; one that is not installed fails the run.
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/rolling.py
+tests/zoo/run --install-only; one that is not installed fails the run.
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_rolling.py
 """
 
 import json

@@ -5,7 +5,7 @@ Three brokers and a node that is only a controller begin with the previous relea
 group work all the time; `millrace verify history` judges what they saw. After each restart every broker is asked for a change.
 If both releases have the same format level, there is nothing to finalize, and the way back stays open.
 
-usage: build/zoo/venv/bin/python tests/e2e/upgrade.py [--revision COMMIT | --previous PROGRAM]
+usage: build/zoo/venv/bin/python tests/e2e/cluster/test_upgrade.py [--revision COMMIT | --previous PROGRAM]
 Without --previous, the revision is built in build/previous, which takes some minutes once. The default is the last revision with
 the previous format.
 """

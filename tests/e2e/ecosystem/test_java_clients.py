@@ -3,9 +3,9 @@
 Apache Kafka, and the outcomes are compared. So are the errors for requests with a null or an empty value in each nullable
 field. MEANT lists the differences that are meant; any other difference fails, and so does an entry that is no longer needed.
 
-usage: build/zoo/venv/bin/python tests/e2e/java_clients.py [--show]
+usage: build/zoo/venv/bin/python tests/e2e/ecosystem/test_java_clients.py [--show]
   --show   print all outcomes
-Needs javac, and scripts/client_zoo --install-only --only confluent,java-tools.
+Needs javac, and tests/zoo/run --install-only --only confluent,java-tools.
 """
 
 import concurrent.futures

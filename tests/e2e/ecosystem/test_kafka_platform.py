@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """What runs on Apache Kafka runs on Millrace: Connect with file connectors and an exactly-once source, MirrorMaker 2 to Kafka and back.
 
-usage: build/zoo/venv/bin/python tests/e2e/kafka_platform.py [connect] [mirror] [--long] [--keep]
-       (scripts/client_zoo --install-only --only confluent,java-tools installs what it needs; $ZOO_DIR names another place)
+usage: build/zoo/venv/bin/python tests/e2e/ecosystem/test_kafka_platform.py [connect] [mirror] [--long] [--keep]
+       (tests/zoo/run --install-only --only confluent,java-tools installs what it needs; $ZOO_DIR names another place)
 
 All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals. With --long, the broker and the
 Connect worker are killed during transactions.
@@ -281,7 +281,7 @@ def committed(broker, group, topic):
 
 def main():
     if not JARS.exists():
-        sys.exit(f"kafka_platform: Kafka's jars are not in {JARS}; run scripts/client_zoo --install-only --only confluent,java-tools")
+        sys.exit(f"kafka_platform: Kafka's jars are not in {JARS}; run tests/zoo/run --install-only --only confluent,java-tools")
     parts = {"connect": connect, "mirror": mirror}
     wanted = [a for a in sys.argv[1:] if a in parts] or list(parts)
     root = pathlib.Path(tempfile.mkdtemp(prefix="kafka-platform-"))

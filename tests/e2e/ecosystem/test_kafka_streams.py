@@ -2,7 +2,7 @@
 """Kafka Streams on three brokers: both group protocols, a changed topology, kafka-streams-groups, and exactly_once_v2 while
 brokers are killed.
 
-usage: build/zoo/venv/bin/python tests/e2e/kafka_streams.py [releases] [exactly-once] [--long] [--keep]
+usage: build/zoo/venv/bin/python tests/e2e/ecosystem/test_kafka_streams.py [releases] [exactly-once] [--long] [--keep]
   --long   more records and kills, both group protocols, and three JVMs, of which one is killed, too
 """
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Every client of the zoo logs in to one broker in every way: with a valid, a wrong and an expired credential. Kafka's tools
 manage the broker's ACLs, users, quotas and delegation tokens. A complete run writes the section "Logins" for
-`scripts/client_zoo --write-docs`.
+`tests/zoo/run --write-docs`.
 
-usage: zoo_logins.py [--verbose] [CLIENT...]      after scripts/client_zoo --install-only
+usage: zoo_logins.py [--verbose] [CLIENT...]      after tests/zoo/run --install-only
 """
 
 import concurrent.futures
@@ -21,7 +21,7 @@ from harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, free_ports
 from logins import Issuer
 
 checks = Checks()
-zoo = runpy.run_path(str(ROOT / "scripts/client_zoo"))
+zoo = runpy.run_path(str(ROOT / "tests/zoo/run"))
 BUILD = zoo["BUILD"]
 # kafka-clients needs these for OAUTHBEARER, but does not declare them as dependencies.
 OAUTH_JARS = [*BUILD.glob("java/tools/jackson-*"), *BUILD.glob("java/tools/jose4j-*")]
@@ -42,7 +42,7 @@ USERS = {"TLS": "ANONYMOUS", "mTLS": "CN=carol", **dict.fromkeys(PASSWORD_MECHAN
 # that the connection is closed.
 REFUSALS = {"TLS": "certif|x509", "mTLS": "certif|alert|handshake|clos|lost|reset|pipe|disconnect|EOF"}
 LEGEND = """
-Each client writes and reads a topic that only the expected principal may use (`tests/e2e/zoo_logins.py`). With a wrong or
+Each client writes and reads a topic that only the expected principal may use (`tests/e2e/ecosystem/test_zoo_logins.py`). With a wrong or
 expired credential it must report an error, and nothing may be written. All SASL logins run over TLS.
 
 - TLS: the broker's certificate is from an unknown CA, or has expired. mTLS: the same for the client's certificate.

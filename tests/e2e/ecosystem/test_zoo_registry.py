@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Each registry client of the zoo writes a record in each format, and reads those of all others. Then confluent-kafka's client
-manages the registry. Writes the section "Schema registry" for `scripts/client_zoo --write-docs`.
+manages the registry. Writes the section "Schema registry" for `tests/zoo/run --write-docs`.
 
-usage: build/zoo/venv/bin/python zoo_registry.py      after scripts/client_zoo --install-only
+usage: build/zoo/venv/bin/python zoo_registry.py      after tests/zoo/run --install-only
 """
 
 import json
@@ -25,7 +25,7 @@ NPM = json.loads((SOURCE / "package.json").read_text())["dependencies"]
 LEGEND = f"""## Schema registry
 
 Each writer registers the schema and writes a record. Each reader fetches the schema and must find the same values
-(`tests/e2e/zoo_registry.py`). A cell lists the formats that work: **A**vro, **P**rotobuf, **J**SON Schema.
+(`tests/e2e/ecosystem/test_zoo_registry.py`). A cell lists the formats that work: **A**vro, **P**rotobuf, **J**SON Schema.
 
 - python: confluent-kafka {confluent_kafka.version()}. As python-header it puts the schema's GUID into a record header, where
   {", ".join(PREFIX_ONLY)} do not look for it.

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Four public clients of ksqlDB run statements, inserts, and push and pull queries on `millrace sql`. Writes the section "SQL"
-for `scripts/client_zoo --write-docs`.
+for `tests/zoo/run --write-docs`.
 
-usage: build/zoo/sql/venv/bin/python zoo_sql.py      after scripts/client_zoo --install-only
+usage: build/zoo/sql/venv/bin/python zoo_sql.py      after tests/zoo/run --install-only
 """
 
 import itertools
@@ -27,7 +27,7 @@ PATIENCE = 60  # seconds
 ROWS = [["tea", 2, True], ["tea \"green\"", 3, False], ["tea", 5, True]]
 LEGEND = """## SQL
 
-The clients are unmodified (`tests/e2e/zoo_sql.py`), and run their queries over HTTP/2. ksqldb-client is the package on npm, the
+The clients are unmodified (`tests/e2e/ecosystem/test_zoo_sql.py`), and run their queries over HTTP/2. ksqldb-client is the package on npm, the
 others are on PyPI. Confluent's Java client is not on Maven Central and is **not tested**. These limits are the clients' own;
 the scripts in `findings/` show them without Millrace:
 

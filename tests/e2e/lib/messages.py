@@ -1,5 +1,5 @@
 """Any request of Kafka's protocol in any version, encoded from proto/kafka/*.schema, for tests of behaviour across many APIs.
-(scripts/check_messages compares those files with Kafka's own.) Tagged fields are not sent.
+(scripts/check/messages compares those files with Kafka's own.) Tagged fields are not sent.
 
     ask(connection, "ListOffsets", 7, Topics=[{"Name": "orders", "Partitions": [{"Timestamp": -1}]}])
 """

@@ -1,7 +1,7 @@
 """Clients of a cluster under test that write down what they saw, for `millrace verify history`: producers with a user's defaults,
 readers, one that speaks to a single broker, and a scene of them all.
 
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python (see tests/zoo/run).
 """
 
 import json
@@ -21,7 +21,7 @@ from harness import BINARY, array, batch, blob, eventually, i16, i32, text
 try:
     from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 except ImportError:
-    sys.exit("confluent-kafka is missing; run scripts/client_zoo --install-only --only confluent, then start "
+    sys.exit("confluent-kafka is missing; run tests/zoo/run --install-only --only confluent, then start "
              "this with build/zoo/venv/bin/python")
 
 

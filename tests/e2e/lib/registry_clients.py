@@ -11,7 +11,7 @@ import subprocess
 from harness import OWN_ENVIRONMENT, ROOT, eventually
 from services import millrace
 
-zoo = runpy.run_path(str(ROOT / "scripts/client_zoo"))
+zoo = runpy.run_path(str(ROOT / "tests/zoo/run"))
 BUILD = zoo["BUILD"]
 HOME = BUILD / "registry"
 SOURCE = ROOT / "tests/zoo/registry"

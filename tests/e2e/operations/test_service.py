@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """What a service manager and an operator see: notifications, watchdog, reload, `millrace health`, `millrace doctor`, and
-the variables of Kafka's images. This program plays systemd's part; tests/packaging/services.py uses the real one."""
+the variables of Kafka's images. This program plays systemd's part; tests/packaging/test_services.py uses the real one."""
 
 import contextlib
 import ctypes

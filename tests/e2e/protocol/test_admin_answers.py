@@ -126,7 +126,7 @@ def check_versions(checks, c):
     """Compares ApiVersions with the message definitions in Kafka's jar."""
     jar = ZOO / "java/tools/kafka-clients-4.3.1.jar"
     if not jar.parent.exists():
-        print("# versions are not compared: run scripts/client_zoo --install-only --only java-tools")
+        print("# versions are not compared: run tests/zoo/run --install-only --only java-tools")
         return
     r = c.request(API_VERSIONS, 0)
     r.i16()

@@ -3,7 +3,7 @@
 reassigned, a move listed and cancelled, preferred and unclean leaders elected, the quorum described, features asked for, a
 broker unregistered.
 
-Needs java, javac and Kafka's client (scripts/client_zoo --install-only --only java-tools; $ZOO_DIR names another place).
+Needs java, javac and Kafka's client (tests/zoo/run --install-only --only java-tools; $ZOO_DIR names another place).
 """
 
 import os
@@ -125,7 +125,7 @@ def run(checks, admin, nodes):
 
 def main():
     if shutil.which("javac") is None or not list(JARS.glob("kafka-clients-*.jar")):
-        sys.exit(f"admin_client: no javac, or no Kafka client in {JARS}; run scripts/client_zoo --install-only --only java-tools")
+        sys.exit(f"admin_client: no javac, or no Kafka client in {JARS}; run tests/zoo/run --install-only --only java-tools")
     checks = Checks()
     folder = tempfile.mkdtemp(prefix="admin-client-")
     voters = dict(zip((1, 2, 3), free_ports(3)))

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Sends a broker what no honest client sends, and looks at how it answers.
 
-usage: tests/e2e/bad_input.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/protocol/test_bad_input.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 A frame that cannot be understood closes its connection without an answer; a request that is understood but wrong gets the
 error code that clients act on. Whatever comes in, the broker goes on serving others, keeps its data and its memory, and

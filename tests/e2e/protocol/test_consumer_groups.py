@@ -2,7 +2,7 @@
 """Consumer groups of KIP-848 with confluent-kafka on three brokers: the time to a stable assignment, migration from and to the
 classic protocol, churn while coordinators are killed, and the cost of a very large group.
 
-usage: build/zoo/venv/bin/python tests/e2e/consumer_groups.py [--long] [PART...]
+usage: build/zoo/venv/bin/python tests/e2e/protocol/test_consumer_groups.py [--long] [PART...]
 
 --long: 50 members under churn instead of 8, 900 partitions instead of 90, 10,000 members instead of 200.
 """

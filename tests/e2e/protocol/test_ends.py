@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A record that was acknowledged is there for whoever asks next, whatever its acks.
 
-usage: tests/e2e/ends.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/protocol/test_ends.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 After acks=1: the end of the log, look-ups by time, DeleteRecords; on one broker and with three replicas. acks=all without time
 for other replicas.

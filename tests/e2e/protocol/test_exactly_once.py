@@ -4,7 +4,7 @@ are killed. A read_committed consumer must find every record exactly once and in
 
 Each transaction writes to all partitions of the output. Each fault hits while a transaction is open or being committed.
 With --long each client copies 100,000 records under 14 faults, once with each group protocol; otherwise 9,000 under 2 faults.
-Runs with the Python that has confluent-kafka, after scripts/client_zoo --install-only.
+Runs with the Python that has confluent-kafka, after tests/zoo/run --install-only.
 """
 
 import collections

@@ -2,7 +2,7 @@
 """What hostile clients cost a broker: requests of many small elements, highly compressed batches, connections that do not log in,
 idle connections, and a flood of new and slow ones. docs/quotas.md has the figures.
 
-    build/zoo/venv/bin/python tests/e2e/overload.py [--long] [PART...]
+    build/zoo/venv/bin/python tests/e2e/protocol/test_overload.py [--long] [PART...]
 
 --long uses the full sizes, and also judges CPU time and latency. It needs 20,000 file descriptors and a quiet machine.
 """

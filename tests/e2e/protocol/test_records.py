@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What becomes of batches whose header says something else than their records, and of batches that no consumer could read.
 
-usage: tests/e2e/records.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/protocol/test_records.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 Some clients write a wrong greatest timestamp into the header of a batch. Retention, look-ups by time and the bounds on
 timestamps go by the records. A compressed batch is opened before it is acknowledged, and refused if not every common client

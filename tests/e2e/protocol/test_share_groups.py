@@ -2,7 +2,7 @@
 """Share groups (KIP-932): single requests to one broker, then 20 share consumers of librdkafka on 100 partitions of three
 brokers, while members and brokers are killed.
 
-usage: build/zoo/venv/bin/python tests/e2e/share_groups.py [--long] [requests] [kills]
+usage: build/zoo/venv/bin/python tests/e2e/protocol/test_share_groups.py [--long] [requests] [kills]
 """
 
 import os

@@ -2,7 +2,7 @@
 """Registers the .proto files of libprotobuf-dev and googleapis-common-protos with their imports, as source and as descriptors.
 protoc is the judge: the text, the normalized text and the descriptor that the registry returns must mean what the file does.
 
-usage: build/zoo/venv/bin/python tests/e2e/protobuf_corpus.py
+usage: build/zoo/venv/bin/python tests/e2e/registry/test_protobuf_corpus.py
 """
 
 import base64

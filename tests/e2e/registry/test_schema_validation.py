@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Topics that validate schemas (docs/schema-validation.md): on one node with a registry, and on three nodes without one.
 
-usage: tests/e2e/schema_validation.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/registry/test_schema_validation.py      the binary: $MILLRACE_BIN, else build/release/millrace
 """
 
 import contextlib

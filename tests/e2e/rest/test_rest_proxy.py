@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Every route of the REST proxy, compared with what librdkafka sees; logins, limits, and a broker that fails.
 
-usage: build/zoo/venv/bin/python tests/e2e/rest_proxy.py [--long]
+usage: build/zoo/venv/bin/python tests/e2e/rest/test_rest_proxy.py [--long]
   --long   also runs the checks of the API with Apache Kafka behind the proxy and the registry
 """
 

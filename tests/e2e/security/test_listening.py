@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Where a broker listens, what it does when ports are taken, and how much of what arrives it holds in memory.
 
-usage: tests/e2e/listening.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/security/test_listening.py      the binary: $MILLRACE_BIN, else build/release/millrace
 """
 
 import pathlib

@@ -4,7 +4,7 @@
 Each partition has one writer, which sends batches from a fixed list in a fixed order. So the log must be a prefix of that sequence,
 byte for byte, and at least as long as what was acknowledged. Needs root for its loop devices.
 
-usage: tests/e2e/busy_logs.py [--rounds 4] [--seed N] [--file-system ext4|xfs|btrfs] [--mount-options data=journal]
+usage: tests/e2e/storage/test_busy_logs.py [--rounds 4] [--seed N] [--file-system ext4|xfs|btrfs] [--mount-options data=journal]
                               [--no-buffer]
 """
 

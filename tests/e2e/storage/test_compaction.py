@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """Compacts topics while real clients write and read, and kills the broker in the middle of it.
 
-usage: tests/e2e/compaction.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/storage/test_compaction.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 The rules: the last value of every key is there; a key whose last record is a tombstone has no value before it; offsets never
 change; what a reader sees while segments are exchanged is in order; group offsets survive the compaction of __consumer_offsets.
 
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/compaction.py (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/storage/test_compaction.py (see tests/zoo/run).
 """
 
 import os
@@ -20,7 +20,7 @@ import time
 try:
     from confluent_kafka import Consumer, Producer, TopicPartition
 except ImportError:
-    sys.exit("compaction: confluent-kafka is missing; run scripts/client_zoo --install-only --only confluent, then start this "
+    sys.exit("compaction: confluent-kafka is missing; run tests/zoo/run --install-only --only confluent, then start this "
              "with build/zoo/venv/bin/python")
 
 from harness import Broker, Checks, Connection, eventually

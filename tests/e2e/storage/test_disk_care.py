@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Damages stored files and looks at what finds it: `verify disk`, the background scrub, `disk repair`.
 
-usage: tests/e2e/disk_care.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/storage/test_disk_care.py      the binary: $MILLRACE_BIN, else build/release/millrace
 """
 
 import json

@@ -13,7 +13,7 @@ write, on fsync, on a rename, on a directory's sync, at the n-th operation for r
 And: ENOSPC and short writes fence nothing, a slow disk does not stop what does not wait for it, a broker whose only directory
 fails ends with exit code 5, one that cannot read a directory at its start serves the others and makes no partition anew.
 
-usage: tests/e2e/disk_fail.py [--rounds 12] [--seed N]
+usage: tests/e2e/storage/test_disk_fail.py [--rounds 12] [--seed N]
 """
 
 import argparse

@@ -6,7 +6,7 @@ while reading, metadata, group offsets and deletion go on. Without a floor (0) t
 everything must come back by itself. In both: writing works again within 10 s after there is room, without a restart, and
 nothing acknowledged is lost, also after a kill.
 
-The disk is an ext4 file system on a loop device (root). usage: tests/e2e/disk_full.py [--megabytes 96] [--rounds 1]
+The disk is an ext4 file system on a loop device (root). usage: tests/e2e/storage/test_disk_full.py [--megabytes 96] [--rounds 1]
 """
 
 import argparse

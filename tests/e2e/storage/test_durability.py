@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What is promised about records that were synced, and what is said about it.
 
-usage: tests/e2e/durability.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/storage/test_durability.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 Bit flips, shortened and missing files above and below the recorded durable ends, in both modes; flush.messages; damage met by
 readers; what describe, the log and the metrics say.

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Takes partitions from Millrace to Apache Kafka and back as plain directories, and has Kafka's tools read our files.
 
-usage: build/zoo/venv/bin/python tests/e2e/kafka_exchange.py
-       (scripts/client_zoo --install-only --only confluent,java-tools installs what it needs; $ZOO_DIR names another place)
+usage: build/zoo/venv/bin/python tests/e2e/storage/test_kafka_exchange.py
+       (tests/zoo/run --install-only --only confluent,java-tools installs what it needs; $ZOO_DIR names another place)
 
 One Kafka 4 broker of its own jars and one Millrace are filled by a real client: every codec, several segments, an idempotent
 producer, transactions (committed, aborted), a compacted topic. Both are stopped, partition directories change places,
@@ -29,7 +29,7 @@ try:
     from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicCollection, TopicPartition
     from confluent_kafka.admin import AdminClient, NewTopic
 except ImportError:
-    sys.exit("kafka_exchange: confluent-kafka is missing; run scripts/client_zoo --install-only --only confluent,java-tools")
+    sys.exit("kafka_exchange: confluent-kafka is missing; run tests/zoo/run --install-only --only confluent,java-tools")
 
 ZOO = pathlib.Path(os.environ.get("ZOO_DIR") or ROOT / "build" / "zoo")
 JARS = ZOO / "java" / "tools"
@@ -431,7 +431,7 @@ def main():
     parser.add_argument("--keep", action="store_true", help="keep the directories")
     options = parser.parse_args()
     if shutil.which("java") is None or not list(JARS.glob("kafka_2.13-*.jar")):
-        sys.exit(f"kafka_exchange: no java, or no Kafka in {JARS}; run scripts/client_zoo --install-only --only java-tools")
+        sys.exit(f"kafka_exchange: no java, or no Kafka in {JARS}; run tests/zoo/run --install-only --only java-tools")
     folder = tempfile.mkdtemp(prefix="millrace-exchange-")
     try:
         run(pathlib.Path(folder))

@@ -9,7 +9,7 @@ what the last two rounds wrote. At the end everything is read once more. The rul
 - a partition's records of one producer are there in the order of sending, none missing, none twice;
 - what a reader has once seen at an offset stays there.
 
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/kill9.py (see scripts/client_zoo).
+Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/storage/test_kill9.py (see tests/zoo/run).
 """
 
 import argparse
@@ -32,7 +32,7 @@ try:
     from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
     from confluent_kafka.admin import AdminClient, NewTopic
 except ImportError:
-    sys.exit("kill9: confluent-kafka is missing; run scripts/client_zoo --install-only --only confluent, then start this "
+    sys.exit("kill9: confluent-kafka is missing; run tests/zoo/run --install-only --only confluent, then start this "
              "with build/zoo/venv/bin/python")
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent

@@ -2,8 +2,8 @@
 """Moves replicas between the data directories of one broker while they are written and read, also across kill -9, and
 has Kafka's own tools do it.
 
-usage: tests/e2e/log_dirs.py      the binary: $MILLRACE_BIN, else build/release/millrace
-       Kafka's tools are tried if scripts/client_zoo --install-only --only java-tools has put them into build/zoo (or $ZOO_DIR)
+usage: tests/e2e/storage/test_log_dirs.py      the binary: $MILLRACE_BIN, else build/release/millrace
+       Kafka's tools are tried if tests/zoo/run --install-only --only java-tools has put them into build/zoo (or $ZOO_DIR)
 """
 
 import json

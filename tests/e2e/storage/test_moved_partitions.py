@@ -2,7 +2,7 @@
 """A partition directory that is moved by hand after kill -9 keeps its acknowledged records, and a start that is refused changes
 no file.
 
-usage: tests/e2e/moved_partitions.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/storage/test_moved_partitions.py      the binary: $MILLRACE_BIN, else build/release/millrace
 """
 
 import contextlib

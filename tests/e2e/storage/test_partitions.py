@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Many partitions in few descriptors: created, some written to, restarted cleanly and after a kill.
 
-usage: tests/e2e/partitions.py [partitions]      default 2000; the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/storage/test_partitions.py [partitions]      default 2000; the binary: $MILLRACE_BIN, else build/release/millrace
 
 What was never written has nothing on disk; a clean start opens nothing; a kill loses nothing; descriptors stay below a low
 limit throughout. No times are judged here: bench/partitions prints them.

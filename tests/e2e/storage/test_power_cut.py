@@ -7,7 +7,7 @@ broker is killed, the file systems are mounted again (which replays the journals
 rules are those of kill9.py; as the topic is `durability=fsync`, a reader also never sees what a cut could take back, whatever
 the acks of the writer.
 
-Runs with the Python that has confluent-kafka, as root: build/zoo/venv/bin/python tests/e2e/power_cut.py --rounds 50
+Runs with the Python that has confluent-kafka, as root: build/zoo/venv/bin/python tests/e2e/storage/test_power_cut.py --rounds 50
 """
 
 import argparse

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Starts and ends brokers in every way that happens, and looks at what is left, said and refused.
 
-usage: tests/e2e/recovery.py      the binary: $MILLRACE_BIN, else build/release/millrace
+usage: tests/e2e/storage/test_recovery.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 Clean stops, kills, torn tails, lost indexes; directories and ports that belong to somebody else; configuration from Kafka's
 files and environments; settings changed at run time; what must survive a restart beside the records.

@@ -1,6 +1,6 @@
 """Any language, "REST proxy if not": curl exchanges records with a native client
 
-scripts/client_zoo covers the native clients of Java, Go, C, Python and JavaScript.
+tests/zoo/run covers the native clients of Java, Go, C, Python and JavaScript.
 
 
 Open: .NET

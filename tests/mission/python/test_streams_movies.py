@@ -1,6 +1,6 @@
 """The movie topology, in a program outside the broker: raw-movies and raw-ratings become rated-movies
 
-tests/e2e/kafka_streams.py runs the slide's topology in Java.
+tests/e2e/ecosystem/test_kafka_streams.py runs the slide's topology in Java.
 Erratum E9: one aggregate replaces count, reduce and join, whose intermediate averages are wrong
 Open: Confluent's SpecificAvroSerde, which is not on Maven Central; the values are JSON
 """

@@ -1,6 +1,6 @@
 """Three instances of an application split the partitions, and the state moves with them
 
-tests/e2e/kafka_streams.py shows the same for Java.
+tests/e2e/ecosystem/test_kafka_streams.py shows the same for Java.
 """
 
 from applications import Movies

@@ -1,6 +1,6 @@
 -- Demo build-a-streaming-pipeline: ratings are split, enriched, counted and converted
 -- Open: the datagen, Debezium and Elasticsearch connectors; the notification script
-RUN SCRIPT 'S1-25.sql';
+RUN SCRIPT 'ratings_with_customers.sql';
 SHOW TOPICS;
 --~ "asgard.demo.CUSTOMERS".*"ratings".*"ratings-enriched"
 CREATE STREAM RATINGS_LIVE AS SELECT * FROM RATINGS WHERE LCASE(CHANNEL) NOT LIKE '%test%' EMIT CHANGES;

@@ -1,6 +1,6 @@
 -- RATINGS_BY_CLUB_STATUS counts for each minute
 -- Erratum E8: the name has no _1MIN, and the unnamed count is KSQL_COL_0
-RUN SCRIPT 'S1-25.sql';
+RUN SCRIPT 'ratings_with_customers.sql';
 CREATE TABLE RATINGS_BY_CLUB_STATUS AS SELECT CLUB_STATUS, COUNT(*) FROM RATINGS_WITH_CUSTOMER_DATA
   WINDOW TUMBLING (SIZE 1 MINUTES) GROUP BY CLUB_STATUS;
 --$ head -1 data/ratings.txt | millrace produce ratings --avro --timestamp 1594050420000

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Connect with its file connectors, MirrorMaker 2 and Streams, for tests/e2e/kafka_platform.py, tests/streams and bench/sql. -->
+<!-- Connect with its file connectors, MirrorMaker 2 and Streams, for tests/e2e/ecosystem/test_kafka_platform.py, tests/differential/streams and bench/sql. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>
