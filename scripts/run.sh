@@ -5,6 +5,7 @@
 # usage: scripts/run.sh [--build-only] [arguments for `millrace server`...]
 #   e.g. scripts/run.sh --set log.level=debug
 #        scripts/run.sh --set process.roles=broker,controller      (only the broker)
+# Packages are installed on Debian 12 and 13. Elsewhere it names the missing ones; docker/Dockerfile builds anywhere.
 # Data:  $MILLRACE_DATA, or ${XDG_DATA_HOME:-~/.local/share}/millrace. Stop it with Ctrl-C.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -15,9 +16,13 @@ if [ "${1:-}" = --build-only ]; then
   build_only=1
   shift
 fi
-scripts/dev/install_packages build
-[ -f build/release/build.ninja ] || cmake --preset release
-cmake --build build/release --target millrace
+# Exit code 3: another system than Debian 12 or 13. It may have the libraries under other names, so CMake decides.
+scripts/dev/install_packages build || [ $? -eq 3 ]
+if ! { [ -f build/release/build.ninja ] || cmake --preset release; } || ! cmake --build build/release --target millrace; then
+  echo "The build failed. It is tested on Debian 12 and 13, with the packages of scripts/dev/packages/build.txt." >&2
+  echo "On any system you can build an image instead: docker build -f docker/Dockerfile -t millrace ." >&2
+  exit 1
+fi
 [ -z "$build_only" ] || exit 0
 
 data=${MILLRACE_DATA:-${XDG_DATA_HOME:-$HOME/.local/share}/millrace}

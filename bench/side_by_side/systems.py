@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-import certificates
+from lib import certificates
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 MILLRACE = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
@@ -306,10 +306,6 @@ def install_kafka():
 
 
 def confluent_python():
-    """A Python with confluent-kafka, by the client zoo; installed by the first who asks."""
-    python = ROOT / "build/zoo/venv/bin/python"
-    if not python.exists():
-        subprocess.run([ROOT / "tests/zoo/run", "--install-only", "--only", "confluent"], check=True, stdout=subprocess.DEVNULL)
-    if not python.exists():
-        raise RuntimeError("confluent-kafka could not be installed (tests/zoo/run --install-only --only confluent)")
-    return python
+    """A Python with confluent-kafka: that of the tests."""
+    subprocess.run([ROOT / "scripts/dev/python_env"], check=True, stdout=subprocess.DEVNULL)
+    return ROOT / "build/venv/bin/python"

@@ -14,12 +14,12 @@ import subprocess
 import sys
 import threading
 import time
-from typing import Callable
+from collections.abc import Callable
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent.parent / "tests/e2e"))
-import harness  # noqa: E402
+from lib import harness
 
-from . import systems  # noqa: E402
+from . import systems
 
 RATE = ("requests_per_s", "requests/s", True)
 MB = ("mb_per_s", "MB/s", True)

@@ -7,13 +7,12 @@ import pathlib
 import signal
 import socket
 import subprocess
-import tempfile
 import threading
 import time
 
-import loop_image
-from cluster_under_test import Namespaces
-from harness import ROOT, eventually
+from lib import loop_image
+from lib.cluster_under_test import Namespaces
+from lib.harness import ROOT, eventually
 
 CLIENTS = 100  # the namespace of the clients, as a number beside the brokers'
 CLONE_NEWNET = 0x40000000
@@ -154,7 +153,7 @@ class Tools:
             pair[a].sendto(b"x", (f"10.77.{b}.2", 7777))
             try:
                 return pair[b].recv(10) == b"x"
-            except socket.timeout:
+            except TimeoutError:
                 return False
         eventually(lambda: passes(98, 99), 3)
         found = [(passes(98, 99), passes(99, 98))]

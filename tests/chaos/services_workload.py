@@ -22,12 +22,11 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from workload import Book  # noqa: E402
-
-from harness import BINARY, OWN_ENVIRONMENT, eventually  # noqa: E402
-from recorded_clients import clock  # noqa: E402
-from services import Service  # noqa: E402
-from sql_client import SqlError, SqlServer  # noqa: E402
+from lib.harness import BINARY, OWN_ENVIRONMENT, eventually
+from lib.recorded_clients import clock
+from lib.services import Service
+from lib.sql_client import SqlError, SqlServer
+from workload import Book
 
 PAUSE_SECONDS = 0.3
 KEYS = ("k2", "k3", "k0")  # of the topic's three partitions, in their order

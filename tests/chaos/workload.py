@@ -16,11 +16,19 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from confluent_kafka import OFFSET_INVALID, Consumer, KafkaError, KafkaException, Producer, TopicPartition  # noqa: E402
-from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions,  # noqa: E402
-                                   NewTopic, OffsetSpec, ResourceType)
+from confluent_kafka import OFFSET_INVALID, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+from confluent_kafka.admin import (
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewPartitions,
+    NewTopic,
+    OffsetSpec,
+    ResourceType,
+)
 
-from recorded_clients import STAYS_WITH_BROKERS, History, clock  # noqa: E402
+from lib.recorded_clients import STAYS_WITH_BROKERS, History, clock
 
 QUIET = {"log_level": 0, "error_cb": lambda e: None, "reconnect.backoff.max.ms": 1000, "socket.timeout.ms": 10_000,
          "socket.connection.setup.timeout.ms": 3_000, "topic.metadata.refresh.interval.ms": 5_000}

@@ -1,13 +1,14 @@
-#!/usr/bin/env python3
-"""What remembered authorization decisions add to a request: the instructions of costs.py without an authorizer, and with one
+"""What remembered authorization decisions add to a request: the instructions of test_costs.py without an authorizer, and with one
 and 10,000 ACLs. Needs a release build. Offset commits are left out, because their count varies by more than the limit."""
+
 import pathlib
 import statistics
 import tempfile
 
-import costs  # first: it adds tests/e2e to the path
-from authorization_rows import ALL, TOPIC, Need, acl, create_acls
-from harness import Checks
+import pytest
+
+import test_costs as costs
+from lib.authorization_rows import ALL, TOPIC, Need, acl, create_acls
 
 LIMIT = 0.02
 REQUESTS = [name for name in costs.CALLGRIND_REQUESTS if name != "offset-commit"]
@@ -28,15 +29,14 @@ def instructions(*how):
     return {key: statistics.median(figures[key] for figures in countings) for key in countings[0]}
 
 
-def main():
-    checks = Checks()
+@pytest.mark.speed
+@pytest.mark.alone
+@pytest.mark.timeout(1800)
+def test_acls_add_little():
     plain = instructions()
     checked = instructions(["authorizer.class.name=standard", "allow.everyone.if.no.acl.found=true"], add_acls)
     for key, before in plain.items():
         more = checked[key] / before - 1
-        checks.that(f"{key}: {before:.0f}, with ACLs {checked[key]:.0f} ({more:+.2%})", more < LIMIT)
-    checks.finish()
+        assert more < LIMIT, f"{key}: {before:.0f}, with ACLs {checked[key]:.0f} ({more:+.2%})"
 
 
-if __name__ == "__main__":
-    main()

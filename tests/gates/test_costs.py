@@ -1,36 +1,34 @@
-#!/usr/bin/env python3
 """What requests cost a broker, counted and not timed, against the figures of figures.json: needs no quiet machine.
 
-usage: costs.py [--update] [--only NAME,...] [--no-callgrind] [--figures FILE]
   instructions   of the broker's process for one request, under callgrind
   allocations, copied bytes, system calls   for one request, by counting_shim.c
   memory         live bytes of the heap for an idle partition and for an idle connection, by the same
 Each is the difference of a long and a short run on one connection with one request under way, so that starting, connecting and
 asking for metadata cancel out. What a busy machine adds (timers that come due in a long run) goes away when it is counted again: a
 figure more than 3 % (or the entry's own `tolerance`) above the file's in three countings fails; one that is as much below is worth
-an --update. Figures hold for the release build by the compiler they name. Instructions count those of the
+an update: `scripts/test.sh test_requests_cost_no_more -- --update`. Figures hold for the release build by the compiler they name. Instructions count those of the
 C and C++ libraries, too, which choose among versions of memcpy and its like by the processor: on a machine with others than
 those that the file names, instructions are shown and not compared; what is counted otherwise is.
 """
-import argparse
+
 import json
 import mmap
-import os
 import pathlib
 import platform
 import re
-import shutil
-import signal
 import struct
 import subprocess
 import sys
 import tempfile
 import time
 
+import pytest
+
+from lib import harness
+from lib.harness import Broker, Connection, eventually
+from lib.programs import passes
+
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.insert(0, str(HERE.parent / "e2e"))
-import harness  # noqa: E402
-from harness import Broker, Checks, Connection, eventually  # noqa: E402
 
 TOLERANCE = 0.03
 COUNTINGS = 3
@@ -208,70 +206,51 @@ def too_many(figures, old, same_machine):
             (same_machine or not key.endswith(": instructions"))]
 
 
-def main():
-    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--update", action="store_true")
-    p.add_argument("--only", default="")
-    p.add_argument("--no-callgrind", action="store_true")
-    p.add_argument("--figures", type=pathlib.Path, default=HERE / "figures.json")
-    o = p.parse_args()
-    wanted = [w for w in o.only.split(",") if w]
-    checks = Checks()
-    here = environment()
-    old = json.loads(o.figures.read_text()) if o.figures.exists() else {"figures": {}}
+def count(folder, names, instructions):
+    figures = {}
+    counted(pathlib.Path(tempfile.mkdtemp(dir=folder)), names, figures)
+    if instructions:
+        callgrind(pathlib.Path(tempfile.mkdtemp(dir=folder)), names, figures)
+    return figures
+
+
+@pytest.mark.costs
+@pytest.mark.alone
+@pytest.mark.timeout(900)
+def test_requests_cost_no_more(request, folder):
+    here, old = environment(), json.loads((HERE / "figures.json").read_text())
+    figures = count(folder, [], True)
+    if request.config.option.update:
+        entries = {key: {**old["figures"].get(key, {}), "value": round(value, 2)} for key, value in figures.items()}
+        (HERE / "figures.json").write_text(json.dumps({**here, "figures": entries}, indent=1) + "\n")
+        return
     same_machine = all(old.get(k) == v for k, v in here.items())
-    with_callgrind = not o.no_callgrind
-    if with_callgrind and shutil.which("valgrind") is None:
-        with_callgrind = checks.that("valgrind is there", False)
-
-    def count(names, instructions):
-        out = {}
-        with tempfile.TemporaryDirectory() as name:
-            with checks.group("counted requests"):
-                counted(pathlib.Path(name), names, out)
-            if instructions:
-                with checks.group("instructions"):
-                    callgrind(pathlib.Path(name), names, out)
-        return out
-    figures = count(wanted, with_callgrind)
+    if not same_machine:
+        print(f"instructions are not compared: counted with {[old.get(k) for k in here]}; here {[*here.values()]}")
     for _ in range(1, COUNTINGS):
-        above = [] if o.update else too_many(figures, old, same_machine)
-        if not above:
-            break
-        print(f"counted again: {', '.join(above)}", flush=True)
-        again = count([key.split(":")[0].replace("idle", "memory") for key in above], any(key.endswith(": instructions") for key in above))
-        figures.update({key: min(figures[key], again[key]) for key in above if key in again})
-    if not same_machine and not o.update:
-        print(f"instructions are not compared: counted with {', '.join(str(old.get(k)) for k in here)}; here {', '.join(here.values())}")
-    if o.update:
-        merged = {k: v for k, v in old["figures"].items() if wanted or o.no_callgrind}
-        for key, value in figures.items():
-            entry = {"value": round(value, 2)}
-            if "tolerance" in old["figures"].get(key, {}):
-                entry["tolerance"] = old["figures"][key]["tolerance"]
-            merged[key] = entry
-        o.figures.write_text(json.dumps({**here, "figures": merged}, indent=1) + "\n")
-    else:
-        for key, value in figures.items():
-            entry = old["figures"].get(key)
-            if entry is None:
-                checks.that(f"{key} has a figure (--update)", False, f"{value:.1f}")
-                continue
-            was, tolerance = entry["value"], entry.get("tolerance", TOLERANCE)
-            if key.endswith(": instructions") and not same_machine:
-                checks.that(f"{key}: {value:.1f} (figure {was:.1f}, of another machine)", value > 0)
-                continue
-            limit = limit_of(entry)
-            checks.that(f"{key}: {value:.1f} (figure {was:.1f})", value <= limit, f"{value:.2f} is above {limit:.2f}")
-            if value < was * (1 - tolerance) - 0.05:
-                print(f"better: {key}: {value:.2f} instead of {was:.2f}; worth an --update")
-        if not figures:
-            checks.that("something was measured", False)
+        if above := too_many(figures, old, same_machine):
+            names = [key.split(":")[0].replace("idle", "memory") for key in above]
+            again = count(folder, names, any(key.endswith(": instructions") for key in above))
+            figures.update({key: min(figures[key], again[key]) for key in above if key in again})
+    assert figures, "something was measured"
     for key, value in figures.items():
-        if o.update:
-            checks.that(f"{key}: {value:.1f}", True)
-    checks.finish()
+        assert key in old["figures"], "it has a figure (--update)"
+        entry = old["figures"][key]
+        better = value < entry["value"] * (1 - entry.get("tolerance", TOLERANCE)) - 0.05
+        print(f"{key}: {value:.1f} (figure {entry['value']:.1f}){'; worth an --update' * better}")
+        assert value > 0 or not key.endswith(": instructions"), key
+    assert {key: (figures[key], limit_of(old["figures"][key])) for key in too_many(figures, old, same_machine)} == {}
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.costs
+@pytest.mark.alone
+def test_an_idle_broker():
+    passes(sys.executable, "bench/idle", "--millrace", harness.BINARY)
+
+
+@pytest.mark.speed
+@pytest.mark.alone
+@pytest.mark.timeout(1800)
+@pytest.mark.packages("long")
+def test_speed_of_the_http_services():
+    passes(sys.executable, "bench/http")

@@ -1,18 +1,13 @@
-#!/usr/bin/env python3
 """Plants one violation of each kind in a small tree and sees scripts/check/layers name its file and line; the clean
 tree, full of look-alikes in comments, strings and method names, has to pass.
-
-usage: planted_violations.py [source root]
 """
-import pathlib
-import shutil
+
 import subprocess
 import sys
-import tempfile
 
-ROOT = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else __file__).resolve()
-if ROOT.is_file():
-    ROOT = ROOT.parents[2]
+import pytest
+
+from lib.harness import ROOT
 
 CLEAN = {
     "src/base/bytes.h": """// Bytes. std::mutex, ::open(), assert(x), throw, asio::io_context in a comment are only words.
@@ -170,6 +165,10 @@ WAIVED = [
     ("src/meta/record.h", '#include "proto/metadata.pb.h"  // layers: allow pb-header: a test plants it'),
 ]
 
+pytestmark = pytest.mark.builds()
+
+
+
 
 def write(root, name, text, append=False):
     path = root / name
@@ -185,52 +184,35 @@ def check(root):
     return done.returncode, done.stdout
 
 
-def main():
-    failed = 0
-
-    def expect(good, what, output):
-        nonlocal failed
-        if not good:
-            failed += 1
-            print(f"FAILED: {what}\n{output}")
-
-    with tempfile.TemporaryDirectory(prefix="millrace-lint-") as name:
-        root = pathlib.Path(name)
-        write(root, "scripts/check/layers.txt", (ROOT / "scripts/check/layers.txt").read_text())
-        for path, text in CLEAN.items():
-            write(root, path, text)
-        code, output = check(root)
-        expect(code == 0, "the clean tree passes", output)
-        for path, text, kind, words in PLANTED:
-            target = root / path
-            before = target.read_text() if target.exists() else None
-            line = write(root, path, text + "\n", append=True)
-            code, output = check(root)
-            wanted = f"{path}:{line}: [{kind}]"
-            hits = [x for x in output.splitlines() if x.startswith(wanted) and words in x]
-            if path in ("src/stray.cc", "src/cellar/x.h"):
-                wanted, hits = path, [x for x in output.splitlines() if x.startswith(path) and words in x]
-            expect(code == 1 and hits, f"{wanted} ... {words}   <- {text}", output)
-            if before is None:
-                target.unlink()
-                if path == "src/cellar/x.h":
-                    shutil.rmtree(target.parent)
-            else:
-                target.write_text(before)
-        for path, text in WAIVED:
-            target = root / path
-            before = target.read_text() if target.exists() else None
-            write(root, path, text + "\n", append=True)
-            code, output = check(root)
-            expect(code == 0 and "1 waived" in output, f"waived: {text}", output)
-            target.unlink() if before is None else target.write_text(before)
-        write(root, "scripts/check/layers.txt", "log: base meta\nmeta: log\n")
-        code, output = check(root)
-        expect(code != 0 and "include each other" in output, "a ladder with a cycle is refused", output)
-    count = len(PLANTED) + len(WAIVED) + 2
-    print(f"planted_violations: {count - failed} passed, {failed} failed")
-    return 1 if failed else 0
+@pytest.fixture
+def tree(folder):
+    write(folder, "scripts/check/layers.txt", (ROOT / "scripts/check/layers.txt").read_text())
+    for path, text in CLEAN.items():
+        write(folder, path, text)
+    return folder
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def test_the_clean_tree_passes(tree):
+    code, output = check(tree)
+    assert code == 0, output
+
+
+@pytest.mark.parametrize(("path", "text", "kind", "words"), PLANTED, ids=[case[2] for case in PLANTED])
+def test_a_violation_is_named(tree, path, text, kind, words):
+    line = write(tree, path, text + "\n", append=True)
+    code, output = check(tree)
+    wanted = path if path in ("src/stray.cc", "src/cellar/x.h") else f"{path}:{line}: [{kind}]"
+    assert code == 1 and any(x.startswith(wanted) and words in x for x in output.splitlines()), output
+
+
+@pytest.mark.parametrize(("path", "text"), WAIVED, ids=[case[0] for case in WAIVED])
+def test_a_violation_can_be_waived(tree, path, text):
+    write(tree, path, text + "\n", append=True)
+    code, output = check(tree)
+    assert code == 0 and "1 waived" in output, output
+
+
+def test_a_ladder_with_a_cycle_is_refused(tree):
+    write(tree, "scripts/check/layers.txt", "log: base meta\nmeta: log\n")
+    code, output = check(tree)
+    assert code != 0 and "include each other" in output, output

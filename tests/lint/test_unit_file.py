@@ -1,16 +1,13 @@
-#!/usr/bin/env python3
-"""The systemd units are well-formed, say what the manual promises, and are tightly confined.
+"""The systemd units are well-formed, say what the manual promises, and are tightly confined."""
 
-Uses `systemd-analyze` where there is one. usage: unit_file.py [source root]
-"""
-import pathlib
 import re
 import shutil
 import subprocess
-import sys
-import tempfile
 
-ROOT = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else pathlib.Path(__file__).resolve().parents[2]
+import pytest
+
+from lib.harness import ROOT
+
 EXPOSURE_MAX = 2.0
 PROMISED = {
     "Type": "notify", "User": "millrace", "NoNewPrivileges": "yes", "ProtectSystem": "strict",
@@ -24,52 +21,27 @@ PROMISED_OF_SERVICES = {
 }
 
 
-def check(file, instance, promised):
-    """(faults, number of checks)"""
-    unit = (ROOT / "config" / file).read_text()
-    faults, checks = [], 0
+pytestmark = pytest.mark.builds()
+
+
+@pytest.mark.parametrize(("file", "promised"), [("millrace.service", PROMISED), ("millrace@.service", PROMISED_OF_SERVICES)])
+def test_a_unit_says_what_is_promised(file, promised):
     settings = {}
-    for line in unit.splitlines():
-        if "=" in line and not line.startswith("#"):
-            key, value = line.split("=", 1)
-            settings.setdefault(key, value)
+    for key, value in re.findall(r"^(\w+)=(.*)", (ROOT / "config" / file).read_text(), re.M):
+        settings.setdefault(key, value)
     for key, value in promised.items():
-        checks += 1
-        if key not in settings or (value is not None and settings[key] != value):
-            faults.append(f"{file}: {key}={value if value is not None else '...'} is missing")
-    analyze = shutil.which("systemd-analyze")
-    if analyze:
-        with tempfile.TemporaryDirectory() as name:
-            # verify wants the program to exist: any will do
-            path = pathlib.Path(name) / instance
-            path.write_text(re.sub(r"^ExecStart=\S+", "ExecStart=/bin/true", unit, flags=re.M))
-            checks += 2
-            done = subprocess.run([analyze, "verify", "--man=no", str(path)], text=True, stdout=subprocess.PIPE,
-                                  stderr=subprocess.STDOUT)
-            ours = [x for x in done.stdout.splitlines() if instance in x]
-            if ours:
-                faults += ours
-            done = subprocess.run([analyze, "security", "--offline=yes", "--no-pager", str(path)], text=True,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-            m = re.search(r"Overall exposure level for \S+: ([\d.]+)", done.stdout)
-            if not m:
-                faults.append(f"systemd-analyze security said nothing of use:\n{done.stdout[-500:]}")
-            elif float(m.group(1)) > EXPOSURE_MAX:
-                faults.append(f"{file}: exposure {m.group(1)}, wanted at most {EXPOSURE_MAX}")
-            else:
-                print(f"{file}: exposure level {m.group(1)}")
-    return faults, checks
+        assert key in settings and value in (None, settings[key]), f"{key}={value}"
 
 
-def main():
-    results = [check("millrace.service", "millrace.service", PROMISED),
-               check("millrace@.service", "millrace@sql.service", PROMISED_OF_SERVICES)]
-    faults, checks = [fault for found, _ in results for fault in found], sum(count for _, count in results)
-    for fault in faults:
-        print(fault)
-    print(f"unit_file: {checks - len(faults)} passed, {len(faults)} failed")
-    return 1 if faults else 0
+@pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="there is no systemd-analyze")
+@pytest.mark.parametrize("instance", ["millrace.service", "millrace@sql.service"])
+def test_a_unit_is_well_formed_and_confined(folder, instance):
+    def analyze(*arguments):
+        command = ["systemd-analyze", *arguments, folder / instance]
+        return subprocess.run(command, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
 
-
-if __name__ == "__main__":
-    sys.exit(main())
+    unit = (ROOT / "config" / instance.replace("@sql", "@")).read_text()
+    (folder / instance).write_text(re.sub(r"^ExecStart=\S+", "ExecStart=/bin/true", unit, flags=re.M))  # it must exist
+    assert [line for line in analyze("verify", "--man=no").splitlines() if instance in line] == []
+    exposure = re.search(r"Overall exposure level for \S+: ([\d.]+)", analyze("security", "--offline=yes", "--no-pager"))
+    assert float(exposure[1]) <= EXPOSURE_MAX

@@ -1,13 +1,14 @@
 """Stream processing applications as processes of their own."""
 
+
 import contextlib
 import json
 import pathlib
 import subprocess
 import tempfile
 
-from harness import BINARY
-from services import millrace
+from lib.harness import BINARY, assert_becomes
+from lib.services import millrace
 from transcript import PATIENCE
 
 EXAMPLE = pathlib.Path(BINARY).with_name("millrace-streams-example")
@@ -27,8 +28,8 @@ def application(node, command, *settings):
 class Movies:
     """The topics of the movie application, and the averages that it must compute."""
 
-    def __init__(self, checks, node, name):
-        self.checks, self.node, self.name = checks, node, name
+    def __init__(self, node, name):
+        self.node, self.name = node, name
         self.ratings = {movie: [] for movie in range(12)}
         for topic in ("raw-movies", "movies", "raw-ratings", "average-ratings", "rated-movies"):
             millrace(node, "topic", "create", topic, "--partitions", 3)
@@ -46,4 +47,4 @@ class Movies:
         for _, movie, rating in new:
             self.ratings[movie].append(rating)
         millrace(self.node, "produce", "raw-ratings", given="".join("%d::%d::%d\n" % line for line in new))
-        self.checks.becomes(what, self.results, {f"Part {m}": sum(r) / len(r) for m, r in self.ratings.items()}, PATIENCE)
+        assert_becomes(self.results, {f"Part {m}": sum(r) / len(r) for m, r in self.ratings.items()}, what, seconds=PATIENCE)

@@ -1,4 +1,5 @@
-"""Follows the SQL files of this folder. README.md describes their format."""
+"""Follows the SQL files of sql/. README.md describes their format."""
+
 
 import itertools
 import json
@@ -7,11 +8,11 @@ import pathlib
 import re
 import subprocess
 
-from harness import BINARY, eventually
-from services import command_environment
-from sql_client import SqlError, SqlServer
+from lib.harness import BINARY, assert_becomes, eventually
+from lib.services import command_environment
+from lib.sql_client import SqlError, SqlServer
 
-HERE = pathlib.Path(__file__).resolve().parent
+HERE = pathlib.Path(__file__).resolve().parent / "sql"
 PATIENCE = 60  # seconds
 EVERY_UPDATE = {"cache.max.bytes.buffering": "0"}
 STEP = re.compile(r"^(--\$ (?:.*\\\n)*.*|\w(?s:.*?);)\n((?:--[>~!] .*\n)*)", re.M)
@@ -24,7 +25,7 @@ def sql_server(node, service, *settings):
                      f"sql{next(SERVER_NUMBERS)}").start()
 
 
-def check_command(checks, node, sql, command, mark, lines):
+def check_command(node, sql, command, mark, lines):
     environment = {**command_environment(node), "SQL": sql.url, "REST": node.rest.url,
                    "PATH": f"{pathlib.Path(BINARY).absolute().parent}:{os.environ['PATH']}"}
     pattern = lines[0] if mark == "~" else "^" + re.escape("\n".join(lines)) + "$" if mark else ""
@@ -34,39 +35,39 @@ def check_command(checks, node, sql, command, mark, lines):
         runs.append(subprocess.run(["bash", "-c", command], cwd=HERE, env=environment, capture_output=True, text=True,
                                    timeout=PATIENCE))
         return runs[-1].returncode == 0 and re.search(pattern, runs[-1].stdout, re.S)
-    return checks.that(command, eventually(as_expected, PATIENCE) if mark else as_expected(), runs[-1].stdout + runs[-1].stderr)
+    assert eventually(as_expected, PATIENCE) if mark else as_expected(), f'{command}: {runs[-1].stdout + runs[-1].stderr}'
 
 
-def check_rows(checks, sql, query, lines):
+def check_rows(sql, query, lines):
     expected = [json.loads(f"[{line}]") for line in lines]
     if "EMIT CHANGES" not in query:
-        return checks.becomes(query, lambda: sql.table(query), sorted(expected), PATIENCE)
+        assert_becomes(lambda: sql.table(query), sorted(expected), query, seconds=PATIENCE)
+        return
     with sql.query(query, EVERY_UPDATE) as (_, rows):
-        return checks.equal(query, list(rows if "LIMIT" in query else itertools.islice(rows, len(expected))), expected)
+        assert list(rows if "LIMIT" in query else itertools.islice(rows, len(expected))) == expected, query
 
 
-def check_statement(checks, sql, statement, mark, lines):
+def check_statement(sql, statement, mark, lines):
     is_query = statement.startswith("SELECT")
     try:
         if is_query and mark != "!":
-            return check_rows(checks, sql, statement, lines)
+            return check_rows(sql, statement, lines)
         answer, refused = json.dumps((sql.rows if is_query else sql.run)(statement, EVERY_UPDATE)), False
     except SqlError as error:
         answer, refused = str(error), True
-    return checks.that(statement, refused == (mark == "!") and all(re.search(line, answer, re.S) for line in lines), answer)
+    assert refused == (mark == "!") and all(re.search(line, answer, re.S) for line in lines), f'{statement}: {answer}'
 
 
-def follow(checks, node, name, sql=None):
-    """Runs a file on `sql`, by default the node's server. Stops at the first step that fails, and then returns False."""
+def follow(node, name, sql=None):
+    """Runs a file on `sql`, by default the node's server."""
     text, sql = (HERE / name).read_text(), sql or node.sql
     if stray := re.search(r"^(?!-- |$).*", STEP.sub("", text), re.M):
         raise ValueError(f"{name}: this line belongs to no step: {stray[0]}")
-
-    def passes(step, expectation):
+    for step, expectation in STEP.findall(text):
         mark, lines = expectation[2:3], [line[4:] for line in expectation.splitlines()]
         if step.startswith("RUN SCRIPT"):
-            return follow(checks, node, step.split("'")[1], sql)
-        if step.startswith("--$"):
-            return check_command(checks, node, sql, step[4:].replace("\\\n--", ""), mark, lines)
-        return check_statement(checks, sql, step, mark, lines)
-    return all(itertools.starmap(passes, STEP.findall(text)))
+            follow(node, step.split("'")[1], sql)
+        elif step.startswith("--$"):
+            check_command(node, sql, step[4:].replace("\\\n--", ""), mark, lines)
+        else:
+            check_statement(sql, step, mark, lines)

@@ -1,20 +1,19 @@
 """What the tests of the package and of the image share: namespaces, Debian roots, and the commands of docs/install.md."""
 
+
 import contextlib
-import ctypes
 import os
 import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 import textwrap
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from harness import ROOT, eventually
+import pytest
 
-CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
+from lib import namespaces
+from lib.harness import ROOT, eventually
 
 
 def sh(script, prefix=(), check=True, seconds=600):
@@ -41,15 +40,8 @@ def debian_root(name, *packages):
     return path
 
 
-def unshare(kind):
-    if ctypes.CDLL(None, use_errno=True).unshare(kind) != 0:
-        raise OSError(ctypes.get_errno(), "unshare")
 
 
-def leave_network():
-    """From now on this process and its children have a network of their own."""
-    unshare(CLONE_NEWNET)
-    sh("ip link set lo up")
 
 
 @contextlib.contextmanager
@@ -73,19 +65,19 @@ def workspace(*programs):
     """A folder in memory, and a private /run. Only this process sees its mounts, so none can stay behind."""
     missing = [p for p in ("mmdebstrap", "ip", *programs) if not shutil.which(p)] + ["root"] * (os.geteuid() != 0)
     if missing:
-        sys.exit(f"SKIPPED, nothing was tested: needs {', '.join(missing)} (scripts/dev/install_packages release containers)")
-    unshare(CLONE_NEWNS)
-    resolver = pathlib.Path("/etc/resolv.conf").resolve()
-    name_servers = resolver.read_text()
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="millrace-"))
-    sh(f"mount --make-rprivate /; mount -t tmpfs -o mode=755 run /run; mount -t tmpfs -o mode=755 work {folder}")
-    if not resolver.exists():  # it was in /run
-        resolver.parent.mkdir(parents=True, exist_ok=True)
-        resolver.write_text(name_servers)
-    if os.path.ismount("/sys/fs/cgroup/unified"):
-        sh("mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup")
-    try:
-        yield folder
-    finally:
-        sh(f"umount --lazy {folder}")
-        folder.rmdir()
+        pytest.skip(f"needs {', '.join(missing)}")
+    with namespaces.private(network=False):
+        resolver = pathlib.Path("/etc/resolv.conf").resolve()
+        name_servers = resolver.read_text()
+        folder = pathlib.Path(tempfile.mkdtemp(prefix="millrace-"))
+        sh(f"mount -t tmpfs -o mode=755 run /run; mount -t tmpfs -o mode=755 work {folder}")
+        if not resolver.exists():  # it was in /run
+            resolver.parent.mkdir(parents=True, exist_ok=True)
+            resolver.write_text(name_servers)
+        if os.path.ismount("/sys/fs/cgroup/unified"):
+            sh("mount --bind /sys/fs/cgroup/unified /sys/fs/cgroup")
+        try:
+            yield folder
+        finally:
+            sh(f"umount --lazy {folder}")
+            folder.rmdir()

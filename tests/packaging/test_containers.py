@@ -1,19 +1,21 @@
-#!/usr/bin/env python3
 """Builds docker/Dockerfile and runs the compose files with Podman, in a private network. Needs root, but no registry:
 mmdebstrap makes the base image."""
 
-import argparse
+
 import contextlib
 import json
 import os
 import resource
 import subprocess
+import unittest.mock
 
-from sandbox import debian_root, leave_network, own_cgroup, sh, step, workspace
-from certificates import Authority
-from harness import Checks, eventually
+import pytest
 
-checks = Checks()
+from lib.certificates import Authority
+from lib.harness import eventually
+from lib.namespaces import leave_network
+from lib.programs import RELEASE
+from sandbox import debian_root, own_cgroup, sh, step, workspace
 
 
 def configure_engine(work):
@@ -56,21 +58,19 @@ def build_image(work, build):
 def scenario(name, compose_file=""):
     print(f"# {name}")
     os.environ["COMPOSE_FILE"] = compose_file
-    failed = checks.failed
     try:
-        with checks.group(name):
-            yield
+        yield
+    except BaseException:
+        print(sh("for c in $(podman ps -aq); do podman logs --names --tail 15 $c 2>&1; done", check=False))
+        raise
     finally:
-        if checks.failed > failed:
-            print(sh("for c in $(podman ps -aq); do podman logs --names --tail 15 $c 2>&1; done", check=False))
         sh("podman rm --all --force --time 0; podman volume prune --force; podman network prune --force")
 
 
 def expect_healthy(count):
     """Without systemd, Podman runs a health check only on request."""
     probe = "for c in $(podman ps -q); do podman healthcheck run $c >&2 && echo $c; done"
-    if not checks.that(f"healthy containers: {count}", eventually(lambda: len(sh(probe, check=False).split()) == count, 60, 2)):
-        raise RuntimeError("not healthy")
+    assert eventually(lambda: len(sh(probe, check=False).split()) == count, 60, 2), f"healthy containers: {count}"
 
 
 def write(login=""):
@@ -79,7 +79,7 @@ def write(login=""):
 
 def expect_records(what, login="", tool="millrace"):
     read = sh(f"{tool} consume t --from beginning --exit-at-end {login}")
-    checks.equal(what, sorted(map(int, read.split())), list(range(1, 101)))
+    assert sorted(map(int, read.split())) == list(range(1, 101)), what
 
 
 def check_confinement():
@@ -87,8 +87,7 @@ def check_confinement():
         facts = sh(f"cd /proc/{container['State']['Pid']}; cat status mounts")
         addresses = {p["HostIp"] for ports in container["HostConfig"]["PortBindings"].values() for p in ports or []}
         wanted = ("Uid:\t1000\t", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", " / overlay ro,")
-        checks.equal(f"{container['Name']}: not root, no capabilities, read-only, published on loopback",
-                     ([w for w in wanted if w not in facts], addresses), ([], {"127.0.0.1"}))
+        assert ([w for w in wanted if w not in facts], addresses) == ([], {"127.0.0.1"}), f"{container['Name']}: not root, no capabilities, read-only, published on loopback"
 
 
 def check_project(brokers, login="", services=0):
@@ -96,7 +95,7 @@ def check_project(brokers, login="", services=0):
     check_confinement()
     write(login)
     sh("docker compose stop")
-    checks.equal("all stop cleanly", sh("podman ps -a --format '{{.ExitCode}}' | uniq"), "0")
+    assert sh("podman ps -a --format '{{.ExitCode}}' | uniq") == "0", "all stop cleanly"
     sh("docker compose down; docker compose up -d")
     expect_healthy(brokers + services)
     expect_records("new containers have the records", login)
@@ -108,10 +107,10 @@ def check_project(brokers, login="", services=0):
 def check_ours():
     with scenario("docker run"):
         said = sh("timeout 60 docker run --rm millrace 2>&1 || echo $?")
-        checks.that("no open listener by accident", "allow.unauthenticated.listeners" in said and said.endswith("\n2"), said)
+        assert "allow.unauthenticated.listeners" in said and said.endswith("\n2"), "no open listener by accident"
         sh(step("docker-run"))
         expect_healthy(1)
-        checks.that("/health warns", "warnings" in sh("docker exec millrace millrace health"))
+        assert "warnings" in sh("docker exec millrace millrace health"), "/health warns"
         write()
         expect_records("the host reads its records")
     for name, brokers, service in (("compose.yaml", 1, "broker"), ("compose.three.yaml", 3, "broker-1")):
@@ -122,15 +121,15 @@ def check_ours():
     with scenario("compose.secure.yaml", "docker/compose.secure.yaml"):
         sh(step("compose-secure"))
         password = sh(r"""grep -oP 'password="\K[^"]+' ~/admin.properties""")
-        checks.that("the password is in no log", password not in sh("podman ps -aq | xargs -n1 podman logs 2>&1"))
+        assert password not in sh("podman ps -aq | xargs -n1 podman logs 2>&1"), "the password is in no log"
         sh(f"umask 077; sed s/{password}/wrong/ ~/admin.properties > ~/wrong.properties")
         attempt = "! millrace topic list -b localhost:9092 --command-config ~/wrong.properties 2>&1"
-        checks.that("a wrong password is refused", eventually(lambda: "authentication" in sh(attempt).lower(), 90, 1))
+        assert eventually(lambda: "authentication" in sh(attempt).lower(), 90, 1), "a wrong password is refused"
         check_project(3, "-b localhost:9092 --command-config ~/admin.properties")
         serial = "(openssl s_client 127.0.0.1:9092 || :) | openssl x509 -noout -serial"
         before = sh(serial)
         sh(step("compose-renew"))
-        checks.that("a renewed certificate is presented", eventually(lambda: sh(serial) != before, 90, 1))
+        assert eventually(lambda: sh(serial) != before, 90, 1), "a renewed certificate is presented"
 
 
 def check_written_for_kafka(work):
@@ -152,11 +151,13 @@ def check_written_for_kafka(work):
         expect_records("nodes with only the broker role replicate")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", metavar="DIR", type=os.path.abspath, help="use this build instead of compiling in the image")
-    build = parser.parse_args().build
-    with workspace("podman", "buildah", "docker-compose") as work, own_cgroup():
+@pytest.mark.install
+@pytest.mark.alone
+@pytest.mark.timeout(7200)
+@pytest.mark.packages("run", "release", "containers")
+@pytest.mark.parametrize("build", [pytest.param(RELEASE, id="with_this_build"), pytest.param(None, id="compiled_in_the_image")])
+def test_the_image_and_the_compose_files(build):
+    with unittest.mock.patch.dict(os.environ), workspace("podman", "buildah", "docker-compose") as work, own_cgroup():
         configure_engine(work)
         build_image(work, build)
         leave_network()
@@ -167,8 +168,5 @@ def main():
                 check_written_for_kafka(work)
             finally:
                 engine.terminate()
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,43 +1,42 @@
-#!/usr/bin/env python3
-"""The files of scripts/dev/release, without installing them. services.py and containers.py are the long runs that do.
-
-usage: release.py [BUILD_DIRECTORY]       default: build/release
+"""The files of scripts/dev/release, without installing them. test_services.py and test_containers.py are the long runs that do.
 """
 
+
 import json
-import os
-import sys
-import tempfile
 
+import pytest
+
+from lib.harness import ROOT
+from lib.programs import RELEASE, passes
 from sandbox import sh
-from harness import ROOT, Checks
+
+pytestmark = pytest.mark.packages("run", "release")
 
 
-def main():
-    checks = Checks()
-    build = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else ROOT / "build/release"
-    with tempfile.TemporaryDirectory() as work:
-        def there(script):
-            return sh(f"cd {work}; {script}")
-
-        release = f"SOURCE_DATE_EPOCH=1700000000 {ROOT}/scripts/dev/release --build {build} --out"
-        there(f"{release} .; umask 077; TZ=Asia/Tokyo {release} again")
-        checks.equal("another time, folder and umask give the same bytes", there("cat again/SHA256SUMS"), there("cat SHA256SUMS"))
-        checks.equal("the checksums are right", there("sha256sum --check SHA256SUMS").count(": OK"), 3)
-        there("dpkg-deb --raw-extract *.deb .deb; mv .deb/* .; tar -xf *.tar.gz")
-        sbom = json.loads(there("cat *.cdx.json"))
-        checks.equal("package and tarball have the program that the SBOM describes",
-                     there("sha256sum */bin/millrace").split()[::2], [sbom["metadata"]["component"]["hashes"][0]["content"]] * 2)
-        checks.equal("the SBOM has linked, loaded and compiled-in libraries",
-                     list({"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}), [])
-        checks.equal("an upgrade keeps the configuration", there("cat DEBIAN/conffiles"), "/etc/millrace/millrace.properties")
-        checks.equal("the package has the units", there("ls lib/systemd/system").split(), ["millrace.service", "millrace@.service"])
-        checks.that("the manual has the options", r"\-\-partitions" in there("zcat usr/share/man/man1/millrace-topic.1.gz"))
-        checks.equal("groff accepts the manual", there("zcat usr/share/man/man1/* | groff -man -Tutf8 -ww -z 2>&1"), "")
-        checks.equal("bash completes a command", there(". usr/share/bash-completion/completions/millrace; "
-                     "COMP_WORDS=(millrace doc) COMP_CWORD=1; _millrace_complete; echo $COMPREPLY"), "doctor")
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.package
+def test_the_files_of_a_release(folder):
+    def there(script):
+        return sh(f"cd {folder}; {script}")
+
+    release = f"SOURCE_DATE_EPOCH=1700000000 {ROOT}/scripts/dev/release --build {RELEASE} --out"
+    there(f"{release} .; umask 077; TZ=Asia/Tokyo {release} again")
+    assert there("cat again/SHA256SUMS") == there("cat SHA256SUMS"), "another time, folder and umask give the same bytes"
+    assert there("sha256sum --check SHA256SUMS").count(": OK") == 3, "the checksums are right"
+    there("dpkg-deb --raw-extract *.deb .deb; mv .deb/* .; tar -xf *.tar.gz")
+    sbom = json.loads(there("cat *.cdx.json"))
+    assert there("sha256sum */bin/millrace").split()[::2] == [sbom["metadata"]["component"]["hashes"][0]["content"]] * 2, "package and tarball have the program that the SBOM describes"
+    assert list({"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}) == [], "the SBOM has linked, loaded and compiled-in libraries"
+    assert there("cat DEBIAN/conffiles") == "/etc/millrace/millrace.properties", "an upgrade keeps the configuration"
+    assert there("ls lib/systemd/system").split() == ["millrace.service", "millrace@.service"], "the package has the units"
+    assert r"\-\-partitions" in there("zcat usr/share/man/man1/millrace-topic.1.gz"), "the manual has the options"
+    assert there("zcat usr/share/man/man1/* | groff -man -Tutf8 -ww -z 2>&1") == "", "groff accepts the manual"
+    assert (there(". usr/share/bash-completion/completions/millrace; "
+                 "COMP_WORDS=(millrace doc) COMP_CWORD=1; _millrace_complete; echo $COMPREPLY")) == "doctor", "bash completes a command"
+
+
+@pytest.mark.install
+@pytest.mark.timeout(7200)
+def test_a_second_compilation_gives_the_same_bytes(folder):
+    passes("scripts/dev/release", "--build", RELEASE, "--out", folder, "--check")

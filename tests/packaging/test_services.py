@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
-"""The package in a bare Debian 12, and docs/install.md on four machines that run systemd (containers, private network).
+"""The package in a bare Debian 12, and docs/install.md on four machines that run systemd (containers, private network)."""
 
-usage: services.py [BUILD_DIRECTORY]       default: build/release. Needs root.
-"""
 
 import contextlib
 import json
@@ -10,17 +7,19 @@ import os
 import pathlib
 import re
 import subprocess
-import sys
 
-from sandbox import debian_root, leave_network, sh, step, workspace
-from harness import ROOT, Checks, eventually
-from service import frozen_thread
+import pytest
+
+from lib.frozen_thread import frozen_thread
+from lib.harness import assert_becomes, eventually
+from lib.namespaces import leave_network
+from lib.programs import RELEASE
+from sandbox import debian_root, sh, step, workspace
 
 NODES = (1, 2, 3, 4)
 CLEAN = ["env", "-i", "PATH=/usr/local/bin:/usr/sbin:/usr/bin", "DEBIAN_FRONTEND=noninteractive"]
 CONFIG = "/etc/millrace/millrace.properties"
 LOGIN = step("use").splitlines()[0] + "\n"
-checks = Checks()
 
 
 def unpack(tar, root, work):
@@ -32,15 +31,14 @@ def unpack(tar, root, work):
 def check_bare_root(work):
     inside = unpack(debian_root("minbase"), work / "bare", work)
     inside("apt-get update; apt-get install -y --no-install-recommends systemd-standalone-{sysusers,tmpfiles} /old/*.deb")
-    checks.that("the program runs with only the declared dependencies", "config" in inside("unshare -n millrace doctor || :"))
-    checks.equal("the data directory", inside("stat -c '%U %a' /var/lib/millrace"), "millrace 750")
+    assert "config" in inside("unshare -n millrace doctor || :"), "the program runs with only the declared dependencies"
+    assert inside("stat -c '%U %a' /var/lib/millrace") == "millrace 750", "the data directory"
     inside(f"echo broker.rack=a >> {CONFIG}; touch /var/lib/millrace/data; apt-get install -y /new/*.deb")
-    checks.that("an upgrade installs the new version", inside("dpkg-query -W millrace").endswith("+1"))
+    assert inside("dpkg-query -W millrace").endswith("+1"), "an upgrade installs the new version"
     inside("apt-get remove -y millrace")
-    checks.equal("upgrade and removal keep an edited configuration", inside(f"tail -1 {CONFIG}"), "broker.rack=a")
+    assert inside(f"tail -1 {CONFIG}") == "broker.rack=a", "upgrade and removal keep an edited configuration"
     inside("apt-get purge -y millrace")
-    checks.equal("a purge leaves only the data", inside("find /etc /usr /var/lib -path '*millrace*'").split(),
-                 ["/var/lib/millrace", "/var/lib/millrace/data"])
+    assert inside("find /etc /usr /var/lib -path '*millrace*'").split() == ["/var/lib/millrace", "/var/lib/millrace/data"], "a purge leaves only the data"
 
 
 def prepare_system(work):
@@ -92,8 +90,7 @@ class Machine:
 
     def expect(self, what, name, text):
         found = eventually(lambda: text in self.show(name), 90, 0.5)
-        if not checks.that(f"{self.name}: {what}", found, self.show(name)):
-            raise RuntimeError(self.run("sudo journalctl -u millrace -n 30"))
+        assert found, f'{self.name}: {what}: {self.show(name)}'
 
     def expect_serving(self, when):
         self.expect(f"serves {when}", "StatusText", "is the active controller")
@@ -115,36 +112,32 @@ class Orders:
     def write(self, when):
         self.tool(f"seq {self.count + 1} {self.count + 100} | millrace produce orders")
         self.count += 100
-        checks.that(f"all replicas are in sync {when}",
-                    eventually(lambda: self.tool("millrace partition list --under-replicated --json") == "[]", 90, 0.5))
+        assert eventually(lambda: self.tool("millrace partition list --under-replicated --json") == "[]", 90, 0.5), f"all replicas are in sync {when}"
 
     def verify(self):
         read = self.tool("millrace consume orders --from beginning --exit-at-end").split()
-        checks.equal(f"all {self.count + 1} records are there, once", sorted(read),
-                     sorted(["hello", *map(str, range(1, self.count + 1))]))
+        assert sorted(read) == sorted(["hello", *map(str, range(1, self.count + 1))]), f"all {self.count + 1} records are there, once"
 
 
 def check_one_broker(machine):
-    checks.equal("the package starts nothing", (machine.show("ActiveState"), machine.show("UnitFileState")),
-                 ("inactive", "disabled"))
-    checks.that("man shows the options", "--partitions" in machine.run("man millrace topic"))
-    checks.that("one broker serves", machine.run(step("one")).endswith("hello"))
+    assert (machine.show("ActiveState"), machine.show("UnitFileState")) == ("inactive", "disabled"), "the package starts nothing"
+    assert "--partitions" in machine.run("man millrace topic"), "man shows the options"
+    assert machine.run(step("one")).endswith("hello"), "one broker serves"
     exposure = float(re.search(r"level for \S+ ([\d.]+)", machine.run("systemd-analyze security millrace"))[1])
-    checks.that(f"the exposure is {exposure}", exposure <= 2.0)
+    assert exposure <= 2.0, f"the exposure is {exposure}"
     status = machine.run(f"cat /proc/{machine.show('MainPID')}/status")
-    checks.that("the sandbox is in force", "NoNewPrivs:\t1" in status and "CapBnd:\t0000000000000000" in status, status)
+    assert "NoNewPrivs:\t1" in status and "CapBnd:\t0000000000000000" in status, "the sandbox is in force"
 
     machine.run(step("services"))
-    checks.becomes("the registry serves", lambda: machine.run("millrace schema config", check=False), "BACKWARD")
-    checks.becomes("the SQL server serves", lambda: "greetings" in machine.run("millrace sql -e 'SHOW TOPICS;'", check=False), True)
+    assert_becomes(lambda: machine.run("millrace schema config", check=False), "BACKWARD", "the registry serves")
+    assert_becomes(lambda: "greetings" in machine.run("millrace sql -e 'SHOW TOPICS;'", check=False), True, "the SQL server serves")
     units = "millrace@registry millrace@rest millrace@sql"
-    checks.equal("each service runs with a limit of memory",
-                 sorted(machine.run(f"systemctl show --value -p MemoryMax,SubState {units}").split()), [str(2 << 30)] * 3 + ["running"] * 3)
+    assert sorted(machine.run(f"systemctl show --value -p MemoryMax,SubState {units}").split()) == [str(2 << 30)] * 3 + ["running"] * 3, "each service runs with a limit of memory"
     machine.run(f"sudo systemctl disable --now {units}")
 
     machine.run(f"""sudo install -d -o millrace /srv/millrace; echo log.dirs=/srv/millrace | sudo tee -a {CONFIG}
                     sudo systemctl restart millrace || sudo systemctl stop millrace""")
-    checks.equal("other directories are read-only", machine.run("sudo ls -A /srv/millrace"), "")
+    assert machine.run("sudo ls -A /srv/millrace") == "", "other directories are read-only"
     machine.add_drop_in(step("drop-in"))
     machine.run(f"""openssl rand -hex 32 | sudo install -m 600 /dev/stdin /root/token-secret
                     echo 'delegation.token.secret.key=${{credential:token-secret}}' | sudo tee -a {CONFIG}
@@ -152,8 +145,7 @@ def check_one_broker(machine):
                     sudo -u millrace CREDENTIALS_DIRECTORY=/run/credentials/millrace.service millrace health""")
     machine.expect_serving("with another directory and a credential")
     machine.run(f"echo log.dirz=x | sudo tee -a {CONFIG}; ! sudo systemctl restart millrace")
-    checks.equal("a wrong configuration is not tried again", (machine.show("SubState"), machine.show("ExecMainStatus")),
-                 ("failed", "2"))
+    assert (machine.show("SubState"), machine.show("ExecMainStatus")) == ("failed", "2"), "a wrong configuration is not tried again"
     machine.run("sudo systemctl reset-failed millrace; sudo find /var/lib/millrace -mindepth 1 -delete")
 
 
@@ -167,8 +159,7 @@ def check_failures(three, orders):
     victim.add_drop_in("[Service]\nWatchdogSec=8s")
     victim.run("sudo systemctl restart millrace")
     with frozen_thread(victim.process_of("system.slice/millrace.service"), "loop"):
-        checks.that("the watchdog ends a broker with one stuck loop",
-                    eventually(lambda: "Watchdog timeout" in victim.run("sudo journalctl -u millrace"), 60, 1))
+        assert eventually(lambda: "Watchdog timeout" in victim.run("sudo journalctl -u millrace"), 60, 1), "the watchdog ends a broker with one stuck loop"
     victim.expect("systemd has restarted it", "NRestarts", "1")
     victim.expect_serving("after the watchdog")
     orders.write("after the watchdog")
@@ -179,9 +170,9 @@ def check_reload(three):
     for machine in three:
         process, serial = machine.show("MainPID"), machine.run("openssl x509 -noout -serial -in node.pem")
         machine.run(step("reload"))
-        checks.becomes(f"{machine.name}: the same process presents the new certificate", lambda: (
+        assert_becomes(lambda: (
             machine.show("MainPID"), machine.run("openssl s_client localhost:9092 | openssl x509 -noout -serial", check=False),
-            "reloaded the TLS settings" in machine.run("sudo journalctl -u millrace")), (process, serial, True))
+            "reloaded the TLS settings" in machine.run("sudo journalctl -u millrace")), (process, serial, True), f"{machine.name}: the same process presents the new certificate")
 
 
 def check_upgrade(three, orders):
@@ -189,11 +180,9 @@ def check_upgrade(three, orders):
     for machine in three:
         process = machine.show("MainPID")
         machine.run("rm -f *.deb; cp /new/*.deb .\n" + install)
-        checks.equal(f"{machine.name}: the package does not restart the broker", machine.run(f"sudo readlink /proc/{process}/exe"),
-                     "/usr/bin/millrace (deleted)")
+        assert machine.run(f"sudo readlink /proc/{process}/exe") == "/usr/bin/millrace (deleted)", f"{machine.name}: the package does not restart the broker"
         machine.run(restart)
-        checks.that(f"{machine.name}: the old process stopped cleanly",
-                    eventually(lambda: "stopped cleanly" in machine.run(f"sudo journalctl _PID={process}")))
+        assert eventually(lambda: "stopped cleanly" in machine.run(f"sudo journalctl _PID={process}")), f"{machine.name}: the old process stopped cleanly"
         orders.write(f"after the upgrade of {machine.name}")
 
 
@@ -208,8 +197,7 @@ def check_cluster(three, fourth):
         machine.expect_serving("in the new cluster")
     first.run(step("use"))
     findings = json.loads(first.run("sudo -u millrace millrace doctor --json"))
-    checks.equal("the doctor is content with the running node",
-                 [f for f in findings if f["level"] != "ok" and f["check"] not in ("limits", "clock", "disk")], [])
+    assert [f for f in findings if f["level"] != "ok" and f["check"] not in ("limits", "clock", "disk")] == [], "the doctor is content with the running node"
     orders = Orders(first)
     check_failures(three, orders)
     check_reload(three)
@@ -220,19 +208,20 @@ def check_cluster(three, fourth):
     fourth.expect_serving("as a fourth node")
     orders.tool(step("drain"))
     three[2].run(step("remove"))
-    checks.equal("removing the package stops the broker", three[2].process_of("system.slice/millrace.service"), 0)
+    assert three[2].process_of("system.slice/millrace.service") == 0, "removing the package stops the broker"
     orders.write("without the drained node")
     orders.verify()
 
 
-def main():
-    build = os.path.abspath(sys.argv[1]) if len(sys.argv) > 1 else ROOT / "build/release"
+@pytest.mark.install
+@pytest.mark.alone
+@pytest.mark.timeout(3600)
+@pytest.mark.packages("run", "release", "containers")
+def test_the_package_under_systemd():
     with workspace("systemd-nspawn", "lintian", "dh") as work, contextlib.ExitStack() as running:
-        sh(f"scripts/dev/release --build {build} --out {work}/old; scripts/dev/release --build {build} --out {work}/new --suffix +1")
-        with checks.group("lintian"):
-            checks.equal("lintian has no error and no warning", sh(f"lintian {work}/old/*.deb"), "")
-        with checks.group("a bare root"):
-            check_bare_root(work)
+        sh(f"scripts/dev/release --build {RELEASE} --out {work}/old; scripts/dev/release --build {RELEASE} --out {work}/new --suffix +1")
+        assert sh(f"lintian {work}/old/*.deb") == "", "lintian has no error and no warning"
+        check_bare_root(work)
         prepare_system(work)
         leave_network()
         sh("ip link add hub up type bridge")
@@ -240,15 +229,11 @@ def main():
         for machine in machines:
             machine.wait_for_boot()
             machine.run(step("install"))
-        with checks.group("one broker"):
-            check_one_broker(machines[3])
-        with checks.group("three brokers"):
-            check_cluster(machines[:3], machines[3])
-        with checks.group("the tarball"):
-            machines[2].run("sudo dpkg --purge millrace; sudo rm -rf /var/lib/millrace /etc/millrace; sudo userdel millrace")
-            checks.that("a broker from the tarball serves", machines[2].run(step("tarball") + step("one")).endswith("hello"))
-    checks.finish()
+        check_one_broker(machines[3])
+        check_cluster(machines[:3], machines[3])
+
+        # The tarball.
+        machines[2].run("sudo dpkg --purge millrace; sudo rm -rf /var/lib/millrace /etc/millrace; sudo userdel millrace")
+        assert machines[2].run(step("tarball") + step("one")).endswith("hello"), "a broker from the tarball serves"
 
 
-if __name__ == "__main__":
-    main()

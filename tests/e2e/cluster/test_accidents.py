@@ -1,28 +1,23 @@
-#!/usr/bin/env python3
 """The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its own.
-
-    tests/e2e/cluster/test_accidents.py [WORD...]      only the sections whose heading has one of the words
 """
 
-import concurrent.futures
+
 import json
 import pathlib
 import re
 import shutil
 import subprocess
-import sys
-import tempfile
-import time
 
-import harness
-from cluster_under_test import Cluster, Loopback, Node
-from harness import BINARY, OWN_ENVIRONMENT, Checks, batch, eventually, free_ports
+import pytest
+
+from lib import harness
+from lib.cluster_under_test import Cluster, Loopback, Node
+from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually, free_ports
 
 PATIENCE = 90  # seconds; several clusters share the machine
 REFUSED = 3
 SETTINGS = ["loops=1", "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=300"]
 SECTIONS = {}
-checks = Checks()
 
 
 def section(heading):
@@ -35,13 +30,9 @@ def section(heading):
 class Site(Cluster):
     """A cluster, and the records that it has acknowledged."""
 
-    def __init__(self, folder, name, brokers=3):
-        folder.mkdir()
+    def __init__(self, folder, brokers=3):
         super().__init__(folder, Loopback(), brokers, SETTINGS)
-        self.name, self.written, self.all = name, {}, list(self.nodes.values())
-
-    def that(self, what, holds, detail=""):
-        return checks.that(f"{self.name}: {what}", holds, detail)
+        self.written, self.all = {}, list(self.nodes.values())
 
     def extra(self, number, name, roles="broker,controller", settings=()):
         """A further process, on its own ports and directory."""
@@ -111,7 +102,7 @@ class Site(Cluster):
         for topic, values in self.written.items():
             def complete(c):
                 return set(values) <= {value for _, value in c.read_values(topic)}
-            self.that(f"{when}, {topic} has its {len(values)} acknowledged records", self.at_leader(topic, complete))
+            assert self.at_leader(topic, complete), f"{when}, {topic} has its {len(values)} acknowledged records"
 
     def in_sync(self, topic="t"):
         def full():
@@ -121,7 +112,7 @@ class Site(Cluster):
 
     def replace(self, node):
         code, said, complaint = self.tool("cluster", "replace", str(node.number))
-        self.that(f"cluster replace {node.number}", code == 0 and "new directory" in said, said + complaint)
+        assert code == 0 and "new directory" in said, f'cluster replace {node.number}: {said + complaint}'
 
     def survives_loss_of(self, node):
         """The other two voters form a majority."""
@@ -131,15 +122,14 @@ class Site(Cluster):
         self.has_all(f"without node {node.number}")
 
     def says(self, node, text):
-        self.that(f"/health of node {node.number} says '{text}'", eventually(lambda: text in reason(node), PATIENCE, 0.1), reason(node))
+        assert eventually(lambda: text in reason(node), PATIENCE, 0.1), f"/health of node {node.number} says '{text}': {reason(node)}"
 
     def refuses(self, node, text, code=REFUSED):
         before = len(node.log())
         node.spawn()
         eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1)
         said = node.log()[before:]
-        self.that(f"node {node.number} refuses to start: '{text}'", node.process.poll() == code and text in said,
-                  f"exit code {node.process.poll()}: {said[-600:]}")
+        assert node.process.poll() == code and text in said, f"node {node.number} refuses to start: '{text}': exit code {node.process.poll()}: {said[-600:]}"
         node.kill()
 
     def stop(self):
@@ -184,8 +174,17 @@ def generation_passed_on(site, node):
             eventually(lambda: path.exists() and path.read_bytes() != content, 25, 0.1)
 
 
+@pytest.fixture
+def site(folder):
+    return Site(folder)
+
+
+def test_every_procedure_of_the_page_is_run_here():
+    assert re.findall(r"^## (.*)", (harness.ROOT / "docs/recovery.md").read_text(), re.M) == list(SECTIONS)
+
+
 @section("A disk was not mounted")
-def not_mounted(site):
+def test_not_mounted(site):
     site.up()
     site.write()
     leader, empty, other = site.roles()
@@ -202,7 +201,7 @@ def not_mounted(site):
     site.says(leader, f"node {empty.number} at {internal(empty)} has lost its directory")
     site.says(empty, "(this one) has lost its directory")
     created = leader.tries(lambda: leader.create("late", 1, 2))
-    site.that("the leader and the empty directory commit no metadata", created != 0, created)
+    assert created != 0, "the leader and the empty directory commit no metadata"
     if created == 0:
         site.written["late"] = []
         site.write("late")
@@ -221,12 +220,12 @@ def not_mounted(site):
     site.up()
     with empty.connect() as c:
         eventually(lambda: c.fetch("single", 0, single)["records"], PATIENCE, 0.1)
-        site.that("the partition from below the mount point is back", c.read_values("single", 0, single) == [(0, b"only here")])
+        assert c.read_values("single", 0, single) == [(0, b"only here")], "the partition from below the mount point is back"
     site.survives_loss_of(other)
 
 
 @section("One voter lost its disk")
-def lost_disk(site):
+def test_lost_disk(site):
     site.up()
     site.write()
     site.nodes[2].lose_disk()
@@ -236,7 +235,7 @@ def lost_disk(site):
 
 
 @section("The metadata log of one node is damaged")
-def damaged_metadata(site):
+def test_damaged_metadata(site):
     site.up()
     site.write()
     node = site.nodes[3]
@@ -251,7 +250,7 @@ def damaged_metadata(site):
 
 
 @section("Most voters lost their disks")
-def lost_majority(site):
+def test_lost_majority(site):
     one, two, three = site.nodes.values()
     broker = site.nodes[4] = site.extra(4, "broker", "broker")
     site.up(one, two, three)
@@ -262,7 +261,7 @@ def lost_majority(site):
     site.up(broker)
     site.in_sync()
     site.in_sync("replicated")
-    site.that("a running node is not recovered", "stop the node first" in offline("disk", "recover-quorum", one.directory, "--yes")[1])
+    assert "stop the node first" in offline("disk", "recover-quorum", one.directory, "--yes")[1], "a running node is not recovered"
     for node in two, three, one:
         node.kill()
     two.lose_disk()
@@ -270,25 +269,24 @@ def lost_majority(site):
     for node in one, two, three:
         node.spawn()
     site.says(one, "millrace disk recover-quorum")
-    site.that("node 1 logs it, too", eventually(lambda: "has lost its directory" in one.log(), PATIENCE, 0.1))
+    assert eventually(lambda: "has lost its directory" in one.log(), PATIENCE, 0.1), "node 1 logs it, too"
     site.down(one, two, three)
-    site.that("a node that lost its disk is not recovered", offline("disk", "recover-quorum", two.directory, "--yes")[0] != 0)
+    assert offline("disk", "recover-quorum", two.directory, "--yes")[0] != 0, "a node that lost its disk is not recovered"
     before = files_of(one.directory)
     code, said = offline("disk", "recover-quorum", one.directory)
-    site.that("without --yes the command says what may be lost, and changes nothing",
-              code == 0 and "what may be lost" in said and files_of(one.directory) == before, said)
+    assert code == 0 and "what may be lost" in said and files_of(one.directory) == before, f'without --yes the command says what may be lost, and changes nothing: {said}'
     code, said = offline("disk", "recover-quorum", one.directory, "--yes")
-    site.that("with --yes node 1 becomes the only voter", code == 0 and "only voter" in said, said)
-    site.that("the command can be repeated", offline("disk", "recover-quorum", one.directory, "--yes")[0] == 0)
+    assert code == 0 and "only voter" in said, f'with --yes node 1 becomes the only voter: {said}'
+    assert offline("disk", "recover-quorum", one.directory, "--yes")[0] == 0, "the command can be repeated"
     site.up(one)
     disk_of_three_returns()
     site.up()
-    site.that("a former voter whose disk is back does not vote", site.voters_now() == (1, [1]), site.voters_now())
+    assert site.voters_now() == (1, [1]), "a former voter whose disk is back does not vote"
     site.has_all("after the recovery")
     site.replace(two)
     site.replace(three)
     site.write("on-all-four", replicas=4)
-    site.that("the broker that kept running takes part", site.in_sync("on-all-four"))
+    assert site.in_sync("on-all-four"), "the broker that kept running takes part"
     site.survives_loss_of(one)
 
     # Now node 1 is behind, and is the wrong choice.
@@ -307,7 +305,7 @@ def with_two_directories(node):
 
 
 @section("The order of log.dirs changed")
-def reordered(site):
+def test_reordered(site):
     directories = {node: with_two_directories(node) for node in site.nodes.values()}
     site.up()
     site.write("t")
@@ -318,7 +316,7 @@ def reordered(site):
         for order in f"{second},{first}", f"{node.folder / 'new'},{first},{second}":
             node.own = [f"log.dirs={order}"]
             site.refuses(node, f"put {first} first")
-    site.that("the refused starts changed nothing", files_of(*sum(directories.values(), ())) == before)
+    assert files_of(*sum(directories.values(), ())) == before, "the refused starts changed nothing"
 
     for node, (_, second) in directories.items():
         node.own = [f"log.dirs={second}"]
@@ -332,7 +330,7 @@ def reordered(site):
 
 
 @section("The only metadata log is lost")
-def lost_metadata(site):
+def test_lost_metadata(site):
     node = site.nodes[1]
     site.nodes, site.voters = {1: node}, f"1@{internal(node)}"
     first, second = with_two_directories(node)
@@ -344,7 +342,7 @@ def lost_metadata(site):
     topic = kept.name[0]
     shutil.rmtree(first)
     site.refuses(node, f"{second} holds partitions")
-    site.that("the refused start created nothing", not first.exists())
+    assert not first.exists(), "the refused start created nothing"
     kept = kept.rename(node.folder / kept.name)
     shutil.rmtree(second)
     site.written = {topic: site.written[topic]}
@@ -355,13 +353,13 @@ def lost_metadata(site):
     for directory in first, second:
         shutil.rmtree(directory / kept.name, ignore_errors=True)
     code, said = offline("disk", "adopt", kept.rename(first / kept.name), f"--topic-id={topic_id}", "--yes")
-    site.that("disk adopt", code == 0, said)
+    assert code == 0, f'disk adopt: {said}'
     site.up()
     site.has_all("in the new cluster")
 
 
 @section("A node was started from an old copy")
-def old_copy(site):
+def test_old_copy(site):
     node, witness, other = site.nodes.values()
     second = node.folder / "second"
     node.own = [f"log.dirs={node.directory},{second}"]
@@ -389,7 +387,7 @@ def old_copy(site):
 
 
 @section("Restoring a backup")
-def backup(site):
+def test_backup(site):
     def take(node, name):
         shutil.copytree(node.directory, node.folder / name)
 
@@ -423,7 +421,7 @@ def backup(site):
 
 
 @section("Two processes have the same node.id")
-def duplicate(site):
+def test_duplicate(site):
     site.up()
     site.write()
     leader, voter, other = site.roles()
@@ -435,23 +433,23 @@ def duplicate(site):
         twin = site.extra(original.number, f"twin-of-{original.number}").spawn()
         site.says(twin, f"the other process with node.id {original.number}, at {internal(original)}")
     site.all[-2].kill()
-    site.that("the voter keeps its place for longer than a session", not eventually(lambda: not serves_clients() or twin.healthy(), 7, 0.2))
-    site.that("another node logs the duplicate", any("two processes have node.id" in n.log() for n in (leader, other)))
+    assert not eventually(lambda: not serves_clients() or twin.healthy(), 7, 0.2), "the voter keeps its place for longer than a session"
+    assert any("two processes have node.id" in n.log() for n in (leader, other)), "another node logs the duplicate"
 
     voter.pause()
     site.up(twin)
     voter.resume()
-    site.that("after a pause the voter gets its place back", eventually(serves_clients, PATIENCE, 0.2))
+    assert eventually(serves_clients, PATIENCE, 0.2), "after a pause the voter gets its place back"
     voter.kill()
-    site.that("without the voter the other process takes over", eventually(lambda: leader.metadata()["brokers"].get(voter.number) == twin.port, PATIENCE, 0.2))
+    assert eventually(lambda: leader.metadata()["brokers"].get(voter.number) == twin.port, PATIENCE, 0.2), "without the voter the other process takes over"
     site.up(voter)
-    site.that("after a restart the voter gets its place back", eventually(serves_clients, PATIENCE, 0.2))
+    assert eventually(serves_clients, PATIENCE, 0.2), "after a restart the voter gets its place back"
     twin.kill()
     site.survives_loss_of(other)
 
 
 @section("Addresses changed")
-def moved(site):
+def test_moved(site):
     site.up()
     site.write()
     one, two, three = site.nodes.values()
@@ -473,7 +471,7 @@ def moved(site):
 
 
 @section("Another cluster answers")
-def foreign(site):
+def test_foreign(site):
     site.up()
     site.write()
     one, two, three = site.nodes.values()
@@ -485,8 +483,8 @@ def foreign(site):
     three.lose_disk()
     three.spawn()
     site.says(three, "the answers name different clusters")
-    site.that("node 3 has written no cluster id", "cluster.id" not in (three.directory / "meta.properties").read_text())
-    site.that("node 2 logs the other cluster", eventually(lambda: "another cluster" in two.log(), PATIENCE, 0.1))
+    assert "cluster.id" not in (three.directory / "meta.properties").read_text(), "node 3 has written no cluster id"
+    assert eventually(lambda: "another cluster" in two.log(), PATIENCE, 0.1), "node 2 logs the other cluster"
     site.down(three)
     three.own = [f"cluster.id={cluster_id}"]
     three.spawn()
@@ -497,7 +495,7 @@ def foreign(site):
 
 
 @section("Everything was restarted")
-def restarted(site):
+def test_restarted(site):
     """Only controller.quorum.bootstrap.servers is set: grown from one node, all named from the start, and a separate controller."""
     def bootstrap(*nodes):
         return ["controller.quorum.voters=", "controller.quorum.bootstrap.servers=" + ",".join(map(internal, nodes))]
@@ -511,8 +509,7 @@ def restarted(site):
     site.replace(three)
     site.write()
     # They are stored within half a second after the voters have changed. The file has its content twice.
-    site.that("node 2 stores the addresses of the voters",
-              eventually(lambda: any(f.read_bytes().count(b"127.0.0.1") == 2 * 3 for f in two.directory.glob("quorum-addresses")), PATIENCE))
+    assert eventually(lambda: any(f.read_bytes().count(b"127.0.0.1") == 2 * 3 for f in two.directory.glob("quorum-addresses")), PATIENCE), "node 2 stores the addresses of the voters"
     site.down()
     two.spawn()
     site.says(two, f"needs 2 of the 3 voters: node 1 does not answer at {internal(one)}; node 3 does not answer")
@@ -533,7 +530,7 @@ def restarted(site):
     site.down(three)
     three.own = bootstrap(one, two, three)
     site.up()
-    site.that("three empty bootstrap servers become three voters", site.voters_now()[1] == [1, 2, 3], site.voters_now())
+    assert site.voters_now()[1] == [1, 2, 3], f'three empty bootstrap servers become three voters: {site.voters_now()}'
 
     for node in one, two, three:
         node.lose_disk()
@@ -548,36 +545,20 @@ def restarted(site):
 
 
 @section("The nodes refuse each other")
-def super_users(site):
+def test_super_users(site):
     site.settings += ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"]
     site.refuses(site.nodes[1], "add User:ANONYMOUS to super.users", code=2)
     alone = site.extra(1, "alone")
     alone.own = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers=localhost:{alone.internal}"]
     site.up(alone)
-    site.that("a single node does not refuse itself", "super.users" not in alone.log() and alone.create("t", 1, 1) == 0)
+    assert "super.users" not in alone.log() and alone.create("t", 1, 1) == 0, "a single node does not refuse itself"
     site.settings.append("super.users=User:ANONYMOUS")
     site.up()
     site.write()
     site.has_all("with super.users")
 
 
-def run(folder, heading):
-    began = time.monotonic()
-    site = Site(folder / SECTIONS[heading].__name__, heading)
-    with checks.group(heading):
-        SECTIONS[heading](site)
-    site.stop()
-    print(f"# {heading}: {time.monotonic() - began:.0f} s", flush=True)
 
 
-def main():
-    page = (harness.ROOT / "docs/recovery.md").read_text()
-    checks.equal("every procedure of docs/recovery.md is run here", re.findall(r"^## (.*)", page, re.M), list(SECTIONS))
-    chosen = [heading for heading in SECTIONS if not sys.argv[1:] or any(word in heading for word in sys.argv[1:])]
-    with tempfile.TemporaryDirectory(prefix="millrace-accidents-") as folder, concurrent.futures.ThreadPoolExecutor(5) as pool:
-        list(pool.map(lambda heading: run(pathlib.Path(folder), heading), chosen))
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,30 +1,22 @@
-#!/usr/bin/env python3
 """A cluster is operated with the tool while idempotent producers (acks=all) work: partitions are reassigned, moves cancelled,
 leaders elected, a broker added, the load spread, brokers drained, decommissioned, and one replaced after its disk was lost.
 
 - no producer is told of an error, and each acknowledged record is there once, in order, at the offset it was acknowledged with;
 - the tool's exit codes say what has happened.
-
-usage: cluster_operation.py [--operations N] [--seed N] [--brokers N] [--keep]
-  --operations N   instead: N operations by chance (a broker added or decommissioned, partitions reassigned, leaders elected)
-  --brokers N      with --operations: how many brokers vote
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_cluster_operation.py (see tests/zoo/run).
 """
 
-import argparse
+
+import contextlib
 import json
-import pathlib
 import random
-import shutil
 import subprocess
-import sys
-import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from cluster_under_test import Cluster, Loopback  # noqa: E402
-from harness import OWN_ENVIRONMENT, Checks, Connection, batch, eventually  # noqa: E402
-from replication import PARTITIONS, TOPIC, Writer, judge, read_all  # noqa: E402
+import pytest
+
+from lib.cluster_under_test import Cluster, Loopback
+from lib.harness import OWN_ENVIRONMENT, Connection, assert_becomes, batch, eventually
+from lib.numbered_records import PARTITIONS, TOPIC, Writer, judge, read_all
 
 OK, FAILED, USAGE, UNREACHABLE, NOT_FOUND, REFUSED, DAMAGED, UNFINISHED = range(8)
 SETTINGS = ["min.insync.replicas=2"]
@@ -68,195 +60,189 @@ def load(cluster):
 
 def is_even(cluster):
     loads = load(cluster)
-    return all(max(l[i] for l in loads.values()) - min(l[i] for l in loads.values()) <= 1 for i in (0, 1))
+    return all(max(one[i] for one in loads.values()) - min(one[i] for one in loads.values()) <= 1 for i in (0, 1))
 
 
-def operate(checks, cluster):
-    with checks.group("status"):
-        found = cluster.status()
-        checks.equal("all nodes are alive", [(n["node"], n["state"], n["roles"]) for n in found["nodes"]],
-                     [(n, "alive", "broker,controller") for n in (1, 2, 3)])
-        checks.equal("all vote", sorted(r["node"] for r in found["quorum"]["replicas"] if r["part"] != "observer"), [1, 2, 3])
-        checks.equal("nothing is amiss", [found["partitions"][k] for k in (
-            "under_replicated", "under_min_isr", "leaderless", "offline", "damaged_replicas")], [0, 0, 0, 0, []])
-        code, said, _ = cluster.tool("cluster", "status")
-        checks.that("and as text", code == 0 and "metadata quorum" in said, said)
+def operate(cluster):
+    # Status.
+    found = cluster.status()
+    assert [(n["node"], n["state"], n["roles"]) for n in found["nodes"]] == [(n, "alive", "broker,controller") for n in (1, 2, 3)], "all nodes are alive"
+    assert sorted(r["node"] for r in found["quorum"]["replicas"] if r["part"] != "observer") == [1, 2, 3], "all vote"
+    assert ([found["partitions"][k] for k in (
+        "under_replicated", "under_min_isr", "leaderless", "offline", "damaged_replicas")]) == [0, 0, 0, 0, []], "nothing is amiss"
+    code, said, _ = cluster.tool("cluster", "status")
+    assert code == 0 and "metadata quorum" in said, f'and as text: {said}'
 
-    with checks.group("too few brokers for a drain"):
-        code, _, why = cluster.tool("cluster", "drain", "3")
-        checks.equal("it is refused", code, REFUSED)
-        checks.that("and why is said", "replicas" in why and "without broker 3" in why, why)
-        checks.equal("a broker that is not there is not found", cluster.tool("cluster", "drain", "77")[0], NOT_FOUND)
-        checks.equal("so is one that is to be decommissioned", cluster.tool("cluster", "decommission", "77")[0], NOT_FOUND)
+    # Too few brokers for a drain.
+    code, _, why = cluster.tool("cluster", "drain", "3")
+    assert code == REFUSED, "it is refused"
+    assert "replicas" in why and "without broker 3" in why, "and why is said"
+    assert cluster.tool("cluster", "drain", "77")[0] == NOT_FOUND, "a broker that is not there is not found"
+    assert cluster.tool("cluster", "decommission", "77")[0] == NOT_FOUND, "so is one that is to be decommissioned"
 
-    with checks.group("another order"):
-        code, _, why = cluster.tool("partition", "reassign", f"{TOPIC}:0=3,1,2", f"{TOPIC}:1=3,2,1", f"{TOPIC}:2=3,2,1")
-        checks.equal("reassigned", (code, why), (OK, ""))
-        checks.equal("the replicas are in the new order", [p[1] for p in cluster.placed().values()],
-                     [[3, 1, 2], [3, 2, 1], [3, 2, 1]])
-        code, said, why = cluster.tool("partition", "elect", "--preferred", TOPIC, "--json")
-        checks.equal("elected", code, OK)
-        checks.equal("the preferred replicas lead", [r["leader"] for r in json.loads(said)], [3, 3, 3])
-        checks.equal("an unclean election is not needed", cluster.tool("partition", "elect", "--unclean", TOPIC)[0], OK)
-        checks.equal("a topic that is not there", cluster.tool("partition", "reassign", "nowhere:0=1")[0], NOT_FOUND)
-        checks.equal("a broker that is not there", cluster.tool("partition", "reassign", f"{TOPIC}:0=1,2,9")[0], REFUSED)
-        checks.equal("a broker twice", cluster.tool("partition", "reassign", f"{TOPIC}:0=1,1,2")[0], USAGE)
+    # Another order.
+    code, _, why = cluster.tool("partition", "reassign", f"{TOPIC}:0=3,1,2", f"{TOPIC}:1=3,2,1", f"{TOPIC}:2=3,2,1")
+    assert (code, why) == (OK, ""), "reassigned"
+    assert [p[1] for p in cluster.placed().values()] == [[3, 1, 2], [3, 2, 1], [3, 2, 1]], "the replicas are in the new order"
+    code, said, why = cluster.tool("partition", "elect", "--preferred", TOPIC, "--json")
+    assert code == OK, "elected"
+    assert [r["leader"] for r in json.loads(said)] == [3, 3, 3], "the preferred replicas lead"
+    assert cluster.tool("partition", "elect", "--unclean", TOPIC)[0] == OK, "an unclean election is not needed"
+    assert cluster.tool("partition", "reassign", "nowhere:0=1")[0] == NOT_FOUND, "a topic that is not there"
+    assert cluster.tool("partition", "reassign", f"{TOPIC}:0=1,2,9")[0] == REFUSED, "a broker that is not there"
+    assert cluster.tool("partition", "reassign", f"{TOPIC}:0=1,1,2")[0] == USAGE, "a broker twice"
 
-    with checks.group("a broker is killed and comes back"):
-        cluster.nodes[3].kill()
-        others = eventually(lambda: all(p[0] in (1, 2) for p in cluster.placed().values() or [(0,)]), 10)
-        checks.that("others lead", others, cluster.placed())
-        code, _, why = cluster.tool("partition", "elect", f"{TOPIC}:0")
-        checks.equal("the preferred replica cannot be elected", code, REFUSED)
-        checks.becomes("the status knows it is fenced", lambda: [n["state"] for n in cluster.status()["nodes"]], ["alive", "alive", "fenced"])
-        checks.that("and what lacks a replica", eventually(lambda: cluster.status()["partitions"]["under_replicated"] >= PARTITIONS))
-        cluster.nodes[3].start()
-        checks.that("it is in sync again", eventually(cluster.settled, 30))
-        checks.equal("now it can be elected", cluster.tool("partition", "elect")[0], OK)
-        checks.that("and leads", eventually(lambda: all(p[0] == 3 for p in cluster.placed().values())), cluster.placed())
+    # A broker is killed and comes back.
+    cluster.nodes[3].kill()
+    others = eventually(lambda: all(p[0] in (1, 2) for p in cluster.placed().values() or [(0,)]), 10)
+    assert others, f'others lead: {cluster.placed()}'
+    code, _, why = cluster.tool("partition", "elect", f"{TOPIC}:0")
+    assert code == REFUSED, "the preferred replica cannot be elected"
+    assert_becomes(lambda: [n["state"] for n in cluster.status()["nodes"]], ["alive", "alive", "fenced"], "the status knows it is fenced")
+    assert eventually(lambda: cluster.status()["partitions"]["under_replicated"] >= PARTITIONS), "and what lacks a replica"
+    cluster.nodes[3].start()
+    assert eventually(cluster.settled, 30), "it is in sync again"
+    assert cluster.tool("partition", "elect")[0] == OK, "now it can be elected"
+    assert eventually(lambda: all(p[0] == 3 for p in cluster.placed().values())), f'and leads: {cluster.placed()}'
 
-    with checks.group("a fourth broker"):
-        checks.that("it joins", cluster.add(4))
-        checks.becomes("as a broker that follows the metadata log",
-                       lambda: [(n["roles"], n["state"]) for n in cluster.status()["nodes"] if n["node"] == 4], [("broker", "alive")])
-        found = cluster.status()
-        checks.equal("and observes", [r["node"] for r in found["quorum"]["replicas"] if r["part"] == "observer"], [4])
-        before = cluster.placed()
-        code, said, _ = cluster.tool("cluster", "rebalance", "--dry-run", "--json")
-        plan = json.loads(said)
-        checks.that("a plan", code == OK and plan["copies"] > 0, said)
-        checks.equal("that has changed nothing", cluster.placed(), before)
-        checks.equal("and is the same again", json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1]), plan)
-        code, said, why = cluster.tool("cluster", "rebalance")
-        checks.equal("rebalanced", code, OK)
-        checks.that("replicas and preferred leaders differ by one at most", eventually(lambda: is_even(cluster)), load(cluster))
-        leaders = lambda: cluster.status()["partitions"]["led_by_others_than_preferred"]  # noqa: E731
-        checks.that("which lead", eventually(lambda: leaders() == 0, 10), leaders())
-        checks.equal("nothing more to do", json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1])["moves"], [])
+    # A fourth broker.
+    assert cluster.add(4), "it joins"
+    assert_becomes(lambda: [(n["roles"], n["state"]) for n in cluster.status()["nodes"] if n["node"] == 4], [("broker", "alive")], "as a broker that follows the metadata log")
+    found = cluster.status()
+    assert [r["node"] for r in found["quorum"]["replicas"] if r["part"] == "observer"] == [4], "and observes"
+    before = cluster.placed()
+    code, said, _ = cluster.tool("cluster", "rebalance", "--dry-run", "--json")
+    plan = json.loads(said)
+    assert code == OK and plan["copies"] > 0, f'a plan: {said}'
+    assert cluster.placed() == before, "that has changed nothing"
+    assert json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1]) == plan, "and is the same again"
+    code, said, why = cluster.tool("cluster", "rebalance")
+    assert code == OK, "rebalanced"
+    assert eventually(lambda: is_even(cluster)), f'replicas and preferred leaders differ by one at most: {load(cluster)}'
+    leaders = lambda: cluster.status()["partitions"]["led_by_others_than_preferred"]  # noqa: E731
+    assert eventually(lambda: leaders() == 0, 10), f'which lead: {leaders()}'
+    assert json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1])["moves"] == [], "nothing more to do"
 
-    with checks.group("a move is cancelled"):
-        partition, replicas = next((p, r) for p, (_, r, _) in cluster.placed().items() if 4 not in r)
-        target = ",".join(map(str, [*replicas[:2], 4]))
-        cluster.nodes[4].pause()
-        code, _, why = cluster.tool("partition", "reassign", f"{TOPIC}:{partition}={target}", "--timeout", "2")
-        checks.equal("a move to a broker that hangs is not finished in time", code, UNFINISHED)
-        checks.that("which is said", "have started continue" in why, why)
-        moving = cluster.asked("partition", "list", "--reassigning")
-        checks.equal("it is under way", [(m["topic"], m["partition"], m["adding"], m["removing"]) for m in moving],
-                     [(TOPIC, partition, [4], [replicas[2]])])
-        code, _, why = cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")
-        checks.equal("cancelled", (code, why), (OK, ""))
-        checks.equal("nothing moves", cluster.asked("partition", "list", "--reassigning"), [])
-        checks.becomes("the replicas are where they were", lambda: cluster.placed()[partition][1], replicas)
-        checks.equal("what does not move cannot be cancelled",
-                     cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")[0], REFUSED)
-        cluster.nodes[4].resume()
-        checks.that("all replicas are in sync again", eventually(cluster.settled, 30), cluster.placed())
+    # A move is cancelled.
+    partition, replicas = next((p, r) for p, (_, r, _) in cluster.placed().items() if 4 not in r)
+    target = ",".join(map(str, [*replicas[:2], 4]))
+    cluster.nodes[4].pause()
+    code, _, why = cluster.tool("partition", "reassign", f"{TOPIC}:{partition}={target}", "--timeout", "2")
+    assert code == UNFINISHED, "a move to a broker that hangs is not finished in time"
+    assert "have started continue" in why, "which is said"
+    moving = cluster.asked("partition", "list", "--reassigning")
+    assert [(m["topic"], m["partition"], m["adding"], m["removing"]) for m in moving] == [(TOPIC, partition, [4], [replicas[2]])], "it is under way"
+    code, _, why = cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")
+    assert (code, why) == (OK, ""), "cancelled"
+    assert cluster.asked("partition", "list", "--reassigning") == [], "nothing moves"
+    assert_becomes(lambda: cluster.placed()[partition][1], replicas, "the replicas are where they were")
+    assert cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")[0] == REFUSED, "what does not move cannot be cancelled"
+    cluster.nodes[4].resume()
+    assert eventually(cluster.settled, 30), f'all replicas are in sync again: {cluster.placed()}'
 
-    with checks.group("a throttled move"):
-        checks.equal("a topic", cluster.nodes[1].create("heavy", 1, 2), 0)
-        data = b"x" * 100_000
-        with Connection(cluster.nodes[cluster.placed("heavy")[0][0]].port) as c:
-            for _ in range(50):
-                error = c.produce("heavy", batch([data]))[0]
-        checks.equal("with five megabytes", error, 0)
-        at = cluster.placed("heavy")[0][1]
-        target = [n for n in cluster.nodes if n not in at]
-        began = time.monotonic()
-        code, _, why = cluster.tool("partition", "reassign", "heavy:0=" + ",".join(map(str, target)), "--throttle", "1000000")
-        took = time.monotonic() - began
-        checks.equal("moved", (code, why), (OK, ""))
-        checks.that("at a megabyte a second", 3 < took < 20, f"{took:.1f} s")
-        left = [r for r in cluster.asked("config", "get", "--topic", "heavy") if "throttled" in r["key"]]
-        left += [r for n in target for r in cluster.asked("config", "get", "--broker", str(n)) if "throttled" in r["key"]]
-        checks.equal("the throttle is lifted", left, [])
-        began = time.monotonic()
-        code, _, why = cluster.tool("partition", "reassign", "heavy:0=" + ",".join(map(str, at)))
-        checks.that("without one it is faster", code == OK and time.monotonic() - began < took, f"{why} {time.monotonic() - began:.1f} s")
+    # A throttled move.
+    assert cluster.nodes[1].create("heavy", 1, 2) == 0, "a topic"
+    data = b"x" * 100_000
+    with Connection(cluster.nodes[cluster.placed("heavy")[0][0]].port) as c:
+        for _ in range(50):
+            error = c.produce("heavy", batch([data]))[0]
+    assert error == 0, "with five megabytes"
+    at = cluster.placed("heavy")[0][1]
+    target = [n for n in cluster.nodes if n not in at]
+    began = time.monotonic()
+    code, _, why = cluster.tool("partition", "reassign", "heavy:0=" + ",".join(map(str, target)), "--throttle", "1000000")
+    took = time.monotonic() - began
+    assert (code, why) == (OK, ""), "moved"
+    assert 3 < took < 20, f'at a megabyte a second: {took:.1f} s'
+    left = [r for r in cluster.asked("config", "get", "--topic", "heavy") if "throttled" in r["key"]]
+    left += [r for n in target for r in cluster.asked("config", "get", "--broker", str(n)) if "throttled" in r["key"]]
+    assert left == [], "the throttle is lifted"
+    began = time.monotonic()
+    code, _, why = cluster.tool("partition", "reassign", "heavy:0=" + ",".join(map(str, at)))
+    assert code == OK and time.monotonic() - began < took, f'without one it is faster: {why} {time.monotonic() - began:.1f} s'
 
-    with checks.group("a broker is drained"):
-        code, said, why = cluster.tool("cluster", "drain", "3", "--json")
-        checks.equal("drained", (code, why), (OK, ""))
-        checks.that("partitions were moved", json.loads(said)["partitions_moved"] > 0, said)
-        checks.becomes("nothing is there", lambda: load(cluster)[3], (0, 0))
-        checks.equal("again: nothing to do", json.loads(cluster.tool("cluster", "drain", "3", "--json")[1])["partitions_moved"], 0)
-        checks.equal("the load is spread again", cluster.tool("cluster", "rebalance")[0], OK)
-        checks.that("evenly", eventually(lambda: is_even(cluster)), load(cluster))
+    # A broker is drained.
+    code, said, why = cluster.tool("cluster", "drain", "3", "--json")
+    assert (code, why) == (OK, ""), "drained"
+    assert json.loads(said)["partitions_moved"] > 0, f'partitions were moved: {said}'
+    assert_becomes(lambda: load(cluster)[3], (0, 0), "nothing is there")
+    assert json.loads(cluster.tool("cluster", "drain", "3", "--json")[1])["partitions_moved"] == 0, "again: nothing to do"
+    assert cluster.tool("cluster", "rebalance")[0] == OK, "the load is spread again"
+    assert eventually(lambda: is_even(cluster)), f'evenly: {load(cluster)}'
 
-    with checks.group("a broker is decommissioned"):
-        code, said = decommission(cluster, 4)
-        checks.equal("decommissioned", code, OK)
-        checks.becomes("it is forgotten", lambda: [n["node"] for n in cluster.status()["nodes"]], [1, 2, 3])
-        checks.that("all replicas are in sync", eventually(cluster.settled, 20), cluster.placed())
+    # A broker is decommissioned.
+    code, said = decommission(cluster, 4)
+    assert code == OK, "decommissioned"
+    assert_becomes(lambda: [n["node"] for n in cluster.status()["nodes"]], [1, 2, 3], "it is forgotten")
+    assert eventually(cluster.settled, 20), f'all replicas are in sync: {cluster.placed()}'
 
-    with checks.group("a voter has lost its disk"):
-        lost = next(n for n in (1, 2, 3) if n != cluster.status()["controller_id"])
-        node = cluster.nodes[lost]
-        votes = {r["node"]: r["directory"] for r in cluster.status()["quorum"]["replicas"]}
-        checks.equal("there is nothing to replace yet", json.loads(cluster.tool("cluster", "replace", str(lost), "--json")[1])["replaced"],
-                     False)
-        node.lose_disk()
-        node.spawn()
-        checks.that("it serves with an empty directory", eventually(node.healthy, 30), node.log()[-1500:])
-        code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
-        checks.equal("replaced", (code, why), (OK, ""))
-        now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
-        checks.that("it votes", now.get(lost, ("",))[0] in ("voter", "leader"), now)
-        checks.that("with another directory", now[lost][1] != votes[lost], (now, votes))
-        checks.that("its replicas are in sync again", eventually(cluster.settled, 40), cluster.placed())
-        other = cluster.nodes[next(n for n in (1, 2, 3) if n not in (lost, cluster.status()["controller_id"]))]
-        other.kill()
-        checks.that("the quorum does without another voter", eventually(lambda: node.tries(lambda: node.create("with-two", 1, 2)) == 0, 10))
-        other.start()
-        followers = lambda: [r["node"] for r in cluster.status()["quorum"]["replicas"] if r["part"] == "observer"]  # noqa: E731
-        checks.that("who was decommissioned follows no more", eventually(lambda: followers() == [], 20), followers())
-        node.stop()
-        node.start()
-        checks.that("the vote survives a restart", eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30))
+    # A voter has lost its disk.
+    lost = next(n for n in (1, 2, 3) if n != cluster.status()["controller_id"])
+    node = cluster.nodes[lost]
+    votes = {r["node"]: r["directory"] for r in cluster.status()["quorum"]["replicas"]}
+    assert json.loads(cluster.tool("cluster", "replace", str(lost), "--json")[1])["replaced"] is False, "there is nothing to replace yet"
+    node.lose_disk()
+    node.spawn()
+    assert eventually(node.healthy, 30), "it serves with an empty directory"
+    code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
+    assert (code, why) == (OK, ""), "replaced"
+    now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
+    assert now.get(lost, ("",))[0] in ("voter", "leader"), f'it votes: {now}'
+    assert now[lost][1] != votes[lost], f'with another directory: {(now, votes)}'
+    assert eventually(cluster.settled, 40), f'its replicas are in sync again: {cluster.placed()}'
+    other = cluster.nodes[next(n for n in (1, 2, 3) if n not in (lost, cluster.status()["controller_id"]))]
+    other.kill()
+    assert eventually(lambda: node.tries(lambda: node.create("with-two", 1, 2)) == 0, 10), "the quorum does without another voter"
+    other.start()
+    followers = lambda: [r["node"] for r in cluster.status()["quorum"]["replicas"] if r["part"] == "observer"]  # noqa: E731
+    assert eventually(lambda: followers() == [], 20), f'who was decommissioned follows no more: {followers()}'
+    node.stop()
+    node.start()
+    assert eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30), "the vote survives a restart"
 
-    with checks.group("a voter's metadata are damaged"):
-        lost = next(n for n in (1, 2, 3) if n != cluster.status()["controller_id"])
-        node = cluster.nodes[lost]
-        votes = {r["node"]: r["directory"] for r in cluster.status()["quorum"]["replicas"]}
-        node.kill()
-        log = node.directory / "__cluster_metadata-0"
-        state = bytearray((log / "quorum-state").read_bytes())
-        state[len(state) // 2] ^= 4
-        (log / "quorum-state").write_bytes(state)
-        node.spawn()
-        checks.that("it does not start", eventually(lambda: not node.runs, 15))
-        checks.that("and says what to do", f"rename {log}" in node.log() and f"cluster replace {lost}" in node.log(), node.log()[-1500:])
-        before = {p.name: p.stat().st_ino for p in node.directory.glob("*-[0-9]*/*.log") if log not in p.parents}
-        log.rename(log.with_name("damaged"))
-        node.spawn()
-        checks.that("without them it serves", eventually(node.healthy, 30), node.log()[-1500:])
-        after = {p.name: p.stat().st_ino for p in node.directory.glob("*-[0-9]*/*.log") if log not in p.parents}
-        checks.equal("with the records it has", after, before)
-        code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
-        checks.equal("it can be given its vote back", (code, why, json.loads(said or "{}").get("replaced")), (OK, "", True))
-        now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
-        checks.that("it votes", now.get(lost, ("",))[0] in ("voter", "leader"), now)
-        checks.that("not as who it was", now[lost][1] != votes[lost], (now, votes))
-        node.stop()
-        node.start()
-        checks.that("the vote survives a restart", eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30))
+    # A voter's metadata are damaged.
+    lost = next(n for n in (1, 2, 3) if n != cluster.status()["controller_id"])
+    node = cluster.nodes[lost]
+    votes = {r["node"]: r["directory"] for r in cluster.status()["quorum"]["replicas"]}
+    node.kill()
+    log = node.directory / "__cluster_metadata-0"
+    state = bytearray((log / "quorum-state").read_bytes())
+    state[len(state) // 2] ^= 4
+    (log / "quorum-state").write_bytes(state)
+    node.spawn()
+    assert eventually(lambda: not node.runs, 15), "it does not start"
+    assert f"rename {log}" in node.log() and f"cluster replace {lost}" in node.log(), "and says what to do"
+    before = {p.name: p.stat().st_ino for p in node.directory.glob("*-[0-9]*/*.log") if log not in p.parents}
+    log.rename(log.with_name("damaged"))
+    node.spawn()
+    assert eventually(node.healthy, 30), "without them it serves"
+    after = {p.name: p.stat().st_ino for p in node.directory.glob("*-[0-9]*/*.log") if log not in p.parents}
+    assert after == before, "with the records it has"
+    code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
+    assert (code, why, json.loads(said or "{}").get("replaced")) == (OK, "", True), "it can be given its vote back"
+    now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
+    assert now.get(lost, ("",))[0] in ("voter", "leader"), f'it votes: {now}'
+    assert now[lost][1] != votes[lost], f'not as who it was: {(now, votes)}'
+    node.stop()
+    node.start()
+    assert eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30), "the vote survives a restart"
 
 
-def retire_controller(checks, cluster):
-    with checks.group("the node that leads the metadata log is decommissioned"):
-        checks.that("a fifth broker joins", cluster.add(5))
-        code, said = decommission(cluster, cluster.status()["controller_id"])
-        checks.equal("decommissioned", code, OK)
-        checks.that("the others vote", said.find(", no longer a voter") > 0, said)
-        # Who only follows has to find the new leader.
-        following = lambda: {r["node"]: r["directory"] is not None for r in cluster.status()["quorum"]["replicas"]}.get(5)  # noqa: E731
-        checks.that("who follows has found the new leader", eventually(following, 15), cluster.status()["quorum"])
-        checks.equal("and lives", eventually(lambda: {n["node"]: n["state"] for n in cluster.status()["nodes"]}.get(5) == "alive", 10), True)
-        checks.equal("two voters are left", sum(r["part"] != "observer" for r in cluster.status()["quorum"]["replicas"]), 2)
-        checks.that("all replicas are in sync", eventually(cluster.settled, 20), cluster.placed())
+def retire_controller(cluster):
+    # The node that leads the metadata log is decommissioned.
+    assert cluster.add(5), "a fifth broker joins"
+    code, said = decommission(cluster, cluster.status()["controller_id"])
+    assert code == OK, "decommissioned"
+    assert said.find(", no longer a voter") > 0, f'the others vote: {said}'
+    # Who only follows has to find the new leader.
+    following = lambda: {r["node"]: r["directory"] is not None for r in cluster.status()["quorum"]["replicas"]}.get(5)  # noqa: E731
+    assert eventually(following, 15), f"who follows has found the new leader: {cluster.status()['quorum']}"
+    assert eventually(lambda: {n["node"]: n["state"] for n in cluster.status()["nodes"]}.get(5) == "alive", 10) is True, "and lives"
+    assert sum(r["part"] != "observer" for r in cluster.status()["quorum"]["replicas"]) == 2, "two voters are left"
+    assert eventually(cluster.settled, 20), f'all replicas are in sync: {cluster.placed()}'
 
 
-def by_chance(checks, cluster, operations, seed):
+def by_chance(cluster, operations, seed):
     """Operations under load; each must finish. The voters stay, at most two others come and go."""
     dice = random.Random(seed)
     spare, longest, done = len(cluster.founders) + 1, 0.0, {}
@@ -292,56 +278,48 @@ def by_chance(checks, cluster, operations, seed):
         took = time.monotonic() - began
         longest = max(longest, took)
         done[what] = done.get(what, 0) + 1
-        checks.that(f"{number + 1}: {what} ({took:.1f} s)", good, f"seed {seed}: {why}")
+        assert good, f'{number + 1}: {what} ({took:.1f} s): seed {seed}: {why}'
         time.sleep(dice.random())
     print(f"# {done}, the longest took {longest:.1f} s", flush=True)
-    checks.that("all replicas are in sync", eventually(cluster.settled, 30), cluster.placed())
+    assert eventually(cluster.settled, 30), f'all replicas are in sync: {cluster.placed()}'
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--operations", type=int, default=0)
-    parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--brokers", type=int, default=3)
-    parser.add_argument("--keep", action="store_true")
-    arguments = parser.parse_args()
-    if arguments.brokers != 3 and not arguments.operations:
-        parser.error("other than three brokers need --operations")
-    checks = Checks()
-    folder = tempfile.mkdtemp(prefix="operation-")
-    cluster = Operated(folder, Loopback(), arguments.brokers, SETTINGS)
+@contextlib.contextmanager
+def under_load(folder, brokers):
+    """A cluster to which two producers write during the block. Afterwards all that was acknowledged must be there."""
+    cluster = Operated(folder, Loopback(), brokers, SETTINGS)
+    assert cluster.start(), "all nodes serve"
+    assert cluster.nodes[1].create(TOPIC, PARTITIONS, 3) == 0, "a topic"
+    assert cluster.nodes[1].create("others", 5, 2) == 0, "and another"
+    assert eventually(cluster.settled, 20), "all replicas are in sync"
+    writers = [Writer(f"w{i}", cluster.servers, 0.005) for i in range(2)]
+    for w in writers:
+        w.start()
     try:
-        if not checks.that("all nodes serve", cluster.start()):
-            checks.finish()
-        checks.equal("a topic", cluster.nodes[1].create(TOPIC, PARTITIONS, 3), 0)
-        checks.equal("and another", cluster.nodes[1].create("others", 5, 2), 0)
-        checks.that("all replicas are in sync", eventually(cluster.settled, 20))
-        writers = [Writer(f"w{i}", cluster.servers, 0.005) for i in range(2)]
-        for w in writers:
-            w.start()
-        checks.that("records are acknowledged", eventually(lambda: all(w.acknowledged for w in writers), 10))
-        if arguments.operations:
-            by_chance(checks, cluster, arguments.operations, arguments.seed)
-        else:
-            operate(checks, cluster)
-            retire_controller(checks, cluster)
-        for w in writers:
-            checks.equal(f"{w.label}: records still on their way", w.finish(), 0)
-            checks.equal(f"{w.label}: failures", w.failures[:3], [])
-        with checks.group("what is there"):
-            found, ends, at = read_all(cluster.servers, "reader")
-            checks.equal("a consumer reads everything", at, ends)
-            judge(checks, writers, found)
-        print(f"# {sum(len(w.acknowledged) for w in writers)} records acknowledged, longest pause of a producer "
-              f"{max(w.longest_gap for w in writers):.2f} s", flush=True)
+        assert eventually(lambda: all(w.acknowledged for w in writers), 10), "records are acknowledged"
+        yield cluster
     finally:
-        cluster.stop()
-        if checks.failed or arguments.keep:
-            print(f"# logs are in {folder}", flush=True)
-        else:
-            shutil.rmtree(folder, ignore_errors=True)
-    checks.finish()
+        for w in writers:
+            w.ending.set()
+    for w in writers:
+        assert w.finish() == 0, f"{w.label}: records still on their way"
+        assert w.failures[:3] == [], f"{w.label}: failures"
+    found, ends, at = read_all(cluster.servers, "reader")
+    assert at == ends, "a consumer reads everything"
+    judge(writers, found)
+    print(f"longest pause of a producer: {max(w.longest_gap for w in writers):.2f} s")
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.faults
+def test_each_operation(folder):
+    with under_load(folder, 3) as cluster:
+        operate(cluster)
+        retire_controller(cluster)
+
+
+@pytest.mark.long_cluster
+@pytest.mark.timeout(1200)
+@pytest.mark.parametrize("brokers", [3, 5])
+def test_operations_by_chance(folder, brokers, seed):
+    with under_load(folder, brokers) as cluster:
+        by_chance(cluster, 30, seed)

@@ -1,4 +1,3 @@
-#!/usr/bin/env python3
 """Broker 1 of `millrace dev --brokers 3` is cut off from the other brokers, or paused. It led a partition of the topic and that of the
 schemas, and it is the first address of every client. When the others have new leaders, the command line, the services and kcat
 must work without it.
@@ -6,25 +5,20 @@ must work without it.
   isolate   clients still reach it
   alone     the same, and it has the only replica of another topic, so it goes on serving
   pause     it accepts connections and answers nothing
-
-usage: cut_off.py [SCENARIO...] [--speed]
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_cut_off.py (see tests/zoo/run). Needs kcat.
 """
 
-import argparse
+
 import json
-import pathlib
 import subprocess
-import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from dev import Asked, Dev  # noqa: E402
-from harness import BINARY, CREATE_TOPICS, OWN_ENVIRONMENT, Checks, array, eventually, i8, i16, i32, text  # noqa: E402
-from services import Http  # noqa: E402
-from sql_client import Sql  # noqa: E402
+import pytest
+
+from lib.dev_cluster import Asked, Dev, free_port_groups
+from lib.harness import BINARY, CREATE_TOPICS, OWN_ENVIRONMENT, array, assert_becomes, eventually, i8, i16, i32, text
+from lib.services import Http
+from lib.sql_client import Sql
 
 SCENARIOS = ("isolate", "alone", "pause")
 PATIENCE_SECONDS = 20  # below the timeouts with which a client would leave the broker anyway
@@ -40,8 +34,8 @@ def run(*command, given="", seconds=PATIENCE_SECONDS):
 
 
 class Scenario:
-    def __init__(self, checks, dev, name, speed):
-        self.checks, self.dev, self.name, self.speed = checks, dev, name, speed
+    def __init__(self, dev, name, speed):
+        self.dev, self.name, self.speed = dev, name, speed
         self.first, self.second = dev.servers.split(",")[0], Asked(dev.port + 1)
         self.registry, self.proxy, self.sql = Http(dev.told["schema registry"]), Http(dev.told["REST proxy"]), Sql(dev.told["SQL server"])
         self.admin = Http(dev.metrics[0].removesuffix("/metrics"))
@@ -53,7 +47,7 @@ class Scenario:
         with self.second.connect(30) as c:
             r = c.request(CREATE_TOPICS, 2, body)
         r.i32()
-        self.checks.equal(f"{self.name}: topic {topic}", r.array(lambda: (r.text(), r.i16(), r.text()))[0][1], 0)
+        assert r.array(lambda: (r.text(), r.i16(), r.text()))[0][1] == 0, f"{self.name}: topic {topic}"
 
     def millrace(self, *words, at=None, given=""):
         return run(BINARY, *words, "-b", at or self.dev.servers, given=given)
@@ -91,8 +85,8 @@ class Scenario:
         if self.name == "alone":
             self.create("single", [(1,)])
         self.sql.run("CREATE STREAM s (n INT) WITH (kafka_topic='t', value_format='DELIMITED');")
-        self.checks.equal(f"{self.name}: the services work", (self.register("before"), self.post_record(), self.pull()), (True,) * 3)
-        self.checks.equal(f"{self.name}: /health before", self.health(), (200, "ok"))
+        assert (self.register("before"), self.post_record(), self.pull()) == (True,) * 3, f"{self.name}: the services work"
+        assert self.health() == (200, "ok"), f"{self.name}: /health before"
 
     def jobs(self):
         """Name -> a function that gives something true. Only our own clients have a time limit."""
@@ -111,50 +105,32 @@ class Scenario:
                      "kcat consumes in a group": lambda: self.kcat("-G", "g", "-o", "beginning", "-c", 1, "t") != ""}
 
     def attempt(self, what, job, limited=False):
-        with self.checks.group(f"{self.name}: {what}"):
-            began = time.monotonic()
-            worked = job()
-            seconds = time.monotonic() - began
-            self.checks.that(f"{self.name}: {what} ({seconds:.2f} s)", worked and not (limited and seconds > MOVE_SECONDS_MAX))
+        began = time.monotonic()
+        worked = job()
+        seconds = time.monotonic() - began
+        assert worked and not (limited and seconds > MOVE_SECONDS_MAX), f"{self.name}: {what} ({seconds:.2f} s)"
 
     def run(self):
-        checks = self.checks
         self.prepare()
         fault, repair = ("pause", "resume") if self.name == "pause" else ("isolate", "heal")
-        checks.equal(f"{self.name}: dev {fault} 1", self.dev.run(fault, "1")[0], 0)
-        checks.that(f"{self.name}: other brokers lead", eventually(
-            lambda: all(self.second.leaders(topic).get(0) in (2, 3) for topic in ("t", "_schemas")), 60, 0.05))
+        assert self.dev.run(fault, "1")[0] == 0, f"{self.name}: dev {fault} 1"
+        assert (eventually(
+            lambda: all(self.second.leaders(topic).get(0) in (2, 3) for topic in ("t", "_schemas")), 60, 0.05)), f"{self.name}: other brokers lead"
         if fault == "isolate":
-            checks.becomes(f"{self.name}: /health", self.health, (200 if self.name == "alone" else 503, "no_controller"), 15)
+            assert_becomes(self.health, (200 if self.name == "alone" else 503, "no_controller"), f"{self.name}: /health", seconds=15)
         own, others = self.jobs()
         with ThreadPoolExecutor(1 if self.speed else len(own)) as pool:
-            for what, job in (own | others).items():
-                pool.submit(self.attempt, what, job, self.speed and what in own)
-        checks.equal(f"{self.name}: dev {repair} 1", self.dev.run(repair, "1")[0], 0)
-        checks.becomes(f"{self.name}: /health afterwards", self.health, (200, "ok"))
+            attempts = [pool.submit(self.attempt, what, job, self.speed and what in own) for what, job in (own | others).items()]
+        for attempt in attempts:
+            attempt.result()
+        assert self.dev.run(repair, "1")[0] == 0, f"{self.name}: dev {repair} 1"
+        assert_becomes(self.health, (200, "ok"), f"{self.name}: /health afterwards")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("scenarios", nargs="*", help=f"of {', '.join(SCENARIOS)}; default: all")
-    parser.add_argument("--speed", action="store_true", help=f"one client at a time; ours may take {MOVE_SECONDS_MAX} s")
-    parser.add_argument("--port", type=int, default=23_100, help="the first of the ports")
-    arguments = parser.parse_args()
-    if unknown := set(arguments.scenarios) - set(SCENARIOS):
-        parser.error(f"no such scenario: {', '.join(sorted(unknown))}")
-    checks = Checks()
-    for name in arguments.scenarios or SCENARIOS:
-        with tempfile.TemporaryDirectory(prefix="cut-off-") as folder, checks.group(name):
-            dev, failed = Dev(pathlib.Path(folder), arguments.port), checks.failed
-            try:
-                if checks.that(f"{name}: three brokers start", dev.start()):
-                    Scenario(checks, dev, name, arguments.speed).run()
-            finally:
-                dev.stop()
-                if checks.failed > failed:
-                    print((dev.folder / "log").read_text()[-4000:])
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize("speed", [pytest.param(False, id="all_at_once", marks=pytest.mark.faults), pytest.param(True, id="timed", marks=[pytest.mark.speed, pytest.mark.alone])])
+@pytest.mark.parametrize("name", SCENARIOS)
+def test_clients_leave_the_broker(folder, name, speed):
+    """With `speed`, one client works at a time, and ours may take MOVE_SECONDS_MAX."""
+    dev = Dev(folder, free_port_groups(1)[0])
+    assert dev.start(), "three brokers start"
+    Scenario(dev, name, speed).run()

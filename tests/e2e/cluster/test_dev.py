@@ -1,28 +1,18 @@
-#!/usr/bin/env python3
 """`millrace dev --brokers 3`: three brokers in one process. While idempotent producers (acks=all) and a consumer work, the broker
 that leads is killed, stopped, paused and cut off by `millrace dev` commands and brought back; what clients saw is judged by
 `millrace verify history`. Also: who answers commands, what they refuse, and where the data go.
-
-usage: dev.py [--port BASE] [--keep]
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/cluster/test_dev.py (see tests/zoo/run).
 """
 
-import argparse
+
 import pathlib
-import shutil
-import signal
-import subprocess
-import sys
-import tempfile
 import time
 import types
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from cluster_under_test import Questions  # noqa: E402
-from harness import BINARY, OWN_ENVIRONMENT, Checks, Connection, eventually  # noqa: E402
-from recorded_clients import History, Lonely, Reader, Writer  # noqa: E402
+from confluent_kafka.admin import AdminClient, NewTopic
 
-from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
+from lib.dev_cluster import Asked, Dev, free_port_groups
+from lib.harness import eventually
+from lib.recorded_clients import History, Lonely, Reader, Writer
 
 TOPIC, PARTITIONS = "dev", 3
 # A broker that stands still or is cut off answers nothing: clients are to notice that within seconds.
@@ -30,55 +20,8 @@ PATIENCE = {"request.timeout.ms": 2_000, "socket.timeout.ms": 3_000, "topic.meta
             "reconnect.backoff.max.ms": 500}
 
 
-class Dev:
-    def __init__(self, folder, port, brokers=3, directory=None):
-        self.folder, self.port, self.brokers, self.directory = folder, port, brokers, directory
-        self.environment = {**OWN_ENVIRONMENT, "XDG_RUNTIME_DIR": str(folder), "TMPDIR": str(folder)}
-        self.process, self.told = None, {}
-
-    def start(self):
-        command = [BINARY, "dev", "--brokers", str(self.brokers), "--port", str(self.port)]
-        if self.directory:
-            command += ["--directory", str(self.directory)]
-        with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, text=True,
-                                            env=self.environment)
-        self.told, self.metrics = {}, []
-        for line in self.process.stdout:
-            name, _, value = line.strip().partition("  ")
-            self.told[name] = value.strip()
-            if name == "metrics":
-                self.metrics.append(value.strip())
-            if name == "stop":
-                return True
-        return False
-
-    def stop(self, seconds=30):
-        """The exit code."""
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            return self.process.wait(seconds)
-        except subprocess.TimeoutExpired:
-            self.process.kill()
-            self.process.wait()
-            return "killed: it did not end"
-
-    def run(self, *arguments):
-        """(exit code, standard output, standard error)"""
-        done = subprocess.run([BINARY, "dev", *arguments], capture_output=True, text=True, timeout=70, env=self.environment)
-        return done.returncode, done.stdout, done.stderr
-
-    @property
-    def servers(self):
-        return self.told["bootstrap.servers"]
 
 
-class Asked(Questions):
-    def __init__(self, port):
-        self.port = port
-
-    def connect(self, timeout):
-        return Connection(self.port, timeout)
 
 
 class View:
@@ -109,135 +52,112 @@ class View:
         return found[partition][1] if found else -1
 
 
-def trouble(checks, dev, view, writers, history, name, partition, begin, end, hold, lonely=False):
+def trouble(dev, view, writers, history, name, partition, begin, end, hold, lonely=False):
     """Does something to the leader of a partition, for a while, and undoes it."""
-    with checks.group(name):
-        leader = view.leader(partition)
-        checks.equal(f"{name} {leader}", dev.run(begin[0], str(leader), *begin[1:])[0], 0)
-        began = time.monotonic()
-        if lonely:
-            one = types.SimpleNamespace(host="127.0.0.1", port=dev.port + leader - 1, number=leader)
-            alone = Lonely(history, one, TOPIC, partition)
-            checks.that(f"{name}: it acknowledges nothing on its own", alone.send(4.0) != 0)
-        on = eventually(lambda: all(w.answered[p] and w.answered[p][-1] > began + hold for w in writers for p in w.answered), 15, 0.05)
-        checks.that(f"{name}: producing goes on without it", on)
-        checks.that(f"{name}: another one leads", eventually(lambda: view.leader(partition, leader) not in (leader, -1), 5, 0.1),
-                    view.partitions(leader))
-        checks.equal(f"{name}: {end} {leader}", dev.run(end, str(leader))[0], 0)
-        checks.that(f"{name}: it is in every ISR again", eventually(view.full, 20, 0.1), view.partitions())
+    leader = view.leader(partition)
+    assert dev.run(begin[0], str(leader), *begin[1:])[0] == 0, f"{name} {leader}"
+    began = time.monotonic()
+    if lonely:
+        one = types.SimpleNamespace(host="127.0.0.1", port=dev.port + leader - 1, number=leader)
+        alone = Lonely(history, one, TOPIC, partition)
+        assert alone.send(4.0) != 0, f"{name}: it acknowledges nothing on its own"
+    on = eventually(lambda: all(w.answered[p] and w.answered[p][-1] > began + hold for w in writers for p in w.answered), 15, 0.05)
+    assert on, f"{name}: producing goes on without it"
+    assert eventually(lambda: view.leader(partition, leader) not in (leader, -1), 5, 0.1), f'{name}: another one leads: {view.partitions(leader)}'
+    assert dev.run(end, str(leader))[0] == 0, f"{name}: {end} {leader}"
+    assert eventually(view.full, 20, 0.1), f'{name}: it is in every ISR again: {view.partitions()}'
 
 
-def commands(checks, dev):
+def commands(dev):
     code, out, _ = dev.run("status")
-    checks.equal("status is answered without naming the directory", code, 0)
+    assert code == 0, "status is answered without naming the directory"
     lines = out.splitlines()
-    checks.equal("a line for each broker", [line.split()[0] for line in lines[1:]], ["1", "2", "3"])
-    checks.that("all run", all(" running " in line for line in lines[1:]), out)
-    checks.equal("one is the controller", sum("(controller)" in line for line in lines), 1)
+    assert [line.split()[0] for line in lines[1:]] == ["1", "2", "3"], "a line for each broker"
+    assert all(" running " in line for line in lines[1:]), f'all run: {out}'
+    assert sum("(controller)" in line for line in lines) == 1, "one is the controller"
     for arguments, why in ((("kill", "4"), "no broker 4"), (("resume", "1"), "is running"), (("start", "1"), "is running")):
         code, _, error = dev.run(*arguments)
-        checks.that(f"{' '.join(arguments)} is refused, saying why", code == 1 and why in error, (code, error))
-    checks.equal("kill without a number is a usage error", dev.run("kill")[0], 2)
-    checks.equal("kill two is a usage error", dev.run("kill", "two")[0], 2)
+        assert code == 1 and why in error, f"{' '.join(arguments)} is refused, saying why: {(code, error)}"
+    assert dev.run("kill")[0] == 2, "kill without a number is a usage error"
+    assert dev.run("kill", "two")[0] == 2, "kill two is a usage error"
     other = Dev(dev.folder, dev.port + 10, 3, dev.directory)
     code, _, error = other.run("--brokers", "3", "--port", str(other.port), "--directory", str(dev.directory))
-    checks.that("a second one in its directory is refused", code == 3 and "another process" in error, (code, error))
+    assert code == 3 and "another process" in error, f'a second one in its directory is refused: {(code, error)}'
 
 
-def run(checks, folder, port):
+def test_three_brokers_under_faults(folder):
+    port = free_port_groups(1)[0]
     dev = Dev(folder, port, 3, folder / "cluster")
     code, _, error = dev.run("status")
-    checks.that("without one running a command says so", code == 3 and "no `millrace dev` runs" in error, (code, error))
+    assert code == 3 and "no `millrace dev` runs" in error, f'without one running a command says so: {(code, error)}'
     code, _, error = dev.run("kill", "1", "--directory", str(folder))
-    checks.that("also for a directory", code == 3 and str(folder) in error, (code, error))
-    try:
-        began = time.monotonic()
-        if not checks.that("three brokers start", dev.start(), (folder / "log").read_text()[-1500:]):
-            return
-        print(f"# started in {time.monotonic() - began:.1f} s")
-        checks.equal("bootstrap.servers", dev.servers, ",".join(f"127.0.0.1:{port + i}" for i in range(3)))
-        with checks.group("commands"):
-            commands(checks, dev)
-        view = View(dev)
-        admin = AdminClient({"bootstrap.servers": dev.servers, "log_level": 0})
-        admin.create_topics([NewTopic(TOPIC, PARTITIONS)])[TOPIC].result(20)
-        checks.that("a topic has three replicas by default", eventually(view.full, 20, 0.1), view.partitions())
+    assert code == 3 and str(folder) in error, f'also for a directory: {(code, error)}'
+    began = time.monotonic()
+    assert dev.start(), f"three brokers start: {(folder / 'log').read_text()[-1500:]}"
+    print(f"# started in {time.monotonic() - began:.1f} s")
+    assert dev.servers == ",".join(f"127.0.0.1:{port + i}" for i in range(3)), "bootstrap.servers"
+    commands(dev)
+    view = View(dev)
+    admin = AdminClient({"bootstrap.servers": dev.servers, "log_level": 0})
+    admin.create_topics([NewTopic(TOPIC, PARTITIONS)])[TOPIC].result(20)
+    assert eventually(view.full, 20, 0.1), f'a topic has three replicas by default: {view.partitions()}'
 
-        history = History(folder / "history")
-        writers = [Writer(f"w{i}", dev, history, TOPIC, PARTITIONS, 0.005, PATIENCE) for i in range(2)]
-        reader = Reader("r", dev, history, TOPIC, PARTITIONS)
-        for one in [*writers, reader]:
-            one.start()
-        checks.that("writers are answered", eventually(lambda: all(all(w.answered.values()) for w in writers), 20))
-        for number, (name, begin, end, hold, lonely) in enumerate((
-                ("kill", ["kill"], "start", 1, False), ("stop", ["stop"], "start", 1, False),
-                ("pause", ["pause"], "resume", 2, False), ("isolate", ["isolate"], "heal", 2, True),
-                ("isolate with clients", ["isolate", "--clients"], "heal", 2, False))):
-            trouble(checks, dev, view, writers, history, name, number % PARTITIONS, begin, end, hold, lonely)
+    history = History(folder / "history")
+    writers = [Writer(f"w{i}", dev, history, TOPIC, PARTITIONS, 0.005, PATIENCE) for i in range(2)]
+    reader = Reader("r", dev, history, TOPIC, PARTITIONS)
+    for one in [*writers, reader]:
+        one.start()
+    assert eventually(lambda: all(all(w.answered.values()) for w in writers), 20), "writers are answered"
+    for number, (name, begin, end, hold, lonely) in enumerate((
+            ("kill", ["kill"], "start", 1, False), ("stop", ["stop"], "start", 1, False),
+            ("pause", ["pause"], "resume", 2, False), ("isolate", ["isolate"], "heal", 2, True),
+            ("isolate with clients", ["isolate", "--clients"], "heal", 2, False))):
+        trouble(dev, view, writers, history, name, number % PARTITIONS, begin, end, hold, lonely)
 
-        with checks.group("the paused one is killed"):
-            leader = view.leader(0)
-            checks.equal("pause", dev.run("pause", str(leader))[0], 0)
-            checks.that("status shows it", " paused " in dev.run("status")[1].splitlines()[leader])
-            checks.equal("kill", dev.run("kill", str(leader))[0], 0)
-            checks.that("status shows it", " stopped " in dev.run("status")[1].splitlines()[leader])
-            checks.equal("start", dev.run("start", str(leader))[0], 0)
-            checks.that("it is in every ISR again", eventually(view.full, 20, 0.1), view.partitions())
+    # The paused one is killed.
+    leader = view.leader(0)
+    assert dev.run("pause", str(leader))[0] == 0, "pause"
+    assert " paused " in dev.run("status")[1].splitlines()[leader], "status shows it"
+    assert dev.run("kill", str(leader))[0] == 0, "kill"
+    assert " stopped " in dev.run("status")[1].splitlines()[leader], "status shows it"
+    assert dev.run("start", str(leader))[0] == 0, "start"
+    assert eventually(view.full, 20, 0.1), f'it is in every ISR again: {view.partitions()}'
 
-        checks.equal("records still on their way", sum(w.finish() for w in writers), 0)
-        checks.equal("errors that writers saw", [e for w in writers for e in w.errors][:3], [])
-        reached = reader.finish()
-        checks.that("the reader reaches the ends", reached)
-        history.judge(checks, "all of it", reached)
-        print(f"# {sum(w.acknowledged for w in writers)} records acknowledged, longest pauses "
-              f"{', '.join(f'{max(w.gap(p, 0, 1e12) for p in range(PARTITIONS)):.1f} s' for w in writers)}")
-        log = (folder / "log").read_text()
-        checks.that("lines of the log say whose they are", all(f"broker-{n} " in log for n in (1, 2, 3)))
-        checks.equal("SIGTERM ends it cleanly", dev.stop(), 0)
-        checks.equal("each broker stopped cleanly", (folder / "log").read_text().count("stopped cleanly") >= 3, True)
+    assert sum(w.finish() for w in writers) == 0, "records still on their way"
+    assert [e for w in writers for e in w.errors][:3] == [], "errors that writers saw"
+    reached = reader.finish()
+    assert reached, "the reader reaches the ends"
+    history.judge("all of it", reached)
+    print(f"# {sum(w.acknowledged for w in writers)} records acknowledged, longest pauses "
+          f"{', '.join(f'{max(w.gap(p, 0, 1e12) for p in range(PARTITIONS)):.1f} s' for w in writers)}")
+    log = (folder / "log").read_text()
+    assert all(f"broker-{n} " in log for n in (1, 2, 3)), "lines of the log say whose they are"
+    assert dev.stop() == 0, "SIGTERM ends it cleanly"
+    assert (folder / "log").read_text().count("stopped cleanly") >= 3, "each broker stopped cleanly"
 
-        with checks.group("the directory keeps the data"):
-            code, _, error = dev.run("--port", str(port), "--directory", str(dev.directory))
-            checks.that("fewer brokers than have data are refused", code == 1 and "at least as many brokers" in error, (code, error))
-            checks.that("they start again", dev.start())
-            again = Reader("again", dev, History(folder / "again"), TOPIC, PARTITIONS)
-            again.start()
-            checks.that("everything is read", again.finish())
-            checks.equal("as much as before", again.at, reader.at)
-            checks.equal("they stop again", dev.stop(), 0)
-    finally:
-        if dev.process and dev.process.poll() is None:
-            dev.stop()
-
-    with checks.group("one broker in a temporary directory"):
-        alone = Dev(folder, port, 1)
-        checks.that("starts", alone.start())
-        directory = pathlib.Path(alone.told["data"].split()[0])
-        checks.that("has a directory", (directory / "broker-1").is_dir(), directory)
-        checks.that("which is not of other users", directory.stat().st_mode & 0o077 == 0)
-        checks.equal("kill", alone.run("kill", "1")[0], 0)
-        checks.equal("start", alone.run("start", "1")[0], 0)
-        checks.equal("SIGTERM ends it", alone.stop(), 0)
-        checks.that("the directory is gone", not directory.exists())
-        checks.equal("no command finds it", alone.run("status")[0], 3)
+    # The directory keeps the data.
+    code, _, error = dev.run("--port", str(port), "--directory", str(dev.directory))
+    assert code == 1 and "at least as many brokers" in error, f'fewer brokers than have data are refused: {(code, error)}'
+    assert dev.start(), "they start again"
+    again = Reader("again", dev, History(folder / "again"), TOPIC, PARTITIONS)
+    again.start()
+    assert again.finish(), "everything is read"
+    assert again.at == reader.at, "as much as before"
+    assert dev.stop() == 0, "they stop again"
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--port", type=int, default=23_000, help="the first of the ports")
-    parser.add_argument("--keep", action="store_true", help="leave the folder")
-    arguments = parser.parse_args()
-    checks = Checks()
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="dev-"))
-    try:
-        run(checks, folder, arguments.port)
-    finally:
-        if checks.failed or arguments.keep:
-            print(f"# logs are in {folder}", flush=True)
-        else:
-            shutil.rmtree(folder, ignore_errors=True)
-    checks.finish()
+def test_one_broker_in_a_temporary_directory(folder):
+    alone = Dev(folder, free_port_groups(1)[0], 1)
+    assert alone.start(), "starts"
+    directory = pathlib.Path(alone.told["data"].split()[0])
+    assert (directory / "broker-1").is_dir(), f'has a directory: {directory}'
+    assert directory.stat().st_mode & 0o077 == 0, "which is not of other users"
+    assert alone.run("kill", "1")[0] == 0, "kill"
+    assert alone.run("start", "1")[0] == 0, "start"
+    assert alone.stop() == 0, "SIGTERM ends it"
+    assert not directory.exists(), "the directory is gone"
+    assert alone.run("status")[0] == 3, "no command finds it"
 
 
-if __name__ == "__main__":
-    main()
+
+

@@ -1,26 +1,21 @@
-#!/usr/bin/env python3
 """Every public method of Java's Admin, Producer, Consumer and ShareConsumer 4.3.1 (ClientCalls.java) is called on Millrace and on
 Apache Kafka, and the outcomes are compared. So are the errors for requests with a null or an empty value in each nullable
 field. MEANT lists the differences that are meant; any other difference fails, and so does an entry that is no longer needed.
-
-usage: build/zoo/venv/bin/python tests/e2e/ecosystem/test_java_clients.py [--show]
-  --show   print all outcomes
-Needs javac, and tests/zoo/run --install-only --only confluent,java-tools.
 """
+
 
 import concurrent.futures
 import copy
 import pathlib
 import re
 import subprocess
-import sys
-import tempfile
 
-from authorization import AUTHORIZER, PASSWORD, succeeds
-from authorization_rows import rows, streams_join
-from harness import Broker, Checks, Connection, eventually, free_ports
-from kafka_exchange import JARS, JAVA, Kafka
-from messages import APIS, Codec, ask, errors, within
+import pytest
+
+from lib.apache_kafka import JARS, JAVA, Kafka
+from lib.authorization_rows import AUTHORIZER, PASSWORD, rows, streams_join, succeeds
+from lib.harness import Broker, Connection, eventually, free_ports
+from lib.messages import APIS, Codec, ask, errors, within
 
 TOPIC_KEY = "describeConfigs of a topic/entries/"
 # (the outcome's path, Millrace's value, Kafka's value, why), the first three as regular expressions. "-": there is no such outcome.
@@ -51,7 +46,6 @@ SETTINGS = [
     "log.segment.delete.delay.ms=500", "share.coordinator.state.topic.num.partitions=1", "log.message.timestamp.after.max.ms=9223372036854775807",
     *(f"group.{kind}.{key}" for kind in ("consumer", "share")
       for key in ("min.heartbeat.interval.ms=100", "heartbeat.interval.ms=100", "assignment.interval.ms=0"))]
-checks = Checks()
 
 
 def listeners(port, sasl_port, controller_port):
@@ -158,42 +152,41 @@ def highest_versions(port):
 
 def compare(ours, theirs):
     for name, outcomes in ("Millrace", ours), ("Kafka", theirs):
-        checks.equal(f"{name}: all steps ran", outcomes.get("unfinished"), None)
-        checks.equal(f"{name}: all {outcomes['called']} methods were called", outcomes["not called"], "[]")
+        assert outcomes.get("unfinished") is None, f"{name}: all steps ran"
+        assert outcomes["not called"] == "[]", f"{name}: all {outcomes['called']} methods were called"
     needed, steps = set(), {}
     for path in sorted(ours.keys() | theirs.keys()):
         found = path, ours.get(path, "-"), theirs.get(path, "-")
-        if "--show" in sys.argv:
-            print("#", *found, sep="\t")
+        print("#", *found, sep="\t")
         meant = {entry for entry in MEANT if found[1] != found[2] and all(map(re.fullmatch, entry, found))}
         needed |= meant
         differences = steps.setdefault(path.partition("/")[0], [])
         if found[1] != found[2] and not meant:
             differences.append("\n  {}: Millrace {}, Kafka {}".format(*found))
     for step, differences in steps.items():
-        checks.that(step, not differences, "".join(differences))
-    checks.equal("every difference in MEANT exists", [entry for entry in MEANT if entry not in needed], [])
+        assert not differences, f"{step}: {''.join(differences)}"
+    assert [entry for entry in MEANT if entry not in needed] == [], "every difference in MEANT exists"
     print(f"# {len(ours)} outcomes")
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="java-clients-") as top, concurrent.futures.ThreadPoolExecutor() as pool:
-        folders = [pathlib.Path(top, name) for name in ("millrace", "kafka")]
-        dirs = [[str(folder / name) for name in ("first", "second")] for folder in folders]
+@pytest.mark.kafka
+@pytest.mark.clients("java-tools")
+@pytest.mark.timeout(900)
+def test_every_method_has_the_outcome_that_it_has_on_kafka(folder):
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        sides = [pathlib.Path(folder, name) for name in ("millrace", "kafka")]
+        dirs = [[str(side / name) for name in ("first", "second")] for side in sides]
         sasl_ports = free_ports(2)
-        for folder in folders:
-            folder.mkdir()
-        with start_millrace(folders[0], sasl_ports[0], dirs[0]) as millrace, start_kafka(folders[1], sasl_ports[1], dirs[1]) as kafka:
-            subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*", "-d", top,
+        for side in sides:
+            side.mkdir()
+        with start_millrace(sides[0], sasl_ports[0], dirs[0]) as millrace, start_kafka(sides[1], sasl_ports[1], dirs[1]) as kafka:
+            subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*", "-d", folder,
                             pathlib.Path(__file__).with_name("ClientCalls.java")], check=True)
             ports = millrace.port, kafka.port
-            ours, theirs = pool.map(java_outcomes, [top] * 2, folders, ports, sasl_ports, dirs)
+            ours, theirs = pool.map(java_outcomes, [folder] * 2, sides, ports, sasl_ports, dirs)
             offered = [highest_versions(port) for port in ports]
             versions = {name: min(each[api.key] for each in offered) for name, api in sorted(APIS.items())
                         if all(api.key in each for each in offered)}
             compare(ours | nullable_outcomes(millrace.port, versions), theirs | nullable_outcomes(kafka.port, versions))
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

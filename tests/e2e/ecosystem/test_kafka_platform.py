@@ -1,76 +1,33 @@
-#!/usr/bin/env python3
 """What runs on Apache Kafka runs on Millrace: Connect with file connectors and an exactly-once source, MirrorMaker 2 to Kafka and back.
 
-usage: build/zoo/venv/bin/python tests/e2e/ecosystem/test_kafka_platform.py [connect] [mirror] [--long] [--keep]
-       (tests/zoo/run --install-only --only confluent,java-tools installs what it needs; $ZOO_DIR names another place)
-
-All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals. With --long, the broker and the
+All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals. In the long form, the broker and the
 Connect worker are killed during transactions.
 """
+
 
 import contextlib
 import http.client
 import json
-import pathlib
-import shutil
-import signal
-import subprocess
-import sys
-import tempfile
 
-from harness import LIST_OFFSETS, Broker, Checks, array, eventually, free_ports, i8, i32, i64, text
-from kafka_exchange import ZOO, Kafka
-
-from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, Producer, TopicPartition
+import pytest
+from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
 
-JARS = ZOO / "java/platform"
-HERE = pathlib.Path(__file__).resolve().parent
-LOG4J = """<?xml version="1.0" encoding="UTF-8"?>
-<Configuration status="ERROR"><Appenders><Console name="out" target="SYSTEM_OUT"><PatternLayout pattern="%d %p %m (%c)%n%throwable"/>
-</Console></Appenders><Loggers><Root level="WARN"><AppenderRef ref="out"/></Root></Loggers></Configuration>
-"""
+from lib.apache_kafka import Kafka
+from lib.harness import LIST_OFFSETS, array, eventually, free_ports, i8, i32, i64, text
+from lib.java_programs import Program, Reader, send, servers
 
-checks = Checks()
+pytestmark = [pytest.mark.kafka, pytest.mark.clients("java-tools"), pytest.mark.timeout(900), pytest.mark.settings("group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=true", "log.durability=fsync")]
 
 
-class Program:
-    """A Java program of the platform, with its output in a file."""
 
-    def __init__(self, folder, name, *command, classes=""):
-        self.folder, self.log_path = folder, folder / f"{name}.log"
-        (folder / "log4j2.xml").write_text(LOG4J)
-        java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400m", f"-Dlog4j2.configurationFile={folder}/log4j2.xml",
-                "-cp", f"{JARS}/*:{classes}"]
-        with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen([*java, *map(str, command)], stdin=subprocess.PIPE, stdout=log, stderr=subprocess.STDOUT)
 
-    def log(self):
-        return self.log_path.read_text(errors="replace")
 
-    def stop(self, seconds=30):
-        """SIGTERM; whether it ended in time."""
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            self.process.wait(seconds)
-            return True
-        except subprocess.TimeoutExpired:
-            return False
 
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        if self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
 
 
 # --- clients ---
 
-def servers(broker):
-    """The bootstrap servers of a broker or of a cluster."""
-    return getattr(broker, "servers", None) or f"127.0.0.1:{broker.port}"
 
 
 def create(broker, name, partitions=1, **configs):
@@ -78,44 +35,8 @@ def create(broker, name, partitions=1, **configs):
     admin.create_topics([NewTopic(name, partitions, 1, config={k.replace("_", "."): v for k, v in configs.items()})])[name].result(30)
 
 
-def send(broker, topic, records):
-    # The partitions that Java's clients choose: Streams joins by them.
-    producer = Producer({"bootstrap.servers": servers(broker), "partitioner": "murmur2_random", "enable.idempotence": True,
-                         "log_level": 0})
-    for key, value in records:
-        producer.produce(topic, value, key)
-    if producer.flush(60):
-        raise RuntimeError(f"{topic}: records were not acknowledged")
 
 
-class Reader:
-    """All committed records of a topic so far, as (key, value)."""
-
-    def __init__(self, broker, topic):
-        self.consumer = Consumer({"bootstrap.servers": servers(broker), "group.id": f"reader-{topic}", "auto.offset.reset": "earliest",
-                                  "enable.auto.commit": False, "allow.auto.create.topics": False, "topic.metadata.refresh.interval.ms": 500,
-                                  "log_level": 0})
-        self.consumer.subscribe([topic])
-        self.records, self.last_offsets = [], {}
-
-    def until(self, enough, seconds=40):
-        def poll():
-            for message in self.consumer.consume(10_000, 0.1):
-                # After a rebalance the consumer begins again, because it commits no offsets.
-                if message.error() or message.offset() <= self.last_offsets.get(message.partition(), -1):
-                    continue
-                self.last_offsets[message.partition()] = message.offset()
-                self.records.append((message.key() and message.key().decode(), message.value() and message.value().decode()))
-            return enough(self.records)
-
-        eventually(poll, seconds, 0)
-        return self.records
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.consumer.close()
 
 
 # --- Connect ---
@@ -157,7 +78,8 @@ class Worker(Program):
         return [body["connector"]["state"], *(t["state"] for t in body["tasks"])] if status == 200 else []
 
 
-def connect(folder, broker):
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_kafka, pytest.mark.timeout(1800)])])
+def test_connect(folder, broker, long):
     source, sink = folder / "source.txt", folder / "sink.txt"
     lines = [f"line {i}" for i in range(500)]
     source.write_text("".join(f"{line}\n" for line in lines[:300]))
@@ -166,28 +88,25 @@ def connect(folder, broker):
         return eventually(lambda: sink.exists() and len(sink.read_text().splitlines()) >= count, 40, 0.1)
 
     with Worker(folder, broker) as worker:
-        if not checks.that("a Connect worker starts with exactly-once sources", worker.ready(), worker.log()[-2000:]):
-            return
+        assert worker.ready(), f'a Connect worker starts with exactly-once sources: {worker.log()[-2000:]}'
         for name, config in {"source": {"connector.class": "FileStreamSource", "file": str(source), "topic": "lines",
                                         "exactly.once.support": "required"},
                              "sink": {"connector.class": "FileStreamSink", "file": str(sink), "topics": "lines"}}.items():
             status, body = worker.call("PUT", f"/connectors/{name}/config", {"tasks.max": "1", **config})
-            checks.that(f"a connector: {name}", status == 201, body)
+            assert status == 201, f'a connector: {name}: {body}'
         copied(300)
-        checks.that("every line went through the topic, in order", sink.exists() and sink.read_text().splitlines() == lines[:300],
-                    worker.log()[-1000:])
+        assert sink.exists() and sink.read_text().splitlines() == lines[:300], f'every line went through the topic, in order: {worker.log()[-1000:]}'
         for name in ("source", "sink"):
-            checks.equal(f"it runs: {name}", eventually(lambda n=name: (lambda s: s if len(s) == 2 else None)(worker.states(n)), 10),
-                         ["RUNNING", "RUNNING"])
-        checks.that("the worker stops", worker.stop(), worker.log()[-1000:])
+            assert eventually(lambda n=name: (lambda s: s if len(s) == 2 else None)(worker.states(n)), 10) == ["RUNNING", "RUNNING"], f"it runs: {name}"
+        assert worker.stop(), f'the worker stops: {worker.log()[-1000:]}'
 
     with source.open("a") as f:
         f.write("".join(f"{line}\n" for line in lines[300:]))
     with Worker(folder, broker) as worker:
-        checks.that("the worker starts again", worker.ready(), worker.log()[-2000:])
+        assert worker.ready(), f'the worker starts again: {worker.log()[-2000:]}'
         copied(500)
-        checks.that("and goes on where both connectors were", sink.read_text().splitlines() == lines, len(sink.read_text().splitlines()))
-        if "--long" not in sys.argv:
+        assert sink.read_text().splitlines() == lines, f'and goes on where both connectors were: {len(sink.read_text().splitlines())}'
+        if not long:
             return
         # From now on a transaction stays open for up to 500 ms, so that the kills interrupt one.
         config = worker.call("GET", "/connectors/source/config")[1]
@@ -199,14 +118,14 @@ def connect(folder, broker):
                     f.write("".join(f"{line}\n" for line in more))
                 lines += more
                 if victim:
-                    checks.that("a transaction is open at the kill", eventually(lambda: has_open_transaction(broker, "lines"), 30, 0.01))
+                    assert eventually(lambda: has_open_transaction(broker, "lines"), 30, 0.01), "a transaction is open at the kill"
                     victim.process.kill()
                     victim.process.wait()
                 if victim is broker:
                     broker.start()
                 with Worker(folder, broker) if victim is worker else contextlib.nullcontext():
                     found = [value for _, value in reader.until(lambda r: len(r) >= len(lines), 120)]
-                checks.that(f"the topic has {len(lines)} lines exactly once", found == lines, f"{len(found)}\n{worker.log()[-1000:]}")
+                assert found == lines, f'the topic has {len(lines)} lines exactly once: {len(found)}\n{worker.log()[-1000:]}'
 
 
 def has_open_transaction(broker, topic):
@@ -220,7 +139,7 @@ def has_open_transaction(broker, topic):
 
 # --- MirrorMaker 2 ---
 
-def mirror(folder, broker):
+def test_mirror_maker(folder, broker):
     with Kafka(folder) as kafka:
         kafka.format()
         kafka.spawn().wait()
@@ -248,22 +167,21 @@ def mirror(folder, broker):
         with Program(folder, "mirror", "org.apache.kafka.connect.mirror.MirrorMaker", properties) as maker:
             with Reader(kafka, "millrace.orders") as reader:
                 found = reader.until(lambda r: len(r) >= len(orders), 90)
-                checks.that("Kafka has what Millrace had", sorted(found) == sorted(orders), f"{len(found)} records\n{maker.log()[-1500:]}")
+                assert sorted(found) == sorted(orders), f'Kafka has what Millrace had: {len(found)} records\n{maker.log()[-1500:]}'
             with Reader(broker, "kafka.payments") as reader:
                 found = reader.until(lambda r: len(r) >= len(payments), 60)
-                checks.that("Millrace has what Kafka had", sorted(found) == sorted(payments), f"{len(found)} records\n{maker.log()[-1500:]}")
+                assert sorted(found) == sorted(payments), f'Millrace has what Kafka had: {len(found)} records\n{maker.log()[-1500:]}'
             for where, topic, key, value in ((kafka, "millrace.orders", "retention.ms", "7200000"),
                                              (kafka, "millrace.orders", "cleanup.policy", "compact,delete"),
                                              (broker, "kafka.payments", "max.message.bytes", "200000")):
-                checks.equal(f"{topic} has its original's {key}", eventually(lambda w=where, t=topic, k=key, v=value: config(w, t, k) == v, 20, 0.3)
-                             and value, value)
-            checks.that("offsets of a group are translated", eventually(lambda: committed(kafka, "billing", "millrace.orders") > 0, 40, 0.5),
-                        maker.log()[-1500:])
+                assert (eventually(lambda w=where, t=topic, k=key, v=value: config(w, t, k) == v, 20, 0.3)
+                             and value) == value, f"{topic} has its original's {key}"
+            assert eventually(lambda: committed(kafka, "billing", "millrace.orders") > 0, 40, 0.5), f'offsets of a group are translated: {maker.log()[-1500:]}'
             send(broker, "orders", [("k0", "one more")])
             with Reader(kafka, "millrace.orders") as reader:
                 found = reader.until(lambda r: ("k0", "one more") in r, 30)
-                checks.that("and what is written from now on comes along", ("k0", "one more") in found, f"{len(found)} records")
-            checks.that("MirrorMaker stops", maker.stop(40), maker.log()[-1000:])
+                assert ("k0", "one more") in found, f'and what is written from now on comes along: {len(found)} records'
+            assert maker.stop(40), f'MirrorMaker stops: {maker.log()[-1000:]}'
 
 
 def config(broker, topic, key):
@@ -279,26 +197,5 @@ def committed(broker, group, topic):
     return sum(max(p.offset, 0) for p in answer.topic_partitions if p.topic == topic)
 
 
-def main():
-    if not JARS.exists():
-        sys.exit(f"kafka_platform: Kafka's jars are not in {JARS}; run tests/zoo/run --install-only --only confluent,java-tools")
-    parts = {"connect": connect, "mirror": mirror}
-    wanted = [a for a in sys.argv[1:] if a in parts] or list(parts)
-    root = pathlib.Path(tempfile.mkdtemp(prefix="kafka-platform-"))
-    for name in wanted:
-        folder = root / name
-        folder.mkdir()
-        settings = ["group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=true", "log.durability=fsync"]
-        with checks.group(name), Broker(folder, settings=settings) as broker:
-            broker.start()
-            parts[name](folder, broker)
-            checks.equal(f"{name}: the broker stops", broker.stop(), 0)
-    if "--keep" in sys.argv or checks.failed:
-        print(f"# kept {root}")
-    else:
-        shutil.rmtree(root, ignore_errors=True)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

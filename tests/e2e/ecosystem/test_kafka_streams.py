@@ -1,32 +1,30 @@
-#!/usr/bin/env python3
 """Kafka Streams on three brokers: both group protocols, a changed topology, kafka-streams-groups, and exactly_once_v2 while
 brokers are killed.
-
-usage: build/zoo/venv/bin/python tests/e2e/ecosystem/test_kafka_streams.py [releases] [exactly-once] [--long] [--keep]
-  --long   more records and kills, both group protocols, and three JVMs, of which one is killed, too
 """
 
+
 import collections
-import contextlib
 import json
 import pathlib
 import random
 import re
-import shutil
 import subprocess
-import sys
-import tempfile
 
-from cluster_under_test import Cluster, Loopback
-from harness import Checks, eventually
-from kafka_platform import HERE, JARS, ZOO, Program, Reader, send
+import pytest
 
-TOOLS = f"{ZOO}/java/tools/*"
+from lib import zoo
+from lib.harness import eventually
+from lib.java_programs import JARS, Program, Reader, send
+
+TOOLS = f"{zoo.BUILD}/java/tools/*"
 SETTINGS = ["group.streams.initial.rebalance.delay.ms=500", "group.streams.num.standby.replicas=1",
             "group.streams.min.session.timeout.ms=15000", "group.streams.session.timeout.ms=15000",
             "transaction.state.log.num.partitions=4", "auto.create.topics.enable=false"]
 
-checks = Checks()
+pytestmark = [pytest.mark.kafka, pytest.mark.clients("java-tools"), pytest.mark.timeout(900), pytest.mark.settings(*SETTINGS)]
+
+
+
 
 
 class Jvm(Program):
@@ -58,16 +56,28 @@ class Jvm(Program):
         return self.command("tool", "--bootstrap-server", self.servers, *arguments)
 
 
+@pytest.fixture
+def classes(folder):
+    source = pathlib.Path(__file__).with_name("StreamsPrograms.java")
+    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*:{TOOLS}", "-d", folder / "classes", source], check=True)
+
+
+@pytest.fixture
+def jvm(cluster, classes):
+    with Jvm(cluster, "jvm") as started:
+        yield started
+
+
 def counts_are_exact(what, reader, words):
     """The counts of a word that occurs n times must be 1, 2, ..., n."""
     found = collections.defaultdict(list)
     for word, count in reader.until(lambda records: len(records) >= len(words), 120):
         found[word].append(int(count))
     wanted = {word: list(range(1, n + 1)) for word, n in collections.Counter(words).items()}
-    return checks.that(what, found == wanted, f"{len(reader.records)} records for {len(words)} words")
+    assert found == wanted, f'{what}: {len(reader.records)} records for {len(words)} words'
 
 
-def releases(cluster, jvm):
+def test_releases(cluster, jvm):
     """Three releases of one application. Each starts on an empty disk, and continues from the offsets and changelogs."""
     for topic in ("sentences", "counted", "initials"):
         cluster.create(f"app-{topic}", 2)
@@ -77,7 +87,7 @@ def releases(cluster, jvm):
             send(cluster, "app-sentences", [(str(i), "ant bee asp") for i in range(20)])
             words.extend(["ant", "bee", "asp"] * 20)
             jvm.start(name, topology, "app", protocol)
-            checks.that(f"the {name} release runs", jvm.reaches(name, "RUNNING"), jvm.log()[-1500:])
+            assert jvm.reaches(name, "RUNNING"), f'the {name} release runs: {jvm.log()[-1500:]}'
             counts_are_exact(what, reader, words)
 
         release("first", "words", "classic", "words are counted in a classic group")
@@ -86,7 +96,7 @@ def releases(cluster, jvm):
         for option, expected in (("--state", r"app .* Stable +1"), ("--members", r"ACTIVE: 0:\[0, ?1\]; 1:\[0, ?1\]"),
                                  ("--offsets", r"app +app-sentences +1 ")):
             said = jvm.tool("--describe", "--group", "app", option)
-            checks.that(f"kafka-streams-groups --describe {option}", re.search(expected, said), said)
+            assert re.search(expected, said), f'kafka-streams-groups --describe {option}: {said}'
         jvm.command("close", "second")
         release("third", "words-and-initials", "streams", "the empty group takes a changed topology and keeps its offsets")
         with Reader(cluster, "app-initials") as initials:
@@ -97,9 +107,8 @@ def releases(cluster, jvm):
                                 ("--delete-offsets --group app --input-topic app-sentences", r"app-sentences +1 +Successful"),
                                 ("--delete --group app --delete-all-internal-topics", "was successful")):
         said = jvm.tool(*arguments.split())
-        checks.that(f"kafka-streams-groups {arguments}", re.search(expected, said), said)
-    checks.equal("the internal topics are deleted with the group", sorted(t for t in cluster.metadata().topics if t.startswith("app-")),
-                 ["app-counted", "app-initials", "app-sentences"])
+        assert re.search(expected, said), f'kafka-streams-groups {arguments}: {said}'
+    assert sorted(t for t in cluster.metadata().topics if t.startswith("app-")) == ["app-counted", "app-initials", "app-sentences"], "the internal topics are deleted with the group"
 
 
 def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
@@ -124,8 +133,8 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
 
     for i in range(3):
         start(i)
-    checks.equal(f"{protocol}: six instances run", not_running(), [])
-    checks.that(f"{protocol}: all instances know which of them has a key, and its standby", eventually(agree_on_hosts, 40, 0.3))
+    assert not_running() == [], f"{protocol}: six instances run"
+    assert eventually(agree_on_hosts, 40, 0.3), f"{protocol}: all instances know which of them has a key, and its standby"
 
     dice, words, ratings = random.Random(1), [], collections.defaultdict(list)
     send(cluster, f"{rater}-raw-movies", [(None, f"{m}::Movie {m}") for m in range(50)])
@@ -151,10 +160,9 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
                 jvms[0] = new_jvm(f"jvm-after-kill-{protocol}")
                 start(0)
             feed()
-            exact = counts_are_exact(f"{protocol}: {len(words)} words are counted exactly once, broker {victim.number} killed", reader, words)
+            counts_are_exact(f"{protocol}: {len(words)} words are counted exactly once, broker {victim.number} killed", reader, words)
             victim.spawn()
-            if not exact or not checks.that("the broker is back", cluster.ready() and cluster.wait_full(f"{counter}-counted")):
-                break
+            assert cluster.ready() and cluster.wait_full(f"{counter}-counted"), "the broker is back"
 
     averages = {str(m): {"ratings": len(r), "average": sum(r) / len(r)} for m, r in ratings.items()}
     rated = {m: {"title": f"Movie {m}", **average} for m, average in averages.items() if int(m) < 50}
@@ -163,41 +171,15 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
             return {key: value and json.loads(value) for key, value in dict(found).items()}
 
         with Reader(cluster, f"{rater}-{topic}") as reader:
-            checks.equal(f"{protocol}: {topic} equals the batch model", table(reader.until(lambda r, m=model: table(r) == m, 120)), model)
-    checks.equal(f"{protocol}: all instances still run", not_running(), [])
+            assert table(reader.until(lambda r, m=model: table(r) == m, 120)) == model, f"{protocol}: {topic} equals the batch model"
+    assert not_running() == [], f"{protocol}: all instances still run"
 
 
-def main():
-    wanted = [a for a in sys.argv[1:] if not a.startswith("--")] or ["releases", "exactly-once"]
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="kafka-streams-"))
-    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*:{TOOLS}", "-d", folder / "classes",
-                    HERE / "StreamsPrograms.java"], check=True)
-    cluster = Cluster(folder, Loopback(), settings=SETTINGS)
-    try:
-        cluster.start()
-        checks.that("three brokers serve", cluster.ready())
-        with Jvm(cluster, "jvm") as jvm:
-            if "releases" in wanted:
-                with checks.group("releases"):
-                    releases(cluster, jvm)
-            if "exactly-once" in wanted and "--long" not in sys.argv:
-                with checks.group("exactly once"):
-                    exactly_once(cluster, [jvm] * 3, "streams", rounds=1, records=1000)
-        if "exactly-once" in wanted and "--long" in sys.argv:
-            for protocol in ("streams", "classic"):
-                with checks.group(f"exactly once, {protocol}"), contextlib.ExitStack() as stack:
-                    def new_jvm(name, stack=stack):
-                        return stack.enter_context(Jvm(cluster, name))
-
-                    exactly_once(cluster, [new_jvm(f"jvm-{protocol}-{i}") for i in range(3)], protocol, 5, 5000, new_jvm)
-    finally:
-        cluster.stop()
-    if "--keep" in sys.argv or checks.failed:
-        print(f"# kept {folder}")
-    else:
-        shutil.rmtree(folder, ignore_errors=True)
-    checks.finish()
+def test_exactly_once(cluster, jvm):
+    exactly_once(cluster, [jvm] * 3, "streams", rounds=1, records=1000)
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.long_kafka
+@pytest.mark.parametrize("protocol", ["streams", "classic"])
+def test_exactly_once_while_a_jvm_is_killed(cluster, classes, protocol):
+    exactly_once(cluster, [Jvm(cluster, f"jvm-{i}") for i in range(3)], protocol, 5, 5000, lambda name: Jvm(cluster, name))

@@ -1,33 +1,29 @@
-#!/usr/bin/env python3
 """Every client of the zoo logs in to one broker in every way: with a valid, a wrong and an expired credential. Kafka's tools
-manage the broker's ACLs, users, quotas and delegation tokens. A complete run writes the section "Logins" for
+manage the broker's ACLs, users, quotas and delegation tokens. The test writes the section "Logins" for
 `tests/zoo/run --write-docs`.
-
-usage: zoo_logins.py [--verbose] [CLIENT...]      after tests/zoo/run --install-only
 """
+
 
 import concurrent.futures
 import os
 import pathlib
 import re
-import runpy
 import shutil
 import subprocess
 import sys
-import tempfile
 
-from certificates import Authority
-from harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, free_ports
-from logins import Issuer
+import pytest
 
-checks = Checks()
-zoo = runpy.run_path(str(ROOT / "tests/zoo/run"))
-BUILD = zoo["BUILD"]
+from lib.certificates import Authority
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, free_ports
+from lib.logins import Issuer
+from lib.zoo import BUILD, CLIENTS, LOGINS, java_command
+
 # kafka-clients needs these for OAUTHBEARER, but does not declare them as dependencies.
 OAUTH_JARS = [*BUILD.glob("java/tools/jackson-*"), *BUILD.glob("java/tools/jose4j-*")]
 PROGRAMS = {
-    **{f"java-{n}": zoo["java_command"](f"clients-{n}", "Logins", *OAUTH_JARS) for n in (3, 4)},
-    **{name: [BUILD / "venv/bin/python", ROOT / "tests/zoo/python/logins.py", name]
+    **{f"java-{n}": java_command(f"clients-{n}", "Logins", *OAUTH_JARS) for n in (3, 4)},
+    **{name: [sys.executable, ROOT / "tests/zoo/python/logins.py", name]
        for name in ("kafka-python", "kcat", "confluent", "millrace")},
     **{name: [BUILD / "go/logins", name] for name in ("franz-go", "sarama")},
     "kafkajs": ["node", BUILD / "kafkajs/logins.js"],
@@ -125,13 +121,13 @@ def outcomes_of(command, names):
                           env={**OWN_ENVIRONMENT, "MILLRACE_BIN": BINARY})
     printed = dict(line.partition(" ")[::2] for line in done.stdout.splitlines())
     if done.returncode != 0:
-        checks.that(f"the program for {names[0]} ends", False, f"exit code {done.returncode}: {done.stderr[-1000:]}")
+        pytest.fail(f'the program for {names[0]} ends: exit code {done.returncode}: {done.stderr[-1000:]}')
     return {name: printed.get(name, "no result") for name in names}
 
 
 def visit(client, cases, address):
     if client == "java-tools":
-        return outcomes_of([*zoo["java_command"]("tools", "SecurityTools"), address, "init/client/java.properties"], TOOLS)
+        return outcomes_of([*java_command("tools", "SecurityTools"), address, "init/client/java.properties"], TOOLS)
     style = {"java-3": "java", "java-4": "java", "millrace": "millrace"}.get(client, "librdkafka")
     files = {f"{name}.{client}": case for name, case in cases.items() if not (client == "kcat" and "OAUTH" in name)}
     for file, case in files.items():
@@ -144,19 +140,20 @@ def visit(client, cases, address):
 
 def judge(name, outcome, stored):
     if name in TOOLS:
-        return checks.equal(name, outcome, "ok")
+        assert outcome == "ok", name
+        return
     way, credential, client = name.split(".")
-    if "--verbose" in sys.argv:
-        print(f"# {name}: {outcome}")
+    print(f"# {name}: {outcome}")
     if credential == "valid":
-        return checks.equal(name, (outcome, name in stored), ("ok", True))
+        assert (outcome, name in stored) == ("ok", True), name
+        return
     reason = REFUSALS.get(way, "authenticat|disconnected|clos" if client == "kafka-python" else "authenticat")
-    return checks.that(f"{name} is refused", name not in stored and re.search(reason, outcome, re.I), outcome)
+    assert name not in stored and re.search(reason, outcome, re.I), f'{name} is refused: {outcome}'
 
 
-def section(cases, passed):
+def section(cases, tried):
     def cell(name):
-        return {True: "refused" if re.search("wrong|expired", name) else "ok", False: "FAIL", None: "n/a"}[passed.get(name)]
+        return "n/a" if name not in tried else "refused" if re.search("wrong|expired", name) else "ok"
 
     clients = sorted(PROGRAMS)
     rows = [["login", *clients], ["---"] * (len(clients) + 1),
@@ -165,22 +162,18 @@ def section(cases, passed):
                       *(f"| {tool.replace(':', ', ')} | {cell(tool)} |" for tool in TOOLS)])
 
 
-def main():
-    chosen = [word for word in sys.argv[1:] if word != "--verbose"]
-    with tempfile.TemporaryDirectory() as folder, Broker(folder) as broker:
-        os.chdir(folder)
-        ca, issuer = Authority(folder), Issuer(broker.folder)
-        at = start(broker, ca, issuer)
-        cases = make_cases(broker.folder, at, ca, issuer)
-        with concurrent.futures.ThreadPoolExecutor(3) as pool:
-            visits = list(pool.map(lambda client: visit(client, cases, at["SASL_SSL"]), chosen or ["java-tools", *PROGRAMS]))
-        stored = {value for topic in USERS for value in millrace(f"consume {topic} --from beginning --exit-at-end").split()}
-        passed = {name: judge(name, outcome, stored) for outcomes in visits for name, outcome in outcomes.items()}
-        checks.equal("the broker stops", broker.stop(), 0)
-    if not chosen:
-        zoo["LOGINS"].write_text(section(cases, passed))
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.zoo
+@pytest.mark.timeout(600)
+@pytest.mark.clients(*(client.name for client in CLIENTS))
+def test_every_client_and_every_login(in_folder):
+    broker, ca, issuer = Broker(in_folder), Authority(in_folder), Issuer(in_folder)
+    at = start(broker, ca, issuer)
+    cases = make_cases(in_folder, at, ca, issuer)
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        visits = pool.map(lambda client: visit(client, cases, at["SASL_SSL"]), ["java-tools", *PROGRAMS])
+    outcomes = {name: outcome for found in visits for name, outcome in found.items()}
+    stored = {value for topic in USERS for value in millrace(f"consume {topic} --from beginning --exit-at-end").split()}
+    for name, outcome in outcomes.items():
+        judge(name, outcome, stored)
+    assert broker.stop() == 0, "the broker stops"
+    LOGINS.write_text(section(cases, outcomes))

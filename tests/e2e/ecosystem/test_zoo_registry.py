@@ -1,25 +1,23 @@
-#!/usr/bin/env python3
 """Each registry client of the zoo writes a record in each format, and reads those of all others. Then confluent-kafka's client
 manages the registry. Writes the section "Schema registry" for `tests/zoo/run --write-docs`.
-
-usage: build/zoo/venv/bin/python zoo_registry.py      after tests/zoo/run --install-only
 """
+
 
 import json
 import re
-import tempfile
 
 import confluent_kafka
+import pytest
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, SchemaRegistryError
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.rpc.error_details_pb2 import BadRequest, RetryInfo
 
-from harness import Checks, batch
-from registry_clients import FORMATS, PROGRAMS, SOURCE, CommandLine, Program, Proxy, zoo
-from services import millrace, start_platform
+from lib.harness import assert_becomes, batch
+from lib.registry_clients import FORMATS, PROGRAMS, SOURCE, CommandLine, Program, Proxy
+from lib.services import millrace
+from lib.zoo import REGISTRY
 
-checks = Checks()
 PREFIX_ONLY = ("kafkajs", "franz-go", "java")
 NPM = json.loads((SOURCE / "package.json").read_text())["dependencies"]
 LEGEND = f"""## Schema registry
@@ -46,27 +44,26 @@ def exchange(node, clients, writers, topic, form, cells):
     for name, payment in payments.items():
         clients[name].write(topic, form, payment)
     for reader, client in clients.items():
-        with checks.group(f"{FORMATS[form]}: {reader} reads"):
-            for writer, found in zip(payments, client.read(topic, form, len(payments)), strict=True):
-                if writer != "python-header" or reader not in PREFIX_ONLY:
-                    works = checks.equal(f"{FORMATS[form]}: {writer} to {reader}", found, payments[writer])
-                    cells[writer][reader].append(FORMATS[form][0] if works else "FAIL")
-    checks.equal(f"{FORMATS[form]}: all have registered one version", node.registry.get(f"/subjects/{topic}-value/versions"), (200, [1]))
+        for writer, found in zip(payments, client.read(topic, form, len(payments)), strict=True):
+            if writer != "python-header" or reader not in PREFIX_ONLY:
+                assert found == payments[writer], f"{FORMATS[form]}: {writer} to {reader}"
+                cells[writer][reader].append(FORMATS[form][0])
+    assert node.registry.get(f"/subjects/{topic}-value/versions") == (200, [1]), f"{FORMATS[form]}: all have registered one version"
 
 
-def imports(node):
+def test_messages_with_imports(node):
     """Generated messages that import other files, and that are nested in another message."""
     for topic, message, shown in (("times", RetryInfo(retry_delay={"seconds": 60}), {"retryDelay": "60s"}),
                                   ("nested", BadRequest.FieldViolation(field="x"), {"field": "x"})):
         context = SerializationContext(topic, MessageField.VALUE)
         writing, reading = (SchemaRegistryClient({"url": node.registry.url}) for _ in range(2))
         data = ProtobufSerializer(type(message), writing, {"skip.known.types": False})(message, context)
-        checks.equal(f"{topic}: python reads", ProtobufDeserializer(type(message), schema_registry_client=reading)(data, context), message)
+        assert ProtobufDeserializer(type(message), schema_registry_client=reading)(data, context) == message, f"{topic}: python reads"
         millrace(node, "topic", "create", topic)
         with node.connect() as c:
-            checks.becomes(f"{topic}: stored", lambda: c.produce(topic, batch([data]))[0], 0)
+            assert_becomes(lambda: c.produce(topic, batch([data]))[0], 0, f"{topic}: stored")
         printed = millrace(node, "consume", topic, "--protobuf", "-n", 1)[1]
-        checks.that(f"{topic}: millrace reads", shown.items() <= json.loads(printed).items(), printed)
+        assert shown.items() <= json.loads(printed).items(), f'{topic}: millrace reads: {printed}'
 
 
 def management(client):
@@ -82,49 +79,44 @@ def management(client):
 
     first, breaking = client.register_schema("order", order()), order({"name": "n", "type": "int"})
     client.clear_caches()
-    checks.equal("lookup_schema", client.lookup_schema("order", order()).schema_id, first)
-    checks.equal("get_latest_version", client.get_latest_version("order").schema.references, order().references)
-    checks.equal("get_referenced_by", client.get_referenced_by("avsc-value", 1), [first])
-    checks.equal("get_subjects_by_schema_id", client.get_subjects_by_schema_id(first), ["order"])
-    checks.equal("get_schema_types", sorted(client.get_schema_types()), ["AVRO", "JSON", "PROTOBUF"])
-    checks.equal("test_compatibility", [client.test_compatibility("order", s) for s in (order(), breaking)], [True, False])
-    checks.equal("an incompatible schema", refusal(client.register_schema, "order", breaking)[0], 409)
-    checks.equal("a referenced schema stays", refusal(client.delete_subject, "avsc-value"), (422, 42206))
+    assert client.lookup_schema("order", order()).schema_id == first, "lookup_schema"
+    assert client.get_latest_version("order").schema.references == order().references, "get_latest_version"
+    assert client.get_referenced_by("avsc-value", 1) == [first], "get_referenced_by"
+    assert client.get_subjects_by_schema_id(first) == ["order"], "get_subjects_by_schema_id"
+    assert sorted(client.get_schema_types()) == ["AVRO", "JSON", "PROTOBUF"], "get_schema_types"
+    assert [client.test_compatibility("order", s) for s in (order(), breaking)] == [True, False], "test_compatibility"
+    assert refusal(client.register_schema, "order", breaking)[0] == 409, "an incompatible schema"
+    assert refusal(client.delete_subject, "avsc-value") == (422, 42206), "a referenced schema stays"
     client.set_compatibility("order", "FORWARD")
-    checks.equal("get_compatibility", [client.get_compatibility("order"), client.get_compatibility()], ["FORWARD", "BACKWARD"])
+    assert [client.get_compatibility("order"), client.get_compatibility()] == ["FORWARD", "BACKWARD"], "get_compatibility"
     client.register_schema("order", breaking)
-    checks.equal("get_versions", client.get_versions("order"), [1, 2])
+    assert client.get_versions("order") == [1, 2], "get_versions"
     client.update_mode("order", "READONLY")
-    checks.equal("update_mode", refusal(client.delete_version, "order", 2), (422, 42205))
+    assert refusal(client.delete_version, "order", 2) == (422, 42205), "update_mode"
     client.delete_mode("order")
-    checks.equal("delete_version", client.delete_version("order", 2), 2)
-    checks.equal("delete_subject", client.delete_subject("order"), [1])
-    checks.equal("get_subjects", ["order" in client.get_subjects(deleted=deleted) for deleted in (False, True)], [False, True])
-    checks.equal("an unknown id", refusal(client.get_schema, 9999), (404, 40403))
+    assert client.delete_version("order", 2) == 2, "delete_version"
+    assert client.delete_subject("order") == [1], "delete_subject"
+    assert ["order" in client.get_subjects(deleted=deleted) for deleted in (False, True)] == [False, True], "get_subjects"
+    assert refusal(client.get_schema, 9999) == (404, 40403), "an unknown id"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder, start_platform(folder) as node:
-        clients = {**{name: Program(name, node) for name in PROGRAMS}, "millrace": CommandLine(node), "rest": Proxy(node.rest)}
-        cells = {writer: {reader: [] for reader in clients} for writer in clients}
-        for form in FORMATS:
-            with checks.group(FORMATS[form]):
-                able = {n: c for n, c in clients.items() if n != "java" or form == "avsc"}
-                exchange(node, able, [n for n in able if (n, form) != ("kafkajs", "proto")], form, form, cells)
-        with checks.group("kafkajs writes Protobuf"):
-            exchange(node, {"kafkajs": clients["kafkajs"]}, ["kafkajs"], "unindexed", "proto", cells)
-            with node.connect() as c:
-                checks.equal("its first field directly follows the id", c.read_values("unindexed")[0][1][5:14], b"\x0a\x0bkafkajs")
-        with checks.group("imports"):
-            imports(node)
-        with checks.group("management"):
-            management(SchemaRegistryClient({"url": node.registry.url}))
-        checks.equal("the node stops", node.stop(), 0)
+@pytest.mark.zoo
+@pytest.mark.clients("registry")
+def test_every_client_reads_every_other(node):
+    clients = {**{name: Program(name, node) for name in PROGRAMS}, "millrace": CommandLine(node), "rest": Proxy(node.rest)}
+    cells = {writer: {reader: [] for reader in clients} for writer in clients}
+    for form in FORMATS:
+        able = {n: c for n, c in clients.items() if n != "java" or form == "avsc"}
+        exchange(node, able, [n for n in able if (n, form) != ("kafkajs", "proto")], form, form, cells)
+
+    # Kafkajs writes Protobuf.
+    exchange(node, {"kafkajs": clients["kafkajs"]}, ["kafkajs"], "unindexed", "proto", cells)
+    with node.connect() as c:
+        assert c.read_values("unindexed")[0][1][5:14] == b"\x0a\x0bkafkajs", "its first field directly follows the id"
+    management(SchemaRegistryClient({"url": node.registry.url}))
+    assert node.stop() == 0, "the node stops"
     rows = [["writer \\ reader", *clients], ["---"] * (len(clients) + 1),
             *([writer, *(" ".join(sorted(cell, key="APJ".find)) or "n/a" for cell in row.values())] for writer, row in cells.items())]
-    zoo["REGISTRY"].write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in rows)]))
-    checks.finish()
+    REGISTRY.write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in rows)]))
 
 
-if __name__ == "__main__":
-    main()

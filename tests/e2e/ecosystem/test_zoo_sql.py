@@ -1,28 +1,24 @@
-#!/usr/bin/env python3
 """Four public clients of ksqlDB run statements, inserts, and push and pull queries on `millrace sql`. Writes the section "SQL"
 for `tests/zoo/run --write-docs`.
-
-usage: build/zoo/sql/venv/bin/python zoo_sql.py      after tests/zoo/run --install-only
 """
+
 
 import itertools
 import json
 import runpy
-import signal
 import socket
 import sys
-import tempfile
+import warnings
 
 import h2.connection
 import h2.events
+import pytest
 from h2.settings import SettingCodes
 
-from harness import ROOT, Checks, eventually
-from registry_clients import BUILD, zoo
-from services import start_platform
-from sql_client import SqlServer
+from lib.harness import ROOT, eventually
+from lib.sql_client import SqlServer
+from lib.zoo import BUILD, SQL
 
-checks = Checks()
 PATIENCE = 60  # seconds
 ROWS = [["tea", 2, True], ["tea \"green\"", 3, False], ["tea", 5, True]]
 LEGEND = """## SQL
@@ -37,6 +33,10 @@ the scripts in `findings/` show them without Millrace:
 - Push queries of ksqldb-client take each piece of a response for one row. Millrace starts a frame for each row, but a row above
   16 KiB needs several frames, and flow control can cut a row of a long backlog.
 """
+
+
+def adapter_can_run(name):
+    return {"jetblack-ksql-dbapi": sys.version_info >= (3, 12), "ksql-python-ng": sys.version_info < (3, 13)}.get(name, True)
 
 
 def insert(client, stream):
@@ -102,32 +102,28 @@ def queued_rows(sql, stream):
         eventually(lambda: "LIMIT 3" not in str(sql.run("SHOW QUERIES;")), PATIENCE)
         connection.increment_flow_control_window(65535, 1)
         body = itertools.takewhile(lambda event: not isinstance(event, h2.events.StreamEnded), received)
-        checks.equal("each queued row has its own frame", [e.data.count(b"\n") for e in body if getattr(e, "data", b"")], [1] * 4)
+        assert [e.data.count(b"\n") for e in body if getattr(e, "data", b"")] == [1] * 4, "each queued row has its own frame"
 
 
-def main():
+@pytest.mark.zoo
+@pytest.mark.clients("sql")
+@pytest.mark.roles()
+def test_every_client(folder, node):
     parts = [statements, errors, inserts, pull_query, push_query, close_query]
     table = [["client", "version", *(part.__name__.replace("_", " ") for part in parts)], ["---"] * (len(parts) + 2)]
-    signal.signal(signal.SIGALRM, signal.default_int_handler)  # some clients wait for ever
-    signal.alarm(300)
-    with tempfile.TemporaryDirectory() as folder, start_platform(folder, ()) as node, \
-            SqlServer(folder, f"127.0.0.1:{node.port}").start() as server:
+    with SqlServer(folder, f"127.0.0.1:{node.port}").start() as server:
         for number, adapter in enumerate(runpy.run_path(str(ROOT / "tests/zoo/sql/adapters.py"))["CLIENTS"]):
-            if adapter.name == "jetblack-ksql-dbapi" and sys.version_info < (3, 12):
-                print(f"SKIPPED {adapter.name}: install Python 3.12 and delete build/zoo/sql")
+            if not adapter_can_run(adapter.name):
+                warnings.warn(f"NOT TESTED: {adapter.name}; it needs Python 3.12 in build/venv", stacklevel=1)
                 continue
             client = adapter(server.sql, BUILD / "sql")
             table.append([client.name, client.version()])
             for part in parts:
-                what, works = f"{client.name}: {part.__name__}", False
-                with checks.group(what):
-                    works = checks.equal(what, *part(client, f"ORDERS{number}", server.sql))
-                table[-1].append("ok" if works else "FAIL")
+                found, expected = part(client, f"ORDERS{number}", server.sql)
+                assert found == expected, f"{client.name}: {part.__name__}"
+                table[-1].append("ok")
         queued_rows(server.sql, "ORDERS0")
-        checks.equal("the server stops", server.stop(PATIENCE), 0)
-    zoo["SQL"].write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in table)]))
-    checks.finish()
+        assert server.stop(PATIENCE) == 0, "the server stops"
+    SQL.write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in table)]))
 
 
-if __name__ == "__main__":
-    main()

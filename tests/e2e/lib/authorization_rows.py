@@ -1,10 +1,11 @@
-"""For every API: the ACLs that it needs according to Kafka's documentation, and a request that needs them. authorization.py
+"""For every API: the ACLs that it needs according to Kafka's documentation, and a request that needs them. test_authorization.py
 generates its checks from this table, and fails if a broker advertises an API or a version that has no row."""
+
 
 import collections
 
-from harness import batch
-from messages import ask, errors
+from lib.harness import batch, eventually
+from lib.messages import ask, errors
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, TOKEN, USER = range(2, 8)
 (ANY, ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE,
@@ -168,3 +169,11 @@ def rows(prefix, topic_id, new_topic, share_session):
                 "PushTelemetry"):
         row(api)
     return out
+PASSWORD, MECHANISM = "not-a-real-password", "SCRAM-SHA-256"
+AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+def succeeds(c, api, version, **fields):
+    """Repeats a request while its coordinator is starting."""
+    seen = []
+    assert eventually(lambda: seen.append(ask(c, api, version, **fields)) or not errors(seen[-1]), 30), (api, seen[-1])
+    return seen[-1]

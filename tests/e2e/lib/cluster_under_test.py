@@ -1,7 +1,7 @@
-"""A cluster of real processes for the end-to-end programs: brokers on loopback ports or each in a network namespace of its own,
+"""A cluster of real processes for tests: brokers on loopback ports or each in a network namespace of its own,
 what can be done to them, and what they say of themselves.
 
-    cluster_under_test.enter(namespaces=True)         # first of all: may start the program again, where it may cut links
+    cluster_under_test.enter(namespaces=True)         # in a program, first of all; a test has the fixture separate_hosts
     cluster = Cluster(folder, network(), brokers=3)   # nothing runs yet
     cluster.start()                                   # all processes; `cluster.ready()` waits until they know each other
     cluster.create("t")                               # three replicas, min.insync.replicas=2
@@ -14,18 +14,31 @@ what can be done to them, and what they say of themselves.
 Only the standard library, but for `Cluster.admin`, which is confluent-kafka's.
 """
 
+
 import json
 import os
 import pathlib
 import shutil
 import signal
-import socket
 import struct
 import subprocess
 import sys
 
-import harness
-from harness import BINARY, FIND_COORDINATOR, METADATA, OWN_ENVIRONMENT, Broker, array, eventually, free_ports, i8, i16, i32, text
+from lib import harness, loop_image
+from lib.harness import (
+    BINARY,
+    FIND_COORDINATOR,
+    METADATA,
+    OWN_ENVIRONMENT,
+    Broker,
+    array,
+    eventually,
+    free_ports,
+    i8,
+    i16,
+    i32,
+    text,
+)
 
 DESCRIBE_QUORUM = 55
 INSIDE = "CLUSTER_UNDER_TEST_INSIDE"  # set in the process that has namespaces of its own
@@ -223,7 +236,6 @@ class Node(Questions, Broker):
         self.folder.mkdir(exist_ok=True)
         self.log_path, self.directory, self.image = self.folder / "log", self.folder / "data", None
         if cluster.megabytes:
-            import loop_image
             self.image = loop_image.Image(self.folder, "disk", cluster.megabytes)
             self.directory = self.image.path / "data"
         self.host = cluster.network.add(number)

@@ -1,8 +1,10 @@
-"""What disk_full.py and disk_fail.py share: a producer that remembers what was acknowledged, and the reading of it later."""
+"""For tests of disks: a producer that remembers what was acknowledged, and the reading of it later."""
 
+
+import re
 import time
 
-from harness import DELETE_TOPICS, METADATA, PRODUCE, Connection, Reader, array, batch, blob, i16, i32, text, values_of, batches_of
+from lib.harness import DELETE_TOPICS, METADATA, PRODUCE, Connection, array, batch, batches_of, blob, i16, i32, text, values_of
 
 DESCRIBE_LOG_DIRS = 35
 REQUEST_TIMED_OUT = 7
@@ -129,3 +131,16 @@ def log_dirs(connection):
         r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i64(), r.i64(), r.i8()))))
         return path, error
     return dict(r.array(one))
+FAST_SCRUB = ["log.scrub.bytes.per.second=1073741824", "log.scrub.interval.ms=1000"]
+
+def flip(path, position, bit=0):
+    with path.open("r+b") as f:
+        f.seek(position)
+        byte = f.read(1)[0]
+        f.seek(position)
+        f.write(bytes([byte ^ (1 << bit)]))
+SMALL_BUFFER = "log.tail.buffer.bytes=8388608"
+DIRECT_BYTES = "millrace_direct_written_bytes_total"
+
+def metric(broker, name):
+    return sum(float(v) for v in re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", broker.get("/metrics")[1], re.M))

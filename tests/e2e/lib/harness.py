@@ -1,4 +1,4 @@
-"""What the end-to-end programs share: a broker process, a raw connection, the encoding of messages, the counting of checks.
+"""A broker process, a raw connection, the encoding of messages, and waiting for a condition.
 
 Only the standard library, and nothing of the broker's own code or schemas: layouts are written here by hand from Kafka's
 protocol guide, so that a mistake in the broker's codec cannot hide in its test. Versions below the flexible ones are used
@@ -16,10 +16,9 @@ import signal
 import socket
 import struct
 import subprocess
-import sys
 import time
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 BINARY = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 # What is set here for others must not configure the broker under test.
 OWN_ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_"))
@@ -31,53 +30,10 @@ API_VERSIONS, CREATE_TOPICS, DELETE_TOPICS = 18, 19, 20
 INIT_PRODUCER_ID, OFFSET_FOR_LEADER_EPOCH = 22, 23
 DESCRIBE_ACLS, CREATE_ACLS, DELETE_ACLS = 29, 30, 31
 DESCRIBE_CONFIGS, ALTER_CONFIGS, CREATE_PARTITIONS, INCREMENTAL_ALTER_CONFIGS = 32, 33, 37, 44
+TRANSACTIONAL = 0x10  # an attribute of batches
 
 
-# --- counting ---
-
-class Checks:
-    """Counts and prints what was found out. A check that raises is a failed check."""
-
-    def __init__(self):
-        self.passed = self.failed = 0
-        self.began = time.monotonic()
-
-    def that(self, what, holds, detail=""):
-        if holds:
-            self.passed += 1
-            print(f"ok      {what}", flush=True)
-        else:
-            self.failed += 1
-            print(f"FAILED  {what}{': ' if detail != '' else ''}{detail}", flush=True)
-        return bool(holds)
-
-    def equal(self, what, found, expected):
-        """`expected` may be a set: any of them."""
-        holds = found in expected if isinstance(expected, (set, frozenset)) else found == expected
-        return self.that(what, holds, f"found {found!r}, expected {expected!r}")
-
-    def becomes(self, what, probe, expected, seconds=60):
-        """Polls until `probe` gives `expected`. For changes that reach one node later than another."""
-        seen = []
-        eventually(lambda: seen.append(probe()) or seen[-1] == expected, seconds, 0.05)
-        return self.equal(what, seen[-1], expected)
-
-    @contextlib.contextmanager
-    def group(self, what):
-        """An exception inside is one failed check; the next group still runs."""
-        try:
-            yield
-        except Exception as e:  # whatever it was, the other groups are to be heard
-            where = e.__traceback__
-            while where.tb_next:
-                where = where.tb_next
-            self.that(what, False, f"{type(e).__name__}: {e} (line {where.tb_lineno} of {where.tb_frame.f_code.co_filename})")
-
-    def finish(self):
-        print(f"# {time.monotonic() - self.began:.1f} s")
-        print(f"{self.passed} passed, {self.failed} failed")
-        sys.exit(0 if self.failed == 0 and self.passed > 0 else 1)
-
+# --- waiting ---
 
 def eventually(probe, seconds=10.0, step=0.02):
     """Polls until `probe` gives something true; that, or its last value when time is over."""
@@ -89,9 +45,29 @@ def eventually(probe, seconds=10.0, step=0.02):
         time.sleep(step)
 
 
+def assert_becomes(probe, expected, what, seconds=60):
+    """Polls until `probe` gives `expected`. For changes that reach one node later than another."""
+    __tracebackhide__ = True
+    seen = []
+    eventually(lambda: seen.append(probe()) or seen[-1] == expected, seconds, 0.05)
+    found = seen[-1]
+    assert found == expected, f"{what} (after {seconds} s)"
+
+
 # --- the process ---
 
-PORTS_TO_TRY = itertools.cycle(random.SystemRandom().sample(range(24_000, 32_000), 8_000))
+PORT_RANGES = 7  # and so the most tests that can run at once
+
+
+def own_ports():
+    """Each of pytest's workers has 3,000 ports. The margins are for `millrace dev` and secure-init, which derive the ports of
+    services from a client port."""
+    worker = os.environ.get("PYTEST_XDIST_WORKER", "").removeprefix("gw")
+    first = 11_000 + 3_000 * (int(worker) % PORT_RANGES if worker else random.SystemRandom().randrange(PORT_RANGES))
+    return random.SystemRandom().sample(range(first + 1_100, first + 2_400), 1_300)
+
+
+PORTS_TO_TRY = itertools.cycle(own_ports())
 
 
 def free_ports(count):
@@ -133,7 +109,6 @@ class Broker:
         self.settings = [f"listeners=PLAINTEXT://127.0.0.1:{self.port}", f"log.dirs={self.directory}",
                          f"admin.listener=127.0.0.1:{self.admin_port}", *settings]
         self.process = None
-        atexit.register(self.__exit__)  # also after a check that failed on the way
 
     def spawn(self, arguments=None, environment=None, more=(), prefix=()):
         options, variables = passed_on([*self.settings, *more] if arguments is None else [])
@@ -141,6 +116,7 @@ class Broker:
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                             env={**variables, **(environment or {})})
+        atexit.register(self.process.kill)
         return self
 
     def start(self, **how):
@@ -414,12 +390,12 @@ class Connection:
                 if not part:
                     return out
                 out += part
-        except socket.timeout:
+        except TimeoutError:
             return None
         except ConnectionError:
             return out
 
-    # requests that several programs need
+    # requests that several tests need
 
     def create_topic(self, name, partitions=1, replication=1, configs=None):
         configs = array([text(k) + text(v) for k, v in (configs or {}).items()])

@@ -1,5 +1,6 @@
 """SASL for harness.Connection, written from the RFCs, and an identity provider that signs tokens with the openssl program."""
 
+
 import base64
 import functools
 import hashlib
@@ -9,8 +10,8 @@ import pathlib
 import secrets
 import time
 
-from certificates import openssl
-from harness import Reader, blob, text
+from lib.certificates import openssl
+from lib.harness import Reader, blob, text
 
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
 salted_password = functools.cache(hashlib.pbkdf2_hmac)

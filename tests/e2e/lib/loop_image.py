@@ -1,5 +1,5 @@
-"""ext4 file systems in files, on loop devices, mounted where only this program sees them: for tests that fill a disk or
-cut its power. Needs root and loop devices; `private_or_skip` says so loudly where they are not to be had.
+"""ext4 file systems in files, on loop devices, mounted where only one test sees them: for tests that fill a disk or
+cut its power. Needs root and loop devices; see the fixture `loop_devices`.
 """
 
 import ctypes
@@ -9,23 +9,12 @@ import pathlib
 import random
 import struct
 import subprocess
-import sys
 import time
 
 SHUTDOWN = 0x8004587D  # EXT4_IOC_SHUTDOWN: _IOR('X', 125, __u32)
 NO_LOG_FLUSH = 2       # the journal stays as it is, as in a power cut
-INSIDE = "LOOP_IMAGE_PROCESS"
 
 
-def private_or_skip(what):
-    """Starts this program again where its mounts are its own; ends it with a SKIPPED line where that is not allowed."""
-    if os.environ.get(INSIDE) != str(os.getpid()):
-        reason = impossible()
-        if reason:
-            print(f"SKIPPED {what}: {reason}", flush=True)
-            sys.exit(0)
-        os.environ[INSIDE] = str(os.getpid())  # unshare keeps the process id
-        os.execvp("unshare", ["unshare", "--mount", "--propagation", "private", sys.executable, *sys.argv])
 
 
 def impossible():

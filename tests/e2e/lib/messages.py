@@ -4,10 +4,11 @@
     ask(connection, "ListOffsets", 7, Topics=[{"Name": "orders", "Partitions": [{"Timestamp": -1}]}])
 """
 
+
 import re
 import struct
 
-from harness import ROOT, Reader, i16, i32
+from lib.harness import ROOT, Reader, i16, i32
 
 FORMATS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d",
            "uuid": "16s"}

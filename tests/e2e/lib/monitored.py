@@ -1,5 +1,6 @@
-"""What monitoring.py and alerts.py share: Debian's Prometheus with the files of config/, a broker with security, and groups
+"""What test_monitoring.py and test_alerts.py share: Debian's Prometheus with the files of config/, a broker with security, and groups
 that are behind for different reasons."""
+
 
 import atexit
 import contextlib
@@ -12,10 +13,10 @@ import urllib.parse
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from certificates import Authority
-from cluster_under_test import Cluster, Loopback
-from debian_package import unpacked
-from harness import (BINARY, JOIN_GROUP, OWN_ENVIRONMENT, ROOT, Broker, array, blob, eventually, free_ports, i32, text)
+from lib.certificates import Authority
+from lib.cluster_under_test import Cluster, Loopback
+from lib.debian_package import unpacked
+from lib.harness import BINARY, JOIN_GROUP, OWN_ENVIRONMENT, ROOT, Broker, array, blob, eventually, free_ports, i32, text
 
 RULES = ROOT / "config/prometheus-alerts.yml"
 MINUTE_MS = 500  # the length of a minute in the rules under test

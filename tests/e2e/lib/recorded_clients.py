@@ -1,8 +1,7 @@
 """Clients of a cluster under test that write down what they saw, for `millrace verify history`: producers with a user's defaults,
 readers, one that speaks to a single broker, and a scene of them all.
-
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python (see tests/zoo/run).
 """
+
 
 import json
 import os
@@ -11,18 +10,13 @@ import socket
 import statistics
 import struct
 import subprocess
-import sys
 import threading
 import time
 
-from cluster_under_test import CLIENT_LOG, exactly
-from harness import BINARY, array, batch, blob, eventually, i16, i32, text
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-try:
-    from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-except ImportError:
-    sys.exit("confluent-kafka is missing; run tests/zoo/run --install-only --only confluent, then start "
-             "this with build/zoo/venv/bin/python")
+from lib.cluster_under_test import CLIENT_LOG, exactly
+from lib.harness import BINARY, array, batch, blob, eventually, i16, i32, text
 
 
 def clock():
@@ -49,12 +43,12 @@ class History:
         with self.lock:
             self.file.write(line + "\n")
 
-    def judge(self, checks, what, complete):
+    def judge(self, what, complete):
         if complete:
             self.file.write('{"final_reads":true}\n')
         self.file.close()
         done = subprocess.run([BINARY, "verify", "history", str(self.path)], capture_output=True, text=True)
-        checks.that(f"{what}: the history obeys all rules", done.returncode == 0, (done.stdout + done.stderr)[-1500:])
+        assert done.returncode == 0, f'{what}: the history obeys all rules: {(done.stdout + done.stderr)[-1500:]}'
 
 
 class Writer(threading.Thread):
@@ -214,36 +208,38 @@ class Scene:
     """A topic, its writers and its readers, and the history of them: writers send while the `with` block runs, at its end
     everything is read and judged."""
 
-    def __init__(self, cluster, checks, name, writers=2, readers=1, pause=0.004, partitions=3, settings=None):
-        self.cluster, self.checks, self.name, self.partitions = cluster, checks, name, partitions
+    def __init__(self, cluster, name, writers=2, readers=1, pause=0.004, partitions=3, settings=None):
+        self.cluster, self.name, self.partitions = cluster, name, partitions
         self.topic = cluster.next_topic(f"t-{name}")
         self.history = History(cluster.folder / f"{self.topic}.history")
         self.make = lambda: ([Writer(f"w{i}", cluster, self.history, self.topic, partitions, pause, settings) for i in range(writers)],
                              [Reader(f"r{i}", cluster, self.history, self.topic, partitions) for i in range(readers)])
 
     def __enter__(self):
-        checks = self.checks
         error = self.cluster.create(self.topic, self.partitions)
-        checks.that(f"{self.name}: the topic is created", error is None, error)
-        checks.that(f"{self.name}: all replicas are in sync", self.cluster.wait_full(self.topic, 30))
+        assert error is None, f"{self.name}: the topic is created"
+        assert self.cluster.wait_full(self.topic, 30), f"{self.name}: all replicas are in sync"
         self.writers, self.readers = self.make()
         for one in self.writers + self.readers:
             one.start()
-        checks.that(f"{self.name}: writers are answered", eventually(lambda: all(all(w.answered.values()) for w in self.writers), 20))
+        assert eventually(lambda: all(all(w.answered.values()) for w in self.writers), 20), f"{self.name}: writers are answered"
         time.sleep(1)
         return self
 
     def __exit__(self, kind, *_):
-        checks = self.checks
         self.cluster.heal()
+        if kind:  # the block has failed, and its brokers may be down
+            for client in self.writers + self.readers:
+                client.ending.set()
+            return
         left = sum(w.finish() for w in self.writers)
-        checks.equal(f"{self.name}: records still on their way", left, 0)
-        checks.equal(f"{self.name}: errors that writers saw", [e for w in self.writers for e in w.errors][:3], [])
+        assert left == 0, f"{self.name}: records still on their way"
+        assert [e for w in self.writers for e in w.errors][:3] == [], f"{self.name}: errors that writers saw"
         reached = all([r.finish() for r in self.readers])
-        checks.that(f"{self.name}: readers reach the ends", reached)
+        assert reached, f"{self.name}: readers reach the ends"
         errors = [e for r in self.readers for e in r.errors]
-        checks.equal(f"{self.name}: errors that readers saw", errors[:3], [])
-        self.history.judge(checks, self.name, reached)
+        assert errors[:3] == [], f"{self.name}: errors that readers saw"
+        self.history.judge(self.name, reached)
         print(f"# {self.name}: {sum(w.acknowledged for w in self.writers)} records acknowledged", flush=True)
 
     def gap(self, partitions, at, window=15.0):
@@ -251,22 +247,20 @@ class Scene:
 
     def settle(self, what, seconds=60):
         """Everything in every ISR again, and what leads is where it shall be."""
-        ok = self.cluster.wait_full(self.topic, seconds)
-        if not ok:
-            self.checks.that(f"{self.name}: {what}: all replicas come back into sync", False, self.cluster.partitions(self.topic))
-        return ok
+        assert self.cluster.wait_full(self.topic, seconds), (
+            f"{self.name}: {what}: all replicas come back into sync: {self.cluster.partitions(self.topic)}")
 
     def led_by(self, node):
         return self.cluster.led_by(node, self.topic)
 
 
-def figures(name, gaps, limit_p50=None, limit_worst=None, checks=None):
+def figures(name, gaps, limit_p50=None, limit_worst=None, judged=False):
     if not gaps:
         return
     p50, worst = statistics.median(gaps), max(gaps)
     print(f"# {name}: {len(gaps)} gaps, p50 {p50:.3f} s, worst {worst:.3f} s; {load()}; "
           f"all: {' '.join(f'{g:.2f}' for g in gaps)}", flush=True)
-    if checks:
+    if judged:
         if limit_p50:
-            checks.that(f"{name}: p50 under {limit_p50} s", p50 < limit_p50, f"{p50:.3f}")
-        checks.that(f"{name}: worst under {limit_worst} s", worst < limit_worst, f"{worst:.3f}")
+            assert p50 < limit_p50, f'{name}: p50 under {limit_p50} s: {p50:.3f}'
+        assert worst < limit_worst, f'{name}: worst under {limit_worst} s: {worst:.3f}'

@@ -3,26 +3,26 @@
 A format is the extension of a schema file. A payment is (id, amount); read() gives a text for a record that it cannot decode.
 """
 
+
 import atexit
 import json
-import runpy
 import subprocess
+import sys
 
-from harness import OWN_ENVIRONMENT, ROOT, eventually
-from services import millrace
+from lib.harness import OWN_ENVIRONMENT, ROOT, eventually
+from lib.services import millrace
+from lib.zoo import BUILD, java_command
 
-zoo = runpy.run_path(str(ROOT / "tests/zoo/run"))
-BUILD = zoo["BUILD"]
 HOME = BUILD / "registry"
 SOURCE = ROOT / "tests/zoo/registry"
 FORMATS = {"avsc": "Avro", "proto": "Protobuf", "json": "JSON Schema"}
 PROGRAMS = {
-    "python": [BUILD / "venv/bin/python", SOURCE / "payments.py", "prefix"],
-    "python-header": [BUILD / "venv/bin/python", SOURCE / "payments.py", "header"],
+    "python": [sys.executable, SOURCE / "payments.py", "prefix"],
+    "python-header": [sys.executable, SOURCE / "payments.py", "header"],
     "confluent-js": ["node", "payments.js", "confluent"],
     "kafkajs": ["node", "payments.js", "kafkajs"],
     "franz-go": [BUILD / "go/registry"],
-    "java": zoo["java_command"]("clients-4", "Payments", BUILD / "java/avro/*", HOME),
+    "java": java_command("clients-4", "Payments", BUILD / "java/avro/*", HOME),
 }
 
 

@@ -1,4 +1,5 @@
-"""What the checks of the REST proxy share: a client of the proxy, and librdkafka as the second opinion."""
+"""What the tests of the REST proxy share: a client of the proxy, and librdkafka as the second opinion."""
+
 
 import base64
 import http.client
@@ -7,10 +8,9 @@ import socket
 
 from confluent_kafka import Consumer, KafkaError, TopicPartition
 
-from harness import Checks, eventually
-from services import Http
+from lib.harness import eventually
+from lib.services import Http
 
-checks = Checks()
 succeeded = set()  # (method, path) of all requests with a 2xx status
 
 

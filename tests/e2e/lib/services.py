@@ -1,5 +1,6 @@
 """Starts services such as the schema registry, as roles of a node or as processes of their own, and calls them by HTTP."""
 
+
 import base64
 import contextlib
 import http.client
@@ -7,7 +8,7 @@ import json
 import subprocess
 import urllib.parse
 
-from harness import BINARY, OWN_ENVIRONMENT, Broker, eventually, free_ports
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, eventually, free_ports
 
 READY_PATH = {"registry": "/subjects", "rest": "/topics", "sql": "/chc/ready"}
 

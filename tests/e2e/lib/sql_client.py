@@ -1,9 +1,10 @@
 """Starts SQL servers and runs statements and queries on them by HTTP."""
 
+
 import contextlib
 import json
 
-from services import Http, Service, start_platform
+from lib.services import Http, Service, start_platform
 
 DELIMITED = "application/vnd.ksqlapi.delimited.v1"
 

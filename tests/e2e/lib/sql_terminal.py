@@ -1,5 +1,6 @@
 """`millrace sql` on a pseudo terminal."""
 
+
 import fcntl
 import os
 import pty
@@ -9,7 +10,7 @@ import struct
 import subprocess
 import termios
 
-from harness import BINARY, OWN_ENVIRONMENT
+from lib.harness import BINARY, OWN_ENVIRONMENT
 
 
 class Terminal:

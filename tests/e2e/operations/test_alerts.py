@@ -1,22 +1,19 @@
-#!/usr/bin/env python3
 """Makes every rule of config/prometheus-alerts.yml fire in Prometheus, each by a real fault of a real broker. Only the rules'
 durations are shortened. Needs a network namespace, because one fault is a listener on all addresses."""
 
+
 import contextlib
 import os
-import pathlib
 import re
 import shutil
-import subprocess
-import tempfile
 
-from cluster_under_test import enter
-from disk_care import FAST_SCRUB, flip
-from disk_fail import EIO, Shimmed, build_shim
-from harness import Checks, batch, eventually
-from monitored import RULES, LaggingGroups, Prometheus, Secured, monitored_cluster, program
+import pytest
 
-checks = Checks()
+from lib.disk_client import FAST_SCRUB, flip
+from lib.harness import assert_becomes, batch, eventually
+from lib.monitored import RULES, LaggingGroups, Prometheus, Secured, monitored_cluster, program
+from lib.shimmed import EIO, Shimmed
+
 fired = set()
 
 
@@ -34,7 +31,7 @@ class Job:
         eventually(lambda: (repeat(), seen.update(self.firing())) and seen >= set(alerts), 90, 0.2)
         texts = str([a["annotations"] for a in self.prometheus.get("alerts")["alerts"]])
         for alert in alerts:
-            checks.equal(alert, {"silent before": silent, "fires": alert in seen}, {"silent before": True, "fires": True})
+            assert {"silent before": silent, "fires": alert in seen} == {"silent before": True, "fires": True}, alert
         assert "error expanding" not in texts and "  " not in texts, f"a label is missing in {texts}"
         fired.update(seen & set(alerts))
         return result
@@ -49,10 +46,10 @@ def groups(job, cluster):
     lagging = job.fires("GroupStalled", "GroupLagGrowing", "GroupRebalancing", "TransactionOpen", "ClientsThrottled",
                         once=lambda: LaggingGroups(cluster))
     for group in ("healthy", "catching_up", "no_member"):
-        checks.becomes(f"no alert for the group {group}", lambda: sorted(job.prometheus.firing(f'group="{group}"')), [])
+        assert_becomes(lambda: sorted(job.prometheus.firing(f'group="{group}"')), [], f"no alert for the group {group}")
     lagging.stop()
     lagging.transaction.commit_transaction(30)
-    checks.becomes("TransactionOpen ends with the transaction", lambda: "TransactionOpen" in job.firing(), False)
+    assert_becomes(lambda: "TransactionOpen" in job.firing(), False, "TransactionOpen ends with the transaction")
     job.fires("GroupsOmitted", once=lambda: configure(cluster.nodes[1], "metrics.group.series.max", 0))
 
 
@@ -66,7 +63,7 @@ def brokers(job, cluster):
     job.fires("NoActiveController", once=second.kill)
     job.fires("UncleanElection", once=first.spawn)
     second.start()
-    checks.becomes("the alerts end when the brokers are back", lambda: sorted(job.firing() & {*down, "NoActiveController"}), [], 60)
+    assert_becomes(lambda: sorted(job.firing() & {*down, "NoActiveController"}), [], "the alerts end when the brokers are back")
 
     def crash():
         second.kill()
@@ -111,7 +108,7 @@ def storage(job, broker):
         job.fires("DiskFilling", once=lambda: configure(broker, "log.dirs.free.bytes.min", disk.free - disk.total // 20))
         job.fires("DiskFull", once=lambda: configure(broker, "log.dirs.free.bytes.min", disk.total))
         configure(broker, "log.dirs.free.bytes.min", 0)
-        checks.becomes("DiskFull ends", lambda: "DiskFull" in job.firing(), False)
+        assert_becomes(lambda: "DiskFull" in job.firing(), False, "DiskFull ends")
         c.create_topic("spread", 4)
         job.fires("DirectoryFailed", "PartitionsOffline", once=lambda: broker.rule(f"sync /disk2/ 1 1000 error {EIO}"),
                   repeat=lambda: [c.produce("spread", batch([b"x"]), p) for p in range(4)])
@@ -127,32 +124,25 @@ def security(job, broker):
     job.fires("UnauthenticatedListener", once=lambda: broker.start(more=["allow.unauthenticated.listeners=PLAINTEXT"]))
 
 
-def main():
-    program("prometheus")  # while the package can still be downloaded
-    if not enter():
-        return print("SKIPPED: no network namespaces")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    with tempfile.TemporaryDirectory(prefix="millrace-alerts-") as name:
-        folder = pathlib.Path(name)
-        cluster, secured = monitored_cluster(folder), Secured(folder)
-        faulty = Shimmed(folder, "faulty", build_shim(folder), [folder / "disk1", folder / "disk2"])
-        prometheus = Prometheus(folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured], "millrace-faulty": [faulty]})
-        try:
-            with secured.start(), faulty.start(more=[*FAST_SCRUB, "queued.max.request.bytes=2097152", "log.cleaner.backoff.ms=500"]):
-                cluster.start()
-                checks.becomes("Prometheus scrapes five brokers", lambda: len(prometheus.query("millrace_info offset 8s")), 5, 60)
-                checks.becomes("no alert fires for healthy brokers", lambda: sorted(prometheus.firing()), [])
-                for part, job, target in ((requests, "millrace-faulty", faulty), (storage, "millrace-faulty", faulty),
-                                          (security, "millrace-secured", secured), (groups, "millrace", cluster),
-                                          (brokers, "millrace", cluster)):
-                    with checks.group(part.__name__):
-                        part(Job(prometheus, job), target)
-        finally:
-            prometheus.stop()
-            cluster.stop()
-    checks.equal("every rule has fired", sorted(set(re.findall(r"alert: Millrace(\w+)", RULES.read_text())) - fired), [])
-    checks.finish()
+@pytest.fixture
+def downloaded():
+    program("prometheus")  # while the package can still be reached
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.alerts
+@pytest.mark.timeout(1200)
+def test_every_rule_fires(downloaded, own_network, folder, shim):
+    cluster, secured = monitored_cluster(folder), Secured(folder)
+    faulty = Shimmed(folder, "faulty", shim, [folder / "disk1", folder / "disk2"])
+    prometheus = Prometheus(folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured], "millrace-faulty": [faulty]})
+    secured.start()
+    faulty.start(more=[*FAST_SCRUB, "queued.max.request.bytes=2097152", "log.cleaner.backoff.ms=500"])
+    cluster.start()
+    assert_becomes(lambda: len(prometheus.query("millrace_info offset 8s")), 5, "Prometheus scrapes five brokers")
+    assert_becomes(lambda: sorted(prometheus.firing()), [], "no alert fires for healthy brokers")
+    requests(Job(prometheus, "millrace-faulty"), faulty)
+    storage(Job(prometheus, "millrace-faulty"), faulty)
+    security(Job(prometheus, "millrace-secured"), secured)
+    groups(Job(prometheus, "millrace"), cluster)
+    brokers(Job(prometheus, "millrace"), cluster)
+    assert sorted(set(re.findall(r"alert: Millrace(\w+)", RULES.read_text())) - fired) == [], "every rule has fired"

@@ -1,27 +1,29 @@
-#!/usr/bin/env python3
 """The commands that show what other clients do: `millrace transaction`, and `consume`, `group describe` and `dump` with
-transactions, KIP-848 groups and share groups. Runs with the Python that has confluent-kafka.
+transactions, KIP-848 groups and share groups.
 """
 
-import json
-import pathlib
-import subprocess
-import sys
-import tempfile
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from cli import NOT_FOUND, OK, REFUSED, USAGE  # noqa: E402
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, ShareConsumer  # noqa: E402
-from harness import BINARY, OWN_ENVIRONMENT, Broker, Checks, batch, eventually  # noqa: E402
+import json
+import subprocess
+
+import pytest
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, ShareConsumer
+
+from lib.exit_codes import NOT_FOUND, OK, REFUSED, USAGE
+from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually
 
 TRANSACTIONAL_BATCH, GROUP_RESOURCE = 0x10, 32
 SETTINGS = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
             "share.coordinator.state.topic.num.partitions=1"]
 
+pytestmark = pytest.mark.settings(*SETTINGS)
 
-class Walk:
-    def __init__(self, checks, broker):
-        self.checks, self.broker = checks, broker
+
+
+
+class Tool:
+    def __init__(self, broker):
+        self.broker = broker
         self.base = {"bootstrap.servers": f"127.0.0.1:{broker.port}", "log_level": 0}
 
     def run(self, command, code=OK, data=""):
@@ -39,104 +41,96 @@ class Walk:
     def dumped(self, topic):
         return json.loads(self.run(f"dump {self.broker.directory}/{topic}-0/{0:020}.log --records --json"))["records"]
 
-    def transactions(self):
-        equal = self.checks.equal
-        self.run("topic create t -p 1")
-        equal("no transactional ids yet", self.rows("transaction list"), [])
-        producer = Producer({**self.base, "transactional.id": "writer"})
-        producer.list_topics("t")
-        producer.init_transactions(20)
-        for value, end in (("aborted", producer.abort_transaction), ("committed", producer.commit_transaction), ("open", None)):
-            producer.begin_transaction()
-            producer.produce("t", value)
-            producer.flush(20)
-            if end:
-                end(20)
-        self.run("produce t", data="plain\n")
-        equal("consume prints no markers", self.run("consume t --exit-at-end").split(), ["aborted", "committed", "open", "plain"])
-        equal("--read-committed ends at the open transaction", self.committed("t --group reader"), ["committed"])
-        equal("the commit passes the marker", self.rows("group describe reader", "total_lag"), [(2,)])
-        equal("list", self.rows("transaction list", "transactional_id", "state"), [("writer", "Ongoing")])
-        equal("list --state", self.rows("transaction list --state Empty,CompleteAbort"), [])
-        equal("describe", self.rows("transaction describe writer", "partitions"), [([{"topic": "t", "partition": 0}],)])
-        self.checks.that("describe as text", "t:0" in self.run("transaction describe writer"))
-        equal("an open transaction does not hang", self.rows("transaction find-hanging"), [])
-        for command, code in (("list --state Sleeping", USAGE), ("describe nobody", NOT_FOUND), ("abort nobody", NOT_FOUND),
-                              ("find-hanging nowhere", NOT_FOUND), ("abort", USAGE), ("abort --topic t", USAGE),
-                              ("abort --topic t --partition 0 --start-offset 2", NOT_FOUND),
-                              ("abort --topic t --partition 0 --start-offset 4", REFUSED)):
-            equal(f"{command} fails", self.run(f"transaction {command}", code), "")
-        equal("abort", self.rows("transaction abort writer", "fenced"), [(True,)])
-        equal("consumers continue after the abort", self.committed("t"), ["committed", "plain"])
-        try:
-            outcome = producer.commit_transaction(20)
-        except KafkaException as error:
-            outcome = error.args[0].code()
-        equal("the producer is fenced", outcome, KafkaError._FENCED)
-        equal("an id without a transaction", self.rows("transaction describe writer", "open_ms", "partitions"), [(None, [])])
-        self.run("transaction abort writer", REFUSED)
-        equal("dump shows markers", [r["marker"] for r in self.dumped("t") if "marker" in r], ["abort", "commit", "abort"])
-        states = [(r["value"]["state"], r["value"]["partitions"]) for r in self.dumped("__transaction_state")]
-        self.checks.that("dump shows the coordinator's records", ("prepare_commit", ["t-0"]) in states, states)
-        self.checks.that("completion", "find-hanging" in self.run("completion bash"))
 
-    def groups(self):
-        self.run("topic create g -p 1")
-        self.run("produce g", data="one\n")
-        with self.broker.connect() as c:
-            c.alter_config("share", {"share.auto.offset.reset": "earliest"}, kind=GROUP_RESOURCE)
-        consumer = Consumer({**self.base, "group.id": "consumer", "group.protocol": "consumer", "auto.offset.reset": "earliest"})
-        share = ShareConsumer({**self.base, "group.id": "share"})
-        for member in (consumer, share):
-            member.subscribe(["g"])
-        consumer.commit(consumer.poll(20), asynchronous=False)
-        eventually(lambda: len(share.poll(0.1)), 20)
-        share.commit_sync(20)
-        self.run("produce g", data="two\nthree\n")
-        for name, member in (("consumer", consumer), ("share", share)):
-            [(kind, [described], [partition])] = self.rows(f"group describe {name}", "type", "members", "partitions")
-            self.checks.equal(f"a {name} group", (kind, partition["committed_offset"], partition["lag"], partition["member_id"]),
-                              (name, 1, 2, described["member_id"]))
-            member.close()
-        state = self.dumped("__share_group_state")
-        self.checks.equal("dump shows share state", (state[0]["kind"], state[0]["key"]["group"]), ("share_snapshot", "share"))
-        self.checks.equal("dump knows all group records",
-                          [r for r in self.dumped("__consumer_offsets") + state if r["kind"] == "unknown" or "error" in r], [])
-
-    def hanging(self):
-        """The broker refuses a transactional batch that no coordinator knows, so the test writes it into the file."""
-        self.run("topic create h -p 1")
-        first = batch([b"before"])
-        with self.broker.connect() as c:
-            c.produce("h", first)
-        self.broker.kill()
-        with open(f"{self.broker.directory}/h-0/{0:020}.log", "r+b") as segment:
-            leader_epoch = segment.read(len(first))[12:16]
-            orphan = batch([b"hanging"], attributes=TRANSACTIONAL_BATCH, base_offset=1, producer=(777_777, 3, 0))
-            segment.write(orphan[:12] + leader_epoch + orphan[16:])
-        self.broker.start()
-        self.run("produce h", data="after\n")
-        self.broker.stop()
-        self.broker.start()  # the log is at rest now
-        equal = self.checks.equal
-        equal("a hanging transaction blocks consumers", self.committed("h"), ["before"])
-        equal("find-hanging", self.rows("transaction find-hanging", "topic", "start_offset", "producer_id"), [("h", 1, 777_777)])
-        equal("find-hanging in another topic", self.rows("transaction find-hanging t"), [])
-        self.run("transaction abort --topic h --partition 0 --start-offset 1")
-        equal("consumers continue after the marker", self.committed("h"), ["before", "after"])
-        equal("nothing hangs any more", self.rows("transaction find-hanging"), [])
+@pytest.fixture
+def tool(broker):
+    return Tool(broker)
 
 
-def main():
-    checks = Checks()
-    with tempfile.TemporaryDirectory(prefix="millrace-cli-") as folder, Broker(folder, settings=SETTINGS) as broker:
-        broker.start()
-        walk = Walk(checks, broker)
-        for part in (walk.transactions, walk.groups, walk.hanging):
-            with checks.group(part.__name__):
-                part()
-    checks.finish()
+def test_transactions(tool):
+    tool.run("topic create t -p 1")
+    assert tool.rows("transaction list") == [], "no transactional ids yet"
+    producer = Producer({**tool.base, "transactional.id": "writer"})
+    producer.list_topics("t")
+    producer.init_transactions(20)
+    for value, end in (("aborted", producer.abort_transaction), ("committed", producer.commit_transaction), ("open", None)):
+        producer.begin_transaction()
+        producer.produce("t", value)
+        producer.flush(20)
+        if end:
+            end(20)
+    tool.run("produce t", data="plain\n")
+    assert tool.run("consume t --exit-at-end").split() == ["aborted", "committed", "open", "plain"], "consume prints no markers"
+    assert tool.committed("t --group reader") == ["committed"], "--read-committed ends at the open transaction"
+    assert tool.rows("group describe reader", "total_lag") == [(2,)], "the commit passes the marker"
+    assert tool.rows("transaction list", "transactional_id", "state") == [("writer", "Ongoing")], "list"
+    assert tool.rows("transaction list --state Empty,CompleteAbort") == [], "list --state"
+    assert tool.rows("transaction describe writer", "partitions") == [([{"topic": "t", "partition": 0}],)], "describe"
+    assert "t:0" in tool.run("transaction describe writer"), "describe as text"
+    assert tool.rows("transaction find-hanging") == [], "an open transaction does not hang"
+    for command, code in (("list --state Sleeping", USAGE), ("describe nobody", NOT_FOUND), ("abort nobody", NOT_FOUND),
+                          ("find-hanging nowhere", NOT_FOUND), ("abort", USAGE), ("abort --topic t", USAGE),
+                          ("abort --topic t --partition 0 --start-offset 2", NOT_FOUND),
+                          ("abort --topic t --partition 0 --start-offset 4", REFUSED)):
+        assert tool.run(f"transaction {command}", code) == "", f"{command} fails"
+    assert tool.rows("transaction abort writer", "fenced") == [(True,)], "abort"
+    assert tool.committed("t") == ["committed", "plain"], "consumers continue after the abort"
+    try:
+        outcome = producer.commit_transaction(20)
+    except KafkaException as error:
+        outcome = error.args[0].code()
+    assert outcome == KafkaError._FENCED, "the producer is fenced"
+    assert tool.rows("transaction describe writer", "open_ms", "partitions") == [(None, [])], "an id without a transaction"
+    tool.run("transaction abort writer", REFUSED)
+    assert [r["marker"] for r in tool.dumped("t") if "marker" in r] == ["abort", "commit", "abort"], "dump shows markers"
+    states = [(r["value"]["state"], r["value"]["partitions"]) for r in tool.dumped("__transaction_state")]
+    assert ("prepare_commit", ["t-0"]) in states, "dump shows the coordinator's records"
+    assert "find-hanging" in tool.run("completion bash"), "completion"
+
+def test_groups(tool):
+    tool.run("topic create g -p 1")
+    tool.run("produce g", data="one\n")
+    with tool.broker.connect() as c:
+        c.alter_config("share", {"share.auto.offset.reset": "earliest"}, kind=GROUP_RESOURCE)
+    consumer = Consumer({**tool.base, "group.id": "consumer", "group.protocol": "consumer", "auto.offset.reset": "earliest"})
+    share = ShareConsumer({**tool.base, "group.id": "share"})
+    for member in (consumer, share):
+        member.subscribe(["g"])
+    consumer.commit(consumer.poll(20), asynchronous=False)
+    eventually(lambda: len(share.poll(0.1)), 20)
+    share.commit_sync(20)
+    tool.run("produce g", data="two\nthree\n")
+    for name, member in (("consumer", consumer), ("share", share)):
+        [(kind, [described], [partition])] = tool.rows(f"group describe {name}", "type", "members", "partitions")
+        assert (kind, partition["committed_offset"], partition["lag"], partition["member_id"]) == (name, 1, 2, described["member_id"]), f"a {name} group"
+        member.close()
+    state = tool.dumped("__share_group_state")
+    assert (state[0]["kind"], state[0]["key"]["group"]) == ("share_snapshot", "share"), "dump shows share state"
+    assert [r for r in tool.dumped("__consumer_offsets") + state if r["kind"] == "unknown" or "error" in r] == [], "dump knows all group records"
+
+def test_hanging_transactions(tool):
+    """The broker refuses a transactional batch that no coordinator knows, so the test writes it into the file."""
+    tool.run("topic create t -p 1")
+    tool.run("topic create h -p 1")
+    first = batch([b"before"])
+    with tool.broker.connect() as c:
+        c.produce("h", first)
+    tool.broker.kill()
+    with open(f"{tool.broker.directory}/h-0/{0:020}.log", "r+b") as segment:
+        leader_epoch = segment.read(len(first))[12:16]
+        orphan = batch([b"hanging"], attributes=TRANSACTIONAL_BATCH, base_offset=1, producer=(777_777, 3, 0))
+        segment.write(orphan[:12] + leader_epoch + orphan[16:])
+    tool.broker.start()
+    tool.run("produce h", data="after\n")
+    tool.broker.stop()
+    tool.broker.start()  # the log is at rest now
+    assert tool.committed("h") == ["before"], "a hanging transaction blocks consumers"
+    assert tool.rows("transaction find-hanging", "topic", "start_offset", "producer_id") == [("h", 1, 777_777)], "find-hanging"
+    assert tool.rows("transaction find-hanging t") == [], "find-hanging in another topic"
+    tool.run("transaction abort --topic h --partition 0 --start-offset 1")
+    assert tool.committed("h") == ["before", "after"], "consumers continue after the marker"
+    assert tool.rows("transaction find-hanging") == [], "nothing hangs any more"
 
 
-if __name__ == "__main__":
-    main()
+
+

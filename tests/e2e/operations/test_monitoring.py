@@ -1,20 +1,18 @@
-#!/usr/bin/env python3
 """docs/monitoring.md against real brokers and Prometheus: the metrics, the dashboard's queries, the alerts for a dead broker,
-and the commands. alerts.py makes all the other alerts fire."""
+and the commands. test_alerts.py makes all the other alerts fire."""
+
 
 import concurrent.futures
 import json
-import pathlib
 import re
 import subprocess
 import tarfile
-import tempfile
 
-from harness import OFFSET_COMMIT, ROOT, Checks, array, batch, eventually, i16, i32, i64, text
-from monitored import RULES, LaggingGroups, Prometheus, Secured, monitored_cluster, program
-from share_groups import Member
+import pytest
 
-checks = Checks()
+from lib.harness import OFFSET_COMMIT, ROOT, array, assert_becomes, batch, eventually, i16, i32, i64, text
+from lib.monitored import RULES, LaggingGroups, Prometheus, Secured, monitored_cluster, program
+from lib.share_member import Member
 
 
 def total(nodes, series):
@@ -36,10 +34,10 @@ def explanations(cluster):
     with concurrent.futures.ThreadPoolExecutor(len(expected)) as pool:
         given = pool.map(lambda group: eventually(lambda: reason(group) == expected[group], 40), expected)
     for group, right in zip(expected, given):
-        checks.that(f"group explain: {group}", right, "" if right else reason(group))
+        assert right, f'group explain: {group}: {reason(group)}'
     said = cluster.tool("group", "explain", "no_member", "--seconds", "0.1")[1]
-    checks.that("the text has the lag and advice", f"lag {LaggingGroups.BACKLOG}" in said and "Start a consumer" in said, said)
-    checks.equal("an unknown group", cluster.tool("group", "explain", "unknown")[0], 4)
+    assert f"lag {LaggingGroups.BACKLOG}" in said and "Start a consumer" in said, "the text has the lag and advice"
+    assert cluster.tool("group", "explain", "unknown")[0] == 4, "an unknown group"
 
 
 def values(cluster):
@@ -49,15 +47,14 @@ def values(cluster):
                           'millrace_topic_produced_records_total{topic="no_member"': LaggingGroups.BACKLOG,
                           'millrace_topic_fetched_bytes_total{topic="no_member"': 0,  # only followers have read it
                           "millrace_active_controller": 1, 'millrace_cluster_brokers{state="active"': 9}.items():
-        checks.becomes(series, lambda: total(nodes, series), value)
-    checks.becomes("each partition has one leader",
-                   lambda: 3 * total(nodes, "millrace_leader_partitions") - total(nodes, "millrace_cluster_partitions"), 0)
+        assert_becomes(lambda: total(nodes, series), value, series)
+    assert_becomes(lambda: 3 * total(nodes, "millrace_leader_partitions") - total(nodes, "millrace_cluster_partitions"), 0, "each partition has one leader")
 
 
 def unusual_groups(broker):
     """Prepares a share group, and groups whose ids are awkward as labels."""
-    checks.equal("anonymous clients get access", broker.tool("admin", "acl", "add", "--user", "ANONYMOUS", "--operation", "all",
-                                                             "--topic", "*", "--group", "*").returncode, 0)
+    assert (broker.tool("admin", "acl", "add", "--user", "ANONYMOUS", "--operation", "all",
+                                                             "--topic", "*", "--group", "*").returncode) == 0, "anonymous clients get access"
     with Member(broker, "queue") as c:
         c.prepare({"share.auto.offset.reset": "earliest"}, batches=3).join().take(5)
         for name in (b'a"b\\c\n d', b"latin\xe9", b"x" * 256):
@@ -66,22 +63,22 @@ def unusual_groups(broker):
 
 
 def limits(broker):
-    checks.becomes("the lag of a share group", lambda: total([broker], lag_of("queue")), 15)
-    checks.that("its fetches count for the topic", total([broker], 'millrace_topic_fetched_bytes_total{topic="queue"'))
-    checks.becomes("an id that is not UTF-8", lambda: total([broker], lag_of("latin%E9")), 11)
-    checks.becomes("a very long id is omitted", lambda: total([broker], "millrace_groups_omitted"), 1)
+    assert_becomes(lambda: total([broker], lag_of("queue")), 15, "the lag of a share group")
+    assert total([broker], 'millrace_topic_fetched_bytes_total{topic="queue"'), "its fetches count for the topic"
+    assert_becomes(lambda: total([broker], lag_of("latin%E9")), 11, "an id that is not UTF-8")
+    assert_becomes(lambda: total([broker], "millrace_groups_omitted"), 1, "a very long id is omitted")
     shown = json.loads(broker.tool("admin", "top", "--interval", "0.1", "--json").stdout)["groups"]
-    checks.that("top reads escaped labels", {"group": 'a"b\\c\n d', "state": "Empty", "lag": 11} in shown, shown)
+    assert {"group": 'a"b\\c\n d', "state": "Empty", "lag": 11} in shown, "top reads escaped labels"
     broker.tool("admin", "config", "set", "--broker-default", "metrics.group.series.max=1")
-    checks.becomes("metrics.group.series.max", lambda: total([broker], "millrace_groups_omitted"), 4)
-    checks.equal("... leaves no lag", total([broker], "millrace_group_lag_records"), None)
+    assert_becomes(lambda: total([broker], "millrace_groups_omitted"), 4, "metrics.group.series.max")
+    assert total([broker], "millrace_group_lag_records") is None, "... leaves no lag"
 
 
 def many_topics(broker):
     broker.tool("admin", "topic", "create", *(f"many-{n}" for n in range(2010)))
     eventually(lambda: 'topic="*"' in broker.get("/metrics")[1], 60, 0.2)
     page = broker.get("/metrics")[1]
-    checks.equal("topics beyond the limit share a series", (page.count("millrace_log_bytes{"), 'topic="*"' in page), (2001, True))
+    assert (page.count("millrace_log_bytes{"), 'topic="*"' in page) == (2001, True), "topics beyond the limit share a series"
 
 
 def pages(brokers):
@@ -89,20 +86,20 @@ def pages(brokers):
     for broker in brokers:
         page = broker.get("/metrics")[1]
         lint = subprocess.run([program("promtool"), "check", "metrics"], input=page, text=True, capture_output=True)
-        checks.equal("promtool check metrics", (lint.returncode, lint.stderr), (0, ""))
+        assert (lint.returncode, lint.stderr) == (0, ""), "promtool check metrics"
         exported |= set(re.findall(r"^# TYPE (\w+)", page, re.M))
         for name, pairs in re.findall(r"^(\w+?)(?:_count)?(\{.*\})? ", page, re.M):
             labels[name] = set(re.findall(r'[{,](\w+)="', pairs))
     lint = subprocess.run([program("promtool"), "check", "config", ROOT / "config/prometheus.yml"], capture_output=True)
-    checks.that("promtool check config", lint.returncode == 0, lint.stderr)
+    assert lint.returncode == 0, f'promtool check config: {lint.stderr}'
 
     def named(source):
         return set(re.findall(r"\b((?:millrace|process)_\w+?)(?:_bucket)?\b", source))
     docs = (ROOT / "docs/monitoring.md").read_text() + (ROOT / "docs/metrics.md").read_text()
-    checks.equal("the documentation and the rules name only real metrics", sorted(named(docs + RULES.read_text()) - exported), [])
-    checks.equal("every metric is in docs/metrics.md", sorted(exported - named(docs)), [])
-    checks.equal("... with its labels", [name for name, listed in re.findall(r"`(\w+)\{([\w,]+)\}`", docs)
-                                         if name in labels and labels[name] != set(listed.split(","))], [])
+    assert sorted(named(docs + RULES.read_text()) - exported) == [], "the documentation and the rules name only real metrics"
+    assert sorted(exported - named(docs)) == [], "every metric is in docs/metrics.md"
+    assert ([name for name, listed in re.findall(r"`(\w+)\{([\w,]+)\}`", docs)
+                                         if name in labels and labels[name] != set(listed.split(","))]) == [], "... with its labels"
 
 
 def dashboard(prometheus):
@@ -115,7 +112,7 @@ def dashboard(prometheus):
         queries[:] = [q for q in queries if not prometheus.query(
             q.replace('="$job"', '=~"millrace.*"').replace("$instance", ".*").replace("$__rate_interval", "1m"))]
         return queries
-    checks.becomes(f"each of the dashboard's {len(queries)} queries has data", without_data, [], 60)
+    assert_becomes(without_data, [], f"each of the dashboard's {len(queries)} queries has data")
 
 
 def top(cluster):
@@ -124,13 +121,13 @@ def top(cluster):
         return (sorted(b["state"] for b in shown["brokers"]), sorted(t["topic"] for t in shown["topics"] if t["records_per_s"]),
                 [g["lag"] for g in shown["groups"] if g["group"] == "no_member"],
                 [r["mean_us"] <= r["p99_below_us"] for r in shown["requests"] if r["api"] == "Produce"])
-    checks.becomes("top", busy, (["controller", "up", "up"], ["healthy", "hot_partition", "slow", "throttled"],
-                                 [LaggingGroups.BACKLOG], [True]))
+    assert_becomes(busy, (["controller", "up", "up"], ["healthy", "hot_partition", "slow", "throttled"],
+                                 [LaggingGroups.BACKLOG], [True]), "top")
     said = cluster.tool("top", "--interval", "0.1", "-n", "2")[1]
-    checks.that("top writes plain text to a pipe", said.count("BROKER") == 2 and "\x1b" not in said, said)
+    assert said.count("BROKER") == 2 and "\x1b" not in said, f'top writes plain text to a pipe: {said}'
 
 
-def log_levels(cluster):
+def test_log_levels(cluster):
     def levels(*arguments):
         return [row["level"] for row in cluster.asked("log-level", *arguments)]
 
@@ -140,12 +137,12 @@ def log_levels(cluster):
         with leader.connect() as c:
             assert eventually(lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1, 60)
         return f"{topic}-0: new segment" in leader.log()
-    checks.equal("log-level debug", (levels("debug"), logs_new_segment("loud")), (["DEBUG"] * 3, True))
-    checks.equal("log-level info", (levels("info"), logs_new_segment("quiet")), (["INFO"] * 3, False))
+    assert (levels("debug"), logs_new_segment("loud")) == (["DEBUG"] * 3, True), "log-level debug"
+    assert (levels("info"), logs_new_segment("quiet")) == (["INFO"] * 3, False), "log-level info"
     levels("warn", "--logger", "transaction", "--broker", "2")
-    checks.equal("one logger of one broker", levels("--logger", "transaction"), ["INFO", "WARN", "INFO"])
-    checks.equal("... and back", levels("default", "--logger", "transaction"), ["INFO"] * 3)
-    checks.equal("an unknown level", cluster.tool("log-level", "loud")[0], 5)
+    assert levels("--logger", "transaction") == ["INFO", "WARN", "INFO"], "one logger of one broker"
+    assert levels("default", "--logger", "transaction") == ["INFO"] * 3, "... and back"
+    assert cluster.tool("log-level", "loud")[0] == 5, "an unknown level"
 
 
 def unpacked(path):
@@ -159,29 +156,29 @@ def secrets(broker):
         return broker.tool(user, "debug-bundle", path, "--seconds", "0.1").returncode, unpacked(path), path.stat().st_mode & 0o777
     broker.tool("admin", "config", "set", "--broker-default", f"some.plugin.token={broker.PASSWORD}")
     code, files, mode = bundle("admin")
-    checks.equal("a bundle over TLS, for its owner only", (code, mode), (0, 0o600))
-    checks.that("it lists the secret keys", all(key in files["broker-1/config.json"] for key in ("token.secret.key", "some.plugin.token")))
+    assert (code, mode) == (0, 0o600), "a bundle over TLS, for its owner only"
+    assert all(key in files["broker-1/config.json"] for key in ("token.secret.key", "some.plugin.token")), "it lists the secret keys"
     hidden = (broker.PASSWORD, broker.identity.key.read_text().splitlines()[1])
-    checks.equal("but has no secret", [name for name, content in files.items() if any(s in content for s in hidden)], [])
-    checks.equal("a file is never replaced", bundle("admin")[:2], (1, files))
-    checks.equal("metrics need an ACL", broker.tool("guest", "top").returncode, 5)
+    assert [name for name, content in files.items() if any(s in content for s in hidden)] == [], "but has no secret"
+    assert bundle("admin")[:2] == (1, files), "a file is never replaced"
+    assert broker.tool("guest", "top").returncode == 5, "metrics need an ACL"
     broker.tool("admin", "acl", "add", "--user", "guest", "--operation", "describe-configs", "--cluster")
     files = bundle("guest")[1]
-    checks.equal("the log needs another", ("broker-1/metrics-1.txt" in files, "broker-1/log.txt" in files), (True, False))
+    assert ("broker-1/metrics-1.txt" in files, "broker-1/log.txt" in files) == (True, False), "the log needs another"
 
 
 def dead_broker(cluster, prometheus):
     alerts = {"NodeDown", "PartitionsOffline", "UnderMinIsr"}
     cluster.create("single", 6, replicas=1)
     cluster.create("strict", config={"min.insync.replicas": "3"})
-    checks.becomes("no alert about brokers while all run", lambda: sorted(prometheus.firing() & alerts), [], 60)
+    assert_becomes(lambda: sorted(prometheus.firing() & alerts), [], "no alert about brokers while all run")
     victim, *others = sorted(cluster.nodes.values(), key=lambda n: total([n], "millrace_active_controller"))
     victim.kill()
-    checks.becomes("a dead broker fires its alerts", lambda: sorted(prometheus.firing() & alerts), sorted(alerts), 60)
-    checks.that("ISR changes and elections are counted", eventually(
-        lambda: total(others, "millrace_isr_shrinks_total") and total(others, "millrace_cluster_elections_total")))
-    checks.becomes("the lag outlives the broker", lambda: total(others, lag_of("no_member")), LaggingGroups.BACKLOG)
-    checks.becomes("top shows it", lambda: cluster.asked("top", "--interval", "0.1")["brokers"][victim.number - 1]["state"], "down")
+    assert_becomes(lambda: sorted(prometheus.firing() & alerts), sorted(alerts), "a dead broker fires its alerts")
+    assert (eventually(
+        lambda: total(others, "millrace_isr_shrinks_total") and total(others, "millrace_cluster_elections_total"))), "ISR changes and elections are counted"
+    assert_becomes(lambda: total(others, lag_of("no_member")), LaggingGroups.BACKLOG, "the lag outlives the broker")
+    assert_becomes(lambda: cluster.asked("top", "--interval", "0.1")["brokers"][victim.number - 1]["state"], "down", "top shows it")
 
     def missing_in_bundle():
         path = cluster.folder / f"{cluster.next_topic('bundle')}.tar.gz"
@@ -191,32 +188,30 @@ def dead_broker(cluster, prometheus):
                                         f"{alive}/metrics-2.txt": "millrace_info", "group-details.json": "not_polling",
                                         "partitions.json": "single", "transactions.json": "Ongoing", "status.json": "leader",
                                         "directories.json": "free_bytes"}.items() if part not in files.get(name, "")]
-    checks.becomes("debug-bundle collects the rest", missing_in_bundle, [], 60)
+    assert_becomes(missing_in_bundle, [], "debug-bundle collects the rest")
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="millrace-monitoring-") as name, Secured(pathlib.Path(name)) as secured:
-        cluster = monitored_cluster(name)
-        prometheus = Prometheus(cluster.folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured]})
-        try:
-            cluster.start()
-            secured.start(more=cluster.settings + ["offsets.topic.num.partitions=1"]).get("/metrics")
-            unusual_groups(secured)
-            assert cluster.ready()
-            total(cluster.nodes.values(), "millrace_info")  # the first export starts the surveys of groups
-            groups = LaggingGroups(cluster)
-            for part, *arguments in ((log_levels, cluster), (secrets, secured), (explanations, cluster), (values, cluster),
-                                     (top, cluster), (pages, [cluster.nodes[1], secured]), (limits, secured),
-                                     (dashboard, prometheus), (groups.stop,), (dead_broker, cluster, prometheus),
-                                     (prometheus.stop,), (many_topics, secured)):
-                with checks.group(part.__name__):
-                    part(*arguments)
-        finally:
-            prometheus.stop()
-            for node in cluster.nodes.values():
-                node.kill()
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.timeout(600)
+def test_metrics_dashboard_alerts_and_commands(folder):
+    """One story, because the dashboard and the list of metrics need all that has happened before."""
+    cluster, secured = monitored_cluster(folder), Secured(folder)
+    prometheus = Prometheus(folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured]})
+    cluster.start()
+    secured.start(more=cluster.settings + ["offsets.topic.num.partitions=1"]).get("/metrics")
+    unusual_groups(secured)
+    assert cluster.ready()
+    total(cluster.nodes.values(), "millrace_info")  # the first export starts the surveys of groups
+    groups = LaggingGroups(cluster)
+    try:
+        secrets(secured)
+        explanations(cluster)
+        values(cluster)
+        top(cluster)
+        pages([cluster.nodes[1], secured])
+        limits(secured)
+        dashboard(prometheus)
+    finally:
+        groups.stop()
+    dead_broker(cluster, prometheus)
+    prometheus.stop()
+    many_topics(secured)

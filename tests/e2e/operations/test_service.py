@@ -1,38 +1,20 @@
-#!/usr/bin/env python3
 """What a service manager and an operator see: notifications, watchdog, reload, `millrace health`, `millrace doctor`, and
-the variables of Kafka's images. This program plays systemd's part; tests/packaging/test_services.py uses the real one."""
+the variables of Kafka's images. The tests play systemd's part; tests/packaging/test_services.py uses the real one."""
 
-import contextlib
-import ctypes
+
 import json
-import os
-import pathlib
 import signal
 import socket
 import subprocess
-import tempfile
 import time
 
-from certificates import Authority
-from harness import BINARY, OWN_ENVIRONMENT, Broker, Checks, free_ports
+from lib.certificates import Authority
+from lib.frozen_thread import frozen_thread
+from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, assert_becomes, free_ports
 
-PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 17, 0x4206, 0x4207, 0x40000000
 STUCK = "STATUS=an event loop does not respond"
 
 
-@contextlib.contextmanager
-def frozen_thread(process, name):
-    """Stops one thread, as a debugger does: the oldest whose name contains `name`, because resolver threads inherit names."""
-    ptrace = ctypes.CDLL(None, use_errno=True).ptrace
-    thread = next(int(t.name) for t in pathlib.Path(f"/proc/{process}/task").iterdir() if name in (t / "comm").read_text())
-    if ptrace(PTRACE_SEIZE, thread, None, None) != 0 or ptrace(PTRACE_INTERRUPT, thread, None, None) != 0:
-        raise OSError(ctypes.get_errno(), "ptrace")
-    os.waitpid(thread, WAIT_FOR_THREADS)
-    try:
-        yield
-    finally:
-        if ptrace(PTRACE_DETACH, thread, None, None) != 0:  # the process has been killed
-            os.waitpid(thread, WAIT_FOR_THREADS)
 
 
 class Manager:
@@ -55,55 +37,53 @@ def tool(command, settings, environment=None, prefix=()):
                           capture_output=True, env={**OWN_ENVIRONMENT, **(environment or {})}, timeout=120)
 
 
-def check_notifications(checks, folder):
+def test_notifications(folder):
     manager, config = Manager(folder / "notify"), folder / "node.properties"
     with Broker(folder, settings=["loops=2"]) as broker:
         config.write_text("\n".join(broker.settings))
         broker.spawn(arguments=["--config", str(config)], environment=manager.environment)
-        checks.that("the broker reports that it is ready", manager.gets("READY=1"))
-        checks.that("heartbeats carry the status", manager.gets("WATCHDOG=1\nSTATUS=serving; node 1 is the active controller"))
+        assert manager.gets("READY=1"), "the broker reports that it is ready"
+        assert manager.gets("WATCHDOG=1\nSTATUS=serving; node 1 is the active controller"), "heartbeats carry the status"
         for name in ("loop", "control"):
             with frozen_thread(broker.process.pid, name):
-                checks.that(f"no heartbeat while a {name} thread is stuck", manager.gets(STUCK, times=8))
-            checks.that("heartbeats resume", manager.gets("WATCHDOG=1\nSTATUS=serving"))
+                assert manager.gets(STUCK, times=8), f"no heartbeat while a {name} thread is stuck"
+            assert manager.gets("WATCHDOG=1\nSTATUS=serving"), "heartbeats resume"
         config.write_text("log.dirz=x")
         broker.process.send_signal(signal.SIGHUP)
-        checks.that("a failed reload stays in the status", manager.gets("RELOADING=1") and manager.gets("reload failed", times=2))
+        assert manager.gets("RELOADING=1") and manager.gets("reload failed", times=2), "a failed reload stays in the status"
         config.write_text("\n".join(broker.settings))
         broker.process.send_signal(signal.SIGHUP)
-        checks.that("a reload ends with READY=1", manager.gets("RELOADING=1") and manager.gets("READY=1"))
-        checks.becomes("health: serving", lambda: tool(["health"], broker.settings).returncode, 0)
+        assert manager.gets("RELOADING=1") and manager.gets("READY=1"), "a reload ends with READY=1"
+        assert_becomes(lambda: tool(["health"], broker.settings).returncode, 0, "health: serving")
         broker.process.terminate()
-        checks.that("SIGTERM is reported", manager.gets("STOPPING=1") and broker.process.wait(60) == 0)
-        checks.equal("health: stopped", tool(["health"], broker.settings).returncode, 1)
+        assert manager.gets("STOPPING=1") and broker.process.wait(60) == 0, "SIGTERM is reported"
+        assert tool(["health"], broker.settings).returncode == 1, "health: stopped"
 
     manager, (client, own, other) = Manager(folder / "notify-alone"), free_ports(3)
     with Broker(folder, "alone", settings=[
             f"listeners=PLAINTEXT://127.0.0.1:{client},CONTROLLER://127.0.0.1:{own}", "controller.listener.names=CONTROLLER",
             f"controller.quorum.voters=1@127.0.0.1:{own},2@127.0.0.1:{other}"]).spawn(environment=manager.environment) as broker:
-        checks.that("a starting node says what it waits for", manager.gets("STATUS=starting: waiting for"))
+        assert manager.gets("STATUS=starting: waiting for"), "a starting node says what it waits for"
         broker.process.send_signal(signal.SIGHUP)
         # More messages than the socket can have queued before the signal (net.unix.max_dgram_qlen is 10 by default).
-        checks.that("SIGHUP does not end the start",
-                    all(manager.gets("STATUS=starting") for _ in range(15)) and broker.process.poll() is None)
-        checks.equal("health: starting", tool(["health"], broker.settings).returncode, 1)
-        checks.that("doctor: a voter is down", f"cannot connect to 127.0.0.1:{other}" in tool(["doctor"], broker.settings).stdout)
+        assert all(manager.gets("STATUS=starting") for _ in range(15)) and broker.process.poll() is None, "SIGHUP does not end the start"
+        assert tool(["health"], broker.settings).returncode == 1, "health: starting"
+        assert f"cannot connect to 127.0.0.1:{other}" in tool(["doctor"], broker.settings).stdout, "doctor: a voter is down"
 
 
-def check_doctor(checks, folder):
+def test_doctor(folder):
     broker, authority = Broker(folder, "patient"), Authority(folder)
 
     def finds(level, text, *settings, **how):
         done = tool(["doctor", "--json"], [*broker.settings, *settings], **how)
         found = [f for f in json.loads(done.stdout) if f["level"] == level and text in f["found"]]
-        checks.that(f"doctor: {level}: {text}",
-                    found and bool(found[0]["advice"]) == (level != "ok") and done.returncode == (level == "error"), done.stdout)
+        assert found and bool(found[0]["advice"]) == (level != "ok") and done.returncode == (level == "error"), f'doctor: {level}: {text}: {done.stdout}'
 
     def tls(**certificate):
         return [f"listeners=SSL://127.0.0.1:{broker.port}", *authority.settings(authority.issue("node", **certificate))]
 
     finds("ok", "is free")
-    checks.that("the doctor creates nothing", not broker.directory.exists())
+    assert not broker.directory.exists(), "the doctor creates nothing"
     finds("error", "did you mean", "log.dirz=x")
     finds("warning", "1024 open files", prefix=["prlimit", "--nofile=1024"])
     finds("error", "Not a directory", f"log.dirs={authority.key}/data")
@@ -122,13 +102,5 @@ def check_doctor(checks, folder):
         finds("warning", "cannot connect", "advertised.listeners=PLAINTEXT://127.0.0.1:1")
 
 
-def main():
-    checks = Checks()
-    for check in (check_notifications, check_doctor):
-        with tempfile.TemporaryDirectory() as folder, checks.group(check.__name__):
-            check(checks, pathlib.Path(folder))
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

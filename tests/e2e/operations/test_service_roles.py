@@ -1,5 +1,5 @@
-#!/usr/bin/env python3
 """The ways to run the services (docs/services.md), and the commands of docs/schemas-cli.md."""
+
 
 import contextlib
 import json
@@ -9,26 +9,32 @@ import re
 import socket
 import ssl
 import subprocess
-import tempfile
 import types
 
-from harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, eventually, free_ports
-from registry_clients import SOURCE, Proxy
-from services import Http, Service, millrace, start_platform, with_services
-from sql_client import Sql, SqlError
+import pytest
 
-checks = Checks()
+from lib.dev_cluster import REGISTRY_OFFSET, SQL_OFFSET, free_port_groups
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
+from lib.registry_clients import SOURCE, Proxy
+from lib.services import Http, Service, millrace, with_services
+from lib.sql_client import Sql, SqlError
+
 PAYMENT = '{"id":"p","amount":1.5}'
-REGISTRY_OFFSET = 8081 - 9092
-SQL_OFFSET = 8088 - 9092
+
+@pytest.fixture(autouse=True)
+def schemas(in_folder):
+    for schema in SOURCE.glob("payment.*"):
+        os.symlink(schema, schema.name)
+
+
 
 
 def expect(node, words, code=0, pattern="", given=""):
     found = millrace(node, *words.split(), given=given)
-    checks.that(f"{words}: {code} {pattern!r}", found[0] == code and re.search(pattern, found[1]), found)
+    assert found[0] == code and re.search(pattern, found[1]), f'{words}: {code} {pattern!r}: {found}'
 
 
-def schema_commands(node):
+def test_schema_commands(node):
     def record(file, **fields):
         pathlib.Path(file).write_text(json.dumps({"type": "record", "name": "R", "fields": [{"name": n, **f} for n, f in fields.items()]}))
 
@@ -52,10 +58,10 @@ def schema_commands(node):
             ("register order order --avro --reference zoo.Payment=pay", 0, "version 1"),
             ("check order order --avro --reference zoo.Payment=pay@1", 0, "is compatible")):
         expect(node, f"schema {words}", code, pattern)
-    checks.that("an invalid schema fails the check of a new subject", millrace(node, "schema", "check", "new", "order", "--avro")[0] != 0)
+    assert millrace(node, "schema", "check", "new", "order", "--avro")[0] != 0, "an invalid schema fails the check of a new subject"
 
 
-def records(node):
+def test_records(node):
     pathlib.Path("key.avsc").write_text('"long"')
     expect(node, "produce t --avro", 4, "t-value", PAYMENT)
     expect(node, "produce t --key-schema key.avsc --key-separator | --value-schema payment.proto", given=f"7|{PAYMENT}")
@@ -69,7 +75,7 @@ def records(node):
     expect(node, "consume t --value-schema payment.proto --exit-at-end", 0, f'(?s){PAYMENT}.*"id":"raw"')
 
 
-def refusals(node):
+def test_refusals(node):
     for setting, code, words in (("registry.listeners=http://192.0.2.1:8081", 2, "allow.unauthenticated"),
                                  ("rest.producer.linger.ms=soon", 2, "rest: producer.linger.ms"),
                                  ("registry.kafkastore.security.protocol=SSL", 2, "no SSL listener"),
@@ -77,10 +83,19 @@ def refusals(node):
                                  (f"rest.listeners={node.rest.url}", 4, "rest.listeners")):
         other = with_services(Broker(node.folder, "refused"))
         found = other.run_to_end(60, more=[setting])
-        checks.that(f"{setting} is refused", found[0] == code and words in found[1] and other.directory.exists() == (code == 4), found)
+        assert found[0] == code and words in found[1] and other.directory.exists() == (code == 4), f'{setting} is refused: {found}'
 
 
-def alone(node):
+def test_services_stop_with_their_node(node):
+    assert node.stop() == 0, "the node stops"
+    logged = re.findall(r"(?:schema registry|REST proxy) on (\S+)", node.log())
+    assert logged == [node.registry.url, node.rest.url], "each service has logged its address"
+    expect(node, "schema check pay payment.avsc", 3, "--schema-registry")
+
+
+def test_services_in_processes_of_their_own(node):
+    expect(node, "schema register pay payment.avsc")
+    expect(node, "topic create t")
     bootstrap = f"PLAINTEXT://127.0.0.1:{node.port}"
     for role, prefix, brokers, path, item in (("registry", "SCHEMA_REGISTRY_", "KAFKASTORE_BOOTSTRAP_SERVERS", "/subjects", "pay"),
                                               ("rest", "KAFKA_REST_", "BOOTSTRAP_SERVERS", "/topics", "t"),
@@ -89,20 +104,20 @@ def alone(node):
             variables = {prefix + "LISTENERS": service.http.url, prefix + brokers: bootstrap, prefix + "NO_SUCH": "1",
                          "KSQL_KSQL_STREAMS_STATE_DIR": f"{node.folder}/state"}
             service.start(arguments=["--config", ROOT / f"config/{role}.properties"], environment=variables)
-            checks.that(f"{role}: variables override the example file", item in service.http.get(path)[1])
-            checks.equal(f"{role}: SIGTERM", service.stop(), 0)
-            checks.that(f"{role}: only the unknown key is reported", "keys without effect: no.such\n" in service.log(), service.log())
+            assert item in service.http.get(path)[1], f"{role}: variables override the example file"
+            assert service.stop() == 0, f"{role}: SIGTERM"
+            assert "keys without effect: no.such\n" in service.log(), f"{role}: only the unknown key is reported"
 
             def health():
                 return subprocess.run([BINARY, "health"], env={**OWN_ENVIRONMENT, **variables}, capture_output=True).returncode
 
             variables["MILLRACE_IMAGE"], service.command = "1", "server"
-            checks.equal(f"{role}: the image's health check fails while it is down", health(), 1)
+            assert health() == 1, f"{role}: the image's health check fails while it is down"
             service.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
-            checks.becomes(f"{role}: the image's command starts it", health, 0)
+            assert_becomes(health, 0, f"{role}: the image's command starts it")
 
 
-def composed(node):
+def test_compose_files(node):
     """The services of the compose files, with the image's command and local addresses."""
     for name in ("compose.yaml", "compose.three.yaml"):
         compose = (ROOT / "docker" / name).read_text()
@@ -113,68 +128,55 @@ def composed(node):
                 variables = {"MILLRACE_IMAGE": "1", **dict(re.findall(r"^      ([A-Z_]+): (.*)", block, re.M))}
                 service.command = "server"
                 service.spawn(["--config", ROOT / "docker/millrace.properties"], variables)
-                checks.that(f"{name}: {role} serves, and all its keys have an effect",
-                            eventually(lambda: service.http.serves(role), 60) and "without effect" not in service.log(), service.log())
+                assert eventually(lambda: service.http.serves(role), 60) and "without effect" not in service.log(), f'{name}: {role} serves, and all its keys have an effect: {service.log()}'
 
 
-def dev(folder):
+def test_dev(folder):
     port = free_port_groups(1)[0]
     with socket.create_server(("127.0.0.1", port + REGISTRY_OFFSET)), Broker(folder, "dev") as process:
         process.command = "dev"
-        process.spawn(["--port", str(port)], {"XDG_RUNTIME_DIR": folder, "TMPDIR": folder})
+        process.spawn(["--port", str(port)], {"XDG_RUNTIME_DIR": str(folder), "TMPDIR": str(folder)})
         eventually(lambda: "Ctrl-C" in process.log(), 60)
         registry, rest = (Http(re.search(rf"^{title}  +(\S+)", process.log(), re.M)[1]) for title in ("schema registry", "REST proxy"))
-        checks.equal("dev moves the proxy's port with --port", rest.port, port + REGISTRY_OFFSET + 1)
+        assert rest.port == port + REGISTRY_OFFSET + 1, "dev moves the proxy's port with --port"
         Proxy(rest).write("d", "avsc", ("p", 1))
-        checks.equal("the proxy finds a registry whose usual port was taken", registry.get("/subjects"), (200, ["d-value"]))
-        checks.equal("dev stops", process.stop(), 0)
+        assert registry.get("/subjects") == (200, ["d-value"]), "the proxy finds a registry whose usual port was taken"
+        assert process.stop() == 0, "dev stops"
 
 
-def free_port_groups(count):
-    """Client ports for which the ports of nodes and services are free as well."""
-    ports = []
-    with contextlib.ExitStack() as held:
-        while len(ports) < count:
-            port, = free_ports(1)
-            with contextlib.suppress(OSError):
-                for offset in (0, 1, REGISTRY_OFFSET, REGISTRY_OFFSET + 1, SQL_OFFSET):
-                    held.enter_context(socket.create_server(("127.0.0.1", port + offset)))
-                ports.append(port)
-    return ports
 
 
 def sql_rights(admin, ann, grant):
-    """The two clients use different nodes. sql_rights.py has every kind of statement."""
+    """The two clients use different nodes. sql/test_sql_rights.py has every kind of statement."""
     admin.run("""CREATE STREAM paid WITH (KAFKA_TOPIC='paid', VALUE_FORMAT='AVRO'); CREATE TYPE money AS DOUBLE;
                  CREATE TABLE totals AS SELECT id, SUM(amount) FROM paid GROUP BY id;""")
-    checks.becomes("a query runs in a secure cluster", lambda: admin.table("SELECT * FROM totals;"), [["p", 1.5]], 60)
-    checks.becomes("the SQL server knows her", lambda: ann.error_code("SHOW TYPES;"), 0, 60)
-    checks.equal("it shows her no table", ann.run("SHOW TABLES;")[0]["tables"], [])
+    assert_becomes(lambda: admin.table("SELECT * FROM totals;"), [["p", 1.5]], "a query runs in a secure cluster")
+    assert_becomes(lambda: ann.error_code("SHOW TYPES;"), 0, "the SQL server knows her")
+    assert ann.run("SHOW TABLES;")[0]["tables"] == [], "it shows her no table"
     for text in ("SELECT * FROM totals;", "SELECT * FROM paid;", "PRINT paid FROM BEGINNING LIMIT 1;"):
-        checks.equal(f"she cannot {text}", ann.error_code(text, "/query"), 40301)
+        assert ann.error_code(text, "/query") == 40301, f"she cannot {text}"
     guesses = [("SELECT amont FROM paid;", "/query"), ("CREATE STREAM x AS SELECT amont FROM paid;", "/ksql"),
                ("CREATE TYPE x AS INT; ALTER STREAM paid ADD COLUMN amount INT;", "/ksql")]
-    checks.equal("no error tells her the columns", [ann.error_code(*guess) for guess in guesses], [40301] * 3)
+    assert [ann.error_code(*guess) for guess in guesses] == [40301] * 3, "no error tells her the columns"
     grant("--topic mine --operation all")
     grant("--topic TOTALS --operation read")
-    checks.becomes("Read allows pull queries", lambda: ann.error_code("SELECT * FROM totals;", "/query"), 0, 60)
+    assert_becomes(lambda: ann.error_code("SELECT * FROM totals;", "/query"), 0, "Read allows pull queries")
     for text in ("INSERT INTO totals VALUES ('x', 1);", "DROP TABLE totals;", "PAUSE ALL;", "DROP TYPE money;",
                  "CREATE STREAM stolen WITH (KAFKA_TOPIC='mine', PARTITIONS=1) AS SELECT * FROM paid;"):
-        checks.equal(f"she cannot {text}", ann.error_code(text), 40301)
-    checks.becomes("with a right she can create and drop a type", lambda: ann.error_code("CREATE TYPE hers AS INT; DROP TYPE hers;"), 0, 60)
+        assert ann.error_code(text) == 40301, f"she cannot {text}"
+    assert_becomes(lambda: ann.error_code("CREATE TYPE hers AS INT; DROP TYPE hers;"), 0, "with a right she can create and drop a type")
     with contextlib.ExitStack() as running:
         def start():
             try:
                 return running.enter_context(ann.query("SELECT * FROM totals EMIT CHANGES;"))
             except SqlError:
                 return None
-        checks.equal("she gets half of the push queries", sum(1 for _ in range(100) if start()), 50)
-    checks.equal("she cannot terminate the service", ann.error_code("", "/ksql/terminate"), 40301)
-    checks.becomes("she can drop her own stream",
-                   lambda: ann.error_code("CREATE OR REPLACE STREAM hers WITH (KAFKA_TOPIC='TOTALS', VALUE_FORMAT='AVRO'); DROP STREAM hers;"), 0)
+        assert sum(1 for _ in range(100) if start()) == 50, "she gets half of the push queries"
+    assert ann.error_code("", "/ksql/terminate") == 40301, "she cannot terminate the service"
+    assert_becomes(lambda: ann.error_code("CREATE OR REPLACE STREAM hers WITH (KAFKA_TOPIC='TOTALS', VALUE_FORMAT='AVRO'); DROP STREAM hers;"), 0, "she can drop her own stream")
 
 
-def secure(folder):
+def test_secure(folder):
     ports = free_port_groups(2)
     cli = types.SimpleNamespace(port=ports[0], registry=Http(""))
     admin = "--command-config s/client/millrace.properties"
@@ -197,21 +199,19 @@ def secure(folder):
             registry = http(port, ("admin", "s/client"))
             clients = {"registry": registry, "rest": http(port + 1), "sql": http(port, ("admin", "s/client"), offset=SQL_OFFSET)}
             for role, client in clients.items():  # processes of their own, which come up in any order
-                checks.that(f"{role} of a secure node serves", eventually(lambda: client.serves(role), 60), one.log()[-1500:])
-            checks.becomes("the registry accepts the administrator", lambda: registry.get("/subjects")[0], 200, 60)
-            checks.equal("but no anonymous caller", [http(port).get("/subjects")[0], http(port + 1).get("/topics")[0]], [401, 401])
+                assert eventually(lambda: client.serves(role), 60), f"{role} of a secure node serves"
+            assert_becomes(lambda: registry.get("/subjects")[0], 200, "the registry accepts the administrator")
+            assert [http(port).get("/subjects")[0], http(port + 1).get("/topics")[0]] == [401, 401], "but no anonymous caller"
             expect(cli, f"schema register at-{port} payment.avsc {admin} --schema-registry {registry.url}", 0, "version 1, id 1")
         expect(cli, f"topic create paid {admin}")
         for port in ports:
-            checks.becomes("a node knows the topic",
-                           lambda: millrace(cli, *f"topic describe paid {admin} -b 127.0.0.1:{port}".split())[0], 0, 60)
+            assert_becomes(lambda: millrace(cli, *f"topic describe paid {admin} -b 127.0.0.1:{port}".split())[0], 0, "a node knows the topic")
         Proxy(http(ports[1] + 1, ("admin", "s/client"))).write("paid", "avsc", ("p", 1.5))
         expect(cli, f"consume paid --avro -n 1 {admin}", 0, PAYMENT)
         expect(cli, f"user create ann --client-dir ann {admin}")
-        checks.becomes("a new user's file names the registry",
-                       lambda: millrace(cli, "schema", "get", "--id", 1, "--command-config", "ann/millrace.properties")[0], 0, 60)
-        checks.becomes("the proxy shows her no topic", lambda: http(ports[0] + 1, ("ann", "ann")).get("/topics"), (200, []), 60)
-        checks.becomes("she cannot delete a schema", lambda: http(ports[0], ("ann", "ann")).delete(f"/subjects/at-{ports[0]}")[0], 403, 60)
+        assert_becomes(lambda: millrace(cli, "schema", "get", "--id", 1, "--command-config", "ann/millrace.properties")[0], 0, "a new user's file names the registry")
+        assert_becomes(lambda: http(ports[0] + 1, ("ann", "ann")).get("/topics"), (200, []), "the proxy shows her no topic")
+        assert_becomes(lambda: http(ports[0], ("ann", "ann")).delete(f"/subjects/at-{ports[0]}")[0], 403, "she cannot delete a schema")
         sql_rights(http(ports[0], ("admin", "s/client"), Sql, SQL_OFFSET), http(ports[1], ("ann", "ann"), Sql, SQL_OFFSET),
                    lambda right: expect(cli, f"acl add --user ann {right} {admin}"))
         shell = f"sql https://127.0.0.1:{ports[0] + SQL_OFFSET}"
@@ -220,29 +220,10 @@ def secure(folder):
         expect(cli, shell, 3, "certificate", "SHOW STREAMS")
         secrets = "|".join(pathlib.Path(f"s/ca/{role}.secret").read_text() for role in ("registry", "sql"))
         for process in (one, *services):
-            checks.that("all keys have an effect, and no secret is logged",
-                        not re.search("without effect|" + secrets, process.log()), process.log()[-1500:])
-        checks.equal("the services run in their own processes", [service.stop() for service in services], [0] * 6)
+            assert not re.search("without effect|" + secrets, process.log()), f'all keys have an effect, and no secret is logged: {process.log()[-1500:]}'
+        assert [service.stop() for service in services] == [0] * 6, "the services run in their own processes"
         expect(cli, f"topic list {admin}", 0, "paid")
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder, start_platform(folder) as node:
-        os.chdir(folder)
-        for schema in SOURCE.glob("payment.*"):
-            os.symlink(schema, schema.name)
-        for part in (schema_commands, records, refusals, alone, composed):
-            with checks.group(part.__name__):
-                part(node)
-        checks.equal("the node stops", node.stop(), 0)
-        checks.equal("each service has logged its address", re.findall(r"(?:schema registry|REST proxy) on (\S+)", node.log()),
-                     [node.registry.url, node.rest.url])
-        expect(node, "schema check pay payment.avsc", 3, "--schema-registry")
-        for part in (dev, secure):
-            with checks.group(part.__name__):
-                part(folder)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

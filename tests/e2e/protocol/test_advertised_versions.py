@@ -1,22 +1,21 @@
-#!/usr/bin/env python3
 """Every version of every API that a listener advertises is sent to that listener, by a client that may do everything. It must get
-a response that is no refusal. The requests are those of authorization_rows.py. All kinds of listeners are tried, with and without
+a response that is no refusal. The requests are those of lib/authorization_rows.py. All kinds of listeners are tried, with and without
 an authorizer: the four security protocols, and the controller listeners of a broker, a controller and a combined node.
 """
 
+
 import collections
-import pathlib
 import re
-import tempfile
 import uuid
 
-from authorization import AUTHORIZER, MECHANISM, PASSWORD, succeeds
-from authorization_rows import DENIAL, rows
-from certificates import Authority
-from cluster import Node, Split
-from harness import Checks, Connection, eventually, free_ports
-from logins import log_in
-from messages import APIS, ask, errors, within
+import pytest
+
+from lib.authorization_rows import AUTHORIZER, DENIAL, MECHANISM, PASSWORD, rows, succeeds
+from lib.certificates import Authority
+from lib.harness import Connection, eventually, free_ports
+from lib.logins import log_in
+from lib.messages import APIS, ask, errors, within
+from lib.nodes import Node, Split
 
 UNSUPPORTED_VERSION, ILLEGAL_SASL_STATE, TOKENS_NEED_LOGIN = 35, 34, 64
 REFUSALS = {-1, UNSUPPORTED_VERSION, ILLEGAL_SASL_STATE, TOKENS_NEED_LOGIN, *DENIAL.values()}
@@ -27,7 +26,6 @@ MEANT = [
     ("(?!SASL).*", "Sasl.*", ILLEGAL_SASL_STATE),  # the error tells a client with SASL that this listener has none
     ("PLAINTEXT|CONTROLLER.*", ".*DelegationToken .*", TOKENS_NEED_LOGIN),
 ]
-checks = Checks()
 
 
 class Listener:
@@ -81,8 +79,8 @@ def refusals(listener, topic_id):
     return dict(out)
 
 
-def run(folder, authorizer):
-    folder.mkdir()
+@pytest.mark.parametrize("authorizer", [False, True], ids=["open", "authorizer"])
+def test_every_advertised_version_is_served(folder, authorizer):
     ca = Authority(folder)
     identity = ca.issue("admin")
     users = folder / "users"
@@ -112,18 +110,10 @@ def run(folder, authorizer):
             topic_id = succeeds(c, "Metadata", 12, Topics=[dict(Name="app.topic")])["Topics"][0]["TopicId"]
         for listener in listeners:
             what = f"{listener.name}, {'with' if authorizer else 'without'} an authorizer"
-            with checks.group(what):
-                checks.equal(f"{what}: {len(listener.advertised())} versions", refusals(listener, topic_id), {})
-                if listener.sasl:
-                    checks.that("the same are advertised before the login", listener.advertised(logs_in=False) == listener.advertised())
+            assert refusals(listener, topic_id) == {}, f"{what}: {len(listener.advertised())} versions"
+            if listener.sasl:
+                assert listener.advertised(logs_in=False) == listener.advertised(), "the same are advertised before the login"
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="advertised-") as folder:
-        for authorizer in False, True:
-            run(pathlib.Path(folder, str(authorizer)), authorizer)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,28 +1,22 @@
-#!/usr/bin/env python3
 """Consumer groups of KIP-848 with confluent-kafka on three brokers: the time to a stable assignment, migration from and to the
 classic protocol, churn while coordinators are killed, and the cost of a very large group.
 
-usage: build/zoo/venv/bin/python tests/e2e/protocol/test_consumer_groups.py [--long] [PART...]
-
---long: 50 members under churn instead of 8, 900 partitions instead of 90, 10,000 members instead of 200.
+The long form has 50 members under churn instead of 8, 900 partitions instead of 90, 10,000 members instead of 200.
 """
 
-import concurrent.futures
+
 import random
-import shutil
-import sys
-import tempfile
 import threading
 import time
 
+import pytest
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 
-from cluster_under_test import ADMIN, Cluster, Loopback
-from groups import NO_TAGS, Asker, FlexibleReader, compact, compact_array
-from harness import OFFSET_COMMIT, OFFSET_FETCH, Checks, eventually, i8, i32, i64
+from lib.cluster_under_test import ADMIN
+from lib.flexible import NO_TAGS, Asker, FlexibleReader, compact, compact_array
+from lib.harness import OFFSET_COMMIT, OFFSET_FETCH, eventually, i8, i32, i64
 
-LONG = "--long" in sys.argv
 CONSUMER_GROUP_HEARTBEAT = 68
 NULL = b"\0"
 
@@ -65,15 +59,15 @@ class Group:
             return None
         return found.type.name, found.state.name, len(found.members)
 
-    def settles(self, checks, what, kind="CONSUMER"):
+    def settles(self, what, kind="CONSUMER"):
         stable = eventually(lambda: self.balanced() and self.state() == (kind, "STABLE", len(self.members)), 70)
-        checks.that(f"{self.name}: {what}", stable, "" if stable else f"{self.state()} {[len(m.owned) for m in self.members]}")
+        assert stable, f'{self.name}: {what}: {self.state()} {[len(m.owned) for m in self.members]}'
 
-    def finish(self, checks):
+    def finish(self):
         self.remove(*self.members)
-        checks.equal(f"{self.name}: no second owner, no lost commit, no fenced member", self.problems[:5], [])
+        assert self.problems[:5] == [], f"{self.name}: no second owner, no lost commit, no fenced member"
         if self.commits:
-            checks.that(f"{self.name}: new owners have checked commits", self.handovers > 0)
+            assert self.handovers > 0, f"{self.name}: new owners have checked commits"
 
 
 class Member(threading.Thread):
@@ -132,52 +126,52 @@ class Member(threading.Thread):
         self.consumer.close()
 
 
-def joining(checks, cluster):
-    group = Group(cluster, "joining", 900 if LONG else 90, commits=False)
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])])
+def test_joining(cluster, long):
+    group = Group(cluster, "joining", 900 if long else 90, commits=False)
     group.add(subscription="^join.*")
-    group.settles(checks, "a regular expression")
+    group.settles("a regular expression")
     for _ in range(9):
-        time.sleep(0.3 if LONG else 0)
+        time.sleep(0.3 if long else 0)
         began = time.monotonic()
         group.add()
-    group.settles(checks, "ten members")
+    group.settles("ten members")
     print(f"# 10 consumers, {group.partitions} partitions: stable {time.monotonic() - began:.2f} s after the last join")
-    group.finish(checks)
+    group.finish()
 
 
-def migrate(checks, cluster, assignor):
+@pytest.mark.parametrize("assignor", ["range", "cooperative-sticky"])
+def test_migration(cluster, assignor):
     group = Group(cluster, f"migration-{assignor}", 12)
     classic = {"group.protocol": "classic", "partition.assignment.strategy": assignor, "heartbeat.interval.ms": 200}
     old = [group.add(classic), group.add(classic)]
-    group.settles(checks, "classic members", "CLASSIC")
+    group.settles("classic members", "CLASSIC")
     new = group.add()
-    group.settles(checks, "a new member upgrades the group")
+    group.settles("a new member upgrades the group")
     group.remove(*old)
-    group.settles(checks, "the classic members have left")
+    group.settles("the classic members have left")
     group.add(classic)
     group.add(classic)
-    group.settles(checks, "classic members join the consumer group")
+    group.settles("classic members join the consumer group")
     group.remove(new)
-    group.settles(checks, "the group is classic again", "CLASSIC")
-    group.finish(checks)
+    group.settles("the group is classic again", "CLASSIC")
+    group.finish()
 
 
-def migration(checks, cluster):
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        list(pool.map(lambda assignor: migrate(checks, cluster, assignor), ("range", "cooperative-sticky")))
 
 
 def coordinator_of(cluster, name):
     return eventually(lambda: cluster.nodes.get(cluster.nodes[1].coordinator(name)[1]))
 
 
-def churn(checks, cluster):
-    size, kills = (50, 8) if LONG else (8, 1)
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])])
+def test_churn(cluster, long):
+    size, kills = (50, 8) if long else (8, 1)
     dice = random.Random(1)
     group = Group(cluster, "churn", 2 * size + 3)
     for _ in range(size):
         group.add()
-    group.settles(checks, f"{size} members")
+    group.settles(f"{size} members")
     for _ in range(kills):
         group.remove(*dice.sample(group.members, size // 4))
         while len(group.members) < size:
@@ -191,11 +185,11 @@ def churn(checks, cluster):
         node.kill()
         follower.resume()
         before = group.commit_count
-        checks.that("churn: commits continue", eventually(lambda: group.commit_count > before + 2 * size, 60))
+        assert eventually(lambda: group.commit_count > before + 2 * size, 60), "churn: commits continue"
         node.start()
         cluster.wait_full("__consumer_offsets")
-    group.settles(checks, "after the faults")
-    group.finish(checks)
+    group.settles("after the faults")
+    group.finish()
     print(f"# {size} members, {kills} coordinators killed: {group.commit_count} commits, {group.handovers} checked by a new owner")
 
 
@@ -234,7 +228,7 @@ def connect_to_coordinator(cluster, name):
     return node, connection
 
 
-def topic_ids(checks, cluster):
+def test_topic_ids(cluster):
     cluster.create("ids", 1)
     member, unknown = RawMember("ids", 0), [b"\7" * 16, b"\6" * 16]
     with connect_to_coordinator(cluster, "ids")[1] as c:
@@ -244,17 +238,15 @@ def topic_ids(checks, cluster):
         r = c.flexible(OFFSET_COMMIT, 10, compact("ids") + i32(member.epoch) + compact(member.id) + NULL
                        + compact_array([topic + offsets + NO_TAGS for topic in (known, *unknown)]) + NO_TAGS)
         r.i32()
-        checks.equal("OffsetCommit 10", dict(r.array(lambda: (r.take(16), dict(r.array(lambda: (r.i32(), r.i16())))))),
-                     {known: {0: 0, 1: 3}, **{topic: {0: 100, 1: 100} for topic in unknown}})
+        assert dict(r.array(lambda: (r.take(16), dict(r.array(lambda: (r.i32(), r.i16())))))) == {known: {0: 0, 1: 3}, **{topic: {0: 100, 1: 100} for topic in unknown}}, "OffsetCommit 10"
 
         def fetch(topics):
             r = c.flexible(OFFSET_FETCH, 10, compact_array([compact("ids") + NULL + i32(-1) + topics + NO_TAGS]) + i8(0) + NO_TAGS)
             r.i32(), r.uvarint(), r.text()
             return dict(r.array(lambda: (r.take(16), r.array(lambda: (r.i32(), r.i64(), r.i32(), r.text(), r.i16())))))
         stored = {known: [(0, 7, -1, "", 0)]}
-        checks.equal("OffsetFetch 10 of all topics", fetch(NULL), stored)
-        checks.equal("OffsetFetch 10", fetch(compact_array([topic + compact_array([i32(0)]) + NO_TAGS for topic in (known, *unknown)])),
-                     {**stored, **{topic: [(0, -1, -1, "", 100)] for topic in unknown}})
+        assert fetch(NULL) == stored, "OffsetFetch 10 of all topics"
+        assert fetch(compact_array([topic + compact_array([i32(0)]) + NO_TAGS for topic in (known, *unknown)])) == {**stored, **{topic: [(0, -1, -1, "", 100)] for topic in unknown}}, "OffsetFetch 10"
 
 
 def beat_all(connection, members):
@@ -268,20 +260,19 @@ def beat_all(connection, members):
     return same
 
 
-def large_group(checks, cluster):
-    size, partitions, interval = (10_000, 1_000, 5_000) if LONG else (200, 20, 2_000)
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])])
+def test_large_group(cluster, long):
+    size, partitions, interval = (10_000, 1_000, 5_000) if long else (200, 20, 2_000)
     cluster.create("large", partitions)
     members = [RawMember("large", number) for number in range(size)]
     node, connection = connect_to_coordinator(cluster, "large")
-    time.sleep(3 if LONG else 0)  # the new replicas start
+    time.sleep(3 if long else 0)  # the new replicas start
     with connection as c:
         memory, cpu = node.memory_mb(), node.cpu_seconds()
-        checks.that("large: all members reach the last epoch",
-                    eventually(lambda: beat_all(c, members) and {m.epoch for m in members} == {size + 1}, 120, 0.2))
-        checks.equal("large: each partition has one owner", sorted(p for m in members for _, numbers in m.owned for p in numbers),
-                     list(range(partitions)))
-        checks.equal("large: the heartbeat interval", list({m.interval for m in members}), [interval])
-        if not LONG:
+        assert eventually(lambda: beat_all(c, members) and {m.epoch for m in members} == {size + 1}, 120, 0.2), "large: all members reach the last epoch"
+        assert sorted(p for m in members for _, numbers in m.owned for p in numbers) == list(range(partitions)), "large: each partition has one owner"
+        assert list({m.interval for m in members}) == [interval], "large: the heartbeat interval"
+        if not long:
             return
         print(f"# {size} members join: {node.cpu_seconds() - cpu:.2f} s of CPU, {node.memory_mb() - memory:.1f} MB on the coordinator")
         cpu, began = node.cpu_seconds(), time.monotonic()
@@ -292,32 +283,5 @@ def large_group(checks, cluster):
         print(f"# {2 * size / seconds:.0f} heartbeats a second: the coordinator's process uses {100 * cpu / seconds:.1f} % of a core")
 
 
-def main():
-    checks = Checks()
-    chosen = [word for word in sys.argv[1:] if not word.startswith("--")]
-    folder = tempfile.mkdtemp(prefix="consumer-groups-")
-    cluster = Cluster(folder, Loopback())
-    try:
-        cluster.start()
-        checks.that("the cluster starts", cluster.ready())
-
-        def run(part):
-            if not chosen or part.__name__ in chosen:
-                with checks.group(part.__name__):
-                    part(checks, cluster)
-        run(topic_ids)
-        run(churn)
-        # The long form measures times, so its parts run one after the other.
-        with concurrent.futures.ThreadPoolExecutor(1 if LONG else 3) as pool:
-            list(pool.map(run, (migration, joining, large_group)))
-    finally:
-        cluster.stop()
-    if checks.failed:
-        print(f"# kept {folder}")
-    else:
-        shutil.rmtree(folder)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

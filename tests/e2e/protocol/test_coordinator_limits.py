@@ -1,23 +1,22 @@
-#!/usr/bin/env python3
 """One user fills each table of the coordinators and of the sessions, as far as the broker lets it, and a second user must still be
 served. The limits have their defaults, except for the number of share sessions and of metric series.
 """
 
+
 import pathlib
 import re
-import tempfile
 import uuid
 
-from authorization import MECHANISM, PASSWORD
-from authorization_rows import streams_join
-from harness import Broker, Checks, Connection, free_ports
-from logins import log_in
-from messages import ask, errors
+import pytest
+
+from lib.authorization_rows import MECHANISM, PASSWORD, streams_join
+from lib.harness import Broker, Connection, assert_becomes, free_ports
+from lib.logins import log_in
+from lib.messages import ask, errors
 
 POLICY_VIOLATION, MEMBER_ID_REQUIRED, SHARE_SESSION_NOT_FOUND, SHARE_SESSION_LIMIT_REACHED = 44, 79, 122, 133
 SHARE_BYTES = 32 << 20  # half of group.coordinator.max.bytes, and of transaction.coordinator.max.bytes
 LONG = "x" * 32_000
-checks = Checks()
 
 
 class Server(Broker):
@@ -39,6 +38,12 @@ class Server(Broker):
             log_in(getattr(self, name), MECHANISM, name, PASSWORD)
         self.ann.create_topic("t", 20)
         return self
+
+
+@pytest.fixture
+def server(folder):
+    with Server(folder, "broker") as started:
+        yield started.start()
 
 
 def refusal(c, api, version, **fields):
@@ -76,7 +81,7 @@ def fill(server, add):
     """Ann adds entries with long ids. Returns how many were accepted."""
     for count in range(1 + SHARE_BYTES // len(LONG)):
         if error := add(server.ann, f"{count:04}{LONG}"):
-            checks.equal(f"{add.__name__}: a user is refused after {count} entries", (error, count > 0), (POLICY_VIOLATION, True))
+            assert (error, count > 0) == (POLICY_VIOLATION, True), f"{add.__name__}: a user is refused after {count} entries"
             return count
         if server.memory_mb() > 300:
             break
@@ -87,38 +92,37 @@ def metric(server, name):
     return sum(map(float, re.findall(rf"(?m)^{name}\S* (\S+)$", server.get("/metrics")[1])))
 
 
-def check_table(server, add):
+@pytest.mark.parametrize("add", [commit, classic_member, consumer_member, share_member, streams_member, transactional_id])
+def test_one_user_cannot_fill_a_table(server, add):
     before = server.memory_mb()
     count = fill(server, add)
     print(f"# memory grew by {server.memory_mb() - before:.0f} MiB")
-    checks.equal("another user is served", [add(server.bob, name) for name in ("billing-1", "bob" + LONG)], [0, 0])
-    checks.that("the log names the setting", "coordinator.max.bytes" in server.log())
+    assert [add(server.bob, name) for name in ("billing-1", "bob" + LONG)] == [0, 0], "another user is served"
+    assert "coordinator.max.bytes" in server.log(), "the log names the setting"
     if add not in (commit, transactional_id):
         return
-    checks.equal("the first user's entries still work", add(server.ann, f"0000{LONG}"), 0)
-    checks.that("metrics", 0.95 < metric(server, "millrace_coordinator_used_bytes") / SHARE_BYTES < 1.1
-                and metric(server, "millrace_coordinator_limit_refusals_total") == 1)
+    assert add(server.ann, f"0000{LONG}") == 0, "the first user's entries still work"
+    assert (0.95 < metric(server, "millrace_coordinator_used_bytes") / SHARE_BYTES < 1.1
+                and metric(server, "millrace_coordinator_limit_refusals_total") == 1), "metrics"
     server.stop()
     server.start()
-    checks.equal("a restart gives no new share", [add(c, f"{count:04}{LONG}") for c in (server.ann, server.bob)], [POLICY_VIOLATION, 0])
+    assert [add(c, f"{count:04}{LONG}") for c in (server.ann, server.bob)] == [POLICY_VIOLATION, 0], "a restart gives no new share"
     key = f"{'group' if add is commit else 'transaction'}.coordinator.max.bytes"
-    checks.equal(f"{key} is raised", server.ann.alter_config("", {key: str(4 * SHARE_BYTES)}, kind=4), 0)
-    checks.becomes("and gives room", lambda: add(server.ann, "more" + LONG), 0)
+    assert server.ann.alter_config("", {key: str(4 * SHARE_BYTES)}, kind=4) == 0, f"{key} is raised"
+    assert_becomes(lambda: add(server.ann, "more" + LONG), 0, "and gives room")
 
 
-def check_share_sessions(server):
+def test_share_sessions(server):
     def fetch(c, member, epoch=0, partitions=0):
         return ask(c, "ShareFetch", 1, GroupId="absent", MemberId=member, ShareSessionEpoch=epoch,
                    Topics=[dict(TopicId=uuid.uuid4().bytes, Partitions=[dict(PartitionIndex=p) for p in range(partitions)])])["ErrorCode"]
-    checks.equal("the partitions of a user's share sessions are limited",
-                 [fetch(server.ann, f"large{i}", partitions=20_000) for i in range(4)], [0, 0, 0, SHARE_SESSION_LIMIT_REACHED])
-    checks.equal("a user alone gets all sessions", [fetch(server.ann, f"small{i}") for i in range(4)], [0, 0, 0, SHARE_SESSION_LIMIT_REACHED])
-    checks.equal("a second user gets half of them", [fetch(server.bob, f"bob{i}", partitions=100) for i in range(4)],
-                 [0, 0, 0, SHARE_SESSION_LIMIT_REACHED])
-    checks.equal("an evicted session is not found", fetch(server.ann, "large0", 1), SHARE_SESSION_NOT_FOUND)
+    assert [fetch(server.ann, f"large{i}", partitions=20_000) for i in range(4)] == [0, 0, 0, SHARE_SESSION_LIMIT_REACHED], "the partitions of a user's share sessions are limited"
+    assert [fetch(server.ann, f"small{i}") for i in range(4)] == [0, 0, 0, SHARE_SESSION_LIMIT_REACHED], "a user alone gets all sessions"
+    assert [fetch(server.bob, f"bob{i}", partitions=100) for i in range(4)] == [0, 0, 0, SHARE_SESSION_LIMIT_REACHED], "a second user gets half of them"
+    assert fetch(server.ann, "large0", 1) == SHARE_SESSION_NOT_FOUND, "an evicted session is not found"
 
 
-def check_client_metrics(server):
+def test_client_metrics(server):
     def push(c):  # one gauge, "a", in OTLP
         own = ask(c, "GetTelemetrySubscriptions", 0)
         return ask(c, "PushTelemetry", 0, ClientInstanceId=own["ClientInstanceId"], SubscriptionId=own["SubscriptionId"],
@@ -126,20 +130,8 @@ def check_client_metrics(server):
     server.ann.alter_config("all", {"metrics": "*"}, kind=16)
     assert {push(c) for c in (server.ann, server.bob) for _ in range(12)} == {0}
     text = server.get("/metrics")[1]
-    checks.equal("two users share the series of client metrics",
-                 [len(re.findall(f'(?m)^millrace_client_metric.*user="{user}"', text)) for user in ("ann", "bob")], [5, 5])
+    assert [len(re.findall(f'(?m)^millrace_client_metric.*user="{user}"', text)) for user in ("ann", "bob")] == [5, 5], "two users share the series of client metrics"
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="limits-") as folder:
-        for add in commit, classic_member, consumer_member, share_member, streams_member, transactional_id:
-            with checks.group(add.__name__), Server(folder, add.__name__) as server:
-                check_table(server.start(), add)
-        for check in check_share_sessions, check_client_metrics:
-            with checks.group(check.__name__), Server(folder, check.__name__) as server:
-                check(server.start())
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

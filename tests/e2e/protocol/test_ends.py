@@ -1,22 +1,14 @@
-#!/usr/bin/env python3
 """A record that was acknowledged is there for whoever asks next, whatever its acks.
-
-usage: tests/e2e/protocol/test_ends.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 After acks=1: the end of the log, look-ups by time, DeleteRecords; on one broker and with three replicas. acks=all without time
 for other replicas.
 """
 
-import pathlib
-import sys
-import tempfile
+
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from cluster_under_test import Cluster, Loopback  # noqa: E402
-from harness import Broker, Checks, Connection, array, batch, eventually, i32, i64, text  # noqa: E402
+from lib.harness import array, batch, eventually, i32, i64, text
 
-checks = Checks()
 DELETE_RECORDS = 21
 LATEST = -1
 ROUNDS = 30
@@ -47,48 +39,33 @@ def write_and_ask(c, topic):
     return wrong
 
 
-def alone(folder):
-    with Broker(folder).start() as broker, Connection(broker.port) as c:
+def test_one_broker(broker):
+    with broker.connect() as c:
         for name in ("ends", "deleted", "hasty"):
-            checks.equal(f"{name}: made", c.create_topic(name), 0)
+            assert c.create_topic(name) == 0, f"{name}: made"
         for what, found in write_and_ask(c, "ends").items():
-            checks.equal(f"after acks=1: {what}", found, [])
+            assert found == [], f"after acks=1: {what}"
         refused = []
         for n in range(1, ROUNDS + 1):
             c.produce("deleted", batch([b"x"]), acks=1)
             answer = delete_records(c, "deleted", n if n % 2 else -1)
             if answer != (0, n):
                 refused.append((n, answer))
-        checks.equal("after acks=1: records can be deleted", refused, [])
+        assert refused == [], "after acks=1: records can be deleted"
         errors = [c.produce("hasty", batch([b"%d" % n]), timeout=0)[:2] for n in range(10)]
-        checks.equal("acks=all with timeout_ms=0 stores records, once", errors, [(0, n) for n in range(10)])
+        assert errors == [(0, n) for n in range(10)], "acks=all with timeout_ms=0 stores records, once"
 
 
-def replicated(folder):
-    cluster = Cluster(folder, Loopback())
-    try:
-        cluster.start()
-        node = cluster.nodes[1]
-        checks.that("three brokers serve", eventually(lambda: all(n.healthy() for n in cluster.nodes.values()) and len(
-            node.tries(lambda: node.metadata([])["brokers"]) or []) == 3, 30, 0.1))
-        checks.equal("a topic with three replicas", node.create("ends", 1, 3), 0)
-        leader = eventually(lambda: cluster.nodes.get(node.leaders("ends").get(0)))
-        with leader.connect() as c:
-            for what, found in write_and_ask(c, "ends").items():
-                checks.equal(f"three replicas, after acks=1: {what}", found, [])
-    finally:
-        cluster.stop()
+def test_three_replicas(cluster):
+    node = cluster.nodes[1]
+    assert (eventually(lambda: all(n.healthy() for n in cluster.nodes.values()) and len(
+        node.tries(lambda: node.metadata([])["brokers"]) or []) == 3, 30, 0.1)), "three brokers serve"
+    assert node.create("ends", 1, 3) == 0, "a topic with three replicas"
+    leader = eventually(lambda: cluster.nodes.get(node.leaders("ends").get(0)))
+    with leader.connect() as c:
+        for what, found in write_and_ask(c, "ends").items():
+            assert found == [], f"three replicas, after acks=1: {what}"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        with checks.group("one broker"):
-            alone(folder)
-    with tempfile.TemporaryDirectory() as folder:
-        with checks.group("three brokers"):
-            replicated(folder)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,14 +1,12 @@
-#!/usr/bin/env python3
 """Two instances of an application copy a topic in transactions of 750 records (tests/zoo, "Copiers"), while they and the brokers
 are killed. A read_committed consumer must find every record exactly once and in order, and no transaction may stay open.
 
 Each transaction writes to all partitions of the output. Each fault hits while a transaction is open or being committed.
-With --long each client copies 100,000 records under 14 faults, once with each group protocol; otherwise 9,000 under 2 faults.
-Runs with the Python that has confluent-kafka, after tests/zoo/run --install-only.
+In the long form each client copies 100,000 records under 14 faults, once with each group protocol; otherwise 9,000 under 2 faults.
 """
 
+
 import collections
-import pathlib
 import random
 import re
 import select
@@ -17,13 +15,12 @@ import subprocess
 import sys
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-from confluent_kafka import Producer  # noqa: E402
-from harness import eventually  # noqa: E402
-from rolling import SOURCES, ZOO, java  # noqa: E402
-from scenarios import parse, parser_of, run_scenarios  # noqa: E402
+import pytest
+from confluent_kafka import Producer
 
-SCENARIOS = ("java", "librdkafka", "franz_go")
+from lib import zoo
+from lib.harness import eventually
+
 PARTITIONS, TRANSACTION_RECORDS = 6, 750
 SESSION_SECONDS = 6  # the copiers use the same with the classic protocol
 SETTINGS = ["transaction.state.log.num.partitions=4", f"group.consumer.session.timeout.ms={SESSION_SECONDS * 1000}",
@@ -136,30 +133,21 @@ class Faults:
         self.repair()
 
 
-class Run:
-    def __init__(self, arguments, checks, cluster):
-        self.long, self.checks, self.cluster = arguments.long, checks, cluster
-        self.dice, self.records = random.Random(arguments.seed), 100_000 if self.long else 9_000
-        checks.equal("the input topic", cluster.create("input", PARTITIONS), None)
+class Copying:
+    def __init__(self, cluster, long, seed):
+        self.long, self.cluster = long, cluster
+        self.dice, self.records = random.Random(seed), 100_000 if self.long else 9_000
+        assert cluster.create("input", PARTITIONS) is None, "the input topic"
         producer = Producer({"bootstrap.servers": cluster.servers, "queue.buffering.max.messages": self.records,
                              "max.in.flight": 1})
         for n in range(self.records):
             producer.produce("input", str(n), str(output_partition(n)), n % PARTITIONS)
-        checks.equal("the input is written", producer.flush(60), 0)
-
-    def java(self):
-        self.copy_with("java", java("clients-4", "Copier"))
-
-    def librdkafka(self):
-        self.copy_with("librdkafka", [sys.executable, SOURCES / "python/copier_confluent.py"])
-
-    def franz_go(self):
-        self.copy_with("franz-go", [ZOO / "go/franz-copier"])
+        assert producer.flush(60) == 0, "the input is written"
 
     def copy_with(self, client, program):
         for protocol in ("classic", "consumer") if self.long else ("classic",):
             output = f"{client}-{protocol}"  # also the name of the group
-            self.checks.equal(f"{output}: a topic", self.cluster.create(output, PARTITIONS), None)
+            assert self.cluster.create(output, PARTITIONS) is None, f"{output}: a topic"
             errors = self.cluster.folder / f"{output}.stderr"
             copiers = [Copier(name, [*program, self.cluster.servers, "input", output, name, protocol, str(TRANSACTION_RECORDS)], errors)
                        for name in (f"{output}-1", f"{output}-2")]
@@ -209,28 +197,26 @@ class Run:
     def judge(self, output, errors):
         got = self.read(output, "--read-committed")
         found, wanted = collections.Counter(got), collections.Counter(range(self.records))
-        self.checks.equal(f"{output}: lost records", sorted(wanted - found)[:10], [])
-        self.checks.equal(f"{output}: repeated records", sorted(found - wanted)[:10], [])
+        assert sorted(wanted - found)[:10] == [], f"{output}: lost records"
+        assert sorted(found - wanted)[:10] == [], f"{output}: repeated records"
         routes = collections.defaultdict(list)
         for n in got:
             routes[n % PARTITIONS, output_partition(n)].append(n)
-        self.checks.that(f"{output}: the order is kept", all(route == sorted(route) for route in routes.values()))
+        assert all(route == sorted(route) for route in routes.values()), f"{output}: the order is kept"
         aborted = len(self.read(output)) - len(got)
-        self.checks.that(f"{output}: the faults aborted transactions", aborted > 0)
-        self.checks.equal(f"{output}: hanging transactions", self.cluster.asked("transaction", "find-hanging"), [])
-        self.checks.equal(f"{output}: unexpected errors", [e for e in errors if not re.search(EXPECTED_ERRORS, e)], [])
+        assert aborted > 0, f"{output}: the faults aborted transactions"
+        assert self.cluster.asked("transaction", "find-hanging") == [], f"{output}: hanging transactions"
+        assert [e for e in errors if not re.search(EXPECTED_ERRORS, e)] == [], f"{output}: unexpected errors"
         expected = collections.Counter(name for e in errors for name in re.findall(EXPECTED_ERRORS, e)[:1])
         print(f"# {output}: {len(got)} records committed, {aborted} aborted; expected errors: {dict(expected)}", flush=True)
 
 
-def main():
-    parser = parser_of(__doc__, SCENARIOS)
-    parser.add_argument("--long", action="store_true", help="the full size, all faults and both group protocols")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="of the delays before the kills")
-    parser.set_defaults(loopback=True, set=SETTINGS)
-    arguments = parse(parser, SCENARIOS)
-    run_scenarios("exactly-once", arguments, arguments.scenarios or SCENARIOS, Run, f"seed {arguments.seed}, ")
+COPIERS = {"java-4": zoo.java_command("clients-4", "Copier"), "confluent": [sys.executable, zoo.SOURCES / "python/copier_confluent.py"],
+    "franz-go": [zoo.BUILD / "go/franz-copier"]}
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.settings(*SETTINGS)
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_cluster, pytest.mark.timeout(1800)])])
+@pytest.mark.parametrize("client", ["confluent", *(pytest.param(name, marks=[pytest.mark.zoo, pytest.mark.clients(name)]) for name in ("java-4", "franz-go"))])
+def test_copying_under_faults(cluster, client, long, seed):
+    Copying(cluster, long, seed).copy_with(client, COPIERS[client])

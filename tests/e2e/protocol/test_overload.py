@@ -1,35 +1,33 @@
-#!/usr/bin/env python3
 """What hostile clients cost a broker: requests of many small elements, highly compressed batches, connections that do not log in,
 idle connections, and a flood of new and slow ones. docs/quotas.md has the figures.
 
-    build/zoo/venv/bin/python tests/e2e/protocol/test_overload.py [--long] [PART...]
-
---long uses the full sizes, and also judges CPU time and latency. It needs 20,000 file descriptors and a quiet machine.
+The long form has the full sizes, and also judges CPU time and latency. It needs 20,000 file descriptors and a quiet machine.
 """
+
 
 import contextlib
 import gzip
 import mmap
 import multiprocessing
-import resource
 import socket
 import struct
 import subprocess
-import sys
-import tempfile
 import time
 
 import lz4.frame
+import pytest
 import zstandard
 from kafka.codec import snappy_encode
 
-from certificates import Authority
-from harness import API_VERSIONS, ROOT, Broker, Checks, Connection, batch, eventually, free_ports, i32, record
-from messages import APIS, Codec, ask, send
+from lib.certificates import Authority
+from lib.harness import API_VERSIONS, ROOT, Broker, Connection, batch, eventually, free_ports, i32, record
+from lib.messages import APIS, Codec, ask, send
 
-LONG = "--long" in sys.argv
 KIB, MIB = 1 << 10, 1 << 20
-checks = Checks()
+
+pytestmark = [pytest.mark.usefixtures("many_descriptors"), pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")]
+
+
 
 
 class Heap:
@@ -67,7 +65,8 @@ def dense_requests(api, version, size):
     return starts("", b"\0" * codec.flexible)
 
 
-def decoding(folder):
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.speed, pytest.mark.timeout(1800), pytest.mark.alone])])
+def test_decoding(folder, long):
     """The requests end with a malformed byte, so no handler runs: this is the memory before authorization."""
     with Broker(folder, "decoding", settings=["loops=1"]) as broker:
         heap = Heap(broker)
@@ -80,20 +79,20 @@ def decoding(folder):
         with broker.connect(30) as c:
             served = {a["ApiKey"]: a["MaxVersion"] for a in ask(c, "ApiVersions", 0)["ApiKeys"]}
             names = [{"Name": str(i)} for i in range(20_000)]
-            checks.equal("a request for 20,000 short names is served",
-                         len(ask(c, "Metadata", 12, Topics=names, AllowAutoTopicCreation=False)["Topics"]), len(names))
-        for size in (8 * KIB, 200 * KIB, 2 * MIB) if LONG else (200 * KIB,):
+            assert len(ask(c, "Metadata", 12, Topics=names, AllowAutoTopicCreation=False)["Topics"]) == len(names), "a request for 20,000 short names is served"
+        for size in (8 * KIB, 200 * KIB, 2 * MIB) if long else (200 * KIB,):
             refused(3, 12, b"\0" + b"\x80" * size)  # the loop's receive buffers exist now
             peaks = [(heap.peak_during(lambda: refused(api.key, served[api.key], body)), f"{api.name}.{name}")
                      for api in APIS.values() if api.key in served and Codec(api, "request", served[api.key]).flexible
                      for name, body in dense_requests(api, served[api.key], size)]
             peak, name = max(peaks)
-            checks.that(f"{len(peaks)} kinds of requests of {size // KIB} KiB take at most {peak // KIB} KiB, {peak / size:.1f} times "
-                        f"their size ({name})", peak <= max(MIB, 8 * size) + MIB)  # with a receive buffer of another size
+            assert peak <= max(MIB, 8 * size) + MIB, (f"{len(peaks)} kinds of requests of {size // KIB} KiB take at most {peak // KIB} KiB, {peak / size:.1f} times "
+                        f"their size ({name})")  # with a receive buffer of another size
 
 
-def compression(folder):
-    size = (90 if LONG else 16) * MIB
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.speed, pytest.mark.timeout(1800), pytest.mark.alone])])
+def test_compression(folder, long):
+    size = (90 if long else 16) * MIB
     codecs = {"gzip": gzip.compress, "snappy": snappy_encode, "lz4": lambda data: lz4.frame.compress(data, block_linked=False),
               "zstd": zstandard.compress}
     with Broker(folder, "compression", settings=["loops=1", "message.max.bytes=8000000"]) as broker:
@@ -105,18 +104,17 @@ def compression(folder):
             c.create_topic("t")
             for number, (name, compress) in enumerate(codecs.items(), 1):
                 produce(batch([0], attributes=number, records=compress(record(bytes(1000)))))  # creates the loop's buffer and context
-                for count in (1, 1000) if LONG else (1,):
+                for count in (1, 1000) if long else (1,):
                     records = b"".join(record(bytes(size // count), None, i) for i in range(count))
                     data = batch(range(count), attributes=number, records=compress(records))
                     produce(data, "absent")
                     receiving = heap.peak_during(lambda: produce(data, "absent"))
                     peak = max(heap.peak_during(lambda: produce(data)) - receiving, 0)
                     window = 2 * MIB if name == "zstd" else 0  # the producer chooses it; this is that of the default level
-                    checks.that(f"{name}, {size // len(data)}:1, {size // MIB} MiB in {count} record(s): {peak // KIB} KiB more",
-                                peak <= (1 if LONG else 3) * MIB + window)
+                    assert peak <= (1 if long else 3) * MIB + window, f"{name}, {size // len(data)}:1, {size // MIB} MiB in {count} record(s): {peak // KIB} KiB more"
 
 
-def before_login(folder):
+def test_before_login(folder):
     ca, count = Authority(folder), 200
     plain, secure = free_ports(2)
     with Broker(folder, "login", settings=["loops=1", "sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.login.timeout.ms=120000",
@@ -132,11 +130,12 @@ def before_login(folder):
                     c.receive()
                 assert broker.answers() and broker.answers()
             each = heap.peak_during(hold) / count
-            checks.that(f"a {name} connection that has not logged in: {each / KIB:.0f} KiB", 60 * KIB <= each <= 128 * KIB)
+            assert 60 * KIB <= each <= 128 * KIB, f"a {name} connection that has not logged in: {each / KIB:.0f} KiB"
 
 
-def idle(folder):
-    ca, count = Authority(folder), 10_000 if LONG else 400
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.speed, pytest.mark.timeout(1800), pytest.mark.alone])])
+def test_idle(folder, long):
+    ca, count = Authority(folder), 10_000 if long else 400
     for name, bytes_max in (("PLAINTEXT", 100 * MIB / 10_000), ("SSL", 400 * MIB / 10_000)):
         with Broker(folder, name, settings=["loops=2"]) as broker, contextlib.ExitStack() as held:
             if name == "SSL":
@@ -146,12 +145,12 @@ def idle(folder):
             for _ in range(count):
                 held.enter_context(broker.connect()).request(API_VERSIONS, 0)
             grown = broker.memory_mb("RssAnon") - before
-            checks.that(f"{count} idle {name} connections: {grown:.1f} MiB", grown * MIB <= bytes_max * count)
-            if LONG:
+            assert grown * MIB <= bytes_max * count, f"{count} idle {name} connections: {grown:.1f} MiB"
+            if long:
                 before = broker.cpu_seconds()
                 time.sleep(10)
                 percent = (broker.cpu_seconds() - before) * 10
-                checks.that(f"and {percent:.1f} % of a core", percent <= 2)
+                assert percent <= 2, f"and {percent:.1f} % of a core"
 
 
 def attack(port, seconds, slow_count, made):
@@ -176,8 +175,9 @@ def attack(port, seconds, slow_count, made):
                 slow[made.value % 2000].send(b"\0")
 
 
-def flood(folder):
-    seconds, slow, descriptors = (60, 1000, 8192) if LONG else (1, 200, 1024)
+@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.speed, pytest.mark.timeout(1800), pytest.mark.alone])])
+def test_flood(folder, long):
+    seconds, slow, descriptors = (60, 1000, 8192) if long else (1, 200, 1024)
     data = batch([bytes(1000)])
     with Broker(folder, "flood") as broker:
         with broker.start(prefix=["prlimit", f"--nofile={descriptors}"]).connect(30) as c:
@@ -200,26 +200,15 @@ def flood(folder):
             attacker.start()
             during = p99_ms(attacker.is_alive)
             ended = time.monotonic()
-            served = eventually(broker.answers, 5 if LONG else 30)
-            checks.that(f"after {made.value} connections and {slow} slow clients, a new client is served in "
-                        f"{time.monotonic() - ended:.2f} s", served and attacker.exitcode == 0)
-            checks.that("the limit of connections was reached", "max.connections is reached" in broker.log())
-            if LONG:
-                checks.that("the file descriptors did not run out", "not accepted for now" not in broker.log())
+            served = eventually(broker.answers, 5 if long else 30)
+            assert served and attacker.exitcode == 0, (f"after {made.value} connections and {slow} slow clients, a new client is served in "
+                        f"{time.monotonic() - ended:.2f} s")
+            assert "max.connections is reached" in broker.log(), "the limit of connections was reached"
+            if long:
+                assert "not accepted for now" not in broker.log(), "the file descriptors did not run out"
                 after = calm(5)
-                checks.that(f"p99 of a producer: {before:.2f} ms before, {during:.2f} ms during, {after:.2f} ms after",
-                            max(during, after) <= 3 * before)
+                assert max(during, after) <= 3 * before, f"p99 of a producer: {before:.2f} ms before, {during:.2f} ms during, {after:.2f} ms after"
 
 
-def main():
-    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-    parts = [decoding, compression, before_login, idle, flood]
-    with tempfile.TemporaryDirectory(prefix="overload-") as folder:
-        for part in [p for p in parts if p.__name__ in sys.argv] or parts:
-            with checks.group(part.__name__):
-                part(folder)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,25 +1,46 @@
-#!/usr/bin/env python3
 """Transactions by raw requests, in both versions of the protocol: the answers of Apache Kafka 4.3.1 on one broker, the cases in
 which Millrace differs on purpose (docs/transactions.md), and the loss of a coordinator among three brokers.
 """
 
+
 import os
 import select
 import struct
-import tempfile
 import time
 
-from cluster_under_test import Cluster, Loopback
-from groups import NO_TAGS, Asker, compact, compact_array, uvarint
-from harness import (FETCH, FIND_COORDINATOR, INIT_PRODUCER_ID, LIST_OFFSETS, METADATA, OFFSET_FETCH, PRODUCE, Broker, Checks, array,
-                     batch, batches_of, eventually, i8, i16, i32, i64, text, values_of)
-from messages import ask, errors, receive, send
+import pytest
+
+from lib.flexible import NO_TAGS, Asker, compact, compact_array, uvarint
+from lib.harness import (
+    FETCH,
+    FIND_COORDINATOR,
+    INIT_PRODUCER_ID,
+    LIST_OFFSETS,
+    METADATA,
+    OFFSET_FETCH,
+    PRODUCE,
+    TRANSACTIONAL,
+    array,
+    batch,
+    batches_of,
+    eventually,
+    i8,
+    i16,
+    i32,
+    i64,
+    text,
+    values_of,
+)
+from lib.messages import ask, errors, receive, send
 
 ADD_PARTITIONS, ADD_OFFSETS, END_TXN, WRITE_MARKERS, TXN_OFFSET_COMMIT = range(24, 29)
 DESCRIBE_TRANSACTIONS, LIST_TRANSACTIONS = 65, 66
-TRANSACTIONAL, CONTROL = 0x10, 0x20
+CONTROL = 0x20
 
-checks = Checks()
+pytestmark = pytest.mark.settings("group.initial.rebalance.delay.ms=0")
+
+
+
 
 
 def structs(*items):
@@ -158,105 +179,109 @@ class Producer:
         return r.array(lambda: (r.i64(), partition_errors(r)))[0][1][0]
 
 
-def version_2(c):
+@pytest.fixture
+def c(broker):
+    with Client(broker.port) as client:
+        found = [client.once_loaded(lambda k=k: client.coordinator(f"g:{'A' * 22}:0", k))[0] for k in range(4)]
+        assert found == [0, 0, 0, 42], "one broker with default settings has all three types of coordinators"
+        yield client
+
+
+def test_version_2(c):
     p = Producer(c, "two")
-    checks.equal("three transactions", [(p.send(v), p.end(v != "b")) for v in "abc"], [(0, 0)] * 3)
-    checks.equal("the aborted one is not read", c.committed("two"), "ac")
-    checks.equal("each marker has the next epoch", c.epochs("two"), [0, 1, 1, 2, 2, 3])
+    assert [(p.send(v), p.end(v != "b")) for v in "abc"] == [(0, 0)] * 3, "three transactions"
+    assert c.committed("two") == "ac", "the aborted one is not read"
+    assert c.epochs("two") == [0, 1, 1, 2, 2, 3], "each marker has the next epoch"
     for v in "defgh":
         c.send(PRODUCE, 12, NO_TAGS + p.produce_body(v, compact("two")))
     for _ in "defgh":
         c.receive()
-    checks.equal("batches in flight keep their order", (p.end(), c.committed("two")), (0, "acdefgh"))
+    assert (p.end(), c.committed("two")) == (0, "acdefgh"), "batches in flight keep their order"
     p = Producer(c, "gap")
     p.sequences[0] = 5
-    checks.equal("a first batch with sequence 5 is refused, and the commit works", (p.send("a"), p.end()), (45, 0))
+    assert (p.send("a"), p.end()) == (45, 0), "a first batch with sequence 5 is refused, and the commit works"
     p = Producer(c, "deleted")
-    checks.equal("a topic is deleted in a transaction", (p.send("a"), c.delete_topic("deleted"), p.send("b"), p.end()), (0, 0, 100, 0))
-    checks.that("which completes", eventually(lambda: p.describe()[0] == "CompleteCommit"))
+    assert (p.send("a"), c.delete_topic("deleted"), p.send("b"), p.end()) == (0, 0, 100, 0), "a topic is deleted in a transaction"
+    assert eventually(lambda: p.describe()[0] == "CompleteCommit"), "which completes"
 
 
-def version_1(c):
+def test_version_1(c):
     p = Producer(c, "one")
-    checks.equal("one unknown topic: nothing is added", p.add("missing"), [55, 3])
-    checks.equal("Produce without AddPartitionsToTxn", [p.send("x", v) for v in (10, 11)], [48, 120])
-    checks.equal("two transactions", [(p.add(), p.send(v, 9), p.end(version=e)) for v, e in (("a", 1), ("b", 4))], [([0], 0, 0)] * 2)
-    checks.equal("the epoch stays", (c.committed("one"), c.epochs("one")), ("ab", [0] * 4))
-    checks.equal("a late batch opens no transaction", p.send("x", 10), 48)
+    assert p.add("missing") == [55, 3], "one unknown topic: nothing is added"
+    assert [p.send("x", v) for v in (10, 11)] == [48, 120], "Produce without AddPartitionsToTxn"
+    assert [(p.add(), p.send(v, 9), p.end(version=e)) for v, e in (("a", 1), ("b", 4))] == [([0], 0, 0)] * 2, "two transactions"
+    assert (c.committed("one"), c.epochs("one")) == ("ab", [0] * 4), "the epoch stays"
+    assert p.send("x", 10) == 48, "a late batch opens no transaction"
 
     def add(version, topic):
         return errors(ask(c, "AddPartitionsToTxn", version, Transactions=[dict(
             TransactionalId=p.name, ProducerId=p.id, ProducerEpoch=p.epoch, Topics=[dict(Name=topic, Partitions=[0])])]))
-    checks.equal("a client may use AddPartitionsToTxn 4 and 5",
-                 [(add(v, "one"), p.send("c", 9), p.end(v == 5, 4)) for v in (4, 5)], [(set(), 0, 0)] * 2)
-    checks.equal("and its transactions count", c.committed("one"), "abc")
+    assert [(add(v, "one"), p.send("c", 9), p.end(v == 5, 4)) for v in (4, 5)] == [(set(), 0, 0)] * 2, "a client may use AddPartitionsToTxn 4 and 5"
+    assert c.committed("one") == "abc", "and its transactions count"
     for topic in "__transaction_state", "__share_group_state", "__consumer_offsets":
-        checks.equal(f"{topic} cannot be added", (p.add(topic), add(5, topic)), ([55, 29], {29}))
+        assert (p.add(topic), add(5, topic)) == ([55, 29], {29}), f"{topic} cannot be added"
 
 
-def fencing(c):
-    checks.equal("wrong timeouts and ids", [Producer(c, n, t).error for n, t in (("w", 900001), ("w", 0), ("", 1))], [50, 50, 42])
+def test_fencing(c):
+    assert [Producer(c, n, t).error for n, t in (("w", 900001), ("w", 0), ("", 1))] == [50, 50, 42], "wrong timeouts and ids"
     old = Producer(c, "fenced")
     old.send("a")
     new = eventually(lambda: (p := Producer(c, "fenced")).error == 0 and p)
-    checks.equal("the second producer", (new.id, new.epoch, c.epochs("fenced")), (old.id, 2, [0, 1]))
-    checks.equal("the first is fenced", (old.send("b"), old.commit_offset(1), old.add(), old.end(), old.end(False), old.end(version=1)),
-                 (47, 47, [90], 90, 90, 47))
+    assert (new.id, new.epoch, c.epochs("fenced")) == (old.id, 2, [0, 1]), "the second producer"
+    assert (old.send("b"), old.commit_offset(1), old.add(), old.end(), old.end(False), old.end(version=1)) == (47, 47, [90], 90, 90, 47), "the first is fenced"
     p = Producer(c, "slow", 200)
     p.send("a")
-    checks.that("a timeout aborts", eventually(lambda: p.describe() == ("CompleteAbort", False, [])))
-    checks.equal("no commit succeeds then, but an abort does", [p.end(version=v) for v in (1, 4, 5)] + [p.end(False)], [47, 90, 48, 0])
+    assert eventually(lambda: p.describe() == ("CompleteAbort", False, [])), "a timeout aborts"
+    assert [p.end(version=v) for v in (1, 4, 5)] + [p.end(False)] == [47, 90, 48, 0], "no commit succeeds then, but an abort does"
 
 
-def ends(c):
+def test_ends_and_lists(c):
+    Producer(c, "one"), Producer(c, "two")  # for the lists
     p = Producer(c, "ends")
     c.produce("ends", batch([b"x"] * 10, timestamp=1000))
     p.send("abcde")
-    checks.equal("ListOffsets with an open transaction",
-                 [c.offset("ends", committed=False)] + [c.offset("ends", t) for t in (-1, -3, -4, -5, -6, -7)],
-                 [15, 10, -1, 0, -1, -1, "error 35"])
-    checks.equal("it is described", p.describe(), ("Ongoing", True, [("ends", [0])]))
-    checks.equal("and listed by state", c.listed(["Ongoing", "Odd"]), (0, ["Odd"], ["ends"]))
-    checks.equal("by producer, by pattern", (c.listed(producers=[p.id])[2], c.listed(pattern="one|tw.")[2]), (["ends"], ["one", "two"]))
-    checks.that("by duration, without finished ones", eventually(lambda: c.listed(duration=0)[2] == ["ends"]))
-    checks.equal("a wrong pattern", c.listed(pattern="[")[0], 128)
-    checks.equal("an operator can neither abort nor commit a part of it", (p.marker(), p.marker(True)), (51, 31))
-    checks.equal("so it commits whole", (p.end(), c.committed("ends")[10:]), (0, "abcde"))
-    checks.equal("the greatest timestamp is not the marker's", c.offset("ends", -3), 10)
+    assert [c.offset("ends", committed=False)] + [c.offset("ends", t) for t in (-1, -3, -4, -5, -6, -7)] == [15, 10, -1, 0, -1, -1, "error 35"], "ListOffsets with an open transaction"
+    assert p.describe() == ("Ongoing", True, [("ends", [0])]), "it is described"
+    assert c.listed(["Ongoing", "Odd"]) == (0, ["Odd"], ["ends"]), "and listed by state"
+    assert (c.listed(producers=[p.id])[2], c.listed(pattern="one|tw.")[2]) == (["ends"], ["one", "two"]), "by producer, by pattern"
+    assert eventually(lambda: c.listed(duration=0)[2] == ["ends"]), "by duration, without finished ones"
+    assert c.listed(pattern="[")[0] == 128, "a wrong pattern"
+    assert (p.marker(), p.marker(True)) == (51, 31), "an operator can neither abort nor commit a part of it"
+    assert (p.end(), c.committed("ends")[10:]) == (0, "abcde"), "so it commits whole"
+    assert c.offset("ends", -3) == 10, "the greatest timestamp is not the marker's"
 
 
-def offsets(c):
+def test_offsets(c):
     p = Producer(c, "offsets")
-    checks.equal("TxnOffsetCommit without AddOffsetsToTxn", [p.commit_offset(1, v) for v in (3, 4)], [48, 120])
-    checks.equal("with it", (p.add_offsets(), p.commit_offset(1, 3), p.end(version=3)), (0, 0, 0))
+    assert [p.commit_offset(1, v) for v in (3, 4)] == [48, 120], "TxnOffsetCommit without AddOffsetsToTxn"
+    assert (p.add_offsets(), p.commit_offset(1, 3), p.end(version=3)) == (0, 0, 0), "with it"
     p = Producer(c, "offsets")  # a change to version 2 needs a new epoch
-    checks.equal("version 5 needs none", p.commit_offset(2), 0)
-    checks.equal("pending offsets", [c.group_offset("offsets", "offsets", s) for s in (True, False)], [(88, -1), (0, 1)])
+    assert p.commit_offset(2) == 0, "version 5 needs none"
+    assert [c.group_offset("offsets", "offsets", s) for s in (True, False)] == [(88, -1), (0, 1)], "pending offsets"
     r = c.request(11, 0, text("offsets") + i32(30000) + text("") + text("any") + array([text("p") + i32(0)]))  # JoinGroup
     _, generation, _, _, member = r.i16(), r.i32(), r.text(), r.text(), r.text()
-    checks.equal("a live group takes them without a member, but checks one that is named",
-                 [p.commit_offset(3), p.commit_offset(3, 5, generation - 1, member), p.commit_offset(3, 5, generation, "x")], [0, 22, 25])
+    assert [p.commit_offset(3), p.commit_offset(3, 5, generation - 1, member), p.commit_offset(3, 5, generation, "x")] == [0, 22, 25], "a live group takes them without a member, but checks one that is named"
     p.end(False)
-    checks.that("an abort drops them", eventually(lambda: c.group_offset("offsets", "offsets") == (0, 1)))
+    assert eventually(lambda: c.group_offset("offsets", "offsets") == (0, 1)), "an abort drops them"
 
 
-def restart(broker):
+def test_restart(broker, c):
     p = Producer(Client(broker.port), "restart")
     p.send("a"), p.commit_offset(1), p.end(), p.send("b"), p.commit_offset(2)
     broker.kill()
     c = p.c = Client(broker.start().port)
-    checks.equal("after a crash the offsets are still pending",
-                 [c.once_loaded(lambda s=s: c.group_offset("restart", "restart", s)) for s in (True, False)], [(88, -1), (0, 1)])
-    checks.equal("and the transaction continues", (p.send("c"), c.once_loaded(p.end), c.committed("restart")), (0, 0, "abc"))
-    checks.that("with its offsets", eventually(lambda: c.group_offset("restart", "restart") == (0, 2)))
+    assert [c.once_loaded(lambda s=s: c.group_offset("restart", "restart", s)) for s in (True, False)] == [(88, -1), (0, 1)], "after a crash the offsets are still pending"
+    assert (p.send("c"), c.once_loaded(p.end), c.committed("restart")) == (0, 0, "abc"), "and the transaction continues"
+    assert eventually(lambda: c.group_offset("restart", "restart") == (0, 2)), "with its offsets"
     p.send("d")
-    checks.equal("the coordinators lose their state", c.delete_topic("__transaction_state"), 0)
+    assert c.delete_topic("__transaction_state") == 0, "the coordinators lose their state"
     Producer(c, "other")
-    checks.equal("an operator aborts the hanging transaction", (c.once_loaded(p.marker), c.committed("restart")), (0, "abc"))
-    checks.equal("the broker stops cleanly", broker.stop(), 0)
+    assert (c.once_loaded(p.marker), c.committed("restart")) == (0, "abc"), "an operator aborts the hanging transaction"
+    assert broker.stop() == 0, "the broker stops cleanly"
 
 
-def failover(cluster):
+@pytest.mark.settings("transaction.state.log.num.partitions=3")
+def test_failover(cluster):
     eventually(lambda: cluster.nodes[1].create("spread") == 0, 30)
     clients = {n: Client(node.port) for n, node in cluster.nodes.items()}
 
@@ -272,18 +297,19 @@ def failover(cluster):
 
     first = coordinator()
     p = Producer(clients[first], "spread")
-    checks.that("transactions over three brokers", send_to_all("a") and p.end(False) == 0 and send_to_all("b"))
-    checks.equal("the leader finds the living transaction's coordinator", p.marker(leader=leader(0)), 51)
-    checks.equal("the commit", p.end(), 0)
+    assert send_to_all("a") and p.end(False) == 0 and send_to_all("b"), "transactions over three brokers"
+    assert p.marker(leader=leader(0)) == 51, "the leader finds the living transaction's coordinator"
+    assert p.end() == 0, "the commit"
     cluster.nodes[first].kill()
     del clients[first]
     p.c = clients[coordinator()]
-    checks.that("the next coordinator continues", send_to_all("c") and p.c.once_loaded(p.end) == 0)
-    checks.equal("all partitions agree", [leader(n).committed("spread", n) for n in range(3)], ["bc"] * 3)
-    checks.equal("a broker with connections for markers stops cleanly", cluster.nodes[coordinator()].terminate(), 0)
+    assert send_to_all("c") and p.c.once_loaded(p.end) == 0, "the next coordinator continues"
+    assert [leader(n).committed("spread", n) for n in range(3)] == ["bc"] * 3, "all partitions agree"
+    assert cluster.nodes[coordinator()].terminate() == 0, "a broker with connections for markers stops cleanly"
 
 
-def cut_off_reads(cluster):
+@pytest.mark.settings("transaction.state.log.num.partitions=3")
+def test_cut_off_reads(cluster):
     """A coordinator cannot tell followers that are paused from followers that have a new leader."""
     node = cluster.nodes[1]
     with Client(node.port) as c:
@@ -303,31 +329,8 @@ def cut_off_reads(cluster):
     for other in 2, 3:
         cluster.nodes[other].resume()
     for c, (api, version, _) in zip(connections, reads):
-        checks.that(f"{api} is answered only when the followers confirm the coordinator",
-                    receive(c, api, version) and c.socket not in early)
+        assert receive(c, api, version) and c.socket not in early, f"{api} is answered only when the followers confirm the coordinator"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        with Broker(folder, settings=["group.initial.rebalance.delay.ms=0"]).start() as broker, Client(broker.port) as c:
-            checks.equal("one broker with default settings has all three types of coordinators",
-                         [c.once_loaded(lambda k=k: c.coordinator(f"g:{'A' * 22}:0", k))[0] for k in range(4)], [0, 0, 0, 42])
-            for case in (version_2, version_1, fencing, ends, offsets):
-                with checks.group(case.__name__):
-                    case(c)
-            with checks.group("restart"):
-                restart(broker)
-        cluster = Cluster(folder, Loopback(), settings=["transaction.state.log.num.partitions=3"])
-        for node in cluster.nodes.values():
-            node.spawn()
-        eventually(lambda: all(n.healthy() for n in cluster.nodes.values()), 30)
-        for case in cut_off_reads, failover:
-            with checks.group(case.__name__):
-                case(cluster)
-        for node in cluster.nodes.values():
-            node.kill()
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

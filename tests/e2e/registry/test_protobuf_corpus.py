@@ -1,23 +1,17 @@
-#!/usr/bin/env python3
 """Registers the .proto files of libprotobuf-dev and googleapis-common-protos with their imports, as source and as descriptors.
 protoc is the judge: the text, the normalized text and the descriptor that the registry returns must mean what the file does.
-
-usage: build/zoo/venv/bin/python tests/e2e/registry/test_protobuf_corpus.py
 """
+
 
 import base64
 import pathlib
 import subprocess
-import tempfile
 import urllib.parse
 
+import pytest
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 from google.type import date_pb2
 
-from harness import Checks
-from services import start_platform
-
-checks = Checks()
 ROOTS = [pathlib.Path("/usr/include"), pathlib.Path(date_pb2.__file__).parents[2]]
 # What the two packages do not use.
 RARE = r'''syntax = "proto2"; package rare.google; import public "google/api/field_behavior.proto";
@@ -78,12 +72,11 @@ def round_trip(registry, folder, files, texts, pool, normalize=False):
         text = registry.get(f"{path}/versions/1")[1]["schema"]
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)
-        checks.equal(f"{name} is found by the returned text",
-                     registry.post(path, {**body, "schema": text})[1].get("id"), answer["id"])
+        assert registry.post(path, {**body, "schema": text})[1].get("id") == answer["id"], f"{name} is found by the returned text"
         serialized = base64.b64decode(registry.get(f"{path}/versions/1?format=serialized")[1]["schema"])
-        checks.equal(f"{name} as a descriptor", meaning(type(file).FromString(serialized), pool), meaning(file, pool))
+        assert meaning(type(file).FromString(serialized), pool) == meaning(file, pool), f"{name} as a descriptor"
     for name, file in compile_files(folder, files).items():
-        checks.equal(f"{name} as text", meaning(file, pool), meaning(files[name], pool))
+        assert meaning(file, pool) == meaning(files[name], pool), f"{name} as text"
 
 
 def built_in_imports(registry, files):
@@ -95,27 +88,22 @@ def built_in_imports(registry, files):
     registry.put("/config/:.source:all", {"compatibility": "FULL"})
     for version, references in enumerate(([], [{"name": n, "subject": n, "version": 1} for n in names]), 1):
         answer = registry.post("/subjects/:.source:all/versions", {**body, "references": references})[1]
-        checks.that(f"google/type with {len(references)} references", answer.get("version") == version, answer)
+        assert answer.get("version") == version, f'google/type with {len(references)} references: {answer}'
 
 
-def main():
+@pytest.mark.roles("registry")
+def test_every_file_means_the_same_afterwards(folder, node):
     sources = {str(p.relative_to(root)): p.read_text() for root in ROOTS for p in sorted(root.glob("google/**/*.proto"))}
     sources["rare.proto"] = RARE
-    checks.that("the corpus is installed", len(sources) > 70, len(sources))
-    with tempfile.TemporaryDirectory() as temporary, start_platform(temporary, ("registry",)) as node:
-        folder = pathlib.Path(temporary)
-        (folder / "rare.proto").write_text(RARE)
-        files = compile_files(folder, sources, ROOTS)
-        pool = descriptor_pool.DescriptorPool()
-        for file in files.values():
-            pool.Add(file)
-        descriptors = {name: base64.b64encode(file.SerializeToString()).decode() for name, file in files.items()}
-        for form, texts in (("source", sources), ("descriptor", descriptors), ("normalized", sources)):
-            with checks.group(f"{len(files)} files, {form}"):
-                round_trip(node.registry, folder / form, files, texts, pool, form == "normalized")
-        built_in_imports(node.registry, files)
-    checks.finish()
+    assert len(sources) > 70, "the corpus is installed"
+    (folder / "rare.proto").write_text(RARE)
+    files = compile_files(folder, sources, ROOTS)
+    pool = descriptor_pool.DescriptorPool()
+    for file in files.values():
+        pool.Add(file)
+    descriptors = {name: base64.b64encode(file.SerializeToString()).decode() for name, file in files.items()}
+    for form, texts in (("source", sources), ("descriptor", descriptors), ("normalized", sources)):
+        round_trip(node.registry, folder / form, files, texts, pool, form == "normalized")
+    built_in_imports(node.registry, files)
 
 
-if __name__ == "__main__":
-    main()

@@ -1,9 +1,5 @@
-#!/usr/bin/env python3
-"""The schema registry: every path and error code, the topics of other registries, and who may change subjects.
+"""The schema registry: every path and error code, the topics of other registries, and who may change subjects."""
 
-usage: registry.py [--long]
-  --long   also against Apache Kafka; needs build/zoo/venv/bin/python
-"""
 
 import base64
 import contextlib
@@ -15,21 +11,40 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
-import messages
-from certificates import Authority
-from cluster_under_test import Questions
-from harness import (BINARY, JOIN_GROUP, LEAVE_GROUP, OWN_ENVIRONMENT, Broker, Checks, Connection, array, batch, batches_of, blob,
-                     eventually, i32, text)
-from services import Http, Service
+import pytest
 
-checks = Checks()
+from lib import messages
+from lib.apache_kafka import Kafka
+from lib.certificates import Authority
+from lib.cluster_under_test import Questions
+from lib.harness import (
+    BINARY,
+    JOIN_GROUP,
+    LEAVE_GROUP,
+    OWN_ENVIRONMENT,
+    Broker,
+    Connection,
+    array,
+    assert_becomes,
+    batch,
+    batches_of,
+    blob,
+    eventually,
+    i32,
+    text,
+)
+from lib.services import Http, Service
+
+pytestmark = pytest.mark.settings("offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
+
+
+
+
 
 
 def record(name="R", **fields):
@@ -55,14 +70,14 @@ class Api:
 
     def ok(self, request, expected, body=None):
         status, answer = self.http.call(*request.split(), body)
-        checks.that(request, status in (200, 204) and matches(answer, expected), f"{status} {answer}, expected {expected}")
+        assert status in (200, 204) and matches(answer, expected), f'{request}: {status} {answer}, expected {expected}'
         self.succeeded.append(request.partition("?")[0])
         return answer
 
     def no(self, request, code, body=None, message=""):
         status, answer = self.http.call(*request.split(), body)
         expected = {"error_code": code, "message": re.compile(message)}
-        checks.that(f"{request}: {code}", str(status) == str(code)[:3] and matches(answer, expected), (status, answer))
+        assert str(status) == str(code)[:3] and matches(answer, expected), f'{request}: {code}: {(status, answer)}'
 
 
 def basics(ok, no):
@@ -156,7 +171,7 @@ def references(ok, no):
         ok("GET /subjects/in/versions/1/referencedby", [number])
         if kind == "PROTOBUF":
             serialized = ok(f"GET /schemas/ids/{number}?format=serialized", {})["schema"]
-            checks.that("a descriptor in base64", b"d/in.proto" in base64.b64decode(serialized, validate=True))
+            assert b"d/in.proto" in base64.b64decode(serialized, validate=True), "a descriptor in base64"
         no("DELETE /subjects/in/versions/1", 42206)
         no("DELETE /subjects/in", 42206)
         ok("DELETE /subjects/out", [1])
@@ -234,7 +249,8 @@ def contexts_and_modes(ok, no):
 def contracts(ok, no):
     rules = {"domainRules": [{"name": "positive", "kind": "CONDITION", "mode": "WRITE", "type": "CEL",
                               "expr": "message.amount > 0"}]}
-    major = lambda number: {"metadata": {"properties": {"major": number}}}
+    def major(number):
+        return {"metadata": {"properties": {"major": number}}}
     ok("PUT /config/c", {}, {"compatibilityGroup": "major", "defaultMetadata": {"properties": {"owner": "shop", "major": "0"}}})
     kept = {"ruleSet": rules, "metadata": {"properties": {"owner": "shop", "major": "1"}}}
     ok("POST /subjects/c/versions", kept, {**INT, **major("1"), "ruleSet": rules})
@@ -259,38 +275,45 @@ def contracts(ok, no):
     ok("GET /schemas?subjectPrefix=nick&aliases=true&latestOnly=true", [{"subject": "a", "aliases": ["nick"]}])
 
 
+@pytest.fixture(params=["on_millrace", pytest.param("on_kafka", marks=[pytest.mark.kafka, pytest.mark.clients("java-tools")])])
+def either_broker(request, folder):
+    if request.param == "on_millrace":
+        return request.getfixturevalue("broker")
+    kafka = Kafka(folder)
+    kafka.format()
+    return kafka.spawn().wait()
+
+
 def instance(folder, broker, name, *settings):
     return Service(folder, "registry", f"127.0.0.1:{broker.port}", settings, name)
 
 
-def interface(folder, broker):
-    with instance(folder, broker, "first").start() as first, instance(folder, broker, "second") as second:
+def test_every_route(folder, either_broker):
+    with instance(folder, either_broker, "first").start() as first, instance(folder, either_broker, "second") as second:
         api = Api(first.http)
         for part in (basics, compatibility, references, deletion, contexts_and_modes, contracts):
-            with checks.group(part.__name__):
-                part(api.ok, api.no)
+            part(api.ok, api.no)
         api.ok("GET /v1/history", {"loss": None})
         api.ok("GET /v1/history/schemas", [])
         api.ok("POST /v1/history/accept", {"loss": None})
         routes = [f"{method.upper()} {path}" for path, methods in first.http.get("/openapi.json")[1]["paths"].items()
                   for method in methods if not path.startswith(("/contexts/{context}/", "/v1/internal/", "/openapi", "/metrics", "/health"))]
-        checks.equal("every route has succeeded", [r for r in routes if not any(
-            re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", r), request) for request in api.succeeded)], [])
+        assert ([r for r in routes if not any(
+            re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", r), request) for request in api.succeeded)]) == [], "every route has succeeded"
 
         other = Api(second.start().http)
-        checks.equal("a new instance has the same schemas", *(i.http.get("/schemas?deleted=true") for i in (first, second)))
+        assert first.http.get("/schemas?deleted=true") == second.http.get("/schemas?deleted=true"), "a new instance has the same schemas"
         other.ok("PUT /config", {}, {"compatibility": "NONE"})
         other.ok("GET /config", {"compatibilityLevel": "NONE"})
-        checks.equal("SIGTERM ends an instance", first.stop(), 0)
+        assert first.stop() == 0, "SIGTERM ends an instance"
         other.ok("POST /subjects/a/versions", {"version": 3}, STRING)
-        with Connection(broker.port) as c:
+        with Connection(either_broker.port) as c:
             old = batches_of(c.fetch("_schemas", 0)["records"])[-1]
-            checks.equal("the broker rejects a batch of the previous term",
-                         c.produce("_schemas",
-                                   batch([b"{}"], [b"{}"], producer=(old["producer"], old["producer_epoch"] - 1, 0)))[0], 47)
+            assert (c.produce("_schemas",
+                                   batch([b"{}"], [b"{}"], producer=(old["producer"], old["producer_epoch"] - 1, 0)))[0]) == 47, "the broker rejects a batch of the previous term"
 
 
-def take_over(folder, broker):
+def test_topics_of_other_registries(folder, either_broker):
     def schema(subject, number, content, **more):
         return ({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1, **more},
                 {"subject": subject, "version": 1, "id": number, **content, "deleted": False})
@@ -311,9 +334,9 @@ def take_over(folder, broker):
                  schema("plug-in", 41, {"schemaType": "XML", "schema": "<a/>"}), plain("ASSOC", "old", {}), ("damaged", 1)]
     keys, values = ([None if x is None else json.dumps(x, separators=(",", ":")).encode() for x in column]
                     for column in zip(*redpanda, *karapace, *confluent))
-    with Connection(broker.port, 30) as c, instance(folder, broker, "heir", "kafkastore.topic=theirs") as heir:
+    with Connection(either_broker.port, 30) as c, instance(folder, either_broker, "heir", "kafkastore.topic=theirs") as heir:
         c.create_topic("theirs")
-        checks.becomes("the records of other registries", lambda: c.produce("theirs", batch(values, keys))[0], 0)
+        assert_becomes(lambda: c.produce("theirs", batch(values, keys))[0], 0, "the records of other registries")
         api = Api(heir.start().http)
         api.ok("GET /subjects", ["kara", "old", "panda"])
         api.ok("GET /subjects?deletedOnly=true", ["hidden"])
@@ -330,10 +353,9 @@ def take_over(folder, broker):
             return r.take(10)[4:6] == b"\0\0" and [r.text() for _ in range(3)][2]
         member = eventually(join, 30)
         c.alter_config("theirs", {"cleanup.policy": "compact"})
-        checks.becomes("no write while the old registry runs",
-                       lambda: "stop it first" in str(heir.http.post("/subjects/new/versions", record("New"))), True)
+        assert_becomes(lambda: "stop it first" in str(heir.http.post("/subjects/new/versions", record("New"))), True, "no write while the old registry runs")
         c.request(LEAVE_GROUP, 0, text("schema-registry") + text(member))
-        checks.becomes("ids continue", lambda: heir.http.post("/subjects/new/versions", record("New"))[1].get("id"), 42)
+        assert_becomes(lambda: heir.http.post("/subjects/new/versions", record("New"))[1].get("id"), 42, "ids continue")
         api.ok("PUT /mode/plug-in", {"mode": "IMPORT"}, {"mode": "IMPORT"})
         for taken in ({"version": 1, "id": 50}, {"version": 2, "id": 41}):
             api.no("POST /subjects/plug-in/versions", 42205, {**INT, **taken}, "cannot read")
@@ -341,7 +363,8 @@ def take_over(folder, broker):
         api.ok("POST /subjects/plug-in/versions", {"version": 2}, INT)
 
 
-def losses(folder):
+@pytest.mark.parametrize("loss", ["created_again", "emptied", "restored"])
+def test_losses(folder, loss):
     """No id gets a second meaning when the topic loses records."""
     def start(name, topic):
         return running.enter_context(instance(folder, broker, name, f"kafkastore.topic={topic}", "write.timeout.ms=5000")).start()
@@ -353,12 +376,12 @@ def losses(folder):
 
     def refuses(what, registry, words="accept-loss"):
         answer = register(registry, "Refused")
-        checks.that(what, words in str(answer), answer)
+        assert words in str(answer), f'{what}: {answer}'
 
     def command(registry, *words):
         done = subprocess.run([BINARY, "schema", *words, "--schema-registry", registry.http.url], text=True,
                               capture_output=True, env=OWN_ENVIRONMENT)
-        checks.equal(f"the operator runs {words[0]}", (done.returncode, done.stderr), (0, ""))
+        assert (done.returncode, done.stderr) == (0, ""), f"the operator runs {words[0]}"
 
     def accept(registry, *more):
         command(registry, "accept-loss", *more)
@@ -369,14 +392,14 @@ def losses(folder):
 
     def created_again():
         first = start("again", "again")
-        checks.equal("three ids", [register(first, name) for name in "ZBG"], [1, 2, 3])
+        assert [register(first, name) for name in "ZBG"] == [1, 2, 3], "three ids"
         user = {"schema": json.dumps({"type": "array", "items": "Z"}), "references": [{"name": "Z", "subject": "Z", "version": 1}]}
         Api(first.http).ok("POST /subjects/A/versions", {"id": 4}, user)
         first.http.delete("/subjects/G")
         before = first.http.get("/schemas?deleted=true")[1]
         with broker.connect() as c:
             messages.ask(c, "DeleteTopics", 4, TopicNames=["again"], TimeoutMs=30000)
-        checks.becomes("the topic is created, and the loss recorded, without a request", lambda: recorded("again"), True, 20)
+        assert_becomes(lambda: recorded("again"), True, "the topic is created, and the loss recorded, without a request", seconds=20)
         refuses("no change in a new topic", first)
         Api(first.http).no("GET /schemas/ids/1", 50001)
         saved = pathlib.Path(folder, "saved.json")
@@ -385,12 +408,12 @@ def losses(folder):
         refuses("nor after a restart", first.start())
         for _ in range(2):
             command(first, "restore", saved)
-        checks.equal("the schemas are back while consumers still wait", *([{**s, "ts": 0} for s in schemas] for schemas in (
-            first.http.get("/schemas?deleted=true")[1], before)))
+        now, then = ([{**s, "ts": 0} for s in schemas] for schemas in (first.http.get("/schemas?deleted=true")[1], before))
+        assert now == then, "the schemas are back while consumers still wait"
         Api(first.http).no("GET /schemas/ids/9", 50001)
         refuses("and other changes are still refused", first)
         accept(first)
-        checks.equal("ids continue", register(first, "C"), 5)
+        assert register(first, "C") == 5, "ids continue"
         Api(first.http).no("GET /schemas/ids/9", 40403)
         Api(first.http).no("GET /mode/Z", 40409)
 
@@ -399,7 +422,7 @@ def losses(folder):
         Api(old.http).ok("PUT /mode/I", {}, {"mode": "IMPORT"})
         Api(old.http).ok("POST /subjects/I/versions", {"id": 500}, {**INT, "id": 500})
         gone = start("unknown", "unknown")
-        checks.equal("one id", register(gone, "A"), 1)
+        assert register(gone, "A") == 1, "one id"
         gone.stop()
         with broker.connect() as c:
             c.alter_config("emptied", {"cleanup.policy": "delete"})
@@ -411,16 +434,15 @@ def losses(folder):
                 c.alter_config(topic, {"cleanup.policy": "compact"})
         new = start("new", "emptied")
         refuses("no change in an emptied topic", new)
-        checks.that("the log has the reason", "were deleted" in new.log(), new.log())
-        checks.becomes("a running instance adds its ids", lambda: new.http.get("/v1/history")[1].get("highestId"), 500, 20)
+        assert "were deleted" in new.log(), "the log has the reason"
+        assert_becomes(lambda: new.http.get("/v1/history")[1].get("highestId"), 500, "a running instance adds its ids", seconds=20)
         accept(new)
-        checks.equal("ids continue, although the broker knows a writer", register(new, "B"), 501)
-        checks.becomes("both instances agree", lambda: old.http.get("/subjects")[1], ["B"], 20)
+        assert register(new, "B") == 501, "ids continue, although the broker knows a writer"
+        assert_becomes(lambda: old.http.get("/subjects")[1], ["B"], "both instances agree", seconds=20)
         accept(gone.start())
-        checks.equal("ids that no instance knows are skipped", register(gone, "B"), 3)
+        assert register(gone, "B") == 3, "ids that no instance knows are skipped"
         accept(gone, "--highest-id", "70")
-        checks.equal("and those that the operator names, in each context",
-                     gone.http.post("/contexts/.eu/subjects/s/versions", INT)[1].get("id"), 71)
+        assert gone.http.post("/contexts/.eu/subjects/s/versions", INT)[1].get("id") == 71, "and those that the operator names, in each context"
 
     def restored():
         registry = start("restored", "restored")
@@ -428,22 +450,23 @@ def losses(folder):
         broker.stop()
         shutil.copytree(broker.directory, f"{folder}/copy")
         broker.start()
-        checks.becomes("an id after the copy", lambda: register(registry, "B"), 2)
+        assert_becomes(lambda: register(registry, "B"), 2, "an id after the copy")
         broker.stop()
         shutil.rmtree(broker.directory)
         shutil.move(f"{folder}/copy", broker.directory)
         broker.start()
         refuses("no change in a restored topic", registry)
         accept(registry)
-        checks.equal("ids continue", [register(registry, name) for name in "AC"], [1, 3])
+        assert [register(registry, name) for name in "AC"] == [1, 3], "ids continue"
 
-    with Broker(folder, "losing").start() as broker:
-        for part in (created_again, emptied, restored):
-            with checks.group(part.__name__), contextlib.ExitStack() as running:
-                part()
+    with Broker(folder, "losing").start() as broker, contextlib.ExitStack() as running:
+        {"created_again": created_again, "emptied": emptied, "restored": restored}[loss]()
 
 
-def failures(folder, broker):
+def test_failures(folder):
+    broker = Broker(folder).start()
+    with instance(folder, broker, "first").start() as first:
+        Api(first.http).ok("POST /subjects/a/versions", {"id": 1}, INT)
     class DyingWriter(http.server.BaseHTTPRequestHandler):
         def do_GET(self): self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"dying"}')
         def do_POST(self): pass
@@ -456,7 +479,7 @@ def failures(folder, broker):
             threading.Thread(target=dying.serve_forever, args=(0.02,), daemon=True).start()
             claim = {"term": 99, "instance": "dying", "nonce": "n", "url": f"http://127.0.0.1:{dying.server_port}"}
             c.produce("_schemas", batch([json.dumps(claim).encode()], [b'{"keytype":"NOOP","magic":0 }']))
-            checks.becomes("the writer dies during a deletion", lambda: reader.http.delete("/subjects/a")[1]["error_code"], 50003)
+            assert_becomes(lambda: reader.http.delete("/subjects/a")[1]["error_code"], 50003, "the writer dies during a deletion")
             dying.shutdown()
     with instance(folder, broker, "alone", "write.timeout.ms=1").start() as alone, ThreadPoolExecutor(4) as pool:
         broker.kill()
@@ -467,13 +490,13 @@ def failures(folder, broker):
                         pool.submit(api.no, "POST /subjects/new/versions", 50002, INT),
                         pool.submit(api.no, "GET /schemas/ids/999", 50001)]:
             waiting.result()
-        checks.equal("it stops without brokers", alone.stop(), 0)
+        assert alone.stop() == 0, "it stops without brokers"
         alone.spawn()
         eventually(lambda: Questions.tries(alone, lambda: alone.http.get("/")), 30)
         api.no("GET /subjects", 50301)
 
 
-def rights(folder):
+def test_rights(folder):
     def login(user):
         return ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", f"sasl.username={user}", "sasl.password=pw"]
 
@@ -527,20 +550,16 @@ def rights(folder):
             tool("produce", "_schemas", "--key", '{"keytype":"NOOP","magic":0 }', given=json.dumps(claim))
             Api(Http(plain.http.url, ("shop", "pw"))).ok("POST /subjects/orders-value/versions", {"version": 2}, record(amount="double"))
             listener.shutdown()
-        checks.that("an address in the topic gets the change, but no password",
-                    seen and not re.search("(?i)authorization|" + base64.b64encode(b"shop:pw").decode()[:8], str(seen)), seen)
+        assert seen and not re.search("(?i)authorization|" + base64.b64encode(b"shop:pw").decode()[:8], str(seen)), "an address in the topic gets the change, but no password"
 
     with broker, secured("one") as one, secured("two") as two:
         Api(one.http).ok("POST /subjects/salaries-value/versions", {"id": 1}, INT)
-        with checks.group("signatures"):
-            checks.equal("a change can be signed only with the registry's password",
-                         [forge(one, key) for key in (b"", base64.b64encode(hashlib.pbkdf2_hmac("sha256", b"pw", b"_schemas", 4096)))],
-                         [401, 200])
+        assert [forge(one, key) for key in (b"", base64.b64encode(hashlib.pbkdf2_hmac("sha256", b"pw", b"_schemas", 4096)))] == [401, 200], "a change can be signed only with the registry's password"
         shop, ci, nobody = (Api(Http(two.http.url, (user, "pw"), ca.client())) for user in ("shop", "ci", "nobody"))
         nobody.no("GET /subjects", 401)
         shop.ok("POST /subjects/orders-value/versions", {"id": 2}, LONG)
-        checks.becomes("the writer knows the caller", lambda: "by User:shop" in one.log() + two.log(), True)
-        checks.that("and was reached over TLS", "by User:shop" in one.log() or re.search("(?i)timed? ?out", two.log()), two.log())
+        assert_becomes(lambda: "by User:shop" in one.log() + two.log(), True, "the writer knows the caller")
+        assert "by User:shop" in one.log() or re.search("(?i)timed? ?out", two.log()), "and was reached over TLS"
         shop.ok("POST /subjects/salaries-value/versions", {"id": 1}, INT)
         shop.no("POST /subjects/salaries-value/versions", 40301, LONG, "User:shop.*topic salaries")
         shop.no("DELETE /subjects/orders-value", 40301)
@@ -557,24 +576,7 @@ def rights(folder):
         false_writer()
 
 
-def run(parts, *arguments):
-    for part in parts:
-        with checks.group(part.__name__):
-            part(*arguments)
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        with Broker(folder, settings=["offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"]).start() as broker:
-            run([interface, take_over, failures], folder, broker)
-        run([losses, rights], folder)
-        if "--long" in sys.argv:
-            from kafka_exchange import Kafka
-            with Kafka(folder) as kafka:
-                kafka.format()
-                run([interface, take_over], folder, kafka.spawn().wait())
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

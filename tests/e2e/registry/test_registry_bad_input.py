@@ -1,24 +1,41 @@
-#!/usr/bin/env python3
 """Schemas of all three formats that are too deep, too large, cyclic or expensive, and malformed requests. The registry
 refuses or handles each with bounded CPU time and memory, and keeps what was registered."""
+
 
 import itertools
 import json
 import select
 import socket
-import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Checks
-from services import Service, await_services, start_platform
+import pytest
+
+from lib.services import Service, await_services
 
 CPU_SECONDS_MAX = 10  # for one request; unlike elapsed time, it does not depend on other processes
 MEMORY_MB_MAX = 500
 INVALID = (422, 42201)
 PROTO = 'syntax = "proto3"; '
 
-checks = Checks()
 subjects = (f"subject-{n}" for n in itertools.count())
+
+pytestmark = pytest.mark.roles("registry")
+
+
+
+
+@pytest.fixture
+def node(node):
+    """After each test the registry must serve, have stayed small, and find the same schemas after a restart."""
+    assert register(node, "AVRO", '"string"', "kept")[0] == 200, "a valid schema"
+    yield node
+    assert node.registry.serves("registry"), "it still serves"
+    assert node.memory_mb("VmHWM") < MEMORY_MB_MAX
+    everything = "/schemas?subjectPrefix=:*:&deleted=true"
+    before = node.registry.get(everything)
+    assert node.stop() == 0, "SIGTERM: exit code 0"
+    await_services(node.start())
+    assert before[0] == 200 and node.registry.get(everything) == before, "a restart finds the same schemas"
 
 
 def register(node, kind, schema, subject=None, references=(), **more):
@@ -29,7 +46,7 @@ def register(node, kind, schema, subject=None, references=(), **more):
         "references": [{"name": name, "subject": name, "version": 1} for name in references], **more})
     used = node.cpu_seconds() - before
     if used > CPU_SECONDS_MAX or len(answer.get("message", "")) > 1 << 20:
-        checks.that("the work and the answer are bounded", False, f"{used:.1f} s, {len(str(answer))} bytes")
+        pytest.fail(f'the work and the answer are bounded: {used:.1f} s, {len(str(answer))} bytes')
     return status, answer.get("error_code")
 
 
@@ -45,7 +62,7 @@ def using(kind, name, others):
     return record(name, others) if kind == "AVRO" else {"title": name, "properties": {other: {"$ref": other} for other in others}}
 
 
-def invalid_schemas(node):
+def test_invalid_schemas(node):
     deep = 250
     for kind, what, schema in [
             ("AVRO", "nested arrays", '{"type":"array","items":' * deep + '"int"' + "}" * deep),
@@ -60,20 +77,20 @@ def invalid_schemas(node):
             ("JSON", "a growing base URI", ('{"$id":"' + "a" * 100 + '/","not":') * 30 + "{}" + "}" * 30),
             ("JSON", "a pattern with a huge program", {"pattern": r"\p{L}{1000}"}),
             ("JSON", "too many patterns", {"anyOf": [{"pattern": str(i)} for i in range(3000)]})]:
-        checks.equal(f"{kind}: {what}", register(node, kind, schema), INVALID)
+        assert register(node, kind, schema) == INVALID, f"{kind}: {what}"
     for kind in "AVRO", "PROTOBUF", "JSON":
         for text in "{", "\0", '"é':
-            checks.equal(f"{kind}: {text!r}", register(node, kind, text), INVALID)
+            assert register(node, kind, text) == INVALID, f"{kind}: {text!r}"
 
 
-def huge_schemas(node):
+def test_huge_schemas(node):
     text = "x" * (9 << 20)
     for kind, schema in ("AVRO", {"type": "int", "doc": text}), ("JSON", {"title": text}), ("PROTOBUF", f"{PROTO}// {text}"):
-        checks.equal(f"{kind}: 9 MiB", register(node, kind, schema)[0], {413, 422})
-    checks.equal("larger than a record of _schemas", register(node, "JSON", {"title": text[:2 << 20]})[0], 422)
+        assert register(node, kind, schema)[0] in {413, 422}, f"{kind}: 9 MiB"
+    assert register(node, "JSON", {"title": text[:2 << 20]})[0] == 422, "larger than a record of _schemas"
 
 
-def shared_types(node):
+def test_shared_types(node):
     """Each level uses the next one twice. The innermost type then changes."""
     levels = 20
 
@@ -88,32 +105,30 @@ def shared_types(node):
 
     first = versions({"AVRO": "int", "PROTOBUF": "int32", "JSON": "integer"})
     for kind, second in versions(dict.fromkeys(first, "string")).items():
-        checks.equal(f"{kind}: 2^{levels} paths to a change",
-                     [register(node, kind, schema, f"shared-{kind}")[0] for schema in (first[kind], second)], [200, 409])
+        assert [register(node, kind, schema, f"shared-{kind}")[0] for schema in (first[kind], second)] == [200, 409], f"{kind}: 2^{levels} paths to a change"
     wide = [{"oneOf": [{"const": n} for n in numbers]} for numbers in (range(3000), range(3000, 0, -1))]
-    checks.equal("JSON: 3000 x 3000 alternatives", [register(node, "JSON", schema, "wide")[0] for schema in wide], [200, 409])
+    assert [register(node, "JSON", schema, "wide")[0] for schema in wide] == [200, 409], "JSON: 3000 x 3000 alternatives"
 
 
-def references(node):
+def test_references(node):
     for number, kind in enumerate(["AVRO", "PROTOBUF", "JSON"]):
         def add(name, others, kind=kind, **more):
             return register(node, kind, using(kind, name, others), name, others, **more)
 
         a, b, *ladder = [f"{kind}{i}" for i in range(32)]
-        checks.equal(f"{kind}: a reference to itself", add(a, [a]), INVALID)
-        checks.equal(f"{kind}: references that share references",
-                     all(add(name, ladder[:i][-2:])[0] == 200 for i, name in enumerate(ladder)), True)
-        checks.equal(f"{kind}: a chain", [add(a, [])[0], add(b, [a])[0]], [200, 200])
-        checks.equal(f"{kind}: its end cannot be deleted", node.registry.delete(f"/subjects/{a}")[0], 422)
+        assert add(a, [a]) == INVALID, f"{kind}: a reference to itself"
+        assert all(add(name, ladder[:i][-2:])[0] == 200 for i, name in enumerate(ladder)), f"{kind}: references that share references"
+        assert [add(a, [])[0], add(b, [a])[0]] == [200, 200], f"{kind}: a chain"
+        assert node.registry.delete(f"/subjects/{a}")[0] == 422, f"{kind}: its end cannot be deleted"
         node.registry.put(f"/mode/{a}?force=true", {"mode": "IMPORT"})
-        checks.equal(f"{kind}: an import cannot close the cycle", add(a, [b], id=10_000 * (number + 1), version=1)[0], 422)
+        assert add(a, [b], id=10_000 * (number + 1), version=1)[0] == 422, f"{kind}: an import cannot close the cycle"
     with socket.create_server(("127.0.0.1", 0)) as server:
         url = f"http://127.0.0.1:{server.getsockname()[1]}/schema"
-        checks.equal("a $ref to a URL", register(node, "JSON", {"$schema": url, "$ref": url}), INVALID)
-        checks.that("is not fetched", not select.select([server], [], [], 0)[0])
+        assert register(node, "JSON", {"$schema": url, "$ref": url}) == INVALID, "a $ref to a URL"
+        assert not select.select([server], [], [], 0)[0], "is not fetched"
 
 
-def malformed_requests(node):
+def test_malformed_requests(node):
     """Each member has each kind of value. Some are valid; none is an error of the server."""
     odd = [None, True, -1, 1 << 31, 1 << 70, 1.5, "", "\0", [], [None], [{}], {"properties": 1, "tags": [1], "domainRules": [1]},
            [{"name": 1, "subject": [], "version": "x"}]]
@@ -124,24 +139,24 @@ def malformed_requests(node):
                                ("POST", "/compatibility/subjects/odd/versions", schema_keys),
                                ("PUT", "/config/odd", config_keys), ("PUT", "/mode/odd", ["mode"])]:
         bodies = broken + [{"schema": '"int"', key: value} for key in keys for value in odd]
-        checks.equal(f"{method} {path}", [body for body in bodies if node.registry.call(method, path, body)[0] >= 500], [])
+        assert [body for body in bodies if node.registry.call(method, path, body)[0] >= 500] == [], f"{method} {path}"
     parts = ["0", "-2", "2147483648", "9" * 30, "%00", "%ff", "%", ":", ":.", ":.:", ":*:", ":.a", "a" * 3000]
     paths = ["/schemas/ids/{}", "/schemas/guids/{}", "/schemas/ids/1?subject={}", "/subjects/{}/versions", "/config/{}",
              "/subjects/kept/versions/{}", "/schemas?offset={0}&limit={0}", "/subjects?subjectPrefix={}", "/contexts/{}/subjects"]
-    checks.equal("odd paths", [(path, part) for path in paths for part in parts
-                               if node.registry.get(path.format(part))[0] >= 500], [])
-    checks.equal("odd subjects", [part for part in parts if register(node, "AVRO", '"int"', part)[0] >= 500], [])
+    assert ([(path, part) for path in paths for part in parts
+                               if node.registry.get(path.format(part))[0] >= 500]) == [], "odd paths"
+    assert [part for part in parts if register(node, "AVRO", '"int"', part)[0] >= 500] == [], "odd subjects"
     for name, alias in ("ping", "pong"), ("pong", "ping"):
         node.registry.put(f"/config/{name}", {"alias": alias})
-    checks.equal("a cycle of aliases", node.registry.get("/subjects/ping/versions")[0], 404)
+    assert node.registry.get("/subjects/ping/versions")[0] == 404, "a cycle of aliases"
 
 
-def anonymous_writer(node):
+def test_anonymous_writer(node):
     with Service(node.folder, "registry", f"127.0.0.1:{node.port}", ["subject.writers=User:ci=*"]).start() as other:
-        checks.equal("subject.writers binds callers without a login", other.http.delete("/subjects/kept")[0], 403)
+        assert other.http.delete("/subjects/kept")[0] == 403, "subject.writers binds callers without a login"
 
 
-def competing_writers(node):
+def test_competing_writers(node):
     """Instances that advertise a wrong address cannot forward, so they fence each other all the time."""
     def work(service):
         ids, statuses = [], set()
@@ -154,28 +169,12 @@ def competing_writers(node):
     one, two = (Service(node.folder, "registry", f"127.0.0.1:{node.port}", ["host.name=127.0.0.9"], name) for name in "ab")
     with one.start(), two.start(), ThreadPoolExecutor() as pool:
         ids, statuses = zip(*pool.map(work, [one, two]))
-    checks.equal("competing writers give no id twice", len({*ids[0], *ids[1]}), 50)
-    checks.equal("and repeat a deletion that was fenced", statuses, ({200}, {200}))
+    assert len({*ids[0], *ids[1]}) == 50, "competing writers give no id twice"
+    assert statuses == ({200}, {200}), "and repeat a deletion that was fenced"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder, start_platform(folder, ["registry"]) as node:
-        checks.equal("a valid schema", register(node, "AVRO", '"string"', "kept")[0], 200)
-        for part in (competing_writers, invalid_schemas, huge_schemas, shared_types, references, malformed_requests,
-                     anonymous_writer):
-            with checks.group(part.__name__):
-                part(node)
-        with checks.group("afterwards"):
-            checks.that("it still serves", node.registry.serves("registry"), node.log()[-2000:])
-            peak = node.memory_mb("VmHWM")
-            checks.that(f"at most {peak:.0f} MB of memory, and {node.cpu_seconds():.1f} s of CPU", peak < MEMORY_MB_MAX)
-            everything = "/schemas?subjectPrefix=:*:&deleted=true"
-            before = node.registry.get(everything)
-            checks.equal("SIGTERM: exit code 0", node.stop(), 0)
-            await_services(node.start())
-            checks.that("a restart finds the same schemas", before[0] == 200 and node.registry.get(everything) == before)
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.long_platform
+def test_memory_does_not_add_up(node):
+    """One registry gets all of the above before the fixture looks at its memory."""
+    for test in (test_competing_writers, test_invalid_schemas, test_huge_schemas, test_shared_types, test_references, test_malformed_requests, test_anonymous_writer):
+        test(node)

@@ -1,27 +1,27 @@
-#!/usr/bin/env python3
 """Twenty clients register schemas at three nodes, each a broker with a registry, while the writing node is killed.
 Then the writer of two registries that run alone is paused under load.
-
-usage: registry_failover.py [--long]
-  --long   10,000 registrations and ten kills, instead of 400 and one; whole nodes are paused, too
 """
+
 
 import http.client
 import itertools
 import json
 import random
 import signal
-import sys
-import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Node
-from harness import Checks, eventually, free_ports
-from services import Service, await_services, with_services
+import pytest
 
-checks = Checks()
+from lib.harness import assert_becomes, eventually, free_ports
+from lib.nodes import Node
+from lib.services import Service, await_services, with_services
+
 CLIENTS = 20
+
+LONG = [pytest.mark.long_platform, pytest.mark.timeout(1200)]
+
+
 
 
 class Load:
@@ -76,14 +76,14 @@ class Load:
     def verify(self):
         rows = sorted(self.acknowledged)
         pairs = {row[2:] for row in rows}
-        checks.equal(f"{len(rows)} registrations: no id has two schemas", len({number for number, _ in pairs}), len(pairs))
-        checks.equal("no schema has two ids", len({schema for _, schema in pairs}), len(pairs))
-        checks.equal("clients read their writes", self.unread, [])
+        assert len({number for number, _ in pairs}) == len(pairs), f"{len(rows)} registrations: no id has two schemas"
+        assert len({schema for _, schema in pairs}) == len(pairs), "no schema has two ids"
+        assert self.unread == [], "clients read their writes"
         for registry in self.registries:
             def difference():
                 stored = registry.get(f"/schemas?subjectPrefix={self.name}")[1]
                 return sorted({(s["subject"], s["version"], s["id"], s["schema"]) for s in stored} ^ set(rows))[:5]
-            checks.becomes("an instance has exactly the acknowledged versions", difference, [], 60)
+            assert_becomes(difference, [], "an instance has exactly the acknowledged versions")
 
 
 def kill_writers(nodes, registrations, kills):
@@ -114,27 +114,27 @@ def pause_writers(instances, registries, pauses):
     load.verify()
 
 
-def main():
-    registrations, kills, pauses = (10_000, 10, 2) if "--long" in sys.argv else (400, 1, 1)
-    with tempfile.TemporaryDirectory() as folder:
-        voters = dict(zip((1, 2, 3), free_ports(3)))
-        nodes = [with_services(Node(folder, n, voters), ("registry",)).spawn() for n in voters]
-        instances = [Service(folder, "registry", f"127.0.0.1:{nodes[0].port}", ["kafkastore.topic=alone"], name) for name in "ab"]
-        with checks.group("the writer is killed"):
-            for node in nodes:
-                await_services(node)
-                checks.becomes("three brokers", lambda: len(node.metadata()["brokers"]), 3, 60)
-            kill_writers(nodes, registrations, kills)
-        with checks.group("the writer is paused"):
-            pause_writers([instance.start() for instance in instances], [instance.http for instance in instances], pauses)
-            if "--long" in sys.argv:
-                pause_writers(nodes, [node.registry for node in nodes], pauses)
-        for process in instances + nodes:
-            process.__exit__()
-            if checks.failed:
-                print(process.log()[-3000:])
-    checks.finish()
+@pytest.fixture
+def nodes(folder):
+    voters = dict(zip((1, 2, 3), free_ports(3)))
+    started = [with_services(Node(folder, n, voters), ("registry",)).spawn() for n in voters]
+    for node in started:
+        await_services(node)
+        assert_becomes(lambda: len(node.metadata()["brokers"]), 3, "three brokers")
+    return started
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.parametrize(("registrations", "kills"), [(400, 1), pytest.param(10_000, 10, marks=LONG)])
+def test_the_writer_is_killed(nodes, registrations, kills):
+    kill_writers(nodes, registrations, kills)
+
+
+@pytest.mark.parametrize("pauses", [1, pytest.param(2, marks=LONG)])
+def test_the_writer_is_paused(folder, nodes, pauses):
+    instances = [Service(folder, "registry", f"127.0.0.1:{nodes[0].port}", ["kafkastore.topic=alone"], name).start() for name in "ab"]
+    pause_writers(instances, [instance.http for instance in instances], pauses)
+
+
+@pytest.mark.long_platform
+def test_the_node_of_the_writer_is_paused(nodes):
+    pause_writers(nodes, [node.registry for node in nodes], 2)

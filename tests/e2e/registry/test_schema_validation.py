@@ -1,41 +1,37 @@
-#!/usr/bin/env python3
-"""Topics that validate schemas (docs/schema-validation.md): on one node with a registry, and on three nodes without one.
+"""Topics that validate schemas (docs/schema-validation.md): on one node with a registry, and on three nodes without one."""
 
-usage: tests/e2e/registry/test_schema_validation.py      the binary: $MILLRACE_BIN, else build/release/millrace
-"""
 
-import contextlib
 import json
 import pathlib
-import tempfile
 import uuid
 
-import messages
-from cluster import Node
-from harness import Checks, batch, eventually, free_ports, i32, record
-from records import CODECS, COMPRESS
-from services import await_services, start_platform
-from transactions import TRANSACTIONAL
+import pytest
 
-checks = Checks()
+from lib import messages
+from lib.harness import TRANSACTIONAL, assert_becomes, batch, eventually, free_ports, record
+from lib.nodes import Node
+from lib.services import await_services
+from lib.stored_codecs import CODECS, COMPRESS
+from lib.stored_schemas import STRATEGY, VALUES, avro, stored_schema, tag
+
 INVALID_RECORD, NOT_ENOUGH_REPLICAS, INVALID_CONFIG, MESSAGE_TOO_LARGE = 87, 19, 40, 10
-VALUES, STRATEGY = "confluent.value.schema.validation", "confluent.value.subject.name.strategy"
 PROTO = "syntax = 'proto3'; package shop; message A { int32 n = 1; } message B { string s = 1; }"
 
-
-def avro(doc=""):
-    return json.dumps({"type": "record", "name": "shop.Order", "doc": doc, "fields": [{"name": "n", "type": "int"}]})
+pytestmark = pytest.mark.roles("registry")
 
 
-def tag(schema_id):
-    return b"\0" + i32(schema_id)
 
 
-def stored_schema(subject, schema_id):
-    """Key and value of a record of _schemas."""
-    place = {"subject": subject, "version": schema_id}
-    return (json.dumps({"keytype": "SCHEMA", **place, "magic": 1}),
-            json.dumps({**place, "id": schema_id, "schema": avro(str(schema_id)), "deleted": False}))
+
+
+
+
+
+
+@pytest.fixture
+def c(node):
+    with node.connect(60) as connection:
+        yield connection
 
 
 def register(node, subject, schema, kind="AVRO"):
@@ -55,14 +51,13 @@ def expect(c, what, topic, data, reason=None):
     """The first attempt must succeed, or be refused for `reason`."""
     send(c, topic, batch(data) if isinstance(data, list) else data)
     answer = receive(c)
-    checks.that(what, answer["ErrorCode"] == (INVALID_RECORD if reason else 0) and (reason or "") in str(answer["ErrorMessage"]),
-                answer)
+    assert answer["ErrorCode"] == (INVALID_RECORD if reason else 0) and (reason or "") in str(answer["ErrorMessage"]), f'{what}: {answer}'
     return answer
 
 
-def ids(node, c):
+def test_ids(node, c):
     for wrong in ({VALUES: "yes"}, {STRATEGY: "com.example.Mine"}):
-        checks.equal(f"{wrong}", c.create_topic("wrong", configs=wrong), INVALID_CONFIG)
+        assert c.create_topic("wrong", configs=wrong) == INVALID_CONFIG, f"{wrong}"
     c.create_topic("t", configs={VALUES: "true"})
     expect(c, "an empty registry", "t", [tag(1)], "schema 1 is not registered under the subject t-value")
     for n in range(1, 6):
@@ -74,15 +69,15 @@ def ids(node, c):
     for codec, name in enumerate(CODECS):
         records = COMPRESS[codec](b"".join(record(v, None, i) for i, v in enumerate(values)))
         answer = expect(c, name, "t", batch(values, attributes=codec, records=records), "record 1, value: no schema id")
-        checks.equal("the records are named", [e["BatchIndex"] for e in answer["RecordErrors"]], [1, 3])
-    checks.equal("only accepted records are stored", c.read_values("t"), [(n, tag(n + 1)) for n in range(5)])
+        assert [e["BatchIndex"] for e in answer["RecordErrors"]] == [1, 3], "the records are named"
+    assert c.read_values("t") == [(n, tag(n + 1)) for n in range(5)], "only accepted records are stored"
     expect(c, "a tombstone", "t", batch([None], [b"key"]))
     guid = uuid.UUID(node.registry.get("/subjects/t-value/versions/1")[1]["guid"]).bytes
     for header, reason in ((guid, None), (bytes(16), "not registered"), (b"", "malformed")):
         tagged = record(b"\2", headers={b"__value_schema_id": b"\1" + header})
         expect(c, "a GUID in a header", "t", batch([b""], records=tagged), reason)
     node.registry.delete("/subjects/t-value/versions/5")
-    checks.becomes("a deleted version", lambda: c.produce("t", batch([tag(5)]))[0], INVALID_RECORD)
+    assert_becomes(lambda: c.produce("t", batch([tag(5)]))[0], INVALID_RECORD, "a deleted version")
     c.alter_config("t", {VALUES: "false", "confluent.key.schema.validation": "true"})
     expect(c, "a key with the value's schema", "t", batch([b"plain"], [tag(1)]), "key: schema 1 is not")
     expect(c, "only keys are checked", "t", batch([b"plain"], [register(node, "t-key", avro())]))
@@ -90,7 +85,7 @@ def ids(node, c):
     expect(c, "nothing is checked", "t", batch([b"plain"], [b"plain"]))
 
 
-def strict(node, c):
+def test_strict(node, c):
     for kind, schema, good, bad in (("AVRO", avro(), b"\2", b"\2\2"), ("PROTOBUF", PROTO, b"\2\2\x0a\1x", b"\0\x0a\1x"),
                                     ("JSON", '{"required": ["n"]}', b'{"n": 1}', b"{}")):
         c.create_topic(kind, configs={VALUES: "strict"})
@@ -107,25 +102,25 @@ def cpu_ns(node):
     return sum(ns for name, ns in times if name.startswith("loop-")), sum(ns for _, ns in times)
 
 
-def expensive(node, c):
+def test_expensive(node, c):
     c.create_topic("slow", configs={VALUES: "strict"})
     schema = json.dumps({"allOf": [{"minimum": -n} for n in range(5000)]})
     value = register(node, "slow-value", schema, "JSON") + b"1"
     expect(c, "one record", "slow", [value])
     before = cpu_ns(node)
-    checks.equal("too many records", c.produce("slow", batch([value] * 50_000))[0], MESSAGE_TOO_LARGE)
+    assert c.produce("slow", batch([value] * 50_000))[0] == MESSAGE_TOO_LARGE, "too many records"
     loops, total = (after - earlier for after, earlier in zip(cpu_ns(node), before))
-    checks.that(f"the loops did {loops / 1e6:.0f} of {total / 1e6:.0f} ms of the work", 0 < loops < total / 2)
+    assert 0 < loops < total / 2, f"the loops did {loops / 1e6:.0f} of {total / 1e6:.0f} ms of the work"
     c.create_topic("large", configs={VALUES: "strict"})
     value = register(node, "large-value", avro()) + b"\2"
     expect(c, "as many records of a plain schema", "large", [value] * 50_000)
     with node.connect() as brief:
         for _ in range(3):
             send(brief, "large", batch([value]), acks=0)
-    checks.becomes("acks=0 from a client that has left", lambda: len(c.read_values("large", offset=50_000)), 3)
+    assert_becomes(lambda: len(c.read_values("large", offset=50_000)), 3, "acks=0 from a client that has left")
 
 
-def subjects(node, c):
+def test_subjects(node, c):
     for topic, subject in (("RecordNameStrategy", "shop.B"), ("TopicRecordNameStrategy", "TopicRecordNameStrategy-shop.B")):
         c.create_topic(topic, configs={VALUES: "true", STRATEGY: "io.confluent.kafka.serializers.subject." + topic})
         prefix = register(node, subject, PROTO, "PROTOBUF")
@@ -136,8 +131,9 @@ def subjects(node, c):
     expect(c, "the topic's context", "eu", [register(node, ":.eu:eu-value", '"string"') + b"\2x"])
 
 
-def transactions(node, c):
+def test_transactions(node, c):
     """Only committed records of the registry's topic count."""
+    register(node, "other-value", avro())  # the registry creates its topic
     c.create_topic("txn", configs={VALUES: "true"})
     for schema_id, commit in ((9001, False), (9002, True)):
         messages.ask(c, "FindCoordinator", 3, Key="txn", KeyType=1)
@@ -147,15 +143,14 @@ def transactions(node, c):
         data = batch([value.encode()], [key.encode()], attributes=TRANSACTIONAL, producer=(producer, epoch, 0))
         messages.send(c, "Produce", 12, Acks=-1, TimeoutMs=30000, TransactionalId="txn",
                       TopicData=[{"Name": "_schemas", "PartitionData": [{"Index": 0, "Records": data}]}])
-        checks.equal("a schema in a transaction", messages.found(messages.receive(c, "Produce", 12), "ErrorCode"), [0])
+        assert messages.found(messages.receive(c, "Produce", 12), "ErrorCode") == [0], "a schema in a transaction"
         if not commit:
-            checks.equal("it does not count while that is open", c.produce("txn", batch([tag(schema_id)]))[0], NOT_ENOUGH_REPLICAS)
-        checks.equal("the transaction ends", messages.ask(c, "EndTxn", 5, Committed=commit, **known)["ErrorCode"], 0)
-        checks.becomes("a committed schema counts, an aborted one does not", lambda: c.produce("txn", batch([tag(schema_id)]))[0],
-                       0 if commit else INVALID_RECORD, 20)
+            assert c.produce("txn", batch([tag(schema_id)]))[0] == NOT_ENOUGH_REPLICAS, "it does not count while that is open"
+        assert messages.ask(c, "EndTxn", 5, Committed=commit, **known)["ErrorCode"] == 0, "the transaction ends"
+        assert_becomes(lambda: c.produce("txn", batch([tag(schema_id)]))[0], 0 if commit else INVALID_RECORD, "a committed schema counts, an aborted one does not", seconds=20)
 
 
-def order(node, c):
+def test_order(node, c):
     """A strict topic holds the first batch of each schema. Batches with known schemas must not overtake it."""
     c.create_topic("order", configs={VALUES: "strict"})
     known = register(node, "order-value", avro()) + b"\2"
@@ -164,20 +159,20 @@ def order(node, c):
         sent += [known, register(node, "order-value", avro(f"order {n}")) + b"\2", known, known]
         for data in [batch([value]) for value in sent[-4:]]:
             send(c, "order", data)
-        checks.equal("offsets", [receive(c)["BaseOffset"] for _ in range(4)], [*range(4 * n, 4 * n + 4)])
-    checks.equal("a clean stop", node.stop(), 0)
+        assert [receive(c)["BaseOffset"] for _ in range(4)] == [*range(4 * n, 4 * n + 4)], "offsets"
+    assert node.stop() == 0, "a clean stop"
     with await_services(node.start()).connect() as again:
         expect(again, "the first record after a start", "order", [known])
 
 
-def cluster(folder, stack):
+def test_a_cluster_without_a_registry(folder):
     """Node 1 leads the validated topic; node 2 has the only replica of the schemas."""
     voters = dict(zip((1, 2, 3), free_ports(3)))
-    nodes = [stack.enter_context(Node(folder, n, voters, ["schema.validation.topic=schemas"])) for n in voters]
+    nodes = [Node(folder, n, voters, ["schema.validation.topic=schemas"]) for n in voters]
     for node in nodes:
         node.spawn()
     eventually(lambda: all(node.answers() and len(node.metadata()["brokers"]) == 3 for node in nodes), 60)
-    c = stack.enter_context(nodes[0].connect(60))
+    c = nodes[0].connect(60)
 
     def create(name, broker, configs=()):
         topic = {"Name": name, "NumPartitions": -1, "ReplicationFactor": -1, "Configs": configs,
@@ -188,7 +183,7 @@ def cluster(folder, stack):
     def store(schema_id):
         key, value = stored_schema("t-value", schema_id)
         with nodes[1].connect() as two:
-            checks.becomes("a registration", lambda: two.produce("schemas", batch([value.encode()], [key.encode()]))[0], 0)
+            assert_becomes(lambda: two.produce("schemas", batch([value.encode()], [key.encode()]))[0], 0, "a registration")
 
     def error(schema_id):
         return c.produce("t", batch([tag(schema_id)]))[0]
@@ -200,27 +195,16 @@ def cluster(folder, stack):
         store(n)
         expect(c, "the same id just after its registration", "t", [tag(n)])
     nodes[1].kill()
-    checks.equal("without the topic, known ids pass and others can be retried", (error(1), error(6)), (0, NOT_ENOUGH_REPLICAS))
+    assert (error(1), error(6)) == (0, NOT_ENOUGH_REPLICAS), "without the topic, known ids pass and others can be retried"
     nodes[1].start()
     store(6)
-    checks.becomes("the topic is back", lambda: (error(6), error(7)), (0, INVALID_RECORD))
+    assert_becomes(lambda: (error(6), error(7)), (0, INVALID_RECORD), "the topic is back")
     messages.ask(c, "DeleteTopics", 4, TopicNames=["schemas"], TimeoutMs=30000)
-    checks.becomes("all nodes know of the deletion", lambda: any("schemas" in n.metadata()["topics"] for n in nodes), False, 60)
+    assert_becomes(lambda: any("schemas" in n.metadata()["topics"] for n in nodes), False, "all nodes know of the deletion")
     create("schemas", 2)
     store(7)
-    checks.becomes("a new topic replaces the table", lambda: (error(6), error(7)), (INVALID_RECORD, 0))
+    assert_becomes(lambda: (error(6), error(7)), (INVALID_RECORD, 0), "a new topic replaces the table")
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        with start_platform(folder, ("registry",)) as node:
-            for part in (ids, strict, expensive, subjects, transactions, order):
-                with checks.group(part.__name__), node.connect(60) as c:
-                    part(node, c)
-        with checks.group("cluster"), contextlib.ExitStack() as stack:
-            cluster(folder, stack)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,62 +1,69 @@
-#!/usr/bin/env python3
-"""Every route of the REST proxy, compared with what librdkafka sees; logins, limits, and a broker that fails.
+"""Every route of the REST proxy, compared with what librdkafka sees; logins, limits, and a broker that fails."""
 
-usage: build/zoo/venv/bin/python tests/e2e/rest/test_rest_proxy.py [--long]
-  --long   also runs the checks of the API with Apache Kafka behind the proxy and the registry
-"""
 
-import pathlib
 import re
 import select
 import signal
-import sys
-import tempfile
 import threading
 
-import rest_v2
-import rest_v3
-from cluster import Node
-from harness import eventually, free_ports
-from kafka_exchange import Kafka
-from logins import Issuer
-from messages import ask
-from rest_client import Rest, Stream, checks, chunk, code, line, pick, succeeded
-from rest_v3 import acl
-from services import Service, start_platform
+import pytest
+
+from lib.apache_kafka import Kafka
+from lib.harness import assert_becomes, eventually, free_ports
+from lib.logins import Issuer
+from lib.messages import ask
+from lib.nodes import Node
+from lib.rest_client import Rest, Stream, chunk, code, line, pick, succeeded
+from lib.services import Service, start_platform
+from rest import api_v2, api_v3
+from rest.api_v3 import acl
 
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 OPEN_CLUSTER = [AUTHORIZER, "super.users=User:ANONYMOUS"]
 QUICK = ["consumer.auto.commit.interval.ms=100", "consumer.metadata.max.age.ms=200"]
 
+API = (*api_v2.ALL, *api_v3.ALL)
 
-def api(rest):
-    for part in (*rest_v2.ALL, *rest_v3.ALL):
-        with checks.group(part.__name__):
-            part(rest)
+pytestmark = pytest.mark.settings(*OPEN_CLUSTER, *("rest." + s for s in QUICK))
 
 
-def with_millrace(folder):
-    with start_platform(folder, settings=OPEN_CLUSTER + ["rest." + s for s in QUICK]) as node:
-        rest = Rest(node.rest.url, f"127.0.0.1:{node.port}")
-        api(rest)
-        with checks.group("limits"):
-            limits(folder, node, rest)
-        with checks.group("expiry"):
-            expiry(folder, rest)
-        routes = [(m.upper(), path) for path, methods in rest.ok("GET", "/openapi.json")["paths"].items() for m in methods]
-        checks.equal(f"each of {len(routes)} routes was used", [(method, path) for method, path in routes if not any(
-            m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)], [])
-        checks.equal("the node stops", node.stop(), 0)
+@pytest.fixture
+def rest(node):
+    return Rest(node.rest.url, f"127.0.0.1:{node.port}")
 
 
-def with_kafka(folder):
+@pytest.mark.parametrize("check", API)
+def test_api(rest, check):
+    check(rest)
+
+
+
+
+
+
+def test_the_checks_use_every_route(node):
+    succeeded.clear()
+    rest = Rest(node.rest.url, f"127.0.0.1:{node.port}")
+    for check in API:
+        check(rest)
+    routes = [(m.upper(), path) for path, methods in rest.ok("GET", "/openapi.json")["paths"].items() for m in methods]
+    assert ([(method, path) for method, path in routes if not any(
+        m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)]) == [], f"each of {len(routes)} routes was used"
+    assert node.stop() == 0, "the node stops"
+
+
+@pytest.mark.kafka
+@pytest.mark.clients("java-tools")
+def test_with_apache_kafka(folder):
     with Kafka(folder) as kafka:
         kafka.properties.write_text(kafka.properties.read_text() + "\n".join(OPEN_CLUSTER))
         kafka.format()
         address = f"127.0.0.1:{kafka.spawn().wait().port}"
         with (Service(folder, "registry", address).start() as registry,
               Service(folder, "rest", address, [*QUICK, f"schema.registry.url={registry.http.url}"]).start() as proxy):
-            api(Rest(proxy.http.url, address))
+            rest = Rest(proxy.http.url, address)
+            for check in API:
+                check(rest)
 
 
 def flood(stream, record):
@@ -66,42 +73,42 @@ def flood(stream, record):
         if not pending:
             count, pending = count + 20, chunk(record * 20)
         pending = pending[stream.socket.send(pending):]
-    checks.that(f"the proxy stops reading ({count * len(record) >> 20} MiB)", count * len(record) < 200e6)
+    assert count * len(record) < 200e6, f"the proxy stops reading ({count * len(record) >> 20} MiB)"
 
     def finish(expected):
         threading.Thread(target=stream.socket.sendall, args=[pending + chunk(b"")], daemon=True).start()
-        checks.that("and continues later", [r["error_code"] for r in stream.rest()] == [expected] * count)
+        assert [r["error_code"] for r in stream.rest()] == [expected] * count, "and continues later"
     return finish
 
 
-def limits(folder, node, other):
+def test_limits(folder, node, rest):
     settings = ["consumer.instances.max=1", "producer.buffer.memory=1048576",
                 "schema.registry.url=http://127.0.0.1:1", *QUICK]
-    with Service(folder, "rest", other.bootstrap, settings, "limited").start() as proxy:
+    with Service(folder, "rest", rest.bootstrap, settings, "limited").start() as proxy:
         rest = Rest(proxy.http.url)
         rest.fill("flood", [0])
         rest.instance("only", ["flood"])
-        checks.equal("too many instances", code(rest.post("/consumers/only")), 429)
-        checks.equal("no registry", code(rest.produce("flood", [{"value": 1}], "avro", value_schema='"int"')), 40801)
+        assert code(rest.post("/consumers/only")) == 429, "too many instances"
+        assert code(rest.produce("flood", [{"value": 1}], "avro", value_schema='"int"')) == 40801, "no registry"
 
         flood(Stream(rest, "flood"), b'{"%s":1}' % (b"x" * 250))(422)  # nobody reads the results
         node.process.send_signal(signal.SIGSTOP)
         try:
             finish = flood(Stream(rest, "flood"), line("x" * 10_000))
-            checks.becomes("other producers are refused meanwhile", lambda: code(rest.fill("flood", [])), 429)
+            assert_becomes(lambda: code(rest.fill("flood", [])), 429, "other producers are refused meanwhile")
         finally:
             node.process.send_signal(signal.SIGCONT)
         finish(200)
         streams = [Stream(rest, "flood") for _ in range(64)]
         path = rest.cluster + "/topics/flood/records"
-        checks.becomes("too many streams", lambda: streams.append(Stream(rest, "flood")) or code(rest.post(path, {})), 429)
+        assert_becomes(lambda: streams.append(Stream(rest, "flood")) or code(rest.post(path, {})), 429, "too many streams")
         for stream in streams:
             stream.close()
-        checks.becomes("abandoned streams are freed", lambda: code(rest.post(path, {})), 200)
+        assert_becomes(lambda: code(rest.post(path, {})), 200, "abandoned streams are freed")
 
         stream = Stream(rest, "flood").send(line(1))
         stream.next()
-        checks.equal("the proxy stops with an instance and a stream", proxy.stop(), 0)
+        assert proxy.stop() == 0, "the proxy stops with an instance and a stream"
 
 
 def expiry(folder, other, timeout_ms=1000):
@@ -119,12 +126,16 @@ def expiry(folder, other, timeout_ms=1000):
             return expiry(folder, other, 4 * timeout_ms)  # on a busy machine the instance expired between two requests
 
         def state(): return other.ok("GET", f"{rest.cluster}/consumer-groups/{name}")["state"]
-        checks.becomes("an idle instance leaves its group", state, "EMPTY", 60)
-        checks.equal("its last response is not committed", (code(rest.get(uri + "/records")), rest.committed(name)), (40403, [1]))
-        checks.becomes("its place is free", lambda: code(rest.post(f"/consumers/{name}")), 200)
+        assert_becomes(state, "EMPTY", "an idle instance leaves its group")
+        assert (code(rest.get(uri + "/records")), rest.committed(name)) == (40403, [1]), "its last response is not committed"
+        assert_becomes(lambda: code(rest.post(f"/consumers/{name}")), 200, "its place is free")
 
 
-def logins(folder):
+def test_an_idle_instance_expires(folder, rest):
+    expiry(folder, rest)
+
+
+def test_logins(folder):
     issuer = Issuer(folder, algorithm="ES256")
     (folder / "users").write_text("".join(f"{user}={user}-password\n" for user in ("admin", "ann", "bob")))
     sasl = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin",
@@ -135,29 +146,27 @@ def logins(folder):
                 *("rest.client." + s for s in sasl)]
     with start_platform(folder, ["rest"], settings, "secure") as node:
         admin, ann, bob = (Rest(node.rest.url, login=(user, user + "-password")) for user in ("admin", "ann", "bob"))
-        checks.equal("no login", node.rest.get("/topics")[0], 401)
+        assert node.rest.get("/topics")[0] == 401, "no login"
         path = admin.create("private")
         admin.ok("POST", admin.cluster + "/acls:batch",
                  {"data": [acl("private", "WRITE"), acl("private", "READ"), acl("g", "READ", kind="GROUP")]})
-        checks.becomes("a user with ACLs produces", lambda: code(ann.fill("private", [1])), 200)
+        assert_becomes(lambda: code(ann.fill("private", [1])), 200, "a user with ACLs produces")
         uri = ann.instance("g", ["private"])
-        checks.equal("and consumes", ann.values(uri), [1])
-        checks.equal("another has neither her rights nor the proxy's", [code(answer) for answer in (
+        assert ann.values(uri) == [1], "and consumes"
+        assert ([code(answer) for answer in (
             bob.fill("private", [2]), bob.post(path + "/records", {}), bob.delete(path),
             bob.post(bob.cluster + "/acls", acl("private", "ALL", "bob")),
-            bob.get(bob.instance("g", ["private"]) + "/records?timeout=30000"))], [40301] * 5)
-        checks.equal("nor sees her topic and instance",
-                     (bob.ok("GET", "/topics"), code(bob.get(uri + "/records")), code(bob.delete(uri))), ([], 40403, 40403))
-        checks.equal("bearer tokens", [code(Rest(node.rest.url, token=issuer.token(user)).fill("private", [3]))
-                                       for user in ("ann", "bob")], [200, 40301])
-        checks.equal("her instance with her token", Rest(node.rest.url, token=issuer.token("ann")).values(uri), [3])
+            bob.get(bob.instance("g", ["private"]) + "/records?timeout=30000"))]) == [40301] * 5, "another has neither her rights nor the proxy's"
+        assert (bob.ok("GET", "/topics"), code(bob.get(uri + "/records")), code(bob.delete(uri))) == ([], 40403, 40403), "nor sees her topic and instance"
+        assert ([code(Rest(node.rest.url, token=issuer.token(user)).fill("private", [3]))
+                                       for user in ("ann", "bob")]) == [200, 40301], "bearer tokens"
+        assert Rest(node.rest.url, token=issuer.token("ann")).values(uri) == [3], "her instance with her token"
         with Service(folder, "rest", f"127.0.0.1:{node.port}", ["authentication.method=BASIC", "client." + sasl[0]],
                      "alone").start() as proxy:
-            checks.equal("a proxy in its own process",
-                         [code(Rest(proxy.http.url, login=user.login).fill("private", [4])) for user in (ann, bob)], [200, 40301])
+            assert [code(Rest(proxy.http.url, login=user.login).fill("private", [4])) for user in (ann, bob)] == [200, 40301], "a proxy in its own process"
 
 
-def failover(folder):
+def test_failover(folder):
     voters = dict(zip((1, 2, 3), free_ports(3)))
     one, two, three = (Node(folder, n, voters).spawn() for n in voters)
     with one, two, three, Service(folder, "rest", f"127.0.0.1:{one.port}", name="front").start() as proxy:
@@ -174,25 +183,17 @@ def failover(folder):
             if n == 150:
                 three.kill()
         results += stream.send(b"").rest()
-        checks.equal("a stream outlives its leader", [r.get("offset", r) for r in results], list(range(300)))
-        checks.equal("and a consumer reads each record once", rest.values(uri, 300), list(range(300)))
+        assert [r.get("offset", r) for r in results] == list(range(300)), "a stream outlives its leader"
+        assert rest.values(uri, 300) == list(range(300)), "and a consumer reads each record once"
         with one.connect(30) as connection:
             ask(connection, "AlterPartitionReassignments", 0,
                 Topics=[{"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [3]}]}])
-        checks.becomes("a reassignment", lambda: code(rest.get(moved + "/partitions/0/reassignment")), 200)
-        checks.equal("in the lists", [[pick(r, "adding_replicas", "removing_replicas")
+        assert_becomes(lambda: code(rest.get(moved + "/partitions/0/reassignment")), 200, "a reassignment")
+        assert ([[pick(r, "adding_replicas", "removing_replicas")
                                        for r in rest.ok("GET",
                                                         f"{rest.cluster}/topics/{topic}/partitions/-/reassignment")["data"]]
-                                      for topic in ("-", "moved", "safe")], [[([3], [1])], [([3], [1])], []])
+                                      for topic in ("-", "moved", "safe")]) == [[([3], [1])], [([3], [1])], []], "in the lists"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        for part in [logins, failover, with_millrace] + [with_kafka] * ("--long" in sys.argv):
-            with checks.group(part.__name__):
-                part(pathlib.Path(folder))
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

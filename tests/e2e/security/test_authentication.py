@@ -1,8 +1,5 @@
-#!/usr/bin/env python3
-"""SASL against real brokers: passwords, delegation tokens, JWTs, Kafka's JAAS settings, and nodes that log in to one another.
+"""SASL against real brokers: passwords, delegation tokens, JWTs, Kafka's JAAS settings, and nodes that log in to one another."""
 
-usage: authentication.py [--long]      --long measures the cost of logins instead
-"""
 
 import base64
 import concurrent.futures
@@ -12,22 +9,27 @@ import json
 import pathlib
 import ssl
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 
-from certificates import Authority
-from cluster_under_test import Cluster, Loopback
-from harness import API_VERSIONS, BINARY, METADATA, OWN_ENVIRONMENT, Broker, Checks, array, batch, eventually
-from logins import Issuer, LoginFailed, log_in, url64
-from messages import APIS, ask, send
+import pytest
 
-checks = Checks()
+from lib.certificates import Authority
+from lib.cluster_under_test import Cluster, Loopback
+from lib.harness import API_VERSIONS, BINARY, METADATA, OWN_ENVIRONMENT, Broker, array, assert_becomes, batch, eventually
+from lib.logins import Issuer, LoginFailed, log_in, url64
+from lib.messages import APIS, ask, send
+
 PASSWORD = "planted-pässword"
 SCRAM = "SCRAM-SHA-512"
 WITH_PASSWORD = ("PLAIN", "SCRAM-SHA-256", SCRAM)
 FAILED, TOPIC_ALREADY_EXISTS = 58, 36
+
+@pytest.fixture
+def ca(folder):
+    return Authority(folder)
+
+
 
 
 def secured(folder, ca, name, settings):
@@ -57,40 +59,39 @@ def total(broker, start):
     return sum(float(line.split()[-1]) for line in broker.get("/metrics")[1].splitlines() if line.startswith(start))
 
 
-def passwords(folder, ca):
+def test_passwords(folder, ca):
     settings = ["sasl.enabled.mechanisms=" + ",".join(WITH_PASSWORD), "delegation.token.secret.key=" + "k" * 32]
     with secured(folder, ca, "passwords", settings).start() as broker:
         for mechanism in WITH_PASSWORD:
             for version, refusal in enumerate(("closed", FAILED)):
                 found = [attempt(broker, mechanism, *who, version=version)
                          for who in (("ann", PASSWORD), ("ann", PASSWORD + "x"), ("bob", PASSWORD))]
-                checks.equal(f"{mechanism}, handshake v{version}: right, wrong, unknown", found, [0, refusal, refusal])
-        checks.equal("a mechanism that is not enabled", attempt(broker, "OAUTHBEARER", "", ""), 33)
-        checks.equal("failures are counted", total(broker, 'millrace_sasl_logins_total{listener="PLAINTEXT",result="failed"'), 13)
+                assert found == [0, refusal, refusal], f"{mechanism}, handshake v{version}: right, wrong, unknown"
+        assert attempt(broker, "OAUTHBEARER", "", "") == 33, "a mechanism that is not enabled"
+        assert total(broker, 'millrace_sasl_logins_total{listener="PLAINTEXT",result="failed"') == 13, "failures are counted"
 
         with broker.connect() as c:
             served = {api["ApiKey"]: api["MaxVersion"] for api in ask(c, "ApiVersions", 0)["ApiKeys"]}
         early = {name: broker.connect() for name, api in APIS.items() if api.key in served.keys() - {17, 18, 36}}
         for name, c in early.items():
             send(c, name, served[APIS[name].key])
-        checks.equal(f"each of {len(early)} APIs closes the connection before the login",
-                     list({c.end() for c in early.values()}), [b""])
+        assert list({c.end() for c in early.values()}) == [b""], f"each of {len(early)} APIs closes the connection before the login"
 
         with broker.connect() as owner, broker.connect() as holder:
-            checks.equal("a password's session has no end", log_in(owner, SCRAM, "ann", PASSWORD), 0)
+            assert log_in(owner, SCRAM, "ann", PASSWORD) == 0, "a password's session has no end"
             made = ask(owner, "CreateDelegationToken", 1, MaxLifetimeMs=600_000)
             token = SCRAM, made["TokenId"], base64.b64encode(made["Hmac"]).decode()
-            checks.becomes("a delegation token logs in", lambda: attempt(broker, *token, token=True), 0)
-            checks.that("its session ends with it", 0 < log_in(holder, *token, token=True) <= 600_000)
-            checks.equal("it cannot create tokens", ask(holder, "CreateDelegationToken", 1, MaxLifetimeMs=-1)["ErrorCode"], 64)
+            assert_becomes(lambda: attempt(broker, *token, token=True), 0, "a delegation token logs in")
+            assert 0 < log_in(holder, *token, token=True) <= 600_000, "its session ends with it"
+            assert ask(holder, "CreateDelegationToken", 1, MaxLifetimeMs=-1)["ErrorCode"] == 64, "it cannot create tokens"
             ask(owner, "ExpireDelegationToken", 1, Hmac=made["Hmac"], ExpiryTimePeriodMs=-1)
-            checks.becomes("an expired one does not log in", lambda: attempt(broker, *token, token=True), FAILED)
-        checks.that("no secret is logged", "planted" not in broker.log() and token[2] not in broker.log())
-        checks.that("libcurl is not loaded", "libcurl" not in pathlib.Path(f"/proc/{broker.process.pid}/maps").read_text())
-        checks.equal("a clean stop", broker.stop(), 0)
+            assert_becomes(lambda: attempt(broker, *token, token=True), FAILED, "an expired one does not log in")
+        assert "planted" not in broker.log() and token[2] not in broker.log(), "no secret is logged"
+        assert "libcurl" not in pathlib.Path(f"/proc/{broker.process.pid}/maps").read_text(), "libcurl is not loaded"
+        assert broker.stop() == 0, "a clean stop"
 
 
-def bearer_tokens(folder, ca):
+def test_bearer_tokens(folder, ca):
     rsa, weak = Issuer(folder), Issuer(folder, "weak", bits=1024)
     others = [Issuer(folder, name, name) for name in ("ES256", "ES384", "ES512", "EdDSA")]
     restricted = [{**rsa.jwk, "kid": "enc", "use": "enc"}, {**rsa.jwk, "kid": "pss", "alg": "PS256"}]
@@ -112,11 +113,11 @@ def bearer_tokens(folder, ca):
     with secured(folder, ca, "bearer", settings).start() as broker:
         for tokens, code in ((good, 0), (bad, FAILED)):
             wrong = [name for name, token in tokens.items() if attempt(broker, "OAUTHBEARER", "", token) != code]
-            checks.equal(f"{len(tokens)} tokens get code {code}", wrong, [])
+            assert wrong == [], f"{len(tokens)} tokens get code {code}"
         with broker.connect() as c:
             first, second = (log_in(c, "OAUTHBEARER", "", rsa.token("ann", seconds)) for seconds in (100, 1000))
-            checks.that("a newer token extends the session", 0 < first <= 400_000 < second <= 1_300_000, (first, second))
-        checks.that("the log has reasons and no token", "has another audience" in broker.log() and "eyJ" not in broker.log())
+            assert 0 < first <= 400_000 < second <= 1_300_000, f'a newer token extends the session: {(first, second)}'
+        assert "has another audience" in broker.log() and "eyJ" not in broker.log(), "the log has reasons and no token"
 
 
 class Provider(http.server.BaseHTTPRequestHandler):
@@ -133,9 +134,9 @@ class Provider(http.server.BaseHTTPRequestHandler):
         pass
 
 
-def keys_by_https(folder, ca):
+def test_keys_by_https(folder, ca):
     old, new = (Issuer(folder, name, "ES256") for name in ("old", "new"))
-    Provider.issuer = old
+    Provider.status, Provider.issuer = 503, old
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(ca.issue("provider").keystore)
     server = http.server.HTTPServer(("127.0.0.1", 0), Provider)
@@ -150,20 +151,20 @@ def keys_by_https(folder, ca):
         return [*(attempt(broker, "OAUTHBEARER", "", i.token("ann")) for i in (old, new)), total(broker, "millrace_jwks_refresh")]
 
     with broker.start(environment=direct, more=[f"{key}ca.location={ca.certificate}"]):
-        checks.equal("the broker starts while the provider is down", state(), [FAILED, FAILED, 1])
+        assert state() == [FAILED, FAILED, 1], "the broker starts while the provider is down"
         Provider.status = 200
-        checks.becomes("it reads the keys later", state, [0, FAILED, 0])
+        assert_becomes(state, [0, FAILED, 0], "it reads the keys later")
         Provider.issuer = new
-        checks.becomes("a new key replaces the old one", state, [FAILED, 0, 0])
+        assert_becomes(state, [FAILED, 0, 0], "a new key replaces the old one")
         Provider.status = 503
-        checks.becomes("the keys outlast an outage", state, [FAILED, 0, 1])
-        checks.equal("a clean stop", broker.stop(), 0)
+        assert_becomes(state, [FAILED, 0, 1], "the keys outlast an outage")
+        assert broker.stop() == 0, "a clean stop"
     Provider.status = 200
     with broker.start(environment=direct):
-        checks.equal("a provider with an untrusted certificate", state(), [FAILED, FAILED, 1])
+        assert state() == [FAILED, FAILED, 1], "a provider with an untrusted certificate"
 
 
-def configuration(folder, _):
+def test_configuration(folder):
     broker = Broker(folder, "jaas", settings=["listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
                                               "sasl.enabled.mechanisms=PLAIN"])
     forced, bearer = "sasl.plain.allow.cleartext=true", ["sasl.enabled.mechanisms=OAUTHBEARER"]
@@ -173,24 +174,24 @@ def configuration(folder, _):
                        ([*bearer, url + "http://localhost/"], "https: or file:"), ([*bearer, url + "file:/x"], "expected.issuer"),
                        ([*bearer, *Issuer(folder, "gone", "EdDSA").settings(), url + "file:/no/keys"], "/no/keys")):
         code, said = broker.run_to_end(more=more)
-        checks.that(f"no start: {hint}", code in range(1, 100) and hint in said and "planted" not in said, (code, said))
+        assert code in range(1, 100) and hint in said and "planted" not in said, f'no start: {hint}: {(code, said)}'
 
     def admitted():
         return [user for user in ("ann", "bob") if attempt(broker, "PLAIN", user, "secret") == 0]
 
     module = 'a.b.PlainLoginModule required username="bob" password="secret" user_ann="secret";'
     with broker.start(more=[forced, f"listener.name.plaintext.plain.sasl.jaas.config={module}"]):
-        checks.equal("users of sasl.jaas.config", admitted(), ["ann"])
+        assert admitted() == ["ann"], "users of sasl.jaas.config"
     (folder / "jaas.conf").write_text(f"KafkaServer {{\n{module}\n}};\n")
     environment = {"KAFKA_" + k.upper().replace(".", "_"): v for k, v in (s.split("=", 1) for s in broker.settings)}
     environment["KAFKA_OPTS"] = f"-Xmx1g -Djava.security.auth.login.config={folder}/jaas.conf -Da=b"
     before = len(broker.log())
     with broker.start(arguments=[], environment=environment):
-        checks.equal("users of the JAAS file in KAFKA_OPTS", admitted(), ["ann"])
-        checks.becomes("with a warning", lambda: "accepts PLAIN without TLS" in broker.log()[before:], True)
+        assert admitted() == ["ann"], "users of the JAAS file in KAFKA_OPTS"
+        assert_becomes(lambda: "accepts PLAIN without TLS" in broker.log()[before:], True, "with a warning")
 
 
-def nodes(folder, ca):
+def test_nodes_log_in_to_each_other(folder, ca):
     (folder / "users").write_text("ann=secret\n")
     cluster = Cluster(folder, Loopback(), settings=[
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL", *ca.settings(ca.issue("node")),
@@ -202,16 +203,16 @@ def nodes(folder, ca):
         return all(node.healthy() and len(node.metadata([])["brokers"]) == 3 for node in (one, two, three))
 
     with one.spawn(), two, three.spawn(more=["sasl.password=wrong"]):
-        checks.that("a node with a wrong password is refused", eventually(lambda: "wrong password" in one.log(), 20))
+        assert eventually(lambda: "wrong password" in one.log(), 20), "a node with a wrong password is refused"
         three.kill()
         internal = Broker(folder)
         internal.port, internal.tls = one.internal, ca.client()
-        checks.equal("first users do not apply without metadata", attempt(internal, SCRAM, "ann", "secret"), FAILED)
+        assert attempt(internal, SCRAM, "ann", "secret") == FAILED, "first users do not apply without metadata"
         two.spawn()
         three.spawn()
-        checks.that("three nodes form a cluster", eventually(formed, 40, 0.1))
+        assert eventually(formed, 40, 0.1), "three nodes form a cluster"
         for n, node in cluster.nodes.items():  # if a session expires before the answer, the node sends the request again
-            checks.becomes(f"node {n} forwards requests", lambda: node.create(f"t{n}", 1) in (0, TOPIC_ALREADY_EXISTS), True)
+            assert_becomes(lambda: node.create(f"t{n}", 1) in (0, TOPIC_ALREADY_EXISTS), True, f"node {n} forwards requests")
 
         def replicated():
             leader = cluster.nodes.get(one.leaders("t1").get(0))
@@ -220,19 +221,18 @@ def nodes(folder, ca):
             with leader.connect(20) as c:
                 return c.produce("t1", batch([b"x"]))[0], len(leader.metadata(["t1"])["topics"]["t1"][1][0][4])
 
-        checks.that("sessions are renewed", eventually(lambda: total(one, "millrace_sasl_reauthentications_total") >= 4, 30, 0.1))
-        checks.becomes("records are replicated", replicated, (0, 3))
-        checks.equal("a clean stop", one.stop(30), 0)
+        assert eventually(lambda: total(one, "millrace_sasl_reauthentications_total") >= 4, 30, 0.1), "sessions are renewed"
+        assert_becomes(replicated, (0, 3), "records are replicated")
+        assert one.stop(30) == 0, "a clean stop"
         two.kill()
         three.kill()
         before = len(two.log())
         two.spawn()
         three.spawn()
-        checks.that("a quorum forms after all nodes were down",
-                    eventually(lambda: "leads the metadata log" in two.log()[before:], 30))
+        assert eventually(lambda: "leads the metadata log" in two.log()[before:], 30), "a quorum forms after all nodes were down"
 
 
-def own_client(folder, ca):
+def test_own_client(folder, ca):
     issuer = Issuer(folder, "signer", "ES256")
     settings = [f"sasl.enabled.mechanisms={SCRAM},PLAIN,OAUTHBEARER", *issuer.settings()]
     with secured(folder, ca, "cli", settings).start() as broker:
@@ -244,11 +244,12 @@ def own_client(folder, ca):
                 f"sasl.oauthbearer.token={issuer.token('ann')}"]), encoding="utf-8")
             done = subprocess.run([BINARY, "topic", "list", "--command-config", folder / "client"], capture_output=True,
                                   text=True, timeout=60, env=OWN_ENVIRONMENT)
-            checks.that(f"millrace with {mechanism}: {expected or 'logs in'}",
-                        bool(done.returncode) == bool(expected) and expected in done.stderr, done.stderr)
+            assert bool(done.returncode) == bool(expected) and expected in done.stderr, f"millrace with {mechanism}: {expected or 'logs in'}: {done.stderr}"
 
 
-def cost(folder, ca):
+@pytest.mark.speed
+@pytest.mark.alone
+def test_cost_of_logins(folder, ca):
     with secured(folder, ca, "cost", [f"sasl.enabled.mechanisms=PLAIN,{SCRAM}", "loops=1"]).start() as broker:
         broker.tls.minimum_version = ssl.TLSVersion.TLSv1_3
         broker.tls.set_ecdh_curve("X25519")  # the client chooses the key exchange, which dominates the cost
@@ -258,8 +259,7 @@ def cost(folder, ca):
             with concurrent.futures.ThreadPoolExecutor(clients) as pool:
                 codes = list(pool.map(lambda m: attempt(broker, m, "ann", PASSWORD), [mechanism] * count))
             rate = count / (broker.cpu_seconds() - before)
-            checks.that(f"full TLS 1.3 handshake and {mechanism}, {clients} at a time: {rate:.0f} logins per CPU second",
-                        not any(codes) and rate >= least)
+            assert not any(codes) and rate >= least, f"full TLS 1.3 handshake and {mechanism}, {clients} at a time: {rate:.0f} logins per CPU second"
 
         def refusal_seconds(connection):
             began = time.monotonic()
@@ -272,20 +272,8 @@ def cost(folder, ca):
         refusal_seconds(broker.connect())  # derives the client's key
         with concurrent.futures.ThreadPoolExecutor(200) as pool:
             times = sorted(pool.map(refusal_seconds, [broker.connect() for _ in range(200)]))
-        checks.that(f"200 wrong passwords at once on one loop: refused after {times[0]:.3f} to {times[-1]:.3f} s",
-                    0.1 <= times[0] and times[-1] < 2)
+        assert 0.1 <= times[0] and times[-1] < 2, f"200 wrong passwords at once on one loop: refused after {times[0]:.3f} to {times[-1]:.3f} s"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        ca = Authority(folder)
-        parts = [passwords, bearer_tokens, keys_by_https, configuration, nodes, own_client]
-        for part in [cost] if "--long" in sys.argv else parts:
-            with checks.group(part.__name__):
-                part(folder, ca)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

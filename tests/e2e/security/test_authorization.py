@@ -1,33 +1,50 @@
-#!/usr/bin/env python3
 """ACLs: every API for anonymous clients, users with and without ACLs and super users; sessions, subscriptions, the internal
 listener and the audit log. The broker and the controller are separate nodes, so requests for the controller are forwarded.
-
-usage: authorization.py [--long] [--previous BINARY]
-  --long       every version of each API, not only the oldest and the newest
-  --previous   also a cluster that has a node of this program, a version from before the authorizer
 """
 
-import argparse
+
 import collections
 import json
-import pathlib
 import re
-import tempfile
 import uuid
 
-import harness
-from authorization_rows import (ALL, CLUSTER, CLUSTER_ACTION, CREATE, DENIAL, DENY, DESCRIBE, GROUP, PREFIXED, READ, TOPIC,
-                                TRANSACTIONAL_ID, WRITE, Need, acl, acl_filter, cluster, create_acls, rows, streams_join)
-from cluster import Split
-from harness import Checks, Connection, batch, eventually, free_ports, i64
-from logins import log_in
-from messages import APIS, ask, errors, found, receive, send, within
+import pytest
 
-PASSWORD, MECHANISM = "not-a-real-password", "SCRAM-SHA-256"
-AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+from lib import harness
+from lib.authorization_rows import (
+    ALL,
+    AUTHORIZER,
+    CLUSTER,
+    CLUSTER_ACTION,
+    CREATE,
+    DENIAL,
+    DENY,
+    DESCRIBE,
+    GROUP,
+    MECHANISM,
+    PASSWORD,
+    PREFIXED,
+    READ,
+    TOPIC,
+    TRANSACTIONAL_ID,
+    WRITE,
+    Need,
+    acl,
+    acl_filter,
+    cluster,
+    create_acls,
+    rows,
+    streams_join,
+    succeeds,
+)
+from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
+from lib.harness import Connection, assert_becomes, batch, eventually, free_ports, i64
+from lib.logins import log_in
+from lib.messages import APIS, ask, errors, found, receive, send, within
+from lib.nodes import Split
+
 TOKENS_NEED_LOGIN, TOKEN_AUTHORIZATION_FAILED = 64, 65
 T = "app.topic"
-checks = Checks()
 
 
 def two_nodes(folder):
@@ -88,11 +105,6 @@ class Secured:
         self.set_acls([acl(Need(*need)) for need in needs])
 
 
-def succeeds(c, api, version, **fields):
-    """Repeats a request while its coordinator is starting."""
-    seen = []
-    assert eventually(lambda: seen.append(ask(c, api, version, **fields)) or not errors(seen[-1]), 30), (api, seen[-1])
-    return seen[-1]
 
 
 def join(c, group, member="m", **subscription):
@@ -171,7 +183,7 @@ class Matrix:
     def check(self):
         missing = [(api, v) for api, versions in self.advertised.items() for v in versions  # every connection here logs in
                    if not api.startswith("Sasl") and not any(r.api == api and within(r.versions, v) for r in self.rows)]
-        checks.equal(f"every version of the {len(self.advertised)} advertised APIs has a row", missing, [])
+        assert missing == [], f"every version of the {len(self.advertised)} advertised APIs has a row"
         wrong = collections.defaultdict(list)
         for needs in dict.fromkeys(row.needs for row in self.rows):
             if any(r.needs == needs and r.api.endswith("GroupDescribe") for r in self.rows):
@@ -184,19 +196,28 @@ class Matrix:
                         if existing != absent.replace("absent.", "app."):
                             wrong[row.api].append(("shows what exists", existing, absent))
         for api in sorted(wrong):
-            checks.equal(api, wrong[api][:2], [])
+            assert wrong[api][:2] == [], api
         print(f"# {len(self.rows)} rows, {self.requests} requests")
 
 
-def prepare(s):
+@pytest.fixture
+def s(folder):
+    """A controller and a broker with users, a topic, groups of every kind, a transactional id and a token."""
+    s = Secured(folder / "secured")
     succeeds(s.admin, "OffsetCommit", 8, GroupId="app.group", Topics=[dict(Name=T, Partitions=[{}])])
     succeeds(s.admin, "InitProducerId", 0, TransactionalId="app.txn", TransactionTimeoutMs=60_000)
     succeeds(s.admin, "AlterShareGroupOffsets", 0, GroupId="app.idle", Topics=[dict(TopicName=T, Partitions=[{}])])
     succeeds(s.bob, "CreateDelegationToken", 2)
     join_groups(s)
+    return s
 
 
-def check_audit(s):
+@pytest.mark.parametrize("every_version", [pytest.param(False, id="oldest_and_newest"), pytest.param(True, id="every_version", marks=pytest.mark.long_broker)])
+def test_every_api(s, every_version):
+    Matrix(s, every_version).check()
+
+
+def test_audit(s):
     def logged(node, **fields):
         events = [json.loads(line) for line in re.findall(r" audit +(\{.*)\n", node.log())]
         return any(fields.items() <= event.items() for event in events)
@@ -210,25 +231,24 @@ def check_audit(s):
             ("a denial of a forwarded request", s.controller, dict(event="denial", resource="forbidden", **ann)),
             ("a change, without values", s.controller,
              dict(event="change", principal="User:admin", subject=f"configuration of topic {T}: retention.ms"))]:
-        checks.becomes(f"the audit log has {what}", lambda: logged(node, **fields), True)
-    checks.that("denials are counted", "millrace_authorization_denials_total 1\n" in s.broker.get("/metrics")[1])
+        assert_becomes(lambda: logged(node, **fields), True, f"the audit log has {what}")
+    assert "millrace_authorization_denials_total 1\n" in s.broker.get("/metrics")[1], "denials are counted"
 
 
-def check_topics(s):
+def test_topics(s):
     for host, error in ("127.0.0.2", 29), ("127.0.0.1", 0):
         s.set_acls([acl(Need(TOPIC, "mine", ALL), host=host)])
-        checks.equal(f"an ACL for {host}", (s.ann.create_topic("mine"), s.ann.list_offset("mine", -2)[0] == 29), (error, error == 29))
+        assert (s.ann.create_topic("mine"), s.ann.list_offset("mine", -2)[0] == 29) == (error, error == 29), f"an ACL for {host}"
     r = ask(s.ann, "IncrementalAlterConfigs", 1, Resources=[dict(ResourceType=k, ResourceName=n) for k, n in ((2, T), (8, "2"), (2, "mine"))])
-    checks.equal("each resource of a request has its own error", found(r, "ErrorCode"), [29, 31, 0])
+    assert found(r, "ErrorCode") == [29, 31, 0], "each resource of a request has its own error"
     for api, version in ("Metadata", 12), ("DeleteTopics", 6):
         r = ask(s.ann, api, version, Topics=[dict(Name=None, TopicId=s.topic_id)])
-        checks.equal(f"{api} does not tell the name behind an id", found(r, "Name"), [None])
+        assert found(r, "Name") == [None], f"{api} does not tell the name behind an id"
     s.grant((TOPIC, "*", DESCRIBE), (TOPIC, "auto.yes", CREATE), (TOPIC, "blind", CREATE))
     r = ask(s.ann, "Metadata", 12, Topics=[dict(Name="auto.no"), dict(Name="auto.yes")])
-    checks.equal("automatic creation needs CREATE",
-                 (max(errors(r)), eventually(lambda: any(s.id_of("auto.yes"))), any(s.id_of("auto.no"))), (29, True, False))
+    assert (max(errors(r)), eventually(lambda: any(s.id_of("auto.yes"))), any(s.id_of("auto.no"))) == (29, True, False), "automatic creation needs CREATE"
     r, = ask(s.ann, "CreateTopics", 7, Topics=[dict(Name="blind", NumPartitions=1, ReplicationFactor=1)])["Topics"]
-    checks.equal("a new topic's configuration needs DESCRIBE_CONFIGS", (r["ErrorCode"], r["TopicConfigErrorCode"], r["Configs"]), (0, 29, []))
+    assert (r["ErrorCode"], r["TopicConfigErrorCode"], r["Configs"]) == (0, 29, []), "a new topic's configuration needs DESCRIBE_CONFIGS"
     s.grant((TOPIC, T, READ), (GROUP, "*", READ), cluster(DESCRIBE))
     reads, describes = 1 << READ | 1 << DESCRIBE, 1 << DESCRIBE
     for api, version, fields, expected in [
@@ -237,19 +257,19 @@ def check_topics(s):
             ("DescribeCluster", 0, dict(IncludeClusterAuthorizedOperations=True), [describes]),
             ("DescribeGroups", 5, dict(Groups=["app.group"], IncludeAuthorizedOperations=True), [reads]),
             ("ShareGroupDescribe", 1, dict(GroupIds=["app.Share"], IncludeAuthorizedOperations=True), [reads])]:
-        checks.equal(f"authorized operations in {api}", found(ask(s.ann, api, version, **fields), "AuthorizedOperations"), expected)
+        assert found(ask(s.ann, api, version, **fields), "AuthorizedOperations") == expected, f"authorized operations in {api}"
 
 
-def check_writes(s):
+def test_writes(s):
     s.grant((TOPIC, "*", WRITE), (TRANSACTIONAL_ID, "own", WRITE))
-    checks.equal("a transactional batch needs a transactional id", s.ann.produce(T, batch([b"v"], attributes=16, producer=(5, 0, 0)))[0], 53)
+    assert s.ann.produce(T, batch([b"v"], attributes=16, producer=(5, 0, 0)))[0] == 53, "a transactional batch needs a transactional id"
 
     def write_offsets():  # to a partition that does not exist, so that nothing is written
         return errors(ask(s.ann, "Produce", 9, client="__admin_client", Acks=1, TimeoutMs=9000,
                           TopicData=[dict(Name="__consumer_offsets", PartitionData=[dict(Index=999, Records=batch([b"v"]))])]))
-    checks.equal("the client id __admin_client alone opens no internal topic", list(write_offsets()), [17])
+    assert list(write_offsets()) == [17], "the client id __admin_client alone opens no internal topic"
     s.grant((TOPIC, "*", WRITE), cluster(CLUSTER_ACTION))
-    checks.equal("with CLUSTER_ACTION it does", list(write_offsets()), [3])
+    assert list(write_offsets()) == [3], "with CLUSTER_ACTION it does"
 
     s.new_topic("open")
     s.grant((TOPIC, "open", WRITE), (TRANSACTIONAL_ID, "own", WRITE))
@@ -259,36 +279,35 @@ def check_writes(s):
 
     def topics(c):
         return found(ask(c, "DescribeTransactions", 0, TransactionalIds=["own"]), "Topic")
-    checks.equal("a denied topic is not added to the transaction", (found(r, "ErrorCode"), topics(s.admin)), ([29, 0], ["open"]))
+    assert (found(r, "ErrorCode"), topics(s.admin)) == ([29, 0], ["open"]), "a denied topic is not added to the transaction"
     s.grant((TRANSACTIONAL_ID, "own", DESCRIBE), (GROUP, "*", DESCRIBE))
-    checks.equal("DescribeTransactions leaves out hidden topics", topics(s.ann), [])
+    assert topics(s.ann) == [], "DescribeTransactions leaves out hidden topics"
     for api, version, group in ("OffsetFetch", 8, "app.group"), ("DescribeShareGroupOffsets", 0, "app.Share"):
         seen = [T in repr(succeeds(c, api, version, Groups=[dict(GroupId=group, Topics=None)])) for c in (s.admin, s.ann)]
-        checks.equal(f"{api} for all topics leaves out hidden ones", seen, [True, False])
+        assert seen == [True, False], f"{api} for all topics leaves out hidden ones"
 
 
-def check_sessions(s):
+def test_sessions(s):
     topic_id = s.new_topic("live")
     everyone = [acl(Need(GROUP, "*", READ), "User:*")]
     s.set_acls(everyone + [acl(Need(TOPIC, "live", READ), "User:*")])
     session = s.ann.fetch("live", 0, session=(0, 0))["session"]
-    checks.equal("another principal cannot use a fetch session", s.bob.fetch("live", 0, session=(session, 1))["top"], 70)
+    assert s.bob.fetch("live", 0, session=(session, 1))["top"] == 70, "another principal cannot use a fetch session"
     s.bob.fetch("live", 0, session=(session, -1))
-    checks.equal("or close it", s.ann.fetch("live", 0, session=(session, 1))["top"], 0)
+    assert s.ann.fetch("live", 0, session=(session, 1))["top"] == 0, "or close it"
     member = dict(GroupId="sharing", MemberId="m")
     succeeds(s.ann, "ShareFetch", 1, Topics=[dict(TopicId=topic_id, Partitions=[{}])], **member)
-    checks.equal("nor use, close or reopen a share session",
-                 [errors(ask(s.bob, "ShareFetch", 1, ShareSessionEpoch=e, **member)) for e in (1, -1, 0)], [{122}] * 3)
+    assert [errors(ask(s.bob, "ShareFetch", 1, ShareSessionEpoch=e, **member)) for e in (1, -1, 0)] == [{122}] * 3, "nor use, close or reopen a share session"
     send(s.bob, "Fetch", 12, MaxWaitMs=25_000, MinBytes=1, Topics=[dict(Topic="live", Partitions=[dict(PartitionMaxBytes=1000)])])
     s.set_acls(everyone)
     s.admin.produce("live", batch([b"later"]))
     for what, r in [("a waiting fetch", receive(s.bob, "Fetch", 12)),
                     ("a fetch session", ask(s.ann, "Fetch", 12, SessionId=session, SessionEpoch=2)),
                     ("a share session", ask(s.ann, "ShareFetch", 1, ShareSessionEpoch=1, MaxRecords=1, MaxBytes=1000, **member))]:
-        checks.equal(f"{what} gets no records after its ACL is deleted", (errors(r), any(found(r, "Records"))), ({29}, False))
+        assert (errors(r), any(found(r, "Records"))) == ({29}, False), f"{what} gets no records after its ACL is deleted"
 
 
-def check_waiting_share_fetch(s):
+def test_waiting_share_fetch(s):
     topics = [dict(TopicId=s.new_topic("queue"), Partitions=[{}])]
     s.grant((GROUP, "waiting", READ), (TOPIC, "queue", READ))
     succeeds(s.ann, "AlterShareGroupOffsets", 0, GroupId="waiting", Topics=[dict(TopicName="queue", Partitions=[{}])])
@@ -298,10 +317,10 @@ def check_waiting_share_fetch(s):
     s.await_acls(3)
     s.admin.produce("queue", batch([b"later"]))
     r = receive(s.ann, "ShareFetch", 1)
-    checks.equal("a waiting share fetch gets no records after READ on its group is denied", (errors(r), any(found(r, "Records"))), ({30}, False))
+    assert (errors(r), any(found(r, "Records"))) == ({30}, False), "a waiting share fetch gets no records after READ on its group is denied"
 
 
-def check_subscriptions(s):
+def test_subscriptions(s):
     ids = [s.new_topic(name) for name in ("re.a", "re.b")]
 
     def beat(c=s.ann, member="m"):
@@ -311,31 +330,29 @@ def check_subscriptions(s):
         beat(), beat(s.admin, "other")
         return found(ask(s.admin, "ConsumerGroupDescribe", 0, GroupIds=["regex"]), "GroupEpoch")
     s.grant((GROUP, "*", READ), (TOPIC, "re.a", READ))
-    checks.becomes("a regular expression matches only visible topics", lambda: found(beat(), "TopicId"), ids[:1])
+    assert_becomes(lambda: found(beat(), "TopicId"), ids[:1], "a regular expression matches only visible topics")
     s.grant((GROUP, "*", READ), (TOPIC, "*", READ))
-    checks.becomes("and follows the ACLs", lambda: sorted(found(beat(), "TopicId")), sorted(ids))
+    assert_becomes(lambda: sorted(found(beat(), "TopicId")), sorted(ids), "and follows the ACLs")
     s.grant((GROUP, "*", READ), (TOPIC, "re.a", READ))
-    checks.becomes("members with different ACLs do not rebalance forever", lambda: epoch_after_heartbeats() == epoch_after_heartbeats(), True)
+    assert_becomes(lambda: epoch_after_heartbeats() == epoch_after_heartbeats(), True, "members with different ACLs do not rebalance forever")
 
     s.grant((GROUP, "*", READ), (TOPIC, "*", DESCRIBE), (TOPIC, "store.yes", CREATE))
     no, _ = (succeeds(s.ann, "StreamsGroupHeartbeat", 0, GroupId=n, **streams_join(T, [n])) for n in ("store.no", "store.yes"))
-    checks.equal("the internal topics of a streams group need CREATE",
-                 ("not authorized" in repr(no), eventually(lambda: any(s.id_of("store.yes"))), any(s.id_of("store.no"))), (True, True, False))
+    assert ("not authorized" in repr(no), eventually(lambda: any(s.id_of("store.yes"))), any(s.id_of("store.no"))) == (True, True, False), "the internal topics of a streams group need CREATE"
 
 
-def check_internal_listener(s):
+def test_internal_listener(s):
     published_api, no_tags = 20_005, b"\0"
     s.grant(cluster(ALL))
     for user, refused in ("ann", True), ("node", False):
         private = s.connect(user, s.internal_ports[1])
         public = s.connect(user, s.internal_ports[1], lambda c: ask(c, "ApiVersions", 0))
-        checks.equal(f"the internal listener {'refuses' if refused else 'serves'} User:{user}",
-                     [closes(lambda: private.request(published_api, 0, no_tags + i64(0))), closes(lambda: ask(public, "Metadata", 1))], [refused] * 2)
+        assert [closes(lambda: private.request(published_api, 0, no_tags + i64(0))), closes(lambda: ask(public, "Metadata", 1))] == [refused] * 2, f"the internal listener {'refuses' if refused else 'serves'} User:{user}"
         second = s.connect(user, s.second_controller_port)
-        checks.equal("and so does a second controller listener", closes(lambda: second.request(published_api, 0, no_tags + i64(0))), refused)
+        assert closes(lambda: second.request(published_api, 0, no_tags + i64(0))) == refused, "and so does a second controller listener"
 
 
-def check_restart(s):
+def test_restart(s):
     s.grant((TOPIC, T, READ))
     token = succeeds(s.admin, "CreateDelegationToken", 2)["TokenId"]
     for node in s.broker, s.controller:
@@ -343,12 +360,10 @@ def check_restart(s):
         node.settings.append("allow.everyone.if.no.acl.found=true")
     s.controller.spawn()
     s.start_broker()
-    checks.equal("after a restart, allow.everyone.if.no.acl.found opens only topics without ACLs",
-                 [c.fetch(topic, 0)["error"] == 29 for c, topic in ((s.bob, T), (s.ann, T), (s.bob, "live"))], [True, False, False])
+    assert [c.fetch(topic, 0)["error"] == 29 for c, topic in ((s.bob, T), (s.ann, T), (s.bob, "live"))] == [True, False, False], "after a restart, allow.everyone.if.no.acl.found opens only topics without ACLs"
     made = ask(s.ann, "CreateDelegationToken", 3, OwnerPrincipalType="User", OwnerPrincipalName="admin")
-    checks.equal("it gives nobody a token of a super user", made["ErrorCode"], TOKEN_AUTHORIZATION_FAILED)
-    checks.equal("nor an existing token of another user",
-                 [token in found(ask(c, "DescribeDelegationToken", 3, Owners=None), "TokenId") for c in (s.admin, s.ann)], [True, False])
+    assert made["ErrorCode"] == TOKEN_AUTHORIZATION_FAILED, "it gives nobody a token of a super user"
+    assert [token in found(ask(c, "DescribeDelegationToken", 3, Owners=None), "TokenId") for c in (s.admin, s.ann)] == [True, False], "nor an existing token of another user"
 
 
 def check_mixed(folder, other_binary, checking):
@@ -374,33 +389,19 @@ def check_mixed(folder, other_binary, checking):
         assert eventually(broker.answers, 30), broker.log()
         c = broker.connect()
         if checking == "broker":
-            checks.equal(f"{folder.name}: a super user's request is forwarded", c.create_topic("allowed"), 0)
+            assert c.create_topic("allowed") == 0, f"{folder.name}: a super user's request is forwarded"
             c = Connection(port)
             log_in(c, MECHANISM, "ann", PASSWORD)
-        checks.equal(f"{folder.name}: a request that nobody can authorize is not run",
-                     (closes(lambda: c.create_topic("unchecked")), broker.connect().list_offset("unchecked", -2)[0]), (True, 3))
+        assert (closes(lambda: c.create_topic("unchecked")), broker.connect().list_offset("unchecked", -2)[0]) == (True, 3), f"{folder.name}: a request that nobody can authorize is not run"
 
 
-def main():
-    p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--long", action="store_true")
-    p.add_argument("--previous")
-    o = p.parse_args()
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        s = Secured(folder / "secured")
-        with s.controller, s.broker:
-            for part in (prepare, check_audit, lambda _: Matrix(s, o.long).check(), check_topics, check_writes, check_sessions,
-                         check_waiting_share_fetch, check_subscriptions, check_internal_listener, check_restart):
-                with checks.group(part.__name__):
-                    part(s)
-        with checks.group("nodes without an authorizer"):
-            check_mixed(folder / "unconfigured-controller", harness.BINARY, "broker")
-            if o.previous:
-                check_mixed(folder / "previous-controller", o.previous, "broker")
-                check_mixed(folder / "previous-broker", o.previous, "controller")
-    checks.finish()
+def test_a_controller_without_an_authorizer(folder):
+    check_mixed(folder / "unconfigured-controller", harness.BINARY, "broker")
 
 
-if __name__ == "__main__":
-    main()
+@pytest.mark.upgrade
+@pytest.mark.timeout(7200)
+@pytest.mark.parametrize("checking", ["broker", "controller"])
+def test_a_node_from_before_the_authorizer(folder, monkeypatch, checking):
+    monkeypatch.setattr(harness, "BINARY", harness.BINARY)  # restores it after a failure, too
+    check_mixed(folder / f"checking-{checking}", earlier_release(LAST_OF_LEVEL_0), checking)

@@ -1,20 +1,16 @@
-#!/usr/bin/env python3
 """TLS, HTTP/2 and logins on the HTTP listeners of real processes: the admin listener, a registry beside a broker, and one alone.
 Slow and endless bodies."""
 
+
 import contextlib
 import json
-import pathlib
 import socket
 import subprocess
-import tempfile
 
-from certificates import Authority
-from harness import BINARY, Broker, Checks, free_ports, passed_on
-from logins import Issuer
-from services import Service
-
-checks = Checks()
+from lib.certificates import Authority
+from lib.harness import BINARY, Broker, assert_becomes, free_ports, passed_on
+from lib.logins import Issuer
+from lib.services import Service
 
 
 def curl(url, *options):
@@ -29,14 +25,14 @@ def check_logins(what, url, ca, issuer, carol, stranger):
     def ask(*options):
         return curl(url, "--cacert", ca.certificate, *options)[:2]
 
-    checks.becomes(f"{what}: a SCRAM user, by HTTP/2", lambda: ask("-u", "ann:a:secret"), (200, "2"), 60)
-    checks.equal(f"{what}: a PLAIN user, by HTTP/1.1", ask("--http1.1", "-u", "pat:plain-secret"), (200, "1.1"))
+    assert_becomes(lambda: ask("-u", "ann:a:secret"), (200, "2"), f"{what}: a SCRAM user, by HTTP/2")
+    assert ask("--http1.1", "-u", "pat:plain-secret") == (200, "1.1"), f"{what}: a PLAIN user, by HTTP/1.1"
     for case, status, *options in (("no login", 401), ("a wrong password", 401, "-u", "ann:plain-secret"),
                                    ("a token", 200, "--oauth2-bearer", issuer.token("olga")),
                                    ("an expired token", 401, "--oauth2-bearer", issuer.token("olga", -3600)),
                                    ("a certificate", 200, "-E", carol.keystore),
                                    ("a certificate of another CA", 0, "-E", stranger.keystore)):
-        checks.equal(f"{what}: {case}", ask(*options)[0], status)
+        assert ask(*options)[0] == status, f"{what}: {case}"
 
 
 def check_bodies(service):
@@ -48,12 +44,12 @@ def check_bodies(service):
             endless.sendall(head)
             for sent_mib in range(500):
                 endless.sendall(b"100000\r\n" + b" " * (1 << 20) + b"\r\n")
-        checks.that("an endless body is cut off", sent_mib < 200, sent_mib)
-        checks.that("it is not kept", service.memory_mb("VmHWM") - before < 30)
-        checks.equal("a slow body is refused", slow.recv(12), b"HTTP/1.1 408")
+        assert sent_mib < 200, "an endless body is cut off"
+        assert service.memory_mb("VmHWM") - before < 30, "it is not kept"
+        assert slow.recv(12) == b"HTTP/1.1 408", "a slow body is refused"
 
 
-def main(folder):
+def test_logins_over_tls_and_large_bodies(folder):
     ca, other, issuer = Authority(folder), Authority(folder, "other"), Issuer(folder, algorithm="ES256")
     own = ca.issue("node")
     users = folder / "users"
@@ -79,33 +75,28 @@ def main(folder):
     for what, url in {"admin": f"{admin}/metrics", "beside": f"https://{beside}/subjects", "alone": f"https://{alone}/subjects"}.items():
         check_logins(what, url, ca, issuer, *callers)
     for what, process in {"beside": node, "alone": lone}.items():
-        checks.becomes(f"{what}: the log names the callers",
-                       lambda: [u for u in ("ann", "pat", "olga", "CN=carol") if f'"User:{u}" GET' not in process.log()], [])
-        checks.that(f"{what}: and no password", "a:secret" not in process.log() and "plain-secret" not in process.log())
-    checks.equal("/health needs no login", curl(f"{admin}/health", *trust)[0], 200)
+        assert_becomes(lambda: [u for u in ("ann", "pat", "olga", "CN=carol") if f'"User:{u}" GET' not in process.log()], [], f"{what}: the log names the callers")
+        assert "a:secret" not in process.log() and "plain-secret" not in process.log(), f"{what}: and no password"
+    assert curl(f"{admin}/health", *trust)[0] == 200, "/health needs no login"
     options, variables = passed_on(node.settings)
-    checks.equal("millrace health speaks TLS", subprocess.run([BINARY, "health", *options], env=variables).returncode, 0)
-    checks.that("the node's metrics include its services", 'route="/subjects",status="401"' in
-                curl(f"{admin}/metrics", *trust, "-u", "ann:a:secret")[2])
+    assert subprocess.run([BINARY, "health", *options], env=variables).returncode == 0, "millrace health speaks TLS"
+    assert ('route="/subjects",status="401"' in
+                curl(f"{admin}/metrics", *trust, "-u", "ann:a:secret")[2]), "the node's metrics include its services"
     scrapes = curl(f"{admin}/health?[1-70]", *trust)[2]
-    checks.equal("one connection serves many probes", scrapes.count('"status":"ok"'), 70)
+    assert scrapes.count('"status":"ok"') == 70, "one connection serves many probes"
     other.issue("renewed").keystore.replace(own.keystore)
 
     with Service(folder, "registry", plain, ["authentication.method=BASIC"], "unchecked").start() as service:
-        checks.equal("a broker without SASL vouches for nobody", curl(service.http.url, "-u", "ann:any")[0], {401, 503})
+        assert curl(service.http.url, "-u", "ann:any")[0] in {401, 503}, "a broker without SASL vouches for nobody"
     with Service(folder, "registry", plain, ["http.request.timeout.ms=2000", "http.body.max.bytes=1000000"]).start() as service:
         _, version, page = curl(service.http.url + "/openapi.json", "--http2-prior-knowledge", "--compressed")
-        checks.that("OpenAPI, by HTTP/2 without TLS", version == "2" and "get" in json.loads(page)["paths"]["/subjects"])
-        checks.equal("an offer to upgrade is ignored", curl(service.http.url + "/subjects", "--http2")[:2], (200, "1.1"))
+        assert version == "2" and "get" in json.loads(page)["paths"]["/subjects"], "OpenAPI, by HTTP/2 without TLS"
+        assert curl(service.http.url + "/subjects", "--http2")[:2] == (200, "1.1"), "an offer to upgrade is ignored"
         check_bodies(service)
 
-    checks.becomes("a renewed certificate is used", lambda: curl(f"{admin}/health", "--cacert", other.certificate)[0], 200, 60)
-    checks.equal("the node stops", node.stop(), 0)
-    checks.equal("without brokers a login is undecided", curl(lone.http.url, "-u", "new:user")[0], 503)
-    checks.equal("the service stops", lone.stop(), 0)
+    assert_becomes(lambda: curl(f"{admin}/health", "--cacert", other.certificate)[0], 200, "a renewed certificate is used")
+    assert node.stop() == 0, "the node stops"
+    assert curl(lone.http.url, "-u", "new:user")[0] == 503, "without brokers a login is undecided"
+    assert lone.stop() == 0, "the service stops"
 
 
-if __name__ == "__main__":
-    with tempfile.TemporaryDirectory(prefix="millrace-http-") as name, checks.group("HTTP listeners"):
-        main(pathlib.Path(name))
-    checks.finish()

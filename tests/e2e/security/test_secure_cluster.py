@@ -1,6 +1,6 @@
-#!/usr/bin/env python3
 """Runs the commands of docs/secure-cluster.md word by word, and checks secure-init, user, acl, quota and the logins of the
-command line on the resulting cluster. The page has fixed ports, so the program runs in a network namespace of its own."""
+command line on the resulting cluster. The page has fixed ports, so the test runs in a network namespace of its own."""
+
 
 import contextlib
 import json
@@ -10,12 +10,13 @@ import re
 import ssl
 import subprocess
 
-from certificates import openssl
-from harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Checks, Connection, eventually
-from page_reader import reader_shell, use_own_ports
-from schema_validation import VALUES, stored_schema, tag
+import pytest
 
-checks = Checks()
+from lib.certificates import openssl
+from lib.harness import API_VERSIONS, BINARY, OWN_ENVIRONMENT, ROOT, Broker, Connection, assert_becomes, eventually
+from lib.page_reader import reader_shell
+from lib.stored_schemas import VALUES, stored_schema, tag
+
 PORTS = (19092, 19192, 19292, 19392)
 ADMIN = "demo/client/millrace.properties"
 
@@ -38,7 +39,7 @@ def expect(words, code=0, pattern="", poll=False, **how):
     def as_expected():
         seen.append(millrace(words, **how))
         return seen[-1][0] == code and re.search(pattern, seen[-1][1], re.M)
-    checks.that(f"{words}: {code} {pattern}", eventually(as_expected, 20, 0.1) if poll else as_expected(), seen[-1])
+    assert eventually(as_expected, 20, 0.1) if poll else as_expected(), f'{words}: {code} {pattern}: {seen[-1]}'
 
 
 def rows(words, *fields):
@@ -48,7 +49,7 @@ def rows(words, *fields):
 def everywhere(what, words, fields, expected, keep=lambda row: True):
     """Waits until every node lists the rows, as the next command may ask any of them."""
     for port in PORTS:
-        checks.becomes(f"{what} at {port}", lambda: [*filter(keep, rows(f"{words} -b localhost:{port}", *fields))], expected)
+        assert_becomes(lambda: [*filter(keep, rows(f"{words} -b localhost:{port}", *fields))], expected, f"{what} at {port}")
 
 
 def admin_with(*lines):
@@ -57,12 +58,9 @@ def admin_with(*lines):
 
 
 def follow(shell, command, shown):
-    """A reader is slower than this program, and repeats a command if the cluster is not ready yet."""
-    def as_shown():
-        failed = not shell(command)
-        return failed == shown.startswith("millrace:") and shown in read("output")
-    if not checks.that(command, eventually(as_shown, 60, 0.2), read("output")):
-        raise RuntimeError("\n".join(read(log)[-1500:] for log in pathlib.Path().glob("?.log")))
+    """Each command runs once, right after the one before."""
+    failed = not shell(command)
+    assert failed == shown.startswith("millrace:") and shown in read("output"), f"{command}\n{read('output')}"
 
 
 def files(first_output):
@@ -70,27 +68,24 @@ def files(first_output):
         return {str(p): p.read_bytes() for p in pathlib.Path("far").glob("*/*")}
 
     password = re.search(r"not shown again\): (\w+)", first_output)[1]
-    checks.equal("only the clients' files have the password; no log and no data directory",
-                 subprocess.run(["grep", "-rlf-", "."], input=password, capture_output=True, text=True).stdout.count("\n"), 3)
+    assert subprocess.run(["grep", "-rlf-", "."], input=password, capture_output=True, text=True).stdout.count("\n") == 3, "only the clients' files have the password; no log and no data directory"
     first = "secure-init far --node-dir /etc/millrace --node 7@a.example,192.0.2.1 --node [2001:db8::1]:9000"
     expect(first)
     before = contents()
-    checks.that("files are private", all(os.stat(p).st_mode & 0o777 == 0o600 for p in before))
-    checks.that("the certificate passes strict checks", openssl("verify", "-x509_strict", "-CAfile", "far/ca/ca.pem",
-                "-verify_hostname", "a.example", "-verify_ip", "192.0.2.1", "far/node-7/node.pem"))
+    assert all(os.stat(p).st_mode & 0o777 == 0o600 for p in before), "files are private"
+    assert (openssl("verify", "-x509_strict", "-CAfile", "far/ca/ca.pem",
+                "-verify_hostname", "a.example", "-verify_ip", "192.0.2.1", "far/node-7/node.pem")), "the certificate passes strict checks"
     expect(first, 0, "^Nothing to do")
     expect("secure-init far --node c.example --node 7@b.example", 2, "node 7 already exists")
     expect("secure-init far --node a.example:9093", 2, "node 7 already exists")
     expect("secure-init far --node 0.0.0.0", 2, "not a DNS name")
     expect("secure-init nowhere --renew", 4)
-    checks.that("these runs changed nothing", contents() == before)
+    assert contents() == before, "these runs changed nothing"
     os.chmod("far/node-7/node.pem", 0o640)
     expect("secure-init far --node c.example --node a.example,other.example")
-    checks.equal("another name changes one certificate", sorted(p for p in before if before[p] != contents()[p]),
-                 ["far/ca/cluster.properties", "far/node-7/node.pem"])
-    checks.equal("which keeps its mode", os.stat("far/node-7/node.pem").st_mode & 0o777, 0o640)
-    checks.that("a later node gets the settings of the first run",
-                "=7@a.example:9093,8@[2001:db8::1]:9001\nlog.dirs=/var/lib/millrace\n" in read("far/node-9/millrace.properties"))
+    assert sorted(p for p in before if before[p] != contents()[p]) == ["far/ca/cluster.properties", "far/node-7/node.pem"], "another name changes one certificate"
+    assert os.stat("far/node-7/node.pem").st_mode & 0o777 == 0o640, "which keeps its mode"
+    assert "=7@a.example:9093,8@[2001:db8::1]:9001\nlog.dirs=/var/lib/millrace\n" in read("far/node-9/millrace.properties"), "a later node gets the settings of the first run"
     os.remove("far/ca/cluster.properties")
     expect("secure-init far --node d.example", 2, "far/ca is not empty")
 
@@ -105,14 +100,12 @@ def nodes():
         return False
 
     for n, port in enumerate(PORTS, 1):
-        checks.becomes(f"node {n} has the renewed certificate",
-                       lambda: ssl.get_server_certificate(("localhost", port)) in read(f"demo/node-{n}/node.pem"), True)
-        checks.becomes(f"node {n} forwards as admin", lambda: millrace(f"quota unset --user x request_percentage -b localhost:{port}"), (0, ""))
+        assert_becomes(lambda: ssl.get_server_certificate(("localhost", port)) in read(f"demo/node-{n}/node.pem"), True, f"node {n} has the renewed certificate")
+        assert_becomes(lambda: millrace(f"quota unset --user x request_percentage -b localhost:{port}"), (0, ""), f"node {n} forwards as admin")
         expect(f"acl add --user shop --cluster --operation all -b localhost:{port}", 5, "CLUSTER_AUTHORIZATION_FAILED",
                login="shop/millrace.properties", poll=True)
-    checks.equal("the port for nodes admits only this cluster's nodes",
-                 [admitted(k) for k in ("demo/node-2/node.pem", "far/node-7/node.pem", None)], [True, False, False])
-    checks.becomes("all replicas are in sync", lambda: millrace("partition list --under-replicated --json"), (0, "[]\n"))
+    assert [admitted(k) for k in ("demo/node-2/node.pem", "far/node-7/node.pem", None)] == [True, False, False], "the port for nodes admits only this cluster's nodes"
+    assert_becomes(lambda: millrace("partition list --under-replicated --json"), (0, "[]\n"), "all replicas are in sync")
 
 
 def logins():
@@ -129,7 +122,7 @@ def logins():
         expect(f"topic list -b 127.0.0.1:{plain.port}", 3, "use TLS")
     for load in ("both --topic shop-orders --requests 6 --records 500 --value-size 1000 --verify",
                  "consume --topic shop-orders --from-beginning --until-end", "connections --count 2 --seconds 0"):
-        checks.becomes(f"perf {load}", lambda: millrace(f"perf {load}")[0], 0)
+        assert_becomes(lambda: millrace(f"perf {load}")[0], 0, f"perf {load}")
 
 
 def users():
@@ -141,9 +134,9 @@ def users():
     expect("user password bob", 4, "no user bob")
     expect("user password ann --password-file -", 2, "cannot read a password")
     expect("user password ann --password-file -", 0, r"\A\Z", given="two words\n")
-    checks.becomes("the password works", lambda: millrace("topic list --json", ann), (0, "[]\n"))
+    assert_becomes(lambda: millrace("topic list --json", ann), (0, "[]\n"), "the password works")
     expect("user delete ann")
-    checks.becomes("a deleted user is refused", lambda: millrace("topic list", ann)[0], 5)
+    assert_becomes(lambda: millrace("topic list", ann)[0], 5, "a deleted user is refused")
 
 
 def acls():
@@ -162,14 +155,14 @@ def acls():
     expect("acl remove", 2)
     expect("acl remove --topic a", 4, "no ACL matches")
     for words in ("remove --user ann --dry-run", "remove --user ann"):
-        checks.becomes(words, lambda: listed(words), allowed)
-    checks.becomes("the denial stays", lambda: listed("list --user ann"), ["DENY ALL ab"])
+        assert_becomes(lambda: listed(words), allowed, words)
+    assert_becomes(lambda: listed("list --user ann"), ["DENY ALL ab"], "the denial stays")
 
 
 def quotas():
     expect("quota set --user-default --client-id app request_percentage=12.5 consumer_byte_rate=1000")
     expect("quota unset --user-default --client-id app consumer_byte_rate")
-    checks.becomes("quota list", lambda: rows("quota list --user-default", "user", "client_id", "value"), ["<default> app 12.5"])
+    assert_becomes(lambda: rows("quota list --user-default", "user", "client_id", "value"), ["<default> app 12.5"], "quota list")
     expect("quota list", 0, "shop .* 10000000$", poll=True)
     expect("quota set --ip-default producer_byte_rate=1", 5, "no quota")
     expect("quota set --user ann producer_byte_rate=1M", 2, "number")
@@ -184,10 +177,10 @@ def schema_validation():
     expect("produce checked", 5, "^[^;]*schema 98 is not registered[^;]*$", given=tag(98).decode(), poll=True)
 
 
-def main():
-    use_own_ports("secure-cluster")
-    first, *steps, last = [(command, re.sub("(?m)^    ", "", shown)) for command, shown in
-                           re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/secure-cluster.md"))]
+@pytest.mark.alone
+def test_the_page_and_its_cluster(in_folder, default_ports):
+    steps = re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/secure-cluster.md"))
+    first, *steps, last = [(command, re.sub("(?m)^    ", "", shown)) for command, shown in steps]
     with reader_shell() as shell:
         follow(shell, *first)
         first_output = read("output")
@@ -195,11 +188,5 @@ def main():
             follow(shell, *step)
         files(first_output)
         for part in (nodes, schema_validation, logins, users, acls, quotas):
-            with checks.group(part.__name__):
-                part()
+            part()
         follow(shell, *last)
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()

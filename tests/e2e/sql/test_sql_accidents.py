@@ -1,25 +1,37 @@
-#!/usr/bin/env python3
 """After an accident a query has the right result, or fails and says why; and no record or user of SQL ends or starves the server.
-
-usage: sql_accidents.py [PART...]
 """
+
 
 import contextlib
 import json
 import pathlib
 import shutil
 import signal
-import sys
-import tempfile
 import threading
 import time
 
-from harness import eventually
-from messages import ask
-from sql_client import SqlError
-from sql_failover import EXACTLY_ONCE, PATIENCE, QUICK, Deployment, checks, millrace_brokers
+import pytest
 
-COUNT = "SELECT k, COUNT(*) AS c FROM e WHERE v > 0 GROUP BY k"
+from lib.harness import assert_becomes, eventually
+from lib.messages import ask
+from lib.sql_client import SqlError
+from lib.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
+
+
+@pytest.fixture
+def broker(folder):
+    with millrace_brokers(folder, 1, ["log.retention.check.interval.ms=200"]) as (node,):
+        yield node
+
+
+@pytest.fixture
+def sql(folder, broker):
+    with Deployment(folder, [broker], "service") as deployment:
+        yield deployment
+
+
+
+
 
 
 def counting(sql, *settings, select=COUNT, more=""):
@@ -29,8 +41,6 @@ def counting(sql, *settings, select=COUNT, more=""):
     return server
 
 
-def has_rows(what, server, rows, columns="k, c"):
-    checks.becomes(what, lambda: server.sql.table(f"SELECT {columns} FROM n;"), rows, PATIENCE)
 
 
 def committed(sql, rows):
@@ -38,7 +48,7 @@ def committed(sql, rows):
 
 
 def fails(what, sql, server, text, query="n"):
-    checks.becomes(what, lambda: text in str(sql.explain(server, query)["queryErrors"]), True, PATIENCE)
+    assert_becomes(lambda: text in str(sql.explain(server, query)["queryErrors"]), True, what, seconds=PATIENCE)
 
 
 def internal(sql, ending):
@@ -59,7 +69,7 @@ def commit(broker, group, **fields):
     assert eventually(accepted, PATIENCE)
 
 
-def stray_record(sql, _):
+def test_stray_record(sql):
     server = counting(sql, select="SELECT v, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1000 DAYS) GROUP BY v")
     sql.write("e", ["a:1"])
     has_rows("a windowed count runs", server, [[1]], "c")
@@ -68,7 +78,7 @@ def stray_record(sql, _):
     has_rows("a record without a value in its repartition topic is dropped", server, [[2]], "c")
 
 
-def wrong_offsets(sql, broker):
+def test_wrong_offsets(sql, broker):
     server = counting(sql, "metadata.max.age.ms=600000")
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 10})
@@ -78,7 +88,7 @@ def wrong_offsets(sql, broker):
     sql.cli("topic", "delete-records", "e", "--before", "12", "--partition", "0")
     server.start()
     has_rows("a query continues after records that were deleted unread", server, [["a", 11]])
-    checks.that("and reports them", "offsets 10 to 11 were deleted before the query read them" in server.log())
+    assert "offsets 10 to 11 were deleted before the query read them" in server.log(), "and reports them"
     committed(sql, {"a": 11})
     server.stop(60)
     commit(broker, group, CommittedOffset=20)  # the command line would take the end instead
@@ -88,14 +98,14 @@ def wrong_offsets(sql, broker):
     server.stop(60)
     server.start()
     fails("also when the input has grown past it", sql, server, "e-0 ended before offset 20")
-    checks.equal("and nothing is counted again", sql.counts("n"), {"a": 11})
+    assert sql.counts("n") == {"a": 11}, "and nothing is counted again"
     answer = server.sql.post("/query", {"ksql": "SELECT * FROM n;", "streamsProperties": {"ksql.query.pull.wait.ms": "0"}})
-    checks.that("a pull query names the reason", "e-0 ended before" in str(answer), answer)
+    assert "e-0 ended before" in str(answer), f'a pull query names the reason: {answer}'
     sql.cli("group", "reset-offsets", group, "--topic", "e", "--to-offset", "13", "--execute")
     has_rows("the query continues at the offset that the operator chooses", server, [["a", 21]])
 
 
-def replaced_repartition(sql, _):
+def test_replaced_repartition(sql):
     server = counting(sql, select="SELECT v, COUNT(*) AS c FROM e GROUP BY v")
     sql.write("e", ["a:1"])
     has_rows("a count by another key runs", server, [[1]], "c")
@@ -106,7 +116,7 @@ def replaced_repartition(sql, _):
     fails("a repartition topic that was deleted is an error", sql, server, f"{topic} was created again")
 
 
-def short_changelog(sql, broker):
+def test_short_changelog(sql, broker):
     """Only the changelog loses its end, as after an unclean election."""
     server = counting(sql)
     sql.write("e", ["a:1"] * 10)
@@ -129,13 +139,13 @@ def short_changelog(sql, broker):
     commit(broker, group, CommittedOffset=later["CommittedOffset"], CommittedMetadata=later["Metadata"])
     server.start()
     fails("a changelog that ends before its committed end is an error", sql, server, f"the state needs {log}-0 up to offset")
-    checks.that("and the saved state is kept", list(pathlib.Path(server.state).rglob("*.sst")))
+    assert list(pathlib.Path(server.state).rglob("*.sst")), "and the saved state is kept"
     server.sql.run("DROP TABLE n DELETE TOPIC;")
     sql.derive("TABLE", "n", COUNT)
     has_rows("the advice of the error gives the right table", server, [["a", 15]])
 
 
-def earlier_changelog(sql, _):
+def test_earlier_changelog(sql):
     server = counting(sql, select="SELECT k, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY k")
     sql.write("e", ["a:1"])
     has_rows("a windowed count runs", server, [[1]], "c")
@@ -143,11 +153,10 @@ def earlier_changelog(sql, _):
     server.stop(60)
     sql.cli("topic", "alter", log, "--set", "retention.ms=90000000")
     server.start()
-    checks.becomes("the retention that an earlier release gave its changelog is removed",
-                   lambda: "90000000" in sql.cli("topic", "describe", log), False, PATIENCE)
+    assert_becomes(lambda: "90000000" in sql.cli("topic", "describe", log), False, "the retention that an earlier release gave its changelog is removed", seconds=PATIENCE)
 
 
-def lost_history(sql, broker):
+def test_lost_history(sql, broker):
     first = counting(sql)
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 10})
@@ -173,7 +182,7 @@ def lost_history(sql, broker):
     has_rows("state from before the broker was restored is not used", first, sorted(map(list, rows.items())))
 
 
-def old_state(sql, _):
+def test_old_state(sql):
     server = counting(sql, "topic.delete.retention.ms=1")
     other = None
     for n in (1, 2):
@@ -183,10 +192,10 @@ def old_state(sql, _):
         other = other or sql.add(*QUICK)
     server.start()
     has_rows("a server returns after longer than tombstones are kept", server, [["k1", 1], ["k2", 1]])
-    checks.that("it does not use its saved state", "may have forgotten deletions" in server.log())
+    assert "may have forgotten deletions" in server.log(), "it does not use its saved state"
 
 
-def replaced_changelog(sql, _):
+def test_replaced_changelog(sql):
     server = counting(sql)
     sql.write("e", ["a:1"] * 10 + ["b:1"] * 3)
     committed(sql, {"a": 10, "b": 3})
@@ -198,12 +207,12 @@ def replaced_changelog(sql, _):
     sql.write("e", ["a:1"])
     server.start()
     fails("a changelog that was created again is an error", sql, server, "was created again, and its records are lost")
-    checks.equal("the results stay", sql.counts("n"), {"a": 10, "b": 3})
-    checks.that("and so do the saved files", files and all(file.exists() for file in files))
-    checks.equal("RocksDB writes no log file", list(pathlib.Path(server.state).rglob("LOG*")), [])
+    assert sql.counts("n") == {"a": 10, "b": 3}, "the results stay"
+    assert files and all(file.exists() for file in files), "and so do the saved files"
+    assert list(pathlib.Path(server.state).rglob("LOG*")) == [], "RocksDB writes no log file"
 
 
-def old_events(sql, _):
+def test_old_events(sql):
     hour, start = 3_600_000, (int(time.time()) // 3600 - 30 * 24) * 3_600_000
     server = counting(sql, "repartition.purge.interval.ms=100", more=", timestamp='v'",
                       select="SELECT k, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 0 SECONDS) GROUP BY k")
@@ -229,7 +238,7 @@ def old_events(sql, _):
         sql.write("e", [f"a:{start + 3 * n * hour}"] * n)
         has_rows(f"window {n}", server, [["a", n]])
         eventually(lambda: commits() > before, PATIENCE)
-    checks.becomes("the query deletes the records of expired windows", lambda: offsets(sql, changelog)[0] > 0, True, PATIENCE)
+    assert_becomes(lambda: offsets(sql, changelog)[0] > 0, True, "the query deletes the records of expired windows", seconds=PATIENCE)
     restore()
     has_rows("and is restored from the rest", server, [["a", 4]])
     server.stop(60)
@@ -239,7 +248,7 @@ def old_events(sql, _):
     fails("a query that needs deleted records of its changelog fails", sql, server, "were deleted. Drop the query")
 
 
-def woken_server(sql, broker):
+def test_woken_server(sql, broker):
     owner = counting(sql)
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 10})
@@ -262,10 +271,10 @@ def woken_server(sql, broker):
     broker.process.send_signal(signal.SIGCONT)
     for asker in askers:
         asker.join()
-    checks.equal("a woken server does not answer from its old state", [a for a in answers if a not in (None, [[20]])], [])
+    assert [a for a in answers if a not in (None, [[20]])] == [], "a woken server does not answer from its old state"
 
 
-def different_files(sql, _):
+def test_different_files(sql):
     sql.cli("topic", "create", "e", "-p", "2")
     source = "CREATE STREAM e (k STRING KEY, v BIGINT) WITH (kafka_topic='e', value_format='DELIMITED');"
     servers = []
@@ -274,24 +283,24 @@ def different_files(sql, _):
         file.write_text(f"SET 'auto.offset.reset'='earliest'; {source} CREATE STREAM f WITH (kafka_topic='f') AS SELECT k, {column} FROM e;")
         servers.append(sql.add(*QUICK, more=[f"ksql.queries.file={file}"]))
         eventually(lambda: "generation" in servers[0].log(), PATIENCE)
-    checks.becomes("a headless server with another query is refused", lambda: "give all servers the same file" in servers[1].log(), True)
+    assert_becomes(lambda: "give all servers the same file" in servers[1].log(), True, "a headless server with another query is refused")
     sql.write("e", [f"k{n}:1" for n in range(8)])
-    checks.becomes("results are not mixed", lambda: sorted(sql.read("f")), [f"k{n}:1" for n in range(8)], PATIENCE)
+    assert_becomes(lambda: sorted(sql.read("f")), [f"k{n}:1" for n in range(8)], "results are not mixed", seconds=PATIENCE)
 
 
-def large_result(sql, _):
+def test_large_result(sql):
     server = sql.add(*QUICK)
     sql.source("STREAM", "j", "k STRING KEY, s STRING", 1)
     sql.write("j", ["0:x", "1:" + "x" * 600_000, "2:x"])
     sql.derive("STREAM", "skips", "SELECT k, s + s AS s FROM j", {"ksql.fail.on.production.error": "false"})
     sql.derive("STREAM", "stops", "SELECT k, s + s AS s FROM j")
-    checks.becomes("a result that is too large can be skipped", lambda: sql.read("skips"), ["0:xx", "2:xx"], PATIENCE)
-    checks.that("and is logged", "could not process offset 1 of j-0" in server.log())
+    assert_becomes(lambda: sql.read("skips"), ["0:xx", "2:xx"], "a result that is too large can be skipped", seconds=PATIENCE)
+    assert "could not process offset 1 of j-0" in server.log(), "and is logged"
     fails("by default its query fails with the input's offset", sql, server, "at offset 1 of j-0", "stops")
-    checks.that("and writes nothing after it", "2:xx" not in sql.read("stops"))
+    assert "2:xx" not in sql.read("stops"), "and writes nothing after it"
 
 
-def budgets(sql, _):
+def test_budgets(sql):
     server = sql.add(*QUICK, more=["ksql.query.transient.max.bytes.state=1000000", "ksql.max.concurrent.requests=3",
                                    "ksql.query.transient.max.bytes.buffering.total=40000000",
                                    "ksql.query.persistent.max.bytes.buffering.total=20000000"])
@@ -307,34 +316,34 @@ def budgets(sql, _):
 
     hopping = "SELECT k, LEN(LATEST_BY_OFFSET(s)) FROM j WINDOW HOPPING (SIZE 1000 SECONDS, ADVANCE BY 1 SECOND) GROUP BY k EMIT CHANGES"
     said = error_of(lambda: server.sql.rows(f"{hopping} LIMIT 12000;"))
-    checks.that("the state of a push query has a limit", "ksql.query.transient.max.bytes.state" in said, said)
-    checks.becomes("its files are deleted", lambda: list(pathlib.Path(server.state).rglob("*.sst")), [])
+    assert "ksql.query.transient.max.bytes.state" in said, "the state of a push query has a limit"
+    assert_becomes(lambda: list(pathlib.Path(server.state).rglob("*.sst")), [], "its files are deleted")
 
     count = "SELECT k, COUNT(*) AS c FROM j GROUP BY k"
     sql.derive("TABLE", "n", count)
     said = error_of(lambda: sql.derive("TABLE", "m", count))
-    checks.that("the caches of persistent queries have a limit", "ksql.query.persistent.max.bytes.buffering.total" in said, said)
+    assert "ksql.query.persistent.max.bytes.buffering.total" in said, "the caches of persistent queries have a limit"
     with contextlib.ExitStack() as running:
         ids = [running.enter_context(server.sql.query(f"{count} EMIT CHANGES;"))[0]["queryId"] for _ in range(2)]
         said = error_of(lambda: server.sql.rows(f"{count} EMIT CHANGES LIMIT 1;"))
-        checks.that("so have those of push queries", "ksql.query.transient.max.bytes.buffering.total" in said, said)
+        assert "ksql.query.transient.max.bytes.buffering.total" in said, "so have those of push queries"
         eventually(lambda: not error_of(lambda: running.enter_context(server.sql.query("SELECT k FROM j EMIT CHANGES;"))))
-        checks.equal("the server has no room for another request", server.sql.error_code("SELECT * FROM n;", "/query"), 42900)
-        checks.equal("but queries can be listed and ended", server.sql.error_code(f"SHOW QUERIES; TERMINATE {ids[0]};"), 0)
+        assert server.sql.error_code("SELECT * FROM n;", "/query") == 42900, "the server has no room for another request"
+        assert server.sql.error_code(f"SHOW QUERIES; TERMINATE {ids[0]};") == 0, "but queries can be listed and ended"
 
 
-def full_disk(sql, _):
+def test_full_disk(sql):
     server = sql.add(*QUICK, "metadata.max.age.ms=100", more=[f"ksql.state.free.bytes.min={2 ** 60}"])
     sql.source("STREAM", "e", "k STRING KEY, v BIGINT", 1)
     sql.derive("TABLE", "n", COUNT, EXACTLY_ONCE)
     sql.write("e", ["a:1"])
     fails("state does not use the last free bytes of its disk", sql, server, "ksql.state.free.bytes.min")
-    checks.equal("no file is written", list(pathlib.Path(server.state).rglob("*.sst")), [])
+    assert list(pathlib.Path(server.state).rglob("*.sst")) == [], "no file is written"
     server.stop(60)
     has_rows("with room the query continues", sql.add(*QUICK), [["a", 1]])
 
 
-def interrupted_drop(sql, _):
+def test_interrupted_drop(sql):
     server = sql.add(*QUICK)
     for name in ("one", "two", "three"):
         sql.source("STREAM", name, "v BIGINT", 1)
@@ -343,17 +352,16 @@ def interrupted_drop(sql, _):
     server.stop(60)
     commands = internal(sql, "command_topic")
     last = sql.cli("consume", commands, "--from", "beginning", "--exit-at-end", "-f", r"%s\n").splitlines()[-1]
-    checks.that("a stored DROP names the topic that it deletes", ids["one"] in last, last)
+    assert ids["one"] in last, "a stored DROP names the topic that it deletes"
     # What a server leaves that stops right after it has stored the statement.
     stored = json.loads(last.replace(ids["one"], ids["two"]).replace("ONE", "TWO").replace("STREAM one", "STREAM two"))
     sql.cli("produce", commands, given=json.dumps({**stored, "sequence": stored["sequence"] + 1}) + "\n")
     sql.cli("topic", "create", "one")
     server.start()
-    checks.becomes("the next server deletes that topic, and no later one of the same name",
-                   lambda: sorted({"one", "two", "three"} & set(sql.cli("topic", "list").split())), ["one", "three"], PATIENCE)
+    assert_becomes(lambda: sorted({"one", "two", "three"} & set(sql.cli("topic", "list").split())), ["one", "three"], "the next server deletes that topic, and no later one of the same name", seconds=PATIENCE)
 
 
-def refused_drop(sql, broker):
+def test_refused_drop(sql, broker):
     def restart(enabled):
         broker.stop()
         broker.settings.append(f"delete.topic.enable={enabled}")
@@ -362,16 +370,16 @@ def refused_drop(sql, broker):
     restart("false")
     server = sql.add(*QUICK)
     sql.source("STREAM", "one", "v BIGINT", 1)
-    checks.that("the brokers refuse a deletion", server.sql.error_code("DROP STREAM one DELETE TOPIC;"))
+    assert server.sql.error_code("DROP STREAM one DELETE TOPIC;"), "the brokers refuse a deletion"
     server.stop(60)
     restart("true")
     server.start()
     sql.source("STREAM", "two", "v BIGINT", 1)
     server.sql.run("DROP STREAM two DELETE TOPIC;")
-    checks.equal("no server makes up for it later", sorted({"one", "two"} & set(sql.cli("topic", "list").split())), ["one"])
+    assert sorted({"one", "two"} & set(sql.cli("topic", "list").split())) == ["one"], "no server makes up for it later"
 
 
-def default_guarantee(sql, _):
+def test_default_guarantee(sql):
     sql.add(*QUICK)
     sql.source("TABLE", "t", "k STRING PRIMARY KEY, v BIGINT", 1)
     select = "SELECT v, COUNT(*) AS c FROM t GROUP BY v"
@@ -382,21 +390,8 @@ def default_guarantee(sql, _):
     for name in sql.queries:
         eventually(lambda: offsets(sql, name), PATIENCE)
     transactional = sql.cli("transaction", "list")
-    checks.equal("only the query that a replay would make wrong has transactions without being asked",
-                 [name for name, query in sql.queries.items() if query in transactional], ["n"])
+    assert [name for name, query in sql.queries.items() if query in transactional] == ["n"], "only the query that a replay would make wrong has transactions without being asked"
 
 
-def main():
-    parts = [stray_record, wrong_offsets, old_state, replaced_changelog, old_events, woken_server, different_files, large_result,
-             budgets, full_disk, lost_history, replaced_repartition, short_changelog, earlier_changelog,
-             interrupted_drop, refused_drop, default_guarantee]
-    for part in [part for part in parts if part.__name__ in sys.argv] or parts:
-        with checks.group(part.__name__), tempfile.TemporaryDirectory() as folder, \
-                millrace_brokers(folder, 1, ["log.retention.check.interval.ms=200"]) as (broker,), \
-                Deployment(folder, [broker], part.__name__) as sql:
-            part(sql, broker)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,20 +1,19 @@
-#!/usr/bin/env python3
 """`millrace sql` in scripts and on a terminal (docs/sql-cli.md), and the example of docs/sql-user-functions.md."""
+
 
 import json
 import os
 import pathlib
 import re
 import subprocess
-import tempfile
 import time
 
-from harness import BINARY, OWN_ENVIRONMENT, ROOT, Checks, eventually, free_ports
-from services import millrace
-from sql_client import start_sql_platform
-from sql_terminal import Terminal
+import pytest
 
-checks = Checks()
+from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, eventually, free_ports
+from lib.services import millrace
+from lib.sql_terminal import Terminal
+
 EXAMPLES = ROOT / "docs/examples"
 COLUMNS = 60
 SETUP = """SET 'auto.offset.reset'='earliest';  -- a comment; with a semicolon
@@ -25,13 +24,31 @@ INSERT INTO orders VALUES ('tea', 12345678901234567890.50, MAP('a' := ARRAY['x;
 CREATE TYPE point AS STRUCT<x INT>;
 CREATE TABLE totals AS SELECT item, COUNT(*) AS n FROM orders GROUP BY item"""
 
+pytestmark = pytest.mark.roles("registry", "sql")
+
+
+
+
+@pytest.fixture
+def settings(in_folder):
+    """The server loads the example's functions."""
+    os.mkdir("ext")
+    flags = "-std=c11 -pedantic -Wall -Wextra -Werror -shared -fPIC -o ext/example.so".split()
+    subprocess.run(["cc", *flags, f"-I{ROOT}/include", EXAMPLES / "sql_functions.c"], check=True)
+    return [f"sql.ksql.extension.dir={in_folder}/ext"]
+
+
+@pytest.fixture
+def orders(node):
+    expect(node, [node.sql.url, "-d", "topic=shop"], 0, "CTAS_TOTALS", SETUP)
+
 
 def expect(node, words, code, pattern, given=""):
     found = millrace(node, "sql", *words, given=given)
-    checks.that(f"{words[1:]} {given!r}: {code} {pattern!r}", found[0] == code and re.search(pattern, found[1], re.S), found)
+    assert found[0] == code and re.search(pattern, found[1], re.S), f'{words[1:]} {given!r}: {code} {pattern!r}: {found}'
 
 
-def scripts(node):
+def test_scripts(node):
     def run(text, pattern, code=0, more=()):
         expect(node, [node.sql.url, *more], code, pattern, text)
 
@@ -52,11 +69,11 @@ def scripts(node):
     run("DESCRIBE totals EXTENDED; EXPLAIN CTAS_TOTALS_0", r"ITEM +\| STRING \(primary key\).*Queries that write.*Execution plan")
     run("REQUEST PIPELINING ON\nREQUEST PIPELINING\nHELP\nEXIT\nnonsense;", "is ON.*RUN SCRIPT")
     listed = millrace(node, "sql", node.sql.url, "-o", "json", "-e", "SET 'auto.offset.reset'='latest'; SHOW TABLES")[1]
-    checks.equal("JSON output has nothing else", json.loads(listed)["tables"][0]["name"], "TOTALS")
+    assert json.loads(listed)["tables"][0]["name"] == "TOTALS", "JSON output has nothing else"
 
     run("SPOOL 'a b.txt'\nSHOW TYPES;\nSPOOL OFF\nSHOW TABLES;", "TOTALS")
     spooled = pathlib.Path("a b.txt").read_text()
-    checks.that("SPOOL copies input and output", re.fullmatch("sql> SHOW TYPES;.*POINT.*SPOOL OFF\n", spooled, re.S), spooled)
+    assert re.fullmatch("sql> SHOW TYPES;.*POINT.*SPOOL OFF\n", spooled, re.S), f'SPOOL copies input and output: {spooled}'
 
     pathlib.Path("wrong.sql").write_text("\nSELECT item,\n  cost FROM orders;\nSHOW TYPES;")
     pathlib.Path("loop.sql").write_text("RUN SCRIPT loop.sql")
@@ -68,42 +85,42 @@ def scripts(node):
     run("", "excludes", 2, ["--serve"])
 
 
-def terminal(node):
+def test_terminal(node, orders):
     with Terminal(node.folder, node.sql.url, columns=COLUMNS) as shell:
         shell.type("SELECT item, -- first\r", "-> ")
         shown = shell.enter("REPEAT('茶', 40) + CHR(27) + CHR(155) wide FROM orders LIMIT 1;")
         table = re.findall(r"^[|+].*[|+]", shown, re.M)
         widths = {len(line) + line.count("茶") for line in table}
-        checks.that("a table is aligned and fits", len(widths) == 1 and max(widths) <= COLUMNS and "".join(table).count("茶") == 40, shown)
-        checks.that("control characters of a record are replaced", "\\x1b?" in shown, shown)
-        checks.that("Up repeats all lines of a statement", "WIDE" in shell.enter("\x1b[A"))
+        assert len(widths) == 1 and max(widths) <= COLUMNS and "".join(table).count("茶") == 40, f'a table is aligned and fits: {shown}'
+        assert "\\x1b?" in shown, "control characters of a record are replaced"
+        assert "WIDE" in shell.enter("\x1b[A"), "Up repeats all lines of a statement"
 
         shell.type("desc\t", "DESCRIBE")
         shell.type(" t\t", "TABLES .*TOTALS .*DESCRIBE t")
         shell.type("ot\t", "TOTALS")
-        checks.that("Tab completes keywords and names", "primary key" in shell.enter(";"))
+        assert "primary key" in shell.enter(";"), "Tab completes keywords and names"
 
         shell.type("SELECT\titem FROM orders EMIT CHANGES;\r", "ITEM.*Press CTRL-C to interrupt")
         node.sql.run("INSERT INTO orders (item, price) VALUES ('rum', 2);")
         shell.type("", "rum")
-        checks.that("Ctrl-C ends a push query", "Query terminated" in shell.type("\x03", "sql> "))
-        checks.that("also on the server", eventually(lambda: len(node.sql.run("SHOW QUERIES;")[0]["queries"]) == 1, 60))
+        assert "Query terminated" in shell.type("\x03", "sql> "), "Ctrl-C ends a push query"
+        assert eventually(lambda: len(node.sql.run("SHOW QUERIES;")[0]["queries"]) == 1, 60), "also on the server"
         shell.type("DROP TABLE\r", "-> ")
         shell.type("totals;\x03", "sql> ")
-        checks.that("Ctrl-C discards a statement", "TOTALS" in shell.enter("SHOW TABLES;"))
-        checks.that("an error does not end the shell", "line 1:9: remove the comma" in shell.enter("SELECT a, FROM s;"))
+        assert "TOTALS" in shell.enter("SHOW TABLES;"), "Ctrl-C discards a statement"
+        assert "line 1:9: remove the comma" in shell.enter("SELECT a, FROM s;"), "an error does not end the shell"
         shell.enter("DEFINE password='hunter2';")
         shell.type("\x04", "")
-        checks.equal("Ctrl-D exits", shell.process.wait(60), 0)
+        assert shell.process.wait(60) == 0, "Ctrl-D exits"
 
     with Terminal(node.folder, node.sql.url, columns=COLUMNS) as shell:
         history = shell.enter("history")
-        checks.that("the history is kept, without secrets", "SHOW TABLES;" in history and "hunter2" not in history, history)
-        checks.that("Ctrl-R searches it", shell.type("\x12DESCR\r", "primary key.*sql> "))
-    checks.equal("only its owner reads it", os.stat(".millrace_sql_history").st_mode & 0o777, 0o600)
+        assert "SHOW TABLES;" in history and "hunter2" not in history, "the history is kept, without secrets"
+        assert shell.type("\x12DESCR\r", "primary key.*sql> "), "Ctrl-R searches it"
+    assert os.stat(".millrace_sql_history").st_mode & 0o777 == 0o600, "only its owner reads it"
 
 
-def user_functions(node):
+def test_user_functions(node, orders):
     tests = ["test", EXAMPLES / "sql_functions.sql"]
     expect(node, [*tests, "--extension-dir", "ext"], 0, "3 passed")
     expect(node, tests, 1, "REPEAT")
@@ -115,7 +132,7 @@ def user_functions(node):
                   "--set", "ksql.streams.state.dir=state"], 2, "user functions in ext/empty.so")
 
 
-def cut_results(node):
+def test_cut_results(node, orders):
     node.sql.run("CREATE STREAM many AS SELECT item, EXPLODE(GENERATE_SERIES(1, 100)) n FROM orders;")
     eventually(lambda: node.sql.rows("SELECT n FROM many LIMIT 1;"), 60)
 
@@ -125,25 +142,12 @@ def cut_results(node):
     with shell("--query-timeout", "500", "-e", "SELECT RPAD('', 100000, RPAD('', 1000, 'x')) FROM many") as pull:
         pull.stdout.readline()
         time.sleep(0.6)  # the full pipe holds the query up
-        checks.that("the timeout of a pull query is an error", b"--query-timeout" in pull.communicate(timeout=60)[1] and pull.returncode)
+        assert b"--query-timeout" in pull.communicate(timeout=60)[1] and pull.returncode, "the timeout of a pull query is an error"
     with shell("-e", "PRINT shop FROM BEGINNING") as printing:
         printing.stdout.readline()
         node.stop()
-        checks.that("so is the end of the server during PRINT", b"Error: " in printing.communicate(timeout=60)[1] and printing.returncode)
+        assert b"Error: " in printing.communicate(timeout=60)[1] and printing.returncode, "so is the end of the server during PRINT"
 
 
-def main():
-    with tempfile.TemporaryDirectory() as folder:
-        os.chdir(folder)
-        os.mkdir("ext")
-        subprocess.run(["cc", *"-std=c11 -pedantic -Wall -Wextra -Werror -shared -fPIC -o ext/example.so".split(),
-                        f"-I{ROOT}/include", EXAMPLES / "sql_functions.c"], check=True)
-        with start_sql_platform(folder, [f"sql.ksql.extension.dir={folder}/ext"]) as node:
-            for part in (scripts, terminal, user_functions, cut_results):
-                with checks.group(part.__name__):
-                    part(node)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,60 +1,54 @@
-#!/usr/bin/env python3
 """RocksDB meets a full disk at each of the files that it writes: the query fails, the server runs on, and the query recovers."""
+
 
 import os
 import pathlib
 import shutil
-import tempfile
 
-import loop_image
-from harness import eventually
-from sql_accidents import COUNT, has_rows
-from sql_failover import EXACTLY_ONCE, PATIENCE, QUICK, Deployment, checks, millrace_brokers
+import pytest
+
+from lib import loop_image
+from lib.harness import assert_becomes, eventually
+from lib.sql_deployment import COUNT, EXACTLY_ONCE, PATIENCE, QUICK, Deployment, has_rows, millrace_brokers
 
 
 def resize(path, pages):
     loop_image.run("mount", "-o", f"remount,size={pages * 4096}", path)
 
 
-def main():
-    loop_image.private_or_skip("SQL on a full disk")
-    with tempfile.TemporaryDirectory() as folder, millrace_brokers(folder, 1) as brokers, Deployment(folder, brokers, "full") as sql:
+@pytest.mark.disks
+def test_a_query_outlives_a_full_disk(folder, loop_devices):
+    with millrace_brokers(folder, 1) as brokers, Deployment(folder, brokers, "full") as sql:
         disk = f"{folder}/full0-state"
         os.mkdir(disk)
         loop_image.run("mount", "-t", "tmpfs", "none", disk)
-        try:
-            server = sql.add(*QUICK, "metadata.max.age.ms=100", more=["ksql.state.free.bytes.min=0"])
-            sql.source("STREAM", "e", "k STRING KEY, v BIGINT", 1)
-            sql.derive("TABLE", "n", COUNT, EXACTLY_ONCE)
-            sql.write("e", ["a:1"])
-            errors = set()
+        server = sql.add(*QUICK, "metadata.max.age.ms=100", more=["ksql.state.free.bytes.min=0"])
+        sql.source("STREAM", "e", "k STRING KEY, v BIGINT", 1)
+        sql.derive("TABLE", "n", COUNT, EXACTLY_ONCE)
+        sql.write("e", ["a:1"])
+        errors = set()
 
-            def outcome():
-                errors.update(e["errorMessage"] for e in sql.explain(server, "n")["queryErrors"])
-                return sql.explain(server, "n")["state"] == "ERROR" and "failed" or list(pathlib.Path(disk).rglob("*.sst")) and "saved"
+        def outcome():
+            errors.update(e["errorMessage"] for e in sql.explain(server, "n")["queryErrors"])
+            return sql.explain(server, "n")["state"] == "ERROR" and "failed" or list(pathlib.Path(disk).rglob("*.sst")) and "saved"
 
-            # One more page each time, until the first checkpoint fits.
-            for pages in range(1, 40):
-                checks.equal(f"{pages} pages: the server stops in order", server.stop(60), 0)
-                for application in (path for path in pathlib.Path(disk).iterdir() if path.is_dir()):
-                    shutil.rmtree(application)
-                resize(disk, pages)
-                server.start()
-                if eventually(outcome, PATIENCE) != "failed":
-                    break
-            files = {error.split(": ")[-2].rpartition("/")[2].rstrip("0123456789") for error in errors if "No space left" in error}
-            checks.that("RocksDB has failed at several files, and then saved the state", len(files) >= 3 and outcome() == "saved", errors)
-            used = os.statvfs(disk)
-            resize(disk, used.f_blocks - used.f_bfree)
-            sql.write("e", ["a:1"])
-            checks.becomes("a later checkpoint fails, too", outcome, "failed", PATIENCE)
-            resize(disk, 1000)
-            sql.write("e", ["a:1"])
-            has_rows("with room the query recovers by itself", server, [["a", 3]])
-        finally:
-            loop_image.run("umount", "-l", disk)
-    checks.finish()
+        # One more page each time, until the first checkpoint fits.
+        for pages in range(1, 40):
+            assert server.stop(60) == 0, f"{pages} pages: the server stops in order"
+            for application in (path for path in pathlib.Path(disk).iterdir() if path.is_dir()):
+                shutil.rmtree(application)
+            resize(disk, pages)
+            server.start()
+            if eventually(outcome, PATIENCE) != "failed":
+                break
+        files = {error.split(": ")[-2].rpartition("/")[2].rstrip("0123456789") for error in errors if "No space left" in error}
+        assert len(files) >= 3 and outcome() == "saved", f'RocksDB has failed at several files, and then saved the state: {errors}'
+        used = os.statvfs(disk)
+        resize(disk, used.f_blocks - used.f_bfree)
+        sql.write("e", ["a:1"])
+        assert_becomes(outcome, "failed", "a later checkpoint fails, too", seconds=PATIENCE)
+        resize(disk, 1000)
+        sql.write("e", ["a:1"])
+        has_rows("with room the query recovers by itself", server, [["a", 3]])
 
 
-if __name__ == "__main__":
-    main()

@@ -1,48 +1,57 @@
-#!/usr/bin/env python3
 """Logs that are busy enough for the tail buffer and for zeros written ahead, under kills, power cuts, and full and failing disks.
 
 Each partition has one writer, which sends batches from a fixed list in a fixed order. So the log must be a prefix of that sequence,
 byte for byte, and at least as long as what was acknowledged. Needs root for its loop devices.
 
-usage: tests/e2e/storage/test_busy_logs.py [--rounds 4] [--seed N] [--file-system ext4|xfs|btrfs] [--mount-options data=journal]
-                              [--no-buffer]
+To try another file system, set MILLRACE_FILE_SYSTEM (ext4, xfs, btrfs) and MILLRACE_MOUNT_OPTIONS, and MILLRACE_NO_BUFFER=1
+if the broker must do without a tail buffer there.
 """
 
-import argparse
+
 import contextlib
+import os
 import pathlib
 import random
-import re
 import shutil
 import signal
 import struct
 import subprocess
-import sys
-import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import loop_image
-from disk_client import REQUEST_TIMED_OUT, STORAGE_ERROR
-from disk_fail import Shimmed, build_shim
-from harness import BINARY, Broker, Checks, Connection, batch, eventually
+import pytest
+
+from lib import loop_image
+from lib.disk_client import DIRECT_BYTES, REQUEST_TIMED_OUT, SMALL_BUFFER, STORAGE_ERROR, metric
+from lib.harness import BINARY, Broker, batch, eventually
+from lib.shimmed import Shimmed
 
 PARTITIONS = 3
 CHECKED_FROM = 16  # the broker sets offset and leader epoch of a batch
-SMALL_BUFFER = "log.tail.buffer.bytes=8388608"
-DIRECT_BYTES = "millrace_direct_written_bytes_total"
-checks = Checks()
 BATCHES = []
-options = argparse.Namespace()
+ROUNDS = 4  # of kills, and of power cuts
+FILE_SYSTEM, MOUNT_OPTIONS = os.environ.get("MILLRACE_FILE_SYSTEM", "ext4"), os.environ.get("MILLRACE_MOUNT_OPTIONS", "")
+NO_BUFFER = bool(os.environ.get("MILLRACE_NO_BUFFER"))
+
+pytestmark = pytest.mark.disks
+
+
+@pytest.fixture(autouse=True)
+def batches(seed):
+    sizes = [random.randrange(100, 4000) for _ in range(8)] + [random.randrange(8000, 24000) for _ in range(20)] + [150_000]
+    BATCHES[:] = [batch([random.randbytes(size)]) for size in sizes]
+
+
+@pytest.fixture
+def image(request, folder, loop_devices):
+    """Its parameter is its size in megabytes."""
+    return loop_image.Image(folder, "disk", getattr(request, "param", 1024 + 100 * ROUNDS), FILE_SYSTEM, MOUNT_OPTIONS)
 
 
 def batch_at(partition, offset):
     return BATCHES[(offset * (partition + 1) + offset // len(BATCHES) + partition) % len(BATCHES)]
 
 
-def metric(broker, name):
-    return sum(float(v) for v in re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", broker.get("/metrics")[1], re.M))
 
 
 class Topic:
@@ -108,15 +117,14 @@ class Topic:
             for p in range(PARTITIONS):
                 while self.compare(c, p):
                     pass
-        checks.that(f"{what}: all {sum(self.acked)} acknowledged batches are there",
-                    self.read == ends and all(end >= acked > 0 for end, acked in zip(ends, self.acked)), (self.read, ends, self.acked))
+        assert self.read == ends and all(end >= acked > 0 for end, acked in zip(ends, self.acked)), f'{what}: all {sum(self.acked)} acknowledged batches are there: {(self.read, ends, self.acked)}'
 
 
 @contextlib.contextmanager
 def busy(topic):
     """Inside the block direct writes have begun or, without a buffer, as much is written as they would need."""
     def progress():
-        return sum(topic.acked) // 300 if options.no_buffer else metric(topic.broker, DIRECT_BYTES)
+        return sum(topic.acked) // 300 if NO_BUFFER else metric(topic.broker, DIRECT_BYTES)
     before = progress()
     with topic.written():
         if not eventually(lambda: progress() > before, 20):
@@ -126,20 +134,20 @@ def busy(topic):
 
 def verify(what, directory):
     done = subprocess.run([BINARY, "verify", "disk", directory], capture_output=True, text=True, timeout=120)
-    checks.that(f"{what}: verify disk finds no damage", done.returncode == 0, done.stdout[-1500:] + done.stderr)
+    assert done.returncode == 0, f'{what}: verify disk finds no damage: {done.stdout[-1500:] + done.stderr}'
     return done.stdout
 
 
 def stop_cleanly(what, broker):
-    checks.equal(f"{what}: a clean stop", broker.stop(60), 0)
-    checks.equal("... leaves no buffer and no journal", [*broker.directory.glob("tail-*"), *broker.directory.glob("record-*")], [])
+    assert broker.stop(60) == 0, f"{what}: a clean stop"
+    assert [*broker.directory.glob("tail-*"), *broker.directory.glob("record-*")] == [], "... leaves no buffer and no journal"
     verify(what, broker.directory)
 
 
-def kills(folder, image, rounds):
+def test_kills(folder, image):
     with Broker(folder, "kills", image.path / "kills", [SMALL_BUFFER]).start() as broker:
         topic = Topic(broker, "kills", 1, durability="replicated", **{"segment.bytes": str(6 << 20)})
-        for n in range(rounds):
+        for n in range(ROUNDS):
             with busy(topic):
                 time.sleep(random.uniform(0, 0.1))
                 broker.kill()
@@ -149,8 +157,8 @@ def kills(folder, image, rounds):
             topic.check(f"kill {n + 1}")
             broker.kill()
             broker.start()
-        said = "no tail buffer" if options.no_buffer else "put back from the tail buffer"
-        checks.that(f"the log says '{said}'", said in broker.log())
+        said = "no tail buffer" if NO_BUFFER else "put back from the tail buffer"
+        assert said in broker.log(), f"the log says '{said}'"
         with busy(topic):
             pass
         stop_cleanly("kills", broker)
@@ -158,7 +166,8 @@ def kills(folder, image, rounds):
         topic.check("after the clean stop", again=True)
 
 
-def readers(folder, image):
+@pytest.mark.skipif(NO_BUFFER, reason="there is no tail buffer")
+def test_readers(folder, image):
     with Broker(folder, "readers", image.path / "readers", ["log.tail.buffer.bytes=33554432"]).start() as broker:
         topic = Topic(broker, "readers", 1, durability="replicated")
         # In one thread, so that the reader is always at the end.
@@ -170,7 +179,7 @@ def readers(folder, image):
                         topic.acked[p] += 1
                     while topic.read[p] < topic.acked[p]:
                         topic.compare(c, p)
-        checks.that("a reader at the end gets every batch, and direct writes go on", metric(broker, DIRECT_BYTES) > 0)
+        assert metric(broker, DIRECT_BYTES) > 0, "a reader at the end gets every batch, and direct writes go on"
         with busy(topic):
             eventually(lambda: metric(broker, DIRECT_BYTES) > 64 << 20, 60)
         topic.check("a late reader", again=True)
@@ -178,11 +187,11 @@ def readers(folder, image):
             time.sleep(1)  # for the writes that were under way
             direct, acked = metric(broker, DIRECT_BYTES), sum(topic.acked)
             eventually(lambda: sum(topic.acked) > acked + 600, 60)
-            checks.equal("after a late reader, appends go through the page cache", metric(broker, DIRECT_BYTES), direct)
+            assert metric(broker, DIRECT_BYTES) == direct, "after a late reader, appends go through the page cache"
         topic.check("the late reader")
 
 
-def zeros(folder, image):
+def test_zeros(folder, image):
     with Broker(folder, "zeros", image.path / "zeros", ["log.tail.buffer.bytes=0"]).start() as broker:
         large_pages = "the page cache has large pages" in broker.log()
         topic = Topic(broker, "zeros", 1, durability="replicated", **{"segment.bytes": str(3 << 20)})
@@ -190,58 +199,57 @@ def zeros(folder, image):
             eventually(lambda: min(topic.acked) > 300, 60)
         broker.kill()
         ahead = [max(d.glob("*.log")).read_bytes().endswith(bytes(64)) for d in broker.directory.glob("zeros-*")]
-        checks.equal(f"zeros are written ahead if there are large pages ({large_pages})", any(ahead), large_pages)
-        checks.that("... and are no torn tail", "torn" not in verify("zeros", broker.directory))
+        assert any(ahead) == large_pages, f"zeros are written ahead if there are large pages ({large_pages})"
+        assert "torn" not in verify("zeros", broker.directory), "... and are no torn tail"
         broker.start()
         topic.check("zeros")
-        checks.that("... the start cuts them without a warning", "bytes cut" not in broker.log(), broker.log()[-1500:])
+        assert "bytes cut" not in broker.log(), "... the start cuts them without a warning"
         with topic.written():
             eventually(lambda: min(topic.acked) > 600, 60)
         stop_cleanly("zeros", broker)
 
 
-def overlays(folder):
+@pytest.mark.parametrize(("below", "buffered"), [("ext4", True), ("btrfs", False)])
+def test_overlayfs(folder, loop_devices, below, buffered):
     """overlayfs hides the file system below it."""
-    for below, buffered in (("ext4", True), ("btrfs", False)):
-        if not shutil.which(f"mkfs.{below}") or f"\t{below}\n" not in pathlib.Path("/proc/filesystems").read_text():
-            print(f"SKIPPED overlayfs on {below}: this machine lacks it", flush=True)
-            continue
-        image = loop_image.Image(folder, f"below-{below}", 400, below)
-        lower, upper, work, merged = (image.path / name for name in ("lower", "upper", "work", "merged"))
-        for directory in (lower, upper, work, merged):
-            directory.mkdir()
-        loop_image.run("mount", "-t", "overlay", "overlay", "-o", f"lowerdir={lower},upperdir={upper},workdir={work}", str(merged))
-        with Broker(folder, f"overlay-{below}", merged / "data", [SMALL_BUFFER]).start() as broker:
-            topic = Topic(broker, "overlay", 1, durability="replicated")
-            with topic.written():
-                eventually(lambda: metric(broker, DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20)
-            checks.equal(f"overlayfs on {below}: a tail buffer", metric(broker, DIRECT_BYTES) > 0, buffered)
-        loop_image.run("umount", str(merged))
-        image.remove()
+    if not shutil.which(f"mkfs.{below}") or f"\t{below}\n" not in pathlib.Path("/proc/filesystems").read_text():
+        pytest.skip(f"this machine lacks {below}")
+    image = loop_image.Image(folder, f"below-{below}", 400, below)
+    lower, upper, work, merged = (image.path / name for name in ("lower", "upper", "work", "merged"))
+    for directory in (lower, upper, work, merged):
+        directory.mkdir()
+    loop_image.run("mount", "-t", "overlay", "overlay", "-o", f"lowerdir={lower},upperdir={upper},workdir={work}", str(merged))
+    with Broker(folder, f"overlay-{below}", merged / "data", [SMALL_BUFFER]).start() as broker:
+        topic = Topic(broker, "overlay", 1, durability="replicated")
+        with topic.written():
+            eventually(lambda: metric(broker, DIRECT_BYTES) > 0 or "no tail buffer" in broker.log(), 20)
+        assert (metric(broker, DIRECT_BYTES) > 0) == buffered, f"overlayfs on {below}: a tail buffer"
+    loop_image.run("umount", str(merged))
+    image.remove()
 
 
-def slow_disk(folder, library):
-    with Shimmed(folder, "slow", library, [folder / "slow-data"]) as broker:
+def test_slow_disk(folder, shim):
+    with Shimmed(folder, "slow", shim, [folder / "slow-data"]) as broker:
         broker.settings += [SMALL_BUFFER, "log.segment.bytes=1073741824"]
         topic = Topic(broker.start(), "slow", 1, durability="replicated")
         with busy(topic):
             broker.rule("direct slow-data 1 1000000 slow 400")
-            checks.that("a slow disk fills the buffer", eventually(lambda: metric(broker, "millrace_tail_buffer_waits_total") > 0, 30))
+            assert eventually(lambda: metric(broker, "millrace_tail_buffer_waits_total") > 0, 30), "a slow disk fills the buffer"
             broker.kill()
-        checks.equal("... and no append is refused", topic.errors, [])
+        assert topic.errors == [], "... and no append is refused"
         broker.rule()
         broker.start()
         topic.check("slow disk")
 
 
-def power_cuts(folder, image, rounds):
+def test_power_cuts(folder, image):
     with Broker(folder, "cuts", image.path / "cuts", [SMALL_BUFFER, "log.journal.bytes=2097152"]).start() as broker:
         topic = Topic(broker, "cuts", -1, **{"segment.bytes": str(6 << 20)})
-        for n in range(rounds):
+        for n in range(ROUNDS):
             with busy(topic):
                 time.sleep(random.uniform(0, 0.2))
                 image.write_back_some()
-                broker.process.send_signal(signal.SIGSTOP)  # see power_cut.py
+                broker.process.send_signal(signal.SIGSTOP)  # see test_power_cut.py
                 eventually(lambda: loop_image.is_stopped(broker.process.pid), 10, 0.001)
                 image.cut()
                 broker.kill()
@@ -254,14 +262,15 @@ def power_cuts(folder, image, rounds):
         stop_cleanly("power cuts", broker)
 
 
-def full_disk(folder, image):
+@pytest.mark.parametrize("image", [400], indirect=True)
+def test_full_disk(folder, image):
     ballast = image.path / "ballast"
     with Broker(folder, "full", image.path / "full", [SMALL_BUFFER, "log.dirs.free.bytes.min=0"]).start() as broker:
         topic = Topic(broker, "full", 1, durability="replicated")
         with busy(topic):
             loop_image.run("fallocate", "-l", str(image.free_bytes() - (24 << 20)), str(ballast))
             eventually(lambda: len(topic.errors) == PARTITIONS, 60)
-        checks.that("a full disk refuses appends", topic.errors and set(topic.errors) <= {STORAGE_ERROR, REQUEST_TIMED_OUT}, topic.errors)
+        assert topic.errors and set(topic.errors) <= {STORAGE_ERROR, REQUEST_TIMED_OUT}, "a full disk refuses appends"
         topic.check("full disk")
         ballast.unlink()
         acked = sum(topic.acked)
@@ -270,28 +279,28 @@ def full_disk(folder, image):
             with topic.written():
                 time.sleep(0.2)
             return sum(topic.acked) > acked
-        checks.that("... and takes them again when there is room", eventually(writes_again, 20))
-        checks.that("... the directory stayed online", "is offline" not in broker.log(), broker.log()[-1500:])
+        assert eventually(writes_again, 20), "... and takes them again when there is room"
+        assert "is offline" not in broker.log(), "... the directory stayed online"
         stop_cleanly("full disk", broker)
         broker.start()
         topic.check("full disk, after a restart", again=True)
 
 
-def failing_disk(folder, image):
+def test_failing_disk(folder, image):
     directories = f"{folder / 'healthy'},{image.path / 'failing'}"
     with Broker(folder, "failing", directories, [SMALL_BUFFER]).start() as broker:
         topic = Topic(broker, "failing", 1, durability="replicated")
         with busy(topic):
-            eventually(lambda: options.no_buffer or (image.path / "failing/tail-buffer").exists())
+            eventually(lambda: NO_BUFFER or (image.path / "failing/tail-buffer").exists())
             broker.process.send_signal(signal.SIGSTOP)
             eventually(lambda: loop_image.is_stopped(broker.process.pid), 10, 0.001)
             synced = list(topic.acked)
             subprocess.run(["sync", "-f", image.path], check=True)  # also makes the next store into the buffer a page fault
             image.cut()
             broker.process.send_signal(signal.SIGCONT)
-            checks.that("a failing disk takes its directory offline", eventually(lambda: "failing is offline" in broker.log()), broker.log()[-1500:])
+            assert eventually(lambda: "failing is offline" in broker.log()), "a failing disk takes its directory offline"
             acked = sum(topic.acked)
-            checks.that("... and the other directory goes on", eventually(lambda: sum(topic.acked) > acked + 100), broker.process.poll())
+            assert eventually(lambda: sum(topic.acked) > acked + 100), f'... and the other directory goes on: {broker.process.poll()}'
         broker.kill()
         image.unmount()
         image.mount()
@@ -300,34 +309,5 @@ def failing_disk(folder, image):
         topic.check("before the disk failed")
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=4, help="kills, and power cuts")
-    parser.add_argument("--seed", type=int, default=random.randrange(2**32))
-    parser.add_argument("--file-system", default="ext4", help="needs its mkfs")
-    parser.add_argument("--mount-options", default="")
-    parser.add_argument("--no-buffer", action="store_true", help="the broker must do without a tail buffer on this file system")
-    o = parser.parse_args(namespace=options)
-    loop_image.private_or_skip("busy logs")
-    random.seed(o.seed)
-    print(f"seed {o.seed}", flush=True)
-    sizes = [random.randrange(100, 4000) for _ in range(8)] + [random.randrange(8000, 24000) for _ in range(20)] + [150_000]
-    BATCHES.extend(batch([random.randbytes(size)]) for size in sizes)
-    with tempfile.TemporaryDirectory(prefix="millrace-busy-logs-") as name:
-        folder = pathlib.Path(name)
-        runs = [(kills, o.rounds), (zeros,), (power_cuts, o.rounds), (full_disk,), (failing_disk,)]
-        for run, *more in runs if o.no_buffer else [*runs, (readers,)]:
-            image = loop_image.Image(folder, f"{run.__name__}-disk", 400 if run is full_disk else 1024 + 100 * o.rounds, o.file_system,
-                                     o.mount_options)
-            with checks.group(run.__name__):
-                run(folder, image, *more)
-            image.remove()
-        with checks.group("overlayfs"):
-            overlays(folder)
-        with checks.group("slow disk"):
-            slow_disk(folder, build_shim(folder))
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

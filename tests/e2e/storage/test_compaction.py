@@ -1,31 +1,20 @@
-#!/usr/bin/env python3
 """Compacts topics while real clients write and read, and kills the broker in the middle of it.
-
-usage: tests/e2e/storage/test_compaction.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 The rules: the last value of every key is there; a key whose last record is a tombstone has no value before it; offsets never
 change; what a reader sees while segments are exchanged is in order; group offsets survive the compaction of __consumer_offsets.
-
-Runs with the Python that has confluent-kafka: build/zoo/venv/bin/python tests/e2e/storage/test_compaction.py (see tests/zoo/run).
 """
 
-import os
+
 import random
 import re
-import sys
-import tempfile
 import threading
 import time
 
-try:
-    from confluent_kafka import Consumer, Producer, TopicPartition
-except ImportError:
-    sys.exit("compaction: confluent-kafka is missing; run tests/zoo/run --install-only --only confluent, then start this "
-             "with build/zoo/venv/bin/python")
+import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
 
-from harness import Broker, Checks, Connection, eventually
+from lib.harness import Connection, eventually
 
-checks = Checks()
 SETTINGS = ["log.cleaner.backoff.ms=100", "log.cleaner.min.cleanable.ratio=0.01", "group.initial.rebalance.delay.ms=0",
             "offsets.topic.num.partitions=1", "offsets.topic.segment.bytes=1048576", "log.retention.check.interval.ms=500",
             "log.segment.delete.delay.ms=100"]
@@ -33,6 +22,17 @@ SEGMENT = 1 << 20
 KEYS = 200
 VALUE = 2000
 RANDOM = random.Random(7)
+
+pytestmark = pytest.mark.settings(*SETTINGS)
+
+@pytest.fixture
+def broker(broker):
+    yield broker
+    assert "corrupt" not in broker.log(), "nothing was reported as damaged"
+
+
+
+
 
 
 def create(broker, topic, **configs):
@@ -112,15 +112,15 @@ def metric(broker, name):
 def verify(broker, topic, last, what):
     there = read_all(broker, topic)
     offsets = [o for o, _, _ in there]
-    checks.that(f"{what}: offsets ascend", offsets == sorted(set(offsets)))
+    assert offsets == sorted(set(offsets)), f"{what}: offsets ascend"
     by_offset = {o: (k, v) for o, k, v in there}
     wrong = [k for k, (o, v) in last.items() if v is not None and by_offset.get(o) != (k, v)]
-    checks.equal(f"{what}: the last value of every key is at its offset", wrong[:3], [])
+    assert wrong[:3] == [], f"{what}: the last value of every key is at its offset"
     latest = {}
     for _, k, v in there:
         latest[k] = v
     alive = {k: v for k, (_, v) in last.items() if v is not None}
-    checks.that(f"{what}: nothing comes back", {k: v for k, v in latest.items() if v is not None} == alive)
+    assert {k: v for k, v in latest.items() if v is not None} == alive, f"{what}: nothing comes back"
     return there
 
 
@@ -153,17 +153,17 @@ def compacts(broker):
     small = eventually(lambda: size(broker, "few") < 4 * SEGMENT and metric(broker, "millrace_cleaner_running") == 0, 30, 0.2)
     stop.set()
     reader.join()
-    checks.that("25 MB over 200 keys become small", small, f"{size(broker, 'few')} bytes")
-    checks.equal("readers went on meanwhile", broken, [])
-    checks.that("... several times", seen[0] >= 2, seen[0])
+    assert small, f"25 MB over 200 keys become small: {size(broker, 'few')} bytes"
+    assert broken == [], "readers went on meanwhile"
+    assert seen[0] >= 2, "... several times"
     verify(broker, "few", last, "after compaction")
-    checks.that("runs are counted", metric(broker, "millrace_cleaner_runs_total") > 0)
-    checks.equal("no log is set aside", metric(broker, "millrace_cleaner_uncleanable_partitions"), 0)
-    checks.that("the checkpoint says how far", eventually(lambda: cleaned_end(broker, "few") > 0, 5))
+    assert metric(broker, "millrace_cleaner_runs_total") > 0, "runs are counted"
+    assert metric(broker, "millrace_cleaner_uncleanable_partitions") == 0, "no log is set aside"
+    assert eventually(lambda: cleaned_end(broker, "few") > 0, 5), "the checkpoint says how far"
     return last
 
 
-def tombstones(broker):
+def test_tombstones(broker):
     last = {}
     create(broker, "tombs", cleanup_policy="compact", segment_bytes=SEGMENT, delete_retention_ms=1)
     gone = [b"key-%d" % k for k in range(20)]
@@ -186,9 +186,8 @@ def tombstones(broker):
         if eventually(lambda: tombstones_left() == 0, 3, 0.3):
             break
     there = read_all(broker, "tombs", "t")
-    checks.equal("tombstones go after delete.retention.ms, and what they deleted",
-                 sorted({k for _, k, _ in there if k in gone}), [])
-    checks.equal("the other keys are there", len({k for _, k, _ in there}), KEYS - len(gone) + 50)
+    assert sorted({k for _, k, _ in there if k in gone}) == [], "tombstones go after delete.retention.ms, and what they deleted"
+    assert len({k for _, k, _ in there}) == KEYS - len(gone) + 50, "the other keys are there"
 
 
 def group_offsets(broker):
@@ -200,7 +199,7 @@ def group_offsets(broker):
             c.commit_offset(f"g-{n % 5}", "plain", n, metadata="m" * 4000)
         expected = {g: c.committed_offset(f"g-{g}", "plain") for g in range(5)}
     small = eventually(lambda: size(broker, "__consumer_offsets") < 1.5 * SEGMENT, 15, 0.2)
-    checks.that("__consumer_offsets is compacted", small, f"{size(broker, '__consumer_offsets')} bytes")
+    assert small, f"__consumer_offsets is compacted: {size(broker, '__consumer_offsets')} bytes"
     return expected
 
 
@@ -222,34 +221,15 @@ def kills(broker, last):
         broker.start()
         verify(broker, "few", last, f"kill {n + 1}")
         left = [p.name for p in (broker.directory / "few-0").iterdir() if p.suffix == ".swap"]
-        checks.equal(f"kill {n + 1}: no exchange is left half-way", left, [])
+        assert left == [], f"kill {n + 1}: no exchange is left half-way"
     print(f"# {interrupted} of 5 kills met half-made files")
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="millrace-compaction-") as folder:
-        with Broker(folder, settings=SETTINGS) as broker:
-            broker.start()
-            last = {}
-            with checks.group("compaction"):
-                last = compacts(broker)
-            with checks.group("tombstones"):
-                tombstones(broker)
-            expected = None
-            with checks.group("group offsets"):
-                expected = group_offsets(broker)
-            with checks.group("kills"):
-                kills(broker, last)
-            with checks.group("group offsets after restarts"):
-                checks.equal("group offsets survive compaction and kills", committed(broker), expected)
-            with checks.group("end"):
-                checks.equal("the end is clean", broker.stop(), 0)
-                broker.start()
-                verify(broker, "few", last, "after a clean restart")
-                checks.that("nothing was reported as damaged", "corrupt" not in broker.log())
-    checks.finish()
-
-
-if __name__ == "__main__":
-    os.environ.setdefault("PYTHONUNBUFFERED", "1")
-    main()
+def test_compaction_under_readers_and_kills(broker):
+    last = compacts(broker)
+    expected = group_offsets(broker)
+    kills(broker, last)
+    assert committed(broker) == expected, "group offsets survive compaction and kills"
+    assert broker.stop() == 0, "the end is clean"
+    broker.start()
+    verify(broker, "few", last, "after a clean restart")

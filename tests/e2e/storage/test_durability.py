@@ -1,25 +1,27 @@
-#!/usr/bin/env python3
 """What is promised about records that were synced, and what is said about it.
-
-usage: tests/e2e/storage/test_durability.py      the binary: $MILLRACE_BIN, else build/release/millrace
 
 Bit flips, shortened and missing files above and below the recorded durable ends, in both modes; flush.messages; damage met by
 readers; what describe, the log and the metrics say.
 """
+
 
 import json
 import os
 import re
 import shutil
 import subprocess
-import tempfile
 import time
 
-from harness import BINARY, METADATA, Broker, Checks, Connection, array, batch, batches_of, eventually, text
+import pytest
 
-checks = Checks()
+from lib.harness import BINARY, METADATA, Broker, Connection, array, batch, batches_of, eventually, text
+
 STORAGE_ERROR, LEADER_NOT_AVAILABLE = 56, 5
 NEVER = "log.flush.offset.checkpoint.interval.ms=3600000"  # what is synced is synced by group commit alone
+
+pytestmark = pytest.mark.settings(NEVER, "log.journal.bytes=0")  # the journal would mend the damage
+
+
 
 
 def log_of(broker, topic):
@@ -76,23 +78,24 @@ def metadata(broker, topic):
 def is_offline(broker, topic, what, *named):
     said = broker.log()
     line = next((x for x in reversed(said.splitlines()) if f"{topic}-0" in x and "offline" in x), "")
-    checks.that(f"{what}: the log says which file", all(n in line for n in named), line or said[-800:])
-    checks.equal("... produce answers KAFKA_STORAGE_ERROR", produce(broker, topic, 1)[0][0], STORAGE_ERROR)
+    assert all(n in line for n in named), f'{what}: the log says which file: {line or said[-800:]}'
+    assert produce(broker, topic, 1)[0][0] == STORAGE_ERROR, "... produce answers KAFKA_STORAGE_ERROR"
     with Connection(broker.port) as c:
-        checks.equal("... and fetch", c.fetch(topic, 0)["error"], STORAGE_ERROR)
-    checks.equal("... Metadata: no leader", metadata(broker, topic), (LEADER_NOT_AVAILABLE, -1))
-    checks.that("... the metric counts it", metric(broker, "millrace_offline_partitions") >= 1)
+        assert c.fetch(topic, 0)["error"] == STORAGE_ERROR, "... and fetch"
+    assert metadata(broker, topic) == (LEADER_NOT_AVAILABLE, -1), "... Metadata: no leader"
+    assert metric(broker, "millrace_offline_partitions") >= 1, "... the metric counts it"
     partition = describe(broker, topic)["partitions"][0]
-    checks.that("... describe shows it", "offline" in (partition["error"] or ""), partition)
+    assert "offline" in (partition["error"] or ""), f'... describe shows it: {partition}'
 
 
-def damage_below(broker, mode):
+@pytest.mark.parametrize("mode", ["fsync", "replicated"])
+def test_damage_below(broker, mode):
     """Everything was synced (in both modes): group commit, or flush.messages."""
     settings = {"durability": mode} if mode == "fsync" else {"durability": mode, "flush.messages": "1"}
     cases = {"flip": "a flipped bit", "short": "a shorter file", "segment": "a missing segment", "folder": "a missing directory"}
     for case in cases:
         create(broker, f"{mode}-{case}", **settings)
-        checks.equal(f"{mode}, {case}: produced", [e for e, _ in produce(broker, f"{mode}-{case}", 10)], [0] * 10)
+        assert [e for e, _ in produce(broker, f"{mode}-{case}", 10)] == [0] * 10, f"{mode}, {case}: produced"
     create(broker, f"{mode}-healthy", **settings)
     produce(broker, f"{mode}-healthy", 5)
     time.sleep(0.5)  # the commit file is at most 50 ms behind
@@ -106,20 +109,20 @@ def damage_below(broker, mode):
     shutil.rmtree(broker.directory / f"{mode}-folder-0")
     broker.start()
     is_offline(broker, f"{mode}-flip", f"{mode}, {cases['flip']}", flipped.name, "position")
-    checks.equal("... and the file is as it was", flipped.stat().st_size, size)
+    assert flipped.stat().st_size == size, "... and the file is as it was"
     is_offline(broker, f"{mode}-short", f"{mode}, {cases['short']}", short.name, "position")
     is_offline(broker, f"{mode}-segment", f"{mode}, {cases['segment']}", f"{mode}-segment-0")
     is_offline(broker, f"{mode}-folder", f"{mode}, {cases['folder']}", f"{mode}-folder-0")
-    checks.that("... the directory is not made anew", not (broker.directory / f"{mode}-folder-0").exists())
-    checks.equal("other partitions serve", values(broker, f"{mode}-healthy"), 5)
+    assert not (broker.directory / f"{mode}-folder-0").exists(), "... the directory is not made anew"
+    assert values(broker, f"{mode}-healthy") == 5, "other partitions serve"
     # A clean stop and start changes nothing about it.
     broker.stop()
     broker.start()
-    checks.equal("after one more start too", produce(broker, f"{mode}-flip", 1)[0][0], STORAGE_ERROR)
-    checks.equal("... and others go on", [e for e, _ in produce(broker, f"{mode}-healthy", 1)], [0])
+    assert produce(broker, f"{mode}-flip", 1)[0][0] == STORAGE_ERROR, "after one more start too"
+    assert [e for e, _ in produce(broker, f"{mode}-healthy", 1)] == [0], "... and others go on"
 
 
-def damage_above(broker):
+def test_damage_above(broker):
     create(broker, "above", durability="replicated")
     produce(broker, "above", 10)
     time.sleep(0.3)
@@ -128,47 +131,46 @@ def damage_above(broker):
     size = path.stat().st_size
     flip(path, size - 20)
     broker.start()
-    checks.equal("damage above the recorded end is a torn tail: cut", values(broker, "above"), 9)
-    checks.equal("... and appends go on", [e for e, _ in produce(broker, "above", 1)], [0])
+    assert values(broker, "above") == 9, "damage above the recorded end is a torn tail: cut"
+    assert [e for e, _ in produce(broker, "above", 1)] == [0], "... and appends go on"
 
 
-def damage_in_journal(broker):
+def test_damage_in_journal(folder):
+    broker = Broker(folder).start()
     create(broker, "journaled")
     produce(broker, "journaled", 10)
     broker.kill()
     path = log_of(broker, "journaled")
     os.truncate(path, path.stat().st_size // 2)
     broker.start()
-    checks.equal("records that the journal has are put back, also for one partition", values(broker, "journaled"), 10)
+    assert values(broker, "journaled") == 10, "records that the journal has are put back, also for one partition"
 
 
-def missing_after_clean_stop(broker):
+def test_missing_after_clean_stop(broker):
     create(broker, "gone")
     produce(broker, "gone", 3)
-    checks.equal("a clean stop", broker.stop(), 0)
+    assert broker.stop() == 0, "a clean stop"
     shutil.rmtree(broker.directory / "gone-0")
     broker.start()
     is_offline(broker, "gone", "a directory missing after a clean stop", "gone-0")
 
 
-def flush_messages(broker):
+def test_flush_messages(broker):
     create(broker, "flush", durability="replicated", **{"flush.messages": "1"})
     create(broker, "plain", durability="replicated")
     syncs = metric(broker, "millrace_sync_seconds_count")
     produce(broker, "plain", 20, acks=1)
     time.sleep(0.3)
-    checks.equal("replicated: no sync for a reply", metric(broker, "millrace_sync_seconds_count"), syncs)
+    assert metric(broker, "millrace_sync_seconds_count") == syncs, "replicated: no sync for a reply"
     produce(broker, "flush", 20, acks=1)
-    checks.that("flush.messages=1: every acks=1 append was synced before its reply",
-                metric(broker, "millrace_sync_seconds_count") >= syncs + 20)
+    assert metric(broker, "millrace_sync_seconds_count") >= syncs + 20, "flush.messages=1: every acks=1 append was synced before its reply"
     create(broker, "aged", durability="replicated", **{"flush.ms": "100"})
     syncs = metric(broker, "millrace_sync_seconds_count")
     produce(broker, "aged", 5)
-    checks.that("flush.ms: synced when it is time",
-                eventually(lambda: metric(broker, "millrace_sync_seconds_count") > syncs, 5))
+    assert eventually(lambda: metric(broker, "millrace_sync_seconds_count") > syncs, 5), "flush.ms: synced when it is time"
 
 
-def background_sync(folder):
+def test_background_sync(folder):
     """replicated: dirty files are synced by the checkpoint."""
     with Broker(folder, "background", settings=["log.flush.offset.checkpoint.interval.ms=1000"]) as broker:
         broker.start()
@@ -182,21 +184,20 @@ def background_sync(folder):
         is_offline(broker, "slow", "replicated, synced in the background: damage is damage", path.name)
 
 
-def shown(broker):
+def test_what_is_shown(broker):
     create(broker, "shown")
     create(broker, "shown-too", durability="replicated")
     produce(broker, "shown", 5)
     first, second = describe(broker, "shown"), describe(broker, "shown-too")
-    checks.equal("describe shows the mode", (first.get("durability"), second.get("durability")), ("fsync", "replicated"))
+    assert (first.get("durability"), second.get("durability")) == ("fsync", "replicated"), "describe shows the mode"
     took = first["partitions"][0].get("fsync_us")
-    checks.that("... and how long a sync takes", isinstance(took, int) and 0 < took < 10_000_000, took)
-    checks.that("the start-up log says it for the directory",
-                re.search(rf"{re.escape(str(broker.directory))}.*fdatasync.*\d+ us", broker.log()))
-    checks.that("metrics: records per sync", metric(broker, "millrace_synced_records_total") >= 5)
-    checks.that("nothing is left of the probe", not list(broker.directory.glob("*probe*")))
+    assert isinstance(took, int) and 0 < took < 10_000_000, f'... and how long a sync takes: {took}'
+    assert re.search(rf"{re.escape(str(broker.directory))}.*fdatasync.*\d+ us", broker.log()), "the start-up log says it for the directory"
+    assert metric(broker, "millrace_synced_records_total") >= 5, "metrics: records per sync"
+    assert not list(broker.directory.glob("*probe*")), "nothing is left of the probe"
 
 
-def cold_damage(broker):
+def test_cold_damage(broker):
     """Below the recovery point nobody looks at the start; a reader does."""
     create(broker, "cold", **{"segment.bytes": "1048576"})
     with Connection(broker.port) as c:
@@ -217,32 +218,14 @@ def cold_damage(broker):
             if error or not answer["records"]:
                 break
             seen = batches_of(answer["records"])[-1]["last"] + 1
-    checks.equal("a reader meets the damage", error, STORAGE_ERROR)
-    checks.that("... behind what is healthy", 0 < seen < 11, seen)
-    checks.that("... the log names file and position", re.search(rf"damaged.*{path.name}.*position \d+", broker.log()))
-    checks.that("... a metric counts it", metric(broker, "millrace_damaged_batches_total") >= 1)
+    assert error == STORAGE_ERROR, "a reader meets the damage"
+    assert 0 < seen < 11, "... behind what is healthy"
+    assert re.search(rf"damaged.*{path.name}.*position \d+", broker.log()), "... the log names file and position"
+    assert metric(broker, "millrace_damaged_batches_total") >= 1, "... a metric counts it"
     with Connection(broker.port) as c:
-        checks.equal("... what lies behind it is readable", c.fetch("cold", seen + 1)["error"], 0)
-    checks.equal("... and appends go on", [e for e, _ in produce(broker, "cold", 1)], [0])
+        assert c.fetch("cold", seen + 1)["error"] == 0, "... what lies behind it is readable"
+    assert [e for e, _ in produce(broker, "cold", 1)] == [0], "... and appends go on"
 
 
-def main():
-    with tempfile.TemporaryDirectory(prefix="millrace-durability-") as folder:
-        with Broker(folder, settings=[NEVER, "log.journal.bytes=0"]) as broker:  # it would mend the damage
-            broker.start()
-            for what, run in (("shown", shown), ("fsync", lambda b: damage_below(b, "fsync")),
-                              ("replicated", lambda b: damage_below(b, "replicated")), ("above", damage_above),
-                              ("missing", missing_after_clean_stop), ("flush", flush_messages), ("cold", cold_damage)):
-                with checks.group(what):
-                    if broker.process.poll() is not None:
-                        broker.start()
-                    run(broker)
-        with checks.group("journal"), Broker(folder, "journal").start() as broker:
-            damage_in_journal(broker)
-        with checks.group("background"):
-            background_sync(folder)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

@@ -1,24 +1,20 @@
-#!/usr/bin/env python3
 """The broker starts on the data directories of every earlier format and finds everything in them.
 
 tests/formats/level-N.tar.xz was written by the first program with level N of millrace.version. It has two directories: one
 after a clean stop, and one after SIGKILL, which also has a metadata snapshot, an open transaction, and records that only the
 journal has.
 
-usage: formats.py [--write]
---write adds the archive for the level of the program ($MILLRACE_BIN). An archive is never written again.
+`scripts/test.sh formats -- --update` adds the archive for the level of the program ($MILLRACE_BIN). An archive is never written again.
 """
 
-import pathlib
+
 import shutil
 import subprocess
-import sys
 import tarfile
-import tempfile
 
-import users
-from harness import BINARY, ROOT, Broker, Checks, batch, crc32c, eventually
-from messages import ask, errors, found
+from lib import users
+from lib.harness import BINARY, ROOT, TRANSACTIONAL, Broker, assert_becomes, batch, crc32c, eventually
+from lib.messages import ask, errors, found
 
 ARCHIVES = ROOT / "tests/formats"
 FEATURE = "millrace.version"
@@ -29,7 +25,6 @@ SETTINGS = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partiti
             f"delegation.token.expiry.time.ms={CENTURY_MS}"]
 FIRST_SEGMENT = f"{0:020}.log"
 WIDE = [[f"wide {n}/{i}".encode() for i in range(4)] for n in range(20)]  # so many partitions are synced through the journal
-TRANSACTIONAL = 0x10  # an attribute of batches
 
 
 def levels(c):
@@ -103,45 +98,45 @@ def write(folder):
             archive.add(folder / name, name)
 
 
-def check_directory(checks, directory, level):
+def check_directory(directory, level):
     """Returns the highest level of the broker."""
     print(f"# level {level}, {directory.name}", flush=True)
     code, said = tool("verify", "disk", directory)
-    checks.that("verify disk finds no damage", code == 0, said)
+    assert code == 0, f'verify disk finds no damage: {said}'
     with Broker(directory.parent, directory.name, directory, SETTINGS).start() as broker:
         c, server = broker.connect(), f"127.0.0.1:{broker.port}"
         in_force, highest = levels(c)
-        checks.equal("the start keeps the level", in_force, level)
-        checks.equal("a committed offset", c.committed_offset("readers", "orders"), (0, 1, "note"))
+        assert in_force == level, "the start keeps the level"
+        assert c.committed_offset("readers", "orders") == (0, 1, "note"), "a committed offset"
         setting = ask(c, "DescribeConfigs", 4, Resources=[{"ResourceType": 2, "ResourceName": "orders", "ConfigurationKeys": ["max.message.bytes"]}])
-        checks.equal("a setting", found(setting, "Value"), ["12345"])
+        assert found(setting, "Value") == ["12345"], "a setting"
         if directory.name == "killed":
-            checks.becomes("records from the journal", lambda: [[v for _, v in c.read_values("wide", 0, n)] for n in range(len(WIDE))], WIDE)
+            assert_becomes(lambda: [[v for _, v in c.read_values("wide", 0, n)] for n in range(len(WIDE))], WIDE, "records from the journal")
         transaction(c, b"new", True)
-        checks.becomes("the committed records", lambda: tool("consume", "orders", "-b", server, "--from", "beginning", "--read-committed",
-                                                             "--exit-at-end"), (0, "plain\ncommitted\nnew\n"))
+        assert_becomes(lambda: tool("consume", "orders", "-b", server, "--from", "beginning", "--read-committed",
+                                                             "--exit-at-end"), (0, "plain\ncommitted\nnew\n"), "the committed records")
         broker.stop()
         admin = users.session(broker.start(more=users.secured(directory.parent)), "admin")
         if level == 0:
             refusals = add_security(broker)
-            checks.equal("changes of a higher level are refused", found(refusals, "ErrorCode"), [users.UNSUPPORTED_VERSION] * 4)
-            checks.that("with advice", all("millrace cluster finalize" in text for text in found(refusals, "ErrorMessage")), refusals)
+            assert found(refusals, "ErrorCode") == [users.UNSUPPORTED_VERSION] * 4, "changes of a higher level are refused"
+            assert all("millrace cluster finalize" in text for text in found(refusals, "ErrorMessage")), f'with advice: {refusals}'
             login = directory.parent / "client.properties"
             login.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={users.SHA256}\nsasl.username=admin\nsasl.password=admin-password\n")
             for option, expected in (("--dry-run", level), ("--yes", highest)):
                 code, said = tool("cluster", "finalize", option, "-b", server, "--command-config", login)
-                checks.that(f"cluster finalize {option}", (code, levels(admin)[0]) == (0, expected), said)
+                assert (code, levels(admin)[0]) == (0, expected), f'cluster finalize {option}: {said}'
             said = tool("cluster", "features", "-b", server, "--command-config", login)[1]
-            checks.that("cluster features", f"{FEATURE} {highest} {highest} -" in " ".join(said.split()), said)
-            checks.equal("then they are accepted", found(add_security(broker), "ErrorCode"), [0] * 4)
-        checks.equal("ACLs and quotas", (users.acls(admin), users.quotas(admin)), ([("orders", 1)], [1000]))
-        checks.that("users and tokens log in", users.session(broker, "admin") and users.session(broker, "ann")
-                    and users.token_session(broker, users.tokens(admin)[0]))
+            assert f"{FEATURE} {highest} {highest} -" in " ".join(said.split()), f'cluster features: {said}'
+            assert found(add_security(broker), "ErrorCode") == [0] * 4, "then they are accepted"
+        assert (users.acls(admin), users.quotas(admin)) == ([("orders", 1)], [1000]), "ACLs and quotas"
+        assert (users.session(broker, "admin") and users.session(broker, "ann")
+                    and users.token_session(broker, users.tokens(admin)[0])), "users and tokens log in"
         broker.stop()
     return highest
 
 
-def check_newer_release(checks, directory, highest):
+def check_newer_release(directory, highest):
     """Raises the recorded level in the metadata log above that of the broker."""
     segment = directory / "__cluster_metadata-0" / FIRST_SEGMENT
     data = bytearray(segment.read_bytes())
@@ -154,26 +149,19 @@ def check_newer_release(checks, directory, highest):
     data[start + 17:start + 21] = crc32c(data[start + 21:end]).to_bytes(4, "big")
     segment.write_bytes(data)
     for what, (code, said) in (("the start", Broker(directory.parent, "old", directory).run_to_end(30)), ("verify disk", tool("verify", "disk", directory))):
-        checks.that(f"on files of a newer release, {what} says so", code not in (0, "still running") and "install the newer release" in said
-                    and "damage" not in said and "corrupt" not in said.lower(), (code, said))
-    checks.that("and every entry is kept", segment.read_bytes().startswith(data))
+        assert (code not in (0, "still running") and "install the newer release" in said
+                    and "damage" not in said and "corrupt" not in said.lower()), f'on files of a newer release, {what} says so: {(code, said)}'
+    assert segment.read_bytes().startswith(data), "and every entry is kept"
 
 
-def main():
-    checks = Checks()
-    with tempfile.TemporaryDirectory(prefix="formats-") as name:
-        folder = pathlib.Path(name)
-        if "--write" in sys.argv:
-            return write(folder)
-        level = highest = 0
-        while level <= highest:  # fails if a level has no archive
-            shutil.unpack_archive(ARCHIVES / f"level-{level}.tar.xz", folder / str(level))
-            for directory in sorted((folder / str(level)).iterdir()):
-                highest = check_directory(checks, directory, level)
-            level += 1
-        check_newer_release(checks, folder / f"{highest}/stopped", highest)
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()
+def test_every_earlier_format(request, folder):
+    if request.config.option.update:
+        write(folder)
+    level = highest = 0
+    while level <= highest:  # fails if a level has no archive
+        (folder / str(level)).mkdir()
+        subprocess.run(["tar", "-xf", ARCHIVES / f"level-{level}.tar.xz", "-C", folder / str(level)], check=True)
+        for directory in sorted((folder / str(level)).iterdir()):
+            highest = check_directory(directory, level)
+        level += 1
+    check_newer_release(folder / f"{highest}/stopped", highest)

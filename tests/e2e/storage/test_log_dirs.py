@@ -1,26 +1,21 @@
-#!/usr/bin/env python3
 """Moves replicas between the data directories of one broker while they are written and read, also across kill -9, and
 has Kafka's own tools do it.
-
-usage: tests/e2e/storage/test_log_dirs.py      the binary: $MILLRACE_BIN, else build/release/millrace
-       Kafka's tools are tried if tests/zoo/run --install-only --only java-tools has put them into build/zoo (or $ZOO_DIR)
 """
 
+
 import json
-import os
 import pathlib
-import shutil
 import subprocess
-import tempfile
 import threading
 
-from cluster_under_test import Cluster, Loopback
-from harness import ROOT, Broker, Checks, array, batch, batches_of, eventually, i32, text
+import pytest
+
+from lib.apache_kafka import JARS
+from lib.cluster_under_test import Cluster, Loopback
+from lib.harness import Broker, array, batch, batches_of, eventually, i32, text
 
 ALTER_REPLICA_LOG_DIRS, DESCRIBE_LOG_DIRS = 34, 35
 RATE = "replica.alter.log.dirs.io.max.bytes.per.second"
-JARS = pathlib.Path(os.environ.get("ZOO_DIR") or ROOT / "build/zoo") / "java" / "tools"
-checks = Checks()
 
 
 def move(broker, directory, topic, partition=0):
@@ -46,7 +41,8 @@ def replicas(broker, topic, partition=0):
 
 
 def lies_in(broker, directory, topic, seconds=20):
-    found = lambda: [(d, r[2]) for d, r in replicas(broker, topic).items()]
+    def found():
+        return [(d, r[2]) for d, r in replicas(broker, topic).items()]
     return eventually(lambda: found() == [(str(directory), False)], seconds, 0.05) or found()
 
 
@@ -81,12 +77,12 @@ def kafka_tool(name, *arguments):
     return done.returncode, done.stdout + done.stderr
 
 
-def run(folder):
+def test_moves_on_one_broker(folder):
     a, b = folder / "a", folder / "b"
     with Broker(folder, directory=f"{a},{b}", settings=["log.cleaner.backoff.ms=100"]) as broker:
         broker.start()
         with broker.connect() as c:
-            checks.equal("a topic", c.create_topic("t"), 0)
+            assert c.create_topic("t") == 0, "a topic"
             for _ in range(40):
                 c.produce("t", batch([bytes(500_000)]))
         first = pathlib.Path(next(iter(replicas(broker, "t"))))
@@ -94,44 +90,42 @@ def run(folder):
 
         writer = Writer(broker, "t")
         writer.start()
-        checks.equal("a move is accepted", move(broker, second, "t"), 0)
-        checks.equal("it gets there", lies_in(broker, second, "t"), True)
+        assert move(broker, second, "t") == 0, "a move is accepted"
+        assert lies_in(broker, second, "t") is True, "it gets there"
         eventually(lambda: False, 0.2)
         writer.finish()
-        checks.equal("no producer met an error", writer.errors, [])
-        checks.that("records came meanwhile", len(writer.acknowledged) > 10, len(writer.acknowledged))
-        checks.that("nothing is left where it was", eventually(lambda: not list(first.glob("t-0*")), 5), list(first.glob("t-0*")))
+        assert writer.errors == [], "no producer met an error"
+        assert len(writer.acknowledged) > 10, "records came meanwhile"
+        assert eventually(lambda: not list(first.glob("t-0*")), 5), f"nothing is left where it was: {list(first.glob('t-0*'))}"
         with broker.connect() as c:
             values = [v for _, v in c.read_values("t", 40)]
-        checks.that("every record is read, in order", values == writer.acknowledged, (len(values), len(writer.acknowledged)))
+        assert values == writer.acknowledged, f'every record is read, in order: {(len(values), len(writer.acknowledged))}'
 
-        checks.equal("a directory that is not in log.dirs", move(broker, folder, "t"), 57)
-        checks.equal("a partition that is not here", move(broker, b, "later"), 9)
+        assert move(broker, folder, "t") == 57, "a directory that is not in log.dirs"
+        assert move(broker, b, "later") == 9, "a partition that is not here"
         with broker.connect() as c:
             c.create_topic("later")
-        checks.equal("begins there when it comes", lies_in(broker, b, "later", 2), True)
+        assert lies_in(broker, b, "later", 2) is True, "begins there when it comes"
 
-        with checks.group("killed on the way"):
-            with broker.connect() as c:
-                checks.equal("a rate", c.alter_config("1", {RATE: "4000000"}, kind=4), 0)
-            move(broker, first, "t")
-            checks.that("it is shown as a future replica, with what it lacks",
-                        eventually(lambda: any(r[2] and r[0] > 0 and r[1] > 0 for r in replicas(broker, "t").values()), 5, 0.02),
-                        replicas(broker, "t"))
-            checks.that("in a directory as Kafka names it", list(first.glob("t-0.*-future")), list(first.iterdir()))
-            writer = Writer(broker, "t")
-            writer.start()
-            eventually(lambda: len(writer.acknowledged) > 20, 5)
-            broker.kill()
-            writer.finish()
-            broker.start()
-            with broker.connect() as c:
-                found = [v for _, v in c.read_values("t", 40 + len(values))]
-                checks.that("what was acknowledged is there", found[:len(writer.acknowledged)] == writer.acknowledged, len(found))
-                checks.equal("the rate goes", c.alter_config("1", {RATE: None}, operation=1, kind=4), 0)
-            checks.equal("the move goes on by itself", lies_in(broker, first, "t"), True)
-            with broker.connect() as c:
-                checks.equal("with everything", [v for _, v in c.read_values("t", 40 + len(values))], found)
+        # Killed on the way.
+        with broker.connect() as c:
+            assert c.alter_config("1", {RATE: "4000000"}, kind=4) == 0, "a rate"
+        move(broker, first, "t")
+        assert eventually(lambda: any(r[2] and r[0] > 0 and r[1] > 0 for r in replicas(broker, "t").values()), 5, 0.02), f"it is shown as a future replica, with what it lacks: {replicas(broker, 't')}"
+        assert list(first.glob("t-0.*-future")), f'in a directory as Kafka names it: {list(first.iterdir())}'
+        writer = Writer(broker, "t")
+        writer.start()
+        eventually(lambda: len(writer.acknowledged) > 20, 5)
+        broker.kill()
+        writer.finish()
+        broker.start()
+        with broker.connect() as c:
+            found = [v for _, v in c.read_values("t", 40 + len(values))]
+            assert found[:len(writer.acknowledged)] == writer.acknowledged, f'what was acknowledged is there: {len(found)}'
+            assert c.alter_config("1", {RATE: None}, operation=1, kind=4) == 0, "the rate goes"
+        assert lies_in(broker, first, "t") is True, "the move goes on by itself"
+        with broker.connect() as c:
+            assert [v for _, v in c.read_values("t", 40 + len(values))] == found, "with everything"
 
         with broker.connect() as c:
             c.create_topic("compacted", configs={"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"})
@@ -139,80 +133,65 @@ def run(folder):
             def first_offset():
                 c.produce("compacted", batch([b"v"], [b"k"]))
                 return batches_of(c.fetch("compacted", 0)["records"])[0]["base"]
-            checks.that("compaction removes the first batch of a topic", eventually(first_offset, 60, 0.1))
+            assert eventually(first_offset, 60, 0.1), "compaction removes the first batch of a topic"
             other = b if next(iter(replicas(broker, "compacted"))) == str(a) else a
             move(broker, other, "compacted")
-            checks.equal("it can still be moved", lies_in(broker, other, "compacted"), True)
-            checks.equal("and keeps its log start", c.list_offset("compacted", -2)[2], 0)
+            assert lies_in(broker, other, "compacted") is True, "it can still be moved"
+            assert c.list_offset("compacted", -2)[2] == 0, "and keeps its log start"
 
-        if shutil.which("java") and list(JARS.glob("kafka-tools-*.jar")):
-            with checks.group("Kafka's tools"):
-                server = ["--bootstrap-server", f"127.0.0.1:{broker.port}"]
-                plan = folder / "plan.json"
-                plan.write_text(json.dumps({"version": 1, "partitions": [
-                    {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [str(second)]}]}))
-                code, said = kafka_tool("reassign.ReassignPartitionsCommand", *server, "--reassignment-json-file", plan, "--execute")
-                checks.that("kafka-reassign-partitions starts a move", code == 0 and "Successfully started" in said, said)
-                checks.equal("it gets there", lies_in(broker, second, "t"), True)
-                code, said = kafka_tool("reassign.ReassignPartitionsCommand", *server, "--reassignment-json-file", plan, "--verify")
-                checks.that("and knows that it is done", code == 0 and "completed successfully" in said, said)
-                code, said = kafka_tool("LogDirsCommand", *server, "--describe", "--topic-list", "t")
-                described = next((json.loads(line) for line in said.splitlines() if line.startswith("{")), {})
-                dirs = {d["logDir"]: d["partitions"] for one in described.get("brokers", []) for d in one["logDirs"]}
-                checks.that("kafka-log-dirs shows it there", [p["partition"] for p in dirs.get(str(second), [])] == ["t-0"]
-                            and not dirs.get(str(first)), said)
-        else:
-            print("# no java, or no Kafka tools: not tried")
-        checks.equal("SIGTERM ends it", broker.stop(), 0)
+        assert broker.stop() == 0, "SIGTERM ends it"
 
 
-def in_a_cluster(folder):
+def test_moves_in_a_cluster(folder):
     """Leader and followers move while acks=all waits for all of them."""
     cluster = Cluster(folder, Loopback(), settings=["min.insync.replicas=3"])
     for node in cluster.nodes.values():
         node.own.append(f"log.dirs={node.folder}/a,{node.folder}/b")
-    try:
-        cluster.start()
-        checks.that("three brokers serve", eventually(lambda: all(n.healthy() for n in cluster.nodes.values()), 30, 0.1))
-        one = cluster.nodes[1]
-        checks.equal("a topic of three replicas", one.create("r", 1), 0)
-        leader = cluster.nodes[eventually(lambda: one.leaders("r").get(0, -1) > 0 and one.leaders("r")[0], 10)]
-        with leader.connect() as c:
-            eventually(lambda: c.produce("r", batch([b"first"]))[0] == 0, 10)
-            for _ in range(10):
-                c.produce("r", batch([bytes(500_000)]))
-        writer = Writer(leader, "r")
-        writer.start()
-        for node in (leader, *(n for n in cluster.nodes.values() if n is not leader)):
-            here = next(iter(replicas(node, "r")))
-            there = f"{node.folder}/{'b' if here.endswith('a') else 'a'}"
-            before = len(writer.acknowledged)
-            checks.equal(f"{'the leader' if node is leader else 'a follower'} moves", move(node, there, "r"), 0)
-            checks.equal("it gets there", lies_in(node, there, "r"), True)
-            checks.that("and producers go on", eventually(lambda: len(writer.acknowledged) > before + 5, 10), len(writer.acknowledged))
-        writer.finish()
-        checks.equal("no producer met an error", writer.errors, [])
-        checks.equal("the leader is the same, with all in sync",
-                     [(p[1], sorted(p[4])) for p in leader.metadata(["r"])["topics"]["r"][1]], [(leader.number, [1, 2, 3])])
-        with leader.connect() as c:
-            found = [v for _, v in c.read_values("r") if len(v) < 10 and v != b"first"]
-        checks.that("every record is there, in order", found == writer.acknowledged, (len(found), len(writer.acknowledged)))
-    finally:
-        cluster.stop()
+    cluster.start()
+    assert eventually(lambda: all(n.healthy() for n in cluster.nodes.values()), 30, 0.1), "three brokers serve"
+    one = cluster.nodes[1]
+    assert one.create("r", 1) == 0, "a topic of three replicas"
+    leader = cluster.nodes[eventually(lambda: one.leaders("r").get(0, -1) > 0 and one.leaders("r")[0], 10)]
+    with leader.connect() as c:
+        eventually(lambda: c.produce("r", batch([b"first"]))[0] == 0, 10)
+        for _ in range(10):
+            c.produce("r", batch([bytes(500_000)]))
+    writer = Writer(leader, "r")
+    writer.start()
+    for node in (leader, *(n for n in cluster.nodes.values() if n is not leader)):
+        here = next(iter(replicas(node, "r")))
+        there = f"{node.folder}/{'b' if here.endswith('a') else 'a'}"
+        before = len(writer.acknowledged)
+        assert move(node, there, "r") == 0, f"{'the leader' if node is leader else 'a follower'} moves"
+        assert lies_in(node, there, "r") is True, "it gets there"
+        assert eventually(lambda: len(writer.acknowledged) > before + 5, 10), f'and producers go on: {len(writer.acknowledged)}'
+    writer.finish()
+    assert writer.errors == [], "no producer met an error"
+    assert [(p[1], sorted(p[4])) for p in leader.metadata(["r"])["topics"]["r"][1]] == [(leader.number, [1, 2, 3])], "the leader is the same, with all in sync"
+    with leader.connect() as c:
+        found = [v for _, v in c.read_values("r") if len(v) < 10 and v != b"first"]
+    assert found == writer.acknowledged, f'every record is there, in order: {(len(found), len(writer.acknowledged))}'
 
 
-def main():
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="log-dirs-"))
-    with checks.group("replicas between directories"):
-        run(folder)
-    with checks.group("in a cluster"):
-        in_a_cluster(folder)
-    if checks.failed:
-        print(f"# logs are in {folder}", flush=True)
-    else:
-        shutil.rmtree(folder, ignore_errors=True)
-    checks.finish()
-
-
-if __name__ == "__main__":
-    main()
+@pytest.mark.kafka
+@pytest.mark.clients("java-tools")
+def test_kafkas_tools(folder):
+    a, b = folder / "a", folder / "b"
+    with Broker(folder, directory=f"{a},{b}").start() as broker:
+        with broker.connect() as c:
+            assert c.create_topic("t") == 0 and c.produce("t", batch([bytes(500_000)]))[0] == 0
+        first, second = (a, b) if next(iter(replicas(broker, "t"))) == str(a) else (b, a)
+        server = ["--bootstrap-server", f"127.0.0.1:{broker.port}"]
+        plan = folder / "plan.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": [
+            {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [str(second)]}]}))
+        code, said = kafka_tool("reassign.ReassignPartitionsCommand", *server, "--reassignment-json-file", plan, "--execute")
+        assert code == 0 and "Successfully started" in said, f'kafka-reassign-partitions starts a move: {said}'
+        assert lies_in(broker, second, "t") is True, "it gets there"
+        code, said = kafka_tool("reassign.ReassignPartitionsCommand", *server, "--reassignment-json-file", plan, "--verify")
+        assert code == 0 and "completed successfully" in said, f'and knows that it is done: {said}'
+        code, said = kafka_tool("LogDirsCommand", *server, "--describe", "--topic-list", "t")
+        described = next((json.loads(line) for line in said.splitlines() if line.startswith("{")), {})
+        dirs = {d["logDir"]: d["partitions"] for one in described.get("brokers", []) for d in one["logDirs"]}
+        assert ([p["partition"] for p in dirs.get(str(second), [])] == ["t-0"]
+                    and not dirs.get(str(first))), f'kafka-log-dirs shows it there: {said}'

@@ -1,29 +1,24 @@
-#!/usr/bin/env python3
 """A partition directory that is moved by hand after kill -9 keeps its acknowledged records, and a start that is refused changes
 no file.
-
-usage: tests/e2e/storage/test_moved_partitions.py      the binary: $MILLRACE_BIN, else build/release/millrace
 """
+
 
 import contextlib
 import hashlib
-import pathlib
 import shutil
-import tempfile
 
-from busy_logs import DIRECT_BYTES, SMALL_BUFFER, metric
-from disk_client import delete_topic
-from harness import Broker, Checks, array, batch, eventually, i32, i64, text
+import pytest
+
+from lib.disk_client import DIRECT_BYTES, SMALL_BUFFER, delete_topic, metric
+from lib.harness import Broker, array, assert_becomes, batch, eventually, i32, i64, text
 
 DELETE_RECORDS = 21
 EARLIEST, LATEST = -2, -1
 RECORD = batch([bytes(20_000)])
-checks = Checks()
 
 
 @contextlib.contextmanager
 def broker_in(folder):
-    folder.mkdir()
     with Broker(folder, directory=f"{folder}/a,{folder}/b", settings=[SMALL_BUFFER]) as broker:
         yield broker.start()
 
@@ -37,7 +32,7 @@ def offset(broker, which):
 def write_and_kill(broker, durability, deleted=0):
     """Returns the number of acknowledged records. The newest are only in the tail buffer, if the file system allows one."""
     with broker.connect() as c:
-        checks.equal("a topic", c.create_topic("t", configs={"durability": durability}), 0)
+        assert c.create_topic("t", configs={"durability": durability}) == 0, "a topic"
         count = 0
 
         def write(records):
@@ -61,13 +56,14 @@ def place_of(folder):
 
 
 def check_served(what, broker, first, end):
-    checks.becomes(f"{what}: the log has all it had", lambda: (offset(broker, EARLIEST), offset(broker, LATEST)), ((0, first), (0, end)), 5)
+    assert_becomes(lambda: (offset(broker, EARLIEST), offset(broker, LATEST)), ((0, first), (0, end)), f"{what}: the log has all it had", seconds=5)
     with broker.connect() as c:
         answer = c.fetch("t", end - 1)
-    checks.equal(f"{what}: the last record is read", (answer["error"], answer["records"][16:] == RECORD[16:]), (0, True))
+    assert (answer["error"], answer["records"][16:] == RECORD[16:]) == (0, True), f"{what}: the last record is read"
 
 
-def moved(folder, durability):
+@pytest.mark.parametrize("durability", ["fsync", "replicated"])
+def test_moved_to_another_data_directory(folder, durability):
     with broker_in(folder) as broker:
         count = write_and_kill(broker, durability, deleted=7)
         here, there = place_of(folder)
@@ -76,38 +72,39 @@ def moved(folder, durability):
         broker.kill()
         there.rename(here)
         check_served("moved back", broker.start(), 7, count)
-        checks.equal("a clean stop", broker.stop(), 0)
+        assert broker.stop() == 0, "a clean stop"
         here.rename(there)
         segment = max(there.glob("*.log"))
         segment.write_bytes(segment.read_bytes()[:-len(RECORD)])
         broker.start()
-        checks.that("a copy that lacks synced records is not served", offset(broker, LATEST)[0] != 0 and "was synced" in broker.log())
+        assert offset(broker, LATEST)[0] != 0 and "was synced" in broker.log(), "a copy that lacks synced records is not served"
 
 
-def returned(folder, durability):
+@pytest.mark.parametrize("durability", ["fsync", "replicated"])
+def test_moved_out_and_returned_later(folder, durability):
     with broker_in(folder) as broker:
         count = write_and_kill(broker, durability)
         here, there = place_of(folder)
         here.rename(folder / "outside")
         for stop in (broker.kill, broker.stop):
             broker.start()
-            checks.that("without its directory the partition is offline", offset(broker, LATEST)[0] != 0)
+            assert offset(broker, LATEST)[0] != 0, "without its directory the partition is offline"
             stop()
         (folder / "outside").rename(there)
         check_served("returned", broker.start(), 0, count)
-        checks.equal("nothing is pending", list(folder.glob("*/pending-*")), [])
+        assert list(folder.glob("*/pending-*")) == [], "nothing is pending"
 
 
-def deleted(folder):
+def test_removed_for_good(folder):
     with broker_in(folder) as broker:
         write_and_kill(broker, "fsync")
         shutil.rmtree(place_of(folder)[0])
         with broker.start().connect() as c:
-            checks.equal("records are pending", len(list(folder.glob("*/pending-*"))), 1)
+            assert len(list(folder.glob("*/pending-*"))) == 1, "records are pending"
             delete_topic(c, "t")
         broker.stop()
         broker.start()
-        checks.becomes("they go with their topic", lambda: list(folder.glob("*/pending-*")), [], 5)
+        assert_becomes(lambda: list(folder.glob("*/pending-*")), [], "they go with their topic", seconds=5)
 
 
 def tree(folder):
@@ -127,8 +124,8 @@ def refusals(what, folder, broker):
     def refused(why, says, directories="a,new,b"):
         before = tree(folder)
         code, said = broker.run_to_end(more=["log.dirs=" + ",".join(str(folder / d) for d in directories.split(","))])
-        checks.that(f"{what}, {why}: refused", code not in (0, "still running") and says in said, (code, said[-500:]))
-        checks.equal(f"{what}, {why}: no file has changed", sorted({name for name, _ in before.items() ^ tree(folder).items()}), [])
+        assert code not in (0, "still running") and says in said, f'{what}, {why}: refused: {(code, said[-500:])}'
+        assert sorted({name for name, _ in before.items() ^ tree(folder).items()}) == [], f"{what}, {why}: no file has changed"
 
     here = place_of(folder)[0]
     (folder / "c").mkdir()
@@ -142,7 +139,7 @@ def refusals(what, folder, broker):
         refused("a damaged quorum file", "quorum-founding")
 
 
-def refused_starts(folder):
+def test_refused_starts(folder):
     with broker_in(folder) as broker:
         count = write_and_kill(broker, "fsync")
         refusals("after a kill", folder, broker)
@@ -151,23 +148,5 @@ def refused_starts(folder):
         refusals("after a clean stop", folder, broker)
 
 
-def main():
-    folder = pathlib.Path(tempfile.mkdtemp(prefix="moved-partitions-"))
-    for durability in ("fsync", "replicated"):
-        with checks.group(f"moved to another data directory, durability={durability}"):
-            moved(folder / f"moved-{durability}", durability)
-        with checks.group(f"moved out and returned later, durability={durability}"):
-            returned(folder / f"returned-{durability}", durability)
-    with checks.group("removed for good"):
-        deleted(folder / "deleted")
-    with checks.group("refused starts"):
-        refused_starts(folder / "refused")
-    if checks.failed:
-        print(f"# logs are in {folder}", flush=True)
-    else:
-        shutil.rmtree(folder, ignore_errors=True)
-    checks.finish()
 
 
-if __name__ == "__main__":
-    main()

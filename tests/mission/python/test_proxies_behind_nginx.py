@@ -1,12 +1,13 @@
-"""Two REST proxies behind nginx; only consumer instances are sticky"""
+"""S3-03: Two REST proxies behind nginx; only consumer instances are sticky"""
+
 
 import contextlib
 import subprocess
 
-from debian_package import unpacked
-from harness import eventually, free_ports
-from registry_clients import Proxy
-from services import Http, Service, millrace
+from lib.debian_package import unpacked
+from lib.harness import eventually, free_ports
+from lib.registry_clients import Proxy
+from lib.services import Http, Service, millrace
 
 NGINX = """
 daemon off; master_process off; pid nginx.pid;
@@ -27,7 +28,7 @@ http {
 """
 
 
-def run(checks, node):
+def test_proxies_behind_nginx(node):
     def upstreams(path):
         return len({line.split()[-1] for line in (node.folder / "routes.log").read_text().splitlines() if line.startswith(path)})
 
@@ -40,7 +41,7 @@ def run(checks, node):
                                                       "-e", "nginx.log"]))
         stack.callback(nginx.kill)
         balancer = Proxy(Http(f"http://127.0.0.1:{port}"))
-        checks.that("nginx answers", eventually(lambda: balancer.http.serves("rest"), 30))
+        assert eventually(lambda: balancer.http.serves("rest"), 30), "nginx answers"
         payments = [(f"p{n}", n) for n in range(6)]
 
         def round_trip(topic):
@@ -49,9 +50,9 @@ def run(checks, node):
                 balancer.write(topic, "avsc", payment)
             return balancer.read(topic, "avsc", len(payments))
 
-        checks.equal("records pass in both directions", round_trip("balanced"), payments)
-        checks.equal("both proxies produced, and one consumed", [upstreams("/topics/balanced"), upstreams("/consumers/")], [2, 1])
+        assert round_trip("balanced") == payments, "records pass in both directions"
+        assert [upstreams("/topics/balanced"), upstreams("/consumers/")] == [2, 1], "both proxies produced, and one consumed"
         created = balancer.call("POST", "/consumers/other", {"name": "x"})
-        checks.equal("the address of an instance is the balancer's", created["base_uri"], f"{balancer.http.url}/consumers/other/instances/x")
+        assert created["base_uri"] == f"{balancer.http.url}/consumers/other/instances/x", "the address of an instance is the balancer's"
         proxies[0].kill()
-        checks.equal("the same after one proxy has died", round_trip("halved"), payments)
+        assert round_trip("halved") == payments, "the same after one proxy has died"

@@ -1,16 +1,16 @@
-"""Any language, "REST proxy if not": curl exchanges records with a native client
+"""S0-09: Any language, "REST proxy if not": curl exchanges records with a native client
 
 tests/zoo/run covers the native clients of Java, Go, C, Python and JavaScript.
-
 
 Open: .NET
 """
 
+
 import json
 import subprocess
 
-from harness import eventually
-from services import millrace
+from lib.harness import eventually
+from lib.services import millrace
 
 V2, JSON = "application/vnd.kafka.v2+json", "application/vnd.kafka.json.v2+json"
 
@@ -23,16 +23,16 @@ def curl(*arguments):
     return json.loads(output("curl", "-sSf", *arguments) or "null")
 
 
-def run(checks, node):
+def test_rest_and_native_client(node):
     kcat = ("kcat", "-b", f"127.0.0.1:{node.port}", "-t", "greetings")
     millrace(node, "topic", "create", "greetings")
     curl(f"{node.rest.url}/topics/greetings", "-H", f"Content-Type: {JSON}", "-d", '{"records":[{"value":{"from":"curl"}}]}')
-    checks.equal("kcat reads what curl wrote", output(*kcat, "-C", "-c1"), '{"from":"curl"}\n')
+    assert output(*kcat, "-C", "-c1") == '{"from":"curl"}\n', "kcat reads what curl wrote"
     output(*kcat, "-P", given='{"from":"kcat"}\n')
     instance = curl(f"{node.rest.url}/consumers/greeters", "-H", f"Content-Type: {V2}",
                     "-d", '{"format":"json","auto.offset.reset":"earliest"}')["base_uri"]
     curl(f"{instance}/subscription", "-H", f"Content-Type: {V2}", "-d", '{"topics":["greetings"]}')
     records = []
     eventually(lambda: records.extend(curl(f"{instance}/records", "-H", f"Accept: {JSON}")) or len(records) >= 2, 60)
-    checks.equal("curl reads both", [r["value"]["from"] for r in records], ["curl", "kcat"])
+    assert [r["value"]["from"] for r in records] == ["curl", "kcat"], "curl reads both"
     curl("-X", "DELETE", instance)

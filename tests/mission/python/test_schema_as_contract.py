@@ -1,11 +1,12 @@
-"""A schema is a contract: a timestamp cannot change from a number to a text"""
+"""S0-27: A schema is a contract: a timestamp cannot change from a number to a text"""
+
 
 import json
 
-from services import millrace
+from lib.services import millrace
 
 
-def run(checks, node):
+def test_schema_as_contract(node):
     def publish(kind, timestamp):
         fields = {"user_id": "int", "timestamp": kind, "address": "string"}
         file = node.folder / "profile.avsc"
@@ -13,9 +14,7 @@ def run(checks, node):
         return millrace(node, "produce", "profiles", "--value-schema", file,
                         given=json.dumps({"user_id": 53, "timestamp": timestamp, "address": "2 Elm St."}))
 
-    checks.equal("the profile service publishes a new address", publish("long", 1497842472), (0, ""))
+    assert publish("long", 1497842472) == (0, ""), "the profile service publishes a new address"
     code, message = publish("string", "June 28, 2017 4:00pm")
-    checks.that("its next release is refused, with the field, both types and the level",
-                code == 5 and all(word in message.lower() for word in ("timestamp", "long", "string", "backward")), message)
-    checks.equal("the quote service gets only what it can read", millrace(node, "consume", "profiles", "--avro", "--exit-at-end"),
-                 (0, '{"user_id":53,"timestamp":1497842472,"address":"2 Elm St."}\n'))
+    assert code == 5 and all(word in message.lower() for word in ("timestamp", "long", "string", "backward")), f'its next release is refused, with the field, both types and the level: {message}'
+    assert millrace(node, "consume", "profiles", "--avro", "--exit-at-end") == (0, '{"user_id":53,"timestamp":1497842472,"address":"2 Elm St."}\n'), "the quote service gets only what it can read"

@@ -1,27 +1,25 @@
-"""A CI job stops an incompatible schema between the IDE and production
+"""S2-10: A CI job stops an incompatible schema between the IDE and production
 
 Open: the Maven and Gradle plugins themselves; only their request is sent
 """
 
-from registry_clients import SOURCE
-from services import millrace
+from lib.registry_clients import SOURCE
+from lib.services import millrace
 
 
-def run(checks, node):
+def test_schema_check_in_ci(node):
     def job(amount_type):
         file.write_text((SOURCE / "payment.avsc").read_text().replace('"double"', amount_type))
         return millrace(node, "schema", "check", "ci-value", file)
 
     file = node.folder / "payment.avsc"
-    checks.equal("the first schema passes", job('"double"')[0], 0)
+    assert job('"double"')[0] == 0, "the first schema passes"
     millrace(node, "schema", "register", "ci-value", file)
     code, report = job('["null", "double"]')
-    checks.that("a compatible change passes, with a note about old consumers", code == 0 and "(BACKWARD allows this)" in report, report)
+    assert code == 0 and "(BACKWARD allows this)" in report, f'a compatible change passes, with a note about old consumers: {report}'
     code, report = job('"string"')
-    checks.that("a bad change fails and says whom it breaks",
-                code == 5 and "Consumers with the new schema cannot read records of version 1:" in report, report)
-    checks.equal("with the difference", [" ".join(line.split()) for line in report.splitlines() if line.startswith(("-", "+"))],
-                 ['- "type": "double"', '+ "type": "string"'])
+    assert code == 5 and "Consumers with the new schema cannot read records of version 1:" in report, f'a bad change fails and says whom it breaks: {report}'
+    assert [" ".join(line.split()) for line in report.splitlines() if line.startswith(("-", "+"))] == ['- "type": "double"', '+ "type": "string"'], "with the difference"
     answer = node.registry.post("/compatibility/subjects/ci-value/versions/latest?verbose=true", {"schema": file.read_text()})[1]
-    checks.that("a build plugin gets the same verdict", not answer["is_compatible"] and "amount" in str(answer["messages"]), answer)
-    checks.equal("checks register nothing", node.registry.get("/subjects/ci-value/versions"), (200, [1]))
+    assert not answer["is_compatible"] and "amount" in str(answer["messages"]), f'a build plugin gets the same verdict: {answer}'
+    assert node.registry.get("/subjects/ci-value/versions") == (200, [1]), "checks register nothing"

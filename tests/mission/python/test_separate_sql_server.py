@@ -1,12 +1,13 @@
-"""A SQL server runs apart from the brokers; its statements and data are in the log"""
+"""S3-12: A SQL server runs apart from the brokers; its statements and data are in the log"""
 
+
+from lib.harness import assert_becomes
 from transcript import PATIENCE, follow, sql_server
 
 
-def run(checks, node):
+def test_separate_sql_server(node):
     with sql_server(node, "apart") as first:
-        follow(checks, node, "data/person_movements.sql", first.sql)
-        checks.equal("the server stops", first.stop(PATIENCE), 0)
+        follow(node, "data/person_movements.sql", first.sql)
+        assert first.stop(PATIENCE) == 0, "the server stops"
     with sql_server(node, "apart") as second:
-        checks.becomes("another one with an empty disk has the table", lambda: second.sql.table("SELECT * FROM PERSON_MOVEMENTS;"),
-                       [["ada", 1, 1], ["robin", 3, 4]], PATIENCE)
+        assert_becomes(lambda: second.sql.table("SELECT * FROM PERSON_MOVEMENTS;"), [["ada", 1, 1], ["robin", 3, 4]], "another one with an empty disk has the table", seconds=PATIENCE)

@@ -1,9 +1,13 @@
-"""Three instances of an application split the partitions, and the state moves with them
+"""S0-32: Three instances of an application split the partitions, and the state moves with them
 
 tests/e2e/ecosystem/test_kafka_streams.py shows the same for Java.
 """
 
+
+import pytest
+
 from applications import Movies
+from lib.harness import assert_becomes
 from transcript import PATIENCE
 
 
@@ -12,13 +16,14 @@ def tasks(instance):
     return int(instance.stdout.readline())
 
 
-def run(checks, node):
-    movies = Movies(checks, node, "scaled-films")
+@pytest.mark.builds("millrace", "millrace-streams-example")
+def test_streams_scaling(node):
+    movies = Movies(node, "scaled-films")
     with movies.instance() as first:
         movies.rate("one instance", range(3))
         with movies.instance() as second, movies.instance() as third:
-            checks.becomes("each has a third of the tasks", lambda: [*map(tasks, (first, second, third))], [3] * 3, PATIENCE)
+            assert_becomes(lambda: [*map(tasks, (first, second, third))], [3] * 3, "each has a third of the tasks", seconds=PATIENCE)
             movies.rate("three instances", range(3, 5))
             first.stdin.close()
-            checks.equal("the first one stops", first.wait(PATIENCE), 0)
+            assert first.wait(PATIENCE) == 0, "the first one stops"
             movies.rate("two instances", range(5, 9))

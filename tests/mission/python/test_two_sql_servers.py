@@ -1,6 +1,8 @@
-"""Each of two SQL servers answers for every key; after kill -9 the other rebuilds the state, and counts exactly once"""
+"""S3-08: Each of two SQL servers answers for every key; after kill -9 the other rebuilds the state, and counts exactly once"""
 
-from services import millrace
+
+from lib.harness import assert_becomes
+from lib.services import millrace
 from transcript import PATIENCE, sql_server
 
 PAGES = "abcdefgh"
@@ -8,13 +10,12 @@ SETTINGS = [f"ksql.streams.{setting}" for setting in ("processing.guarantee=exac
                                                       "heartbeat.interval.ms=100", "transaction.timeout.ms=2000")]
 
 
-def run(checks, node):
+def test_two_sql_servers(node):
     def click():
         millrace(node, "produce", "clicks", "--key-separator", ":", given="".join(f"{page}:1\n" for page in PAGES * 100))
 
     def counted(what, server, count):
-        checks.becomes(what, lambda: [server.sql.table(f"SELECT n FROM views WHERE page='{page}';") for page in PAGES],
-                       [[[count]]] * len(PAGES), PATIENCE)
+        assert_becomes(lambda: [server.sql.table(f"SELECT n FROM views WHERE page='{page}';") for page in PAGES], [[[count]]] * len(PAGES), what, seconds=PATIENCE)
 
     def tasks(server):
         return [task["role"] for task in server.sql.run(f"EXPLAIN {query};")[0]["queryDescription"]["tasksMetadata"]]
@@ -23,7 +24,7 @@ def run(checks, node):
         query = first.sql.run("""
             CREATE STREAM clicks (page VARCHAR KEY, ms INT) WITH (KAFKA_TOPIC='clicks', VALUE_FORMAT='DELIMITED', PARTITIONS=2);
             CREATE TABLE views AS SELECT page, COUNT(*) AS n FROM clicks GROUP BY page;""")[1]["commandStatus"]["queryId"]
-        checks.becomes("each server has one task", lambda: [tasks(first), tasks(second)], [["active"]] * 2, PATIENCE)
+        assert_becomes(lambda: [tasks(first), tasks(second)], [["active"]] * 2, "each server has one task", seconds=PATIENCE)
         click()
         counted("lookups at the first server", first, 100)
         counted("lookups at the second server", second, 100)

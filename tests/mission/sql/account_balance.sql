@@ -1,4 +1,4 @@
--- An application looks up the balance of an account: 94.00
+-- S0-39: An application looks up the balance of an account: 94.00
 CREATE STREAM TXNS (AC_ID VARCHAR, TXN_AMT DECIMAL(9, 2)) WITH (KAFKA_TOPIC='txns', VALUE_FORMAT='AVRO', PARTITIONS=1);
 CREATE TABLE BALANCES AS SELECT AC_ID, SUM(TXN_AMT) AS BALANCE FROM TXNS GROUP BY AC_ID;
 INSERT INTO TXNS VALUES ('A42', 100.10);

@@ -1,4 +1,4 @@
--- AVG(TEMP_CELCIUS) AS TEMP ... HAVING TEMP>20
+-- S0-37: AVG(TEMP_CELCIUS) AS TEMP ... HAVING TEMP>20
 -- Erratum E6: HAVING takes the alias as well as the aggregate
 -- Erratum E7: the query needs EMIT CHANGES
 RUN SCRIPT 'data/widgets.sql';

@@ -1,4 +1,4 @@
--- COUNT(*) ... GROUP BY PRODUCTION_LINE
+-- S0-36: COUNT(*) ... GROUP BY PRODUCTION_LINE
 -- Erratum E7: the query needs EMIT CHANGES, as the error says
 RUN SCRIPT 'data/widgets.sql';
 SELECT COUNT(*) FROM WIDGETS GROUP BY PRODUCTION_LINE;

@@ -1,4 +1,4 @@
--- A weather station's CSV rows get a declared schema
+-- S0-28: A weather station's CSV rows get a declared schema
 --$ printf '%s\n' '03344,"Bingley, No 2",1012.5,7' '03346,Leeds,broken,8' '03347,York,,-2' | millrace produce weather
 CREATE STREAM weather (station VARCHAR, place VARCHAR, pressure DOUBLE, celsius INT)
   WITH (KAFKA_TOPIC='weather', VALUE_FORMAT='DELIMITED');

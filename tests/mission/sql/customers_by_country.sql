@@ -1,4 +1,4 @@
--- customersByCountry: UK 2, Germany 1
+-- S4-05: customersByCountry: UK 2, Germany 1
 -- Erratum E1: an aggregate needs CREATE TABLE, as the error says
 RUN SCRIPT 'data/card_holders.sql';
 CREATE STREAM customersByCountry AS SELECT country, COUNT(*) AS customerCount FROM customer

@@ -1,4 +1,4 @@
--- Demo ksql-atm-fraud-detection: one account at two places within ten minutes
+-- DS-4: Demo ksql-atm-fraud-detection: one account at two places within ten minutes
 -- Erratum E7: a SELECT with a join needs EMIT CHANGES
 -- Open: the Debezium, Elasticsearch and Neo4j connectors
 --$ millrace produce atm_txns_gess < data/withdrawals.txt

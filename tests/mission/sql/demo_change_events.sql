@@ -1,4 +1,4 @@
--- Demo no-more-silos: a table from change events, joined with ratings
+-- DS-6: Demo no-more-silos: a table from change events, joined with ratings
 -- Open: the JDBC and Debezium connectors; the events come from a file
 RUN SCRIPT 'data/changes.sql';
 CREATE TABLE CUSTOMERS AS SELECT AFTER->ID AS ID, LATEST_BY_OFFSET(AFTER->CLUB_STATUS) AS CLUB_STATUS

@@ -1,4 +1,4 @@
--- Demo introduction-to-ksqldb: movements; orders are flattened, joined, summed, merged and classified
+-- DS-5: Demo introduction-to-ksqldb: movements; orders are flattened, joined, summed, merged and classified
 -- Open: the datagen, JDBC and Elasticsearch connectors
 RUN SCRIPT 'data/movements.sql';
 INSERT INTO MOVEMENTS (ROWTIME, PERSON, LOCATION)

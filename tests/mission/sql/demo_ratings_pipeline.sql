@@ -1,4 +1,4 @@
--- Demo build-a-streaming-pipeline: ratings are split, enriched, counted and converted
+-- DS-2: Demo build-a-streaming-pipeline: ratings are split, enriched, counted and converted
 -- Open: the datagen, Debezium and Elasticsearch connectors; the notification script
 RUN SCRIPT 'ratings_with_customers.sql';
 SHOW TOPICS;

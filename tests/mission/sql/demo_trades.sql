@@ -1,4 +1,4 @@
--- Demo kafka-ecosystem: trades by 15 minutes
+-- DS-1: Demo kafka-ecosystem: trades by 15 minutes
 -- Open: the datagen, JDBC and Elasticsearch connectors
 --$ millrace produce trades --value-schema data/trades.avsc --timestamp 1594050360000 < data/trades.txt
 --$ curl -s $SQL/info

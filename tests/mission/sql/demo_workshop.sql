@@ -1,4 +1,4 @@
--- Demo ksql-workshop, in the dialect of KSQL 5.3
+-- DS-3: Demo ksql-workshop, in the dialect of KSQL 5.3
 -- Erratum E7: a SELECT without EMIT CHANGES ends with its stream, and cannot join or group
 -- Open: the connectors, the web page and Control Center
 RUN SCRIPT 'data/customers.sql';

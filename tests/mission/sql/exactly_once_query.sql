@@ -1,4 +1,4 @@
--- Filter, transformation, join, window and aggregate in one exactly-once query, by event time
+-- S3-09: Filter, transformation, join, window and aggregate in one exactly-once query, by event time
 -- Open: TLS and logins of Connect
 -- S3-08 kills a server during such a query. tests/e2e/operations/test_service_roles.py tests TLS, logins and ACLs.
 RUN SCRIPT 'data/orders.sql';

@@ -1,4 +1,4 @@
--- A push query streams the heavy widgets
+-- S0-35: A push query streams the heavy widgets
 -- Erratum E5: the column is WIDGET_WEIGHT_G, as the error says
 RUN SCRIPT 'data/widgets.sql';
 SELECT * FROM WIDGETS WHERE WEIGHT_G > 120;

@@ -1,4 +1,4 @@
--- One process is the platform: a record passes the REST proxy, the log, SQL and the registry
+-- S0-51: One process is the platform: a record passes the REST proxy, the log, SQL and the registry
 -- Open: connectors
 CREATE STREAM greetings (word VARCHAR) WITH (KAFKA_TOPIC='greetings', VALUE_FORMAT='JSON', PARTITIONS=1);
 CREATE STREAM shouts WITH (VALUE_FORMAT='PROTOBUF') AS SELECT UCASE(word) AS word FROM greetings;

@@ -1,4 +1,4 @@
--- ORDERS joined with ITEMS: 5 x 19.9 = 99.5
+-- S0-40: ORDERS joined with ITEMS: 5 x 19.9 = 99.5
 -- Erratum E3: the slide's text lacks two asterisks and has a stray comma, as the errors say
 RUN SCRIPT 'data/orders.sql';
 CREATE TABLE ITEMS (ID VARCHAR PRIMARY KEY) WITH (KAFKA_TOPIC='items', VALUE_FORMAT='AVRO');

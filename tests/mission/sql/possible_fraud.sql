@@ -1,4 +1,4 @@
--- possible_fraud: the fourth attempt within 5 seconds raises a row
+-- S4-06: possible_fraud: the fourth attempt within 5 seconds raises a row
 -- The fourth attempt of card A is in the next window.
 --$ printf '%s\n' A,1000 A,2000 A,4999 A,5000 B,5000 B,6000 B,7000 B,9999 | millrace produce attempts
 CREATE STREAM authorization_attempts (card_number VARCHAR, ts BIGINT)

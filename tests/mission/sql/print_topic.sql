@@ -1,4 +1,4 @@
--- PRINT ratings shows the rating events
+-- S1-18: PRINT ratings shows the rating events
 -- Open: the datagen connector; the events come from a file
 RUN SCRIPT 'data/ratings.sql';
 --$ millrace sql $SQL -e 'PRINT ratings FROM BEGINNING LIMIT 1;'

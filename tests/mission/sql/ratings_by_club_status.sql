@@ -1,4 +1,4 @@
--- RATINGS_BY_CLUB_STATUS counts for each minute
+-- S1-27: RATINGS_BY_CLUB_STATUS counts for each minute
 -- Erratum E8: the name has no _1MIN, and the unnamed count is KSQL_COL_0
 RUN SCRIPT 'ratings_with_customers.sql';
 CREATE TABLE RATINGS_BY_CLUB_STATUS AS SELECT CLUB_STATUS, COUNT(*) FROM RATINGS_WITH_CUSTOMER_DATA

@@ -1,4 +1,4 @@
--- RATINGS LEFT JOIN CUSTOMERS
+-- S1-25: RATINGS LEFT JOIN CUSTOMERS
 -- Erratum E2: the slide declares no aliases and joins by the wrong key; the workshop's condition is used
 RUN SCRIPT 'data/customers.sql';
 RUN SCRIPT 'data/ratings.sql';

@@ -1,4 +1,4 @@
--- A stream over sensor events
+-- S0-30: A stream over sensor events
 -- Open: the datagen connector; the events come from a file
 RUN SCRIPT 'data/widgets.sql';
 SELECT reading_ts, sensor_id, production_line, widget_type, temp_celcius, widget_weight_g FROM WIDGETS EMIT CHANGES LIMIT 1;

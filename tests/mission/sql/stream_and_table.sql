@@ -1,4 +1,4 @@
--- One topic as a stream (where has robin been?) and as a table (where is robin?)
+-- S0-41: One topic as a stream (where has robin been?) and as a table (where is robin?)
 RUN SCRIPT 'data/movements.sql';
 SELECT * FROM MOVEMENTS EMIT CHANGES;
 --> "robin", "Leeds"

@@ -1,4 +1,4 @@
--- A table becomes a stream of changes, and that stream a table again
+-- S3-10: A table becomes a stream of changes, and that stream a table again
 --$ printf '%s:1\n' Gwen Matthias Gwen Viktor | millrace produce talks --key-separator :
 CREATE STREAM talks (speaker VARCHAR KEY, room INT) WITH (KAFKA_TOPIC='talks', VALUE_FORMAT='DELIMITED');
 CREATE TABLE counts AS SELECT speaker, COUNT(*) FROM talks GROUP BY speaker;

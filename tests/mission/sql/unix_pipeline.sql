@@ -1,4 +1,4 @@
--- cat < in.txt | grep "ksql" | tr a-z A-Z > out.txt, as a query
+-- S3-02: cat < in.txt | grep "ksql" | tr a-z A-Z > out.txt, as a query
 -- Open: the file connectors; millrace produce and consume take their place
 -- The input is this file.
 --$ millrace produce in < unix_pipeline.sql

@@ -1,4 +1,4 @@
--- TUMBLING, HOPPING and SESSION windows, with late records
+-- S0-43: TUMBLING, HOPPING and SESSION windows, with late records
 -- The record at 8 s is late but within the grace period, and connects two sessions. The one at 2 s is too late.
 --$ printf 'robin:%s\n' 1000 14000 8000 61000 2000 62000 | millrace produce visits --key-separator :
 CREATE STREAM visits (person VARCHAR KEY, ts BIGINT) WITH (KAFKA_TOPIC='visits', VALUE_FORMAT='DELIMITED', TIMESTAMP='ts');

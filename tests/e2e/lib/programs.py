@@ -1,0 +1,31 @@
+"""Runs a program that judges by itself: a C++ test, a simulation, a comparison, a check of the source tree."""
+
+import os
+import subprocess
+
+import pytest
+
+from lib.harness import ROOT
+
+RELEASE = ROOT / "build/release"
+SANITIZER_OPTIONS = {"ASAN_OPTIONS": "detect_leaks=1:abort_on_error=0", "UBSAN_OPTIONS": "print_stacktrace=1"}
+CORES = len(os.sched_getaffinity(0))
+LINES_SHOWN = 80
+
+
+def passes(*command, idle=False, cwd=ROOT, **environment):
+    """Fails the test unless the exit code is 0. Returns the output.
+
+    `idle`: the program needs only processor time, and gets what the brokers of other tests leave.
+    """
+    __tracebackhide__ = True
+    words = [str(word) for word in command]
+    done = subprocess.run(
+        ["nice", "-n", "19", *words] if idle else words, cwd=cwd, env={**os.environ, **SANITIZER_OPTIONS, **environment},
+        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+    lines = done.stdout.splitlines()
+    if done.returncode != 0:
+        earlier = [line for line in lines[:-LINES_SHOWN] if line.startswith(("FAIL", "-- to see it"))][:LINES_SHOWN]
+        pytest.fail("\n".join([f"exit code {done.returncode} of {' '.join(words)}", *earlier, *lines[-LINES_SHOWN:]]), False)
+    print(*lines[-LINES_SHOWN:], sep="\n")
+    return done.stdout

@@ -1,0 +1,210 @@
+"""Installs the clients of tests/zoo into build/zoo, from pinned versions, and knows how to start them."""
+
+import contextlib
+import dataclasses
+import fcntl
+import hashlib
+import json
+import os
+import pathlib
+import platform
+import re
+import shutil
+import subprocess
+
+from lib.harness import ROOT
+
+SOURCES = ROOT / "tests/zoo"
+BUILD = ROOT / "build/zoo"
+LOGINS = BUILD / "logins.md"  # written by a complete run of tests/e2e/ecosystem/test_zoo_logins.py
+REGISTRY = BUILD / "registry.md"  # the same by tests/e2e/ecosystem/test_zoo_registry.py
+SQL = BUILD / "sql.md"  # the same by tests/e2e/ecosystem/test_zoo_sql.py
+
+
+class Missing(Exception):
+    """Something that the machine should have and has not; the client is skipped."""
+
+
+class InstallFailed(Exception):
+    """An installation step ended with an error."""
+
+
+def need(*programs):
+    for program in programs:
+        if shutil.which(program) is None:
+            raise Missing(f"{program} is not installed")
+
+
+def run(command, **kwargs):
+    done = subprocess.run([str(part) for part in command], capture_output=True, text=True, **kwargs)
+    if done.returncode != 0:
+        output = (done.stderr + done.stdout).strip()
+        raise InstallFailed(f"{' '.join(str(p) for p in command)[:120]}: {output[-600:]}")
+    return done.stdout
+
+
+@contextlib.contextmanager
+def lock(name):
+    """Against other threads and other processes."""
+    BUILD.mkdir(parents=True, exist_ok=True)
+    with open(BUILD / f"{name}.lock", "w") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        yield
+
+
+def copy_if_changed(file, folder):
+    """A client that is starting may be reading the copy."""
+    if not (folder / file.name).exists() or (folder / file.name).read_bytes() != file.read_bytes():
+        shutil.copy(file, folder)
+
+
+def once(name, inputs, product, body):
+    """Runs body unless it already succeeded with the same input files and its product is still there."""
+    digest = hashlib.sha256()
+    for path in sorted(inputs):
+        digest.update(path.name.encode() + b"\0" + path.read_bytes())
+    stamp = BUILD / f"{name}.stamp"
+    if product.exists() and stamp.exists() and stamp.read_text() == digest.hexdigest():
+        return
+    body()
+    stamp.write_text(digest.hexdigest())
+
+
+def install_python():
+    run([ROOT / "scripts/dev/python_env"])
+
+
+def install_kcat():
+    need("kcat")
+    install_python()
+
+
+def install_librdkafka():
+    need("cc", "pkg-config")
+    if subprocess.run(["pkg-config", "--exists", "rdkafka"]).returncode != 0:
+        raise Missing("the development files of librdkafka are not installed")
+    flags = run(["pkg-config", "--cflags", "--libs", "rdkafka"]).split()
+    for source in (SOURCES / "librdkafka").glob("*.c"):
+        target = BUILD / f"librdkafka-{source.stem}"
+        once(target.name, [source], target, lambda: run(
+            ["cc", "-std=gnu11", "-O1", "-Wall", "-Wextra", "-o", target, source, *flags, "-lpthread"]))
+
+
+def install_npm(name="kafkajs"):
+    need("node", "npm")
+    source, target = SOURCES / name, BUILD / name
+    target.mkdir(exist_ok=True)
+    files = [source / "package.json", source / "package-lock.json", source / ".npmrc"]
+    for file in [*files, *source.glob("*.js")]:
+        copy_if_changed(file, target)
+    once(name, files, target / "node_modules",
+         lambda: run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=target))
+
+
+def install_java(module, main):
+    need("java", "javac", "mvn")
+    source, libs = SOURCES / "java", BUILD / "java"
+    poms = [source / "pom.xml", *source.glob("*/pom.xml")]
+    with lock("java"):
+        once("maven", poms, libs, lambda: (shutil.rmtree(libs, ignore_errors=True), run(
+            ["mvn", "-B", "-q", "-f", source / "pom.xml", f"-Dzoo.libs={libs}", "dependency:copy-dependencies"])))
+        others = ["Transactions", "Steady", "Copier", "Logins"] if main == "Clients" else ["CoordinatorTools", "SecurityTools"]
+        sources = [*(source / "src" / f"{name}.java" for name in ["Zoo", main, *others]), *source.glob(f"{module}/*.java")]
+        target = BUILD / "java-classes" / module
+        once(f"javac-{module}", [*sources, *poms], target, lambda: run(
+            ["javac", "-nowarn", "-d", target, "-cp", f"{libs}/{module}/*", *sources]))
+
+
+def java_command(module, main, *more_jars):
+    # Programs that live for seconds start sooner without the second compiler.
+    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m",
+            "-cp", ":".join([f"{BUILD}/java-classes/{module}", f"{BUILD}/java/{module}/*", *map(str, more_jars)]), main]
+
+
+def go_tool(wanted):
+    """A go command of at least the wanted version, and its environment."""
+    need("go")
+    found = re.search(r"go(\d+)\.(\d+)", run(["go", "version"], cwd="/", env={**os.environ, "GOTOOLCHAIN": "local"}))
+    version, numbers = tuple(int(n) for n in found.groups()), tuple(int(n) for n in wanted.split("."))
+    if version >= numbers[:2]:
+        return "go", {**os.environ, "GOTOOLCHAIN": "local"}
+    if version >= (1, 21):  # it can fetch a newer toolchain by itself
+        return "go", {**os.environ, "GOTOOLCHAIN": f"go{wanted}"}
+    # An older one cannot, but a toolchain is a module like any other; only the executable bits are lost.
+    machine = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine())
+    if machine is None:
+        raise Missing(f"go {wanted} is needed")
+    module = f"golang.org/toolchain@v0.0.1-go{wanted}.linux-{machine}"
+    root = pathlib.Path(json.loads(run(["go", "mod", "download", "-json", module], cwd="/"))["Dir"])
+    for folder in (root / "bin", root / "pkg" / "tool"):
+        for path in folder.rglob("*"):
+            if path.is_file():
+                path.chmod(path.stat().st_mode | 0o111)
+    return root / "bin" / "go", {**os.environ, "GOTOOLCHAIN": "local", "GOROOT": str(root)}
+
+
+def install_go():
+    source = SOURCES / "go"
+    wanted = re.search(r"^go (\S+)$", (source / "go.mod").read_text(), re.M).group(1)
+
+    def body():
+        go, environment = go_tool(wanted)
+        (BUILD / "go").mkdir(exist_ok=True)
+        run([go, "build", "-buildvcs=false", "-mod=readonly", "-o", f"{BUILD}/go/", "./franz", "./sarama", "./franz-steady",
+             "./sarama-steady", "./franz-copier", "./logins", "./registry"], cwd=source, env=environment)
+
+    with lock("go"):
+        once("go", [source / "go.mod", source / "go.sum", *source.glob("*/*.go")], BUILD / "go" / "sarama", body)
+
+
+def install_registry_clients():
+    install_python()
+    install_npm("registry")
+    install_go()
+    install_java("clients-4", "Clients")
+    source, target = SOURCES / "registry", BUILD / "registry"
+    for schema in source.glob("payment.*"):
+        copy_if_changed(schema, target)
+    once("registry-protoc", [source / "payment.proto"], target / "payment_pb2.py", lambda: run(
+        ["protoc", f"-I{source}", f"--python_out={target}", f"-o{target}/payment.pb", "payment.proto"]))
+    once("registry-javac", [source / "Payments.java"], target / "Payments.class", lambda: run(
+        ["javac", "-d", target, "-cp", f"{BUILD}/java/clients-4/*:{BUILD}/java/avro/*", source / "Payments.java"]))
+
+
+@dataclasses.dataclass
+class Client:
+    name: str
+    about: str
+    install: callable
+    command: list
+
+
+def python_client(name, about, script, install=install_python):
+    return Client(name, about, install, [ROOT / "build/venv/bin/python", SOURCES / script])
+
+
+CLIENTS = [
+    # The slowest first, so that two jobs end at about the same time.
+    Client("java-tools", "Kafka's own command line tools", lambda: install_java("tools", "Tools"),
+           java_command("tools", "Tools")),
+    Client("java-4", "Java kafka-clients 4.x", lambda: install_java("clients-4", "Clients"),
+           java_command("clients-4", "Clients")),
+    Client("java-3", "Java kafka-clients 3.9.x", lambda: install_java("clients-3", "Clients"),
+           java_command("clients-3", "Clients")),
+    Client("kafkajs", "kafkajs (Node.js)", install_npm, ["node", BUILD / "kafkajs" / "zoo.js"]),
+    python_client("kcat", "kcat", "kcat/zoo_kcat.py", install_kcat),
+    python_client("confluent", "confluent-kafka (Python)", "python/zoo_confluent.py"),
+    python_client("kafka-python", "kafka-python", "python/zoo_kafka_python.py"),
+    Client("librdkafka", "librdkafka (C)", install_librdkafka, [BUILD / "librdkafka-zoo"]),
+    Client("franz-go", "franz-go", install_go, [BUILD / "go" / "franz"]),
+    Client("sarama", "sarama", install_go, [BUILD / "go" / "sarama"]),
+]
+
+
+INSTALLERS = {client.name: client.install for client in CLIENTS} | {"registry": install_registry_clients, "sql": lambda: install_npm("sql")}
+
+
+def install(name):
+    """Installs a client, or the clients of a service, unless that is done. Raises Missing or InstallFailed."""
+    with lock(f"client-{name}"):
+        INSTALLERS[name]()

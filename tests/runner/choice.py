@@ -1,0 +1,63 @@
+"""Which tests a name means, and the order in which they start."""
+
+import pathlib
+
+import pytest
+
+from runner.groups import GROUPS, commit_number, rotated
+
+
+def group_of(item):
+    """The slow group of a test, or "" for the default level. A test's own marker overrides that of its file."""
+    return next((marker.name for marker in item.iter_markers() if marker.name in GROUPS), "")
+
+
+def names_of(item):
+    """Its folders, its file and its function, with and without `test_`; its parameter; and the names of its marker `called`."""
+    path = pathlib.PurePath(item.nodeid.partition("::")[0])
+    names = {*path.parent.parts, path.name, path.stem, item.name, item.originalname}
+    names.update(name for marker in item.iter_markers("called") for name in marker.args)
+    if hasattr(item, "callspec"):
+        names.add(item.callspec.id)
+    return names | {name.removeprefix("test_") for name in names} | {f"test_{name}" for name in names}
+
+
+def matches(item, name):
+    name = name.rstrip("/")
+    if name in GROUPS:
+        return group_of(item) == name
+    return name in names_of(item) or item.nodeid == name or item.nodeid.startswith((f"{name}/", f"{name}::", f"{name}["))
+
+
+def first_level(items):
+    """The tests of the default level. If there is none, those of the first slow group that has any."""
+    found = {group_of(item) for item in items}
+    level = next((group for group in ("", *GROUPS) if group in found), "")
+    return [item for item in items if group_of(item) == level]
+
+
+def choose(items, names, everything):
+    chosen = {}
+    for name in names or [None]:
+        found = [item for item in items if name is None or matches(item, name)]
+        if name and not found:
+            raise pytest.UsageError(f"no folder, file, test or group is called {name!r}")
+        chosen |= dict.fromkeys(found if everything else first_level(found))
+    return list(chosen)
+
+
+def in_order(items, names, rotate):
+    """Group by group. The long tests of a group start first, and those that run alone last, so that workers seldom wait.
+
+    `rotate`: each commit begins a group at another test, because the time may end before the group does.
+    """
+
+    def place(item):
+        limit = item.get_closest_marker("timeout")
+        return bool(item.get_closest_marker("alone")), -limit.args[0] if limit else 0
+
+    ordered = []
+    for group in dict.fromkeys(["", *(name for name in names if name in GROUPS), *GROUPS]):
+        own = sorted((item for item in items if group_of(item) == group), key=place)
+        ordered += rotated(own, commit_number() // 100) if rotate else own
+    return ordered

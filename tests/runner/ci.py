@@ -1,0 +1,118 @@
+"""What .ci/run does: scripts/test.sh, then slow groups within a budget. `.ci/run --plan` only prints the choice.
+
+The choice depends on the commit alone, so a repeated run makes the same. CI_BASE names the commit since which files count as
+changed.
+"""
+
+import argparse
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+from runner.groups import GROUPS, ROOT, commit_number, rotated
+
+BUDGET_MINUTES = 5
+LONG_TURN_EVERY = 6  # one commit in so many gives its time to one group that does not fit into the budget
+LONG_TURN_MINUTES = 18
+LIMIT_MINUTES = 43  # of the whole run, on any machine
+LAST_COMMITS = 20
+
+
+def changed_files():
+    """Nothing, if the clone has no history."""
+
+    def git(*arguments):
+        return subprocess.run(["git", *arguments], cwd=ROOT, capture_output=True, text=True).stdout.split()
+
+    base = os.environ.get("CI_BASE") or "".join(git("rev-list", "--first-parent", f"-{LAST_COMMITS + 1}", "HEAD")[-1:])
+    return git("diff", "--name-only", base, "HEAD") if base else []
+
+
+def in_turn(groups, changed, number):
+    """The groups that watch a changed file, then the others. Each commit begins both lists at another place."""
+    touched = [group for group in groups if any(path.startswith(tuple(group.watches)) for path in changed)]
+    return rotated(touched, number) + rotated([group for group in groups if group not in touched], number)
+
+
+def plan(groups, changed, number):
+    """(the groups to run, the minutes after which no test starts). The time may end within the last group."""
+    groups = [group for group in groups if not group.not_in_ci]
+    number, kind = divmod(number, LONG_TURN_EVERY)
+    if kind == 0:
+        # Every other long turn ignores the changes, so that a group which nothing touches gets its turn, too.
+        long = [group for group in groups if group.least_minutes > BUDGET_MINUTES]
+        return in_turn(long, changed if number % 2 else [], number // 2)[:1], LONG_TURN_MINUTES
+    chosen, left = [], BUDGET_MINUTES
+    for group in in_turn(groups, changed if kind > 1 else [], number):
+        if group.least_minutes <= left:
+            chosen.append(group)
+            left -= group.minutes
+    return chosen, BUDGET_MINUTES
+
+
+def run_tests(arguments, deadline):
+    """Runs scripts/test.sh, and interrupts it at the deadline. Returns (passed, failed, whether it was interrupted)."""
+    command = [ROOT / "scripts/test.sh", *arguments]
+    how = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True, "errors": "replace", "start_new_session": True}
+    passed = failed = 0
+    with subprocess.Popen(command, env={**os.environ, "PYTHONUNBUFFERED": "1"}, **how) as process:
+
+        def send(number):
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, number)
+
+        def watch():
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(deadline - time.time())
+                return
+            send(signal.SIGINT)
+            time.sleep(30)
+            send(signal.SIGKILL)
+
+        threading.Thread(target=watch, daemon=True).start()
+        for number in (signal.SIGINT, signal.SIGTERM):
+            signal.signal(number, lambda *_: (send(signal.SIGINT), sys.exit(1)))
+        started = False
+        for line in process.stdout:
+            print(line, end="", flush=True)
+            started |= "test session starts" in line
+            if counts := re.fullmatch(r"(\d+) passed, (\d+) failed\n", line):
+                passed, failed = map(int, counts.groups())
+    if time.time() > deadline:
+        return passed, failed if started else 0, True  # an interrupted build is no failure
+    return passed, max(failed, int(process.returncode != 0)), False
+
+
+def main():
+    parser = argparse.ArgumentParser(prog=".ci/run", description=__doc__)
+    parser.add_argument("--plan", action="store_true", help="print the slow groups of this commit, and run nothing")
+    parser.add_argument("--no-build", action="store_const", const=["--no-build"], default=[], help="as in scripts/test.sh")
+    options = parser.parse_args()
+    deadline = time.time() + 60 * LIMIT_MINUTES
+    groups, minutes = plan(GROUPS.values(), changed_files(), commit_number())
+    names = [group.name for group in groups]
+    print(f"== the default level, then for {minutes} minutes: {', '.join(names)}", flush=True)
+    if options.plan:
+        return 0
+
+    passed, failed, interrupted = run_tests(options.no_build, deadline)
+    if interrupted:
+        print(f"== the default level has not ended after {LIMIT_MINUTES} minutes")
+        failed += 1
+    elif not failed:
+        start_before = min(time.time() + 60 * minutes, deadline - 120)
+        more, failed, interrupted = run_tests([*options.no_build, *names, "--", f"--start-before={start_before}"], deadline)
+        passed += more
+        if interrupted:
+            print(f"== the slow groups were interrupted: a run may take {LIMIT_MINUTES} minutes")
+    print(f"{passed} passed, {failed} failed")
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

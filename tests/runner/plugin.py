@@ -1,0 +1,136 @@
+"""The options of scripts/test.sh, the marker `alone`, and the last line of a run."""
+
+import contextlib
+import fcntl
+import os
+import pathlib
+import time
+
+import pytest
+
+pytest.register_assert_rewrite("lib", "rest", "applications", "transcript")
+
+from lib.harness import PORT_RANGES
+from runner import choice, needs
+from runner.groups import GROUPS, commit_seed
+
+OUT_OF_TIME = "left for another commit: the time is used up"
+
+
+def pytest_addoption(parser):
+    add = parser.getgroup("millrace").addoption
+    add("--only", action="append", default=[], metavar="NAME", help="a folder, file, test, C++ test or slow group")
+    add("--all", action="store_true", help="do not leave out the slow groups")
+    add("--groups", action="store_true", help="list the slow groups")
+    add("--prepare", action="store_true", help="install and build what the chosen tests need, and run none")
+    add("--no-build", action="store_true", help="with --prepare: only install")
+    add("--start-before", type=float, metavar="TIME", help="start no test after this time (seconds since 1970)")
+    add("--seed", type=int, help="the first seed, instead of that of the commit")
+    add("--update", action="store_true", help="tests that compare with a file of the repository rewrite it")
+
+
+def pytest_cmdline_main(config):
+    if config.option.groups:
+        for group in GROUPS.values():
+            print(f"{group.name:18}{group.minutes:4g} min  {group.about}")
+        return 0
+    return None
+
+
+def pytest_configure(config):
+    for group in GROUPS.values():
+        config.addinivalue_line("markers", f"{group.name}: slow group: {group.about}")
+    if config.option.seed is None:
+        config.option.seed = commit_seed()
+    if not (hasattr(config, "workerinput") or config.option.prepare or config.option.collectonly or config.option.help):
+        config.pluginmanager.register(Tally())
+
+
+def pytest_report_header(config):
+    return f"seeds: from {config.option.seed} on"
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_auto_num_workers(config):
+    """Most tests wait for brokers and clients, so each core carries two. One named test needs no worker."""
+    if len(config.option.only) == 1 and (" " in config.option.only[0] or "::" in config.option.only[0]):
+        return 0
+    return min(2 * len(os.sched_getaffinity(0)), PORT_RANGES)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(config, items):
+    chosen = choice.choose(items, config.option.only, config.option.all)
+    config.hook.pytest_deselected(items=list(set(items) - set(chosen)))
+    items[:] = choice.in_order(chosen, config.option.only, rotate=bool(config.option.start_before))
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtestloop(session):
+    if session.config.option.prepare and not session.testsfailed:
+        needs.prepare(session.items, build=not session.config.option.no_build)
+        session.config.option.no_summary = True
+        session.config.option.verbose = -2
+        return True
+    return None
+
+
+def is_out_of_time(config):
+    return config.option.start_before and time.time() > config.option.start_before
+
+
+@contextlib.contextmanager
+def turn(folder, alone):
+    """A readers-writer lock among the workers. A waiting writer holds `queue`, so that no reader overtakes it."""
+    with open(folder / "running.lock", "w") as running:
+        with open(folder / "queue.lock", "w") as queue:
+            fcntl.flock(queue, fcntl.LOCK_EX)
+            fcntl.flock(running, fcntl.LOCK_EX if alone else fcntl.LOCK_SH)
+        try:
+            yield
+        finally:
+            fcntl.flock(running, fcntl.LOCK_UN)  # a forked child may still have the file open
+
+
+@pytest.hookimpl(wrapper=True, tryfirst=True)  # outside of pytest-timeout: the wait for a turn does not count
+def pytest_runtest_protocol(item):
+    if not hasattr(item.config, "workerinput") or is_out_of_time(item.config):
+        return (yield)
+    with turn(pathlib.Path(item.config.option.basetemp).parent, item.get_closest_marker("alone")):
+        return (yield)
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_setup(item):
+    if is_out_of_time(item.config):
+        pytest.skip(OUT_OF_TIME)
+    needs.require_clients(item)
+
+
+class Tally:
+    """Counts each test once, whichever of its phases fails, and prints the last lines."""
+
+    def __init__(self):
+        self.passed, self.failed, self.could_not_run = set(), set(), set()
+
+    def pytest_runtest_logreport(self, report):
+        if report.failed:
+            self.failed.add(report.nodeid)
+        elif report.skipped and OUT_OF_TIME not in str(report.longrepr):
+            self.could_not_run.add(report.nodeid)
+        elif report.passed and report.when == "call":
+            self.passed.add(report.nodeid)
+
+    def pytest_collectreport(self, report):
+        if report.failed:
+            self.failed.add(report.nodeid)
+
+    def pytest_sessionfinish(self, session):
+        if session.exitstatus == pytest.ExitCode.OK and self.could_not_run and not self.passed:
+            session.exitstatus = pytest.ExitCode.OK if session.config.option.start_before else pytest.ExitCode.NO_TESTS_COLLECTED
+
+    @pytest.hookimpl(trylast=True)
+    def pytest_unconfigure(self):
+        if self.could_not_run:
+            print(f"######## {len(self.could_not_run)} TESTS COULD NOT RUN HERE; the lines SKIPPED above say why ########")
+        print(f"{len(self.passed - self.failed)} passed, {len(self.failed)} failed")

@@ -1,0 +1,69 @@
+"""The deterministic simulations, with seeds that belong to the commit and with those that have failed before."""
+
+import pytest
+
+from lib.programs import CORES, RELEASE, ROOT, passes
+
+FAILED_BEFORE = ("--listed", "tests/sim/failed_seeds.txt")
+STORAGE, CLUSTER, STREAMS = "millrace-storage-sim", "millrace-sim", "millrace-streams-sim"
+BLOCKS = 20  # a long run is cut into so many tests, so that CI can run some of them
+
+pytestmark = pytest.mark.timeout(1200)
+
+
+def simulate(program, first, count, *more, build=RELEASE):
+    passes(build / program, "--seeds", f"{first}..{first + count - 1}", "--jobs", CORES, *more, idle=True)
+
+
+@pytest.mark.builds(STORAGE)
+def test_storage_simulation(seed):
+    simulate(STORAGE, seed, 3000, *FAILED_BEFORE)
+
+
+@pytest.mark.builds(CLUSTER)
+def test_cluster_simulation(seed):
+    enough = ("--counting", 120, "--least-seconds", 6000, "--least-faults", 4000)
+    simulate(CLUSTER, seed, 1, *FAILED_BEFORE, *enough, "--twice", 2, "--counters")
+
+
+@pytest.mark.builds(STREAMS)
+def test_streams_simulation(seed):
+    simulate(STREAMS, seed, 500, *FAILED_BEFORE)
+
+
+@pytest.mark.sanitizers
+@pytest.mark.builds(STORAGE, preset="asan")
+def test_storage_simulation_with_sanitizers(seed):
+    simulate(STORAGE, seed + 3000, 150, build=ROOT / "build/asan")
+
+
+@pytest.mark.sanitizers
+@pytest.mark.builds(CLUSTER)
+@pytest.mark.builds(CLUSTER, preset="asan")
+def test_a_seed_is_one_run_with_either_compiler(seed):
+    output = passes("tests/sim/same_hashes", f"{seed + 3000}..{seed + 3003}", idle=True)
+    if "SKIPPED" in output:
+        pytest.skip("addresses are not randomized on this machine")
+
+
+@pytest.mark.long_simulations
+@pytest.mark.parametrize(("program", "count"), [
+    pytest.param(program, count // BLOCKS, id=program, marks=pytest.mark.builds(program))
+    for program, count in ((STORAGE, 100_000), (CLUSTER, 5_000), (STREAMS, 20_000))])
+@pytest.mark.parametrize("block", range(BLOCKS))
+def test_many_seeds(program, count, block, seed):
+    simulate(program, 10 * seed + block * count, count)
+
+
+@pytest.mark.plants
+@pytest.mark.timeout(4 * 3600)
+@pytest.mark.builds(STORAGE, CLUSTER, STREAMS)
+def test_planted_bugs_are_found():
+    passes("tests/sim/plants/run", idle=True)
+
+
+@pytest.mark.plants
+@pytest.mark.timeout(3600)
+@pytest.mark.builds(STREAMS)
+def test_planted_bugs_of_the_streams_runtime_are_found():
+    passes("tests/sim/streams/plants.py", idle=True)
