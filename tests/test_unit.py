@@ -27,7 +27,8 @@ def pytest_generate_tests(metafunc):
         whole = [pytest.param(name, None, id=name, marks=pytest.mark.builds(name)) for name in FOLDERS]
         cases = [
             pytest.param(name, pattern, id=f"{name}:{pattern}", marks=[pytest.mark.builds(name), pytest.mark.called(pattern)])
-            for pattern in metafunc.config.option.only if re.search(r"[ *]", pattern)
+            for pattern in metafunc.config.option.only
+            if re.search(r"[ *]", pattern)
             for name, folder in FOLDERS.items()
             if any(fnmatch.fnmatchcase(title, pattern.replace("[", "[[]")) for title in titles(folder))
         ]
@@ -48,11 +49,17 @@ def test_with_sanitizers(program):
 
 @pytest.mark.long_unit
 @pytest.mark.timeout(3600)
-@pytest.mark.parametrize(("program", "pattern", "variable", "value"), [
-    pytest.param(*case, id=case[2], marks=pytest.mark.builds(case[0])) for case in (
-        ("test_txn", "interleavings*", "MILLRACE_INTERLEAVINGS", "10000"),
-        ("test_sql", "generated*", "MILLRACE_SQL_SEEDS", "1..10000"),
-        ("test_streams", "state:*", "MILLRACE_STATE_SEEDS", "200"))])
+@pytest.mark.parametrize(
+    ("program", "pattern", "variable", "value"),
+    [
+        pytest.param(*case, id=case[2], marks=pytest.mark.builds(case[0]))
+        for case in (
+            ("test_txn", "interleavings*", "MILLRACE_INTERLEAVINGS", "10000"),
+            ("test_sql", "generated*", "MILLRACE_SQL_SEEDS", "1..10000"),
+            ("test_streams", "state:*", "MILLRACE_STATE_SEEDS", "200"),
+        )
+    ],
+)
 def test_with_more_seeds(program, pattern, variable, value):
     assert "All tests passed" in passes(RELEASE / program, pattern, idle=True, cwd=RELEASE, **{variable: value})
 

@@ -3,6 +3,7 @@
 usage (by side_by_side.workloads): failover_probe.py BOOTSTRAP NODE=PID,... PARTITIONS
 Prints {p50_s, worst_s, gaps, acknowledged, failed} as JSON. Needs confluent-kafka.
 """
+
 import json
 import os
 import signal
@@ -27,9 +28,18 @@ def main():
     led = [p for p, m in metadata.items() if m.leader == dead]
     acknowledged = {p: [] for p in range(partitions)}
     failed = 0
-    producer = Producer({"bootstrap.servers": bootstrap, "enable.idempotence": True, "linger.ms": 0,
-                         "socket.connection.setup.timeout.ms": 1000, "reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100,
-                         "retry.backoff.ms": 10, "retry.backoff.max.ms": 50})
+    producer = Producer(
+        {
+            "bootstrap.servers": bootstrap,
+            "enable.idempotence": True,
+            "linger.ms": 0,
+            "socket.connection.setup.timeout.ms": 1000,
+            "reconnect.backoff.ms": 10,
+            "reconnect.backoff.max.ms": 100,
+            "retry.backoff.ms": 10,
+            "retry.backoff.max.ms": 50,
+        }
+    )
 
     def done(error, message):
         nonlocal failed
@@ -37,6 +47,7 @@ def main():
             failed += 1
         else:
             acknowledged[message.partition()].append(time.monotonic())
+
     began = time.monotonic()
     killed = None
     n = 0
@@ -55,8 +66,17 @@ def main():
     for p in led:
         times = [t for t in acknowledged[p] if t > killed - 1]
         gaps.append(max((b - a for a, b in zip(times, times[1:])), default=AFTER_S))
-    print(json.dumps({"p50_s": statistics.median(gaps), "worst_s": max(gaps), "gaps": sorted(gaps), "failed": failed,
-                      "acknowledged": sum(map(len, acknowledged.values()))}))
+    print(
+        json.dumps(
+            {
+                "p50_s": statistics.median(gaps),
+                "worst_s": max(gaps),
+                "gaps": sorted(gaps),
+                "failed": failed,
+                "acknowledged": sum(map(len, acknowledged.values())),
+            }
+        )
+    )
 
 
 main()

@@ -6,6 +6,7 @@ whose memory has long been in use.
 
 The kernel also makes whoever writes wait for the disk while more than a fifth of memory is unwritten: the faster broker would meet the
 disk's speed, the slower one not. As root that limit is raised for the time of the measurements, as Kafka's operators are told to do."""
+
 import contextlib
 import mmap
 import pathlib
@@ -13,10 +14,10 @@ import sys
 import threading
 
 SHARE_OF_FREE = 0.8
-AHEAD_BYTES = 512 << 20    # given back before it is needed
+AHEAD_BYTES = 512 << 20  # given back before it is needed
 LARGE_PAGE_BYTES = 2 << 20
 LOOK_EVERY_S = 0.005
-MADV_POPULATE_WRITE = 23   # Linux 5.14; the module has no name for it
+MADV_POPULATE_WRITE = 23  # Linux 5.14; the module has no name for it
 DIRTY_RATIO = pathlib.Path("/proc/sys/vm/dirty_ratio")
 DIRTY_PERCENT = "80"
 
@@ -49,6 +50,7 @@ def stock(gigabytes):
                 if until > given:
                     region.madvise(mmap.MADV_DONTNEED, given, until - given)
                     given = until
+
         giver = threading.Thread(target=give_back)
         giver.start()
         try:

@@ -3,6 +3,7 @@
 A system has one or three nodes on ports of their own. Settings that concern what is measured are the same for both;
 what only has to do with a broker that stands alone (replication factors of internal topics, no rebalance delay) too.
 """
+
 import contextlib
 import os
 import pathlib
@@ -81,8 +82,13 @@ class Node:
         if cpus is not None:
             command = ["taskset", "-c", cpus, *command]
         with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                            env={**CLEAN_ENVIRONMENT, **(environment or {})})
+            self.process = subprocess.Popen(
+                command,
+                stdout=log,
+                stderr=subprocess.STDOUT,
+                stdin=subprocess.DEVNULL,
+                env={**CLEAN_ENVIRONMENT, **(environment or {})},
+            )
 
     def tail(self):
         return self.log_path.read_text(errors="replace")[-2000:] if self.log_path.exists() else ""
@@ -90,10 +96,11 @@ class Node:
 
 class System:
     """`nodes` brokers in `folder`, ports from `base` on. `cpus`: where they are pinned; None: not."""
+
     name = ""
 
     stands_still = False  # while others are measured
-    with_tls = False      # a single node gets an SSL listener beside its PLAINTEXT listener
+    with_tls = False  # a single node gets an SSL listener beside its PLAINTEXT listener
 
     def __init__(self, folder, base, nodes=1, cpus=None, settings=None):
         self.folder = pathlib.Path(folder)
@@ -117,8 +124,11 @@ class System:
     def add_tls_listener(self):
         authority = certificates.Authority(self.folder)
         self.settings |= dict(s.split("=", 1) for s in authority.settings(authority.issue("broker")))
-        self.settings |= {"ssl.enabled.protocols": "TLSv1.3", "ssl.cipher.suites": TLS_SUITE,
-                          "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"}
+        self.settings |= {
+            "ssl.enabled.protocols": "TLSv1.3",
+            "ssl.cipher.suites": TLS_SUITE,
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+        }
         (self.folder / "client.properties").write_text("\n".join(["security.protocol=SSL", *authority.settings()]))
 
     def client_listeners(self, node):
@@ -127,7 +137,12 @@ class System:
     def client_arguments(self, tls):
         if not tls:
             return ["-b", self.bootstrap]
-        return ["-b", f"127.0.0.1:{self.nodes[0].port + TLS_PORT_OFFSET}", "--command-config", str(self.folder / "client.properties")]
+        return [
+            "-b",
+            f"127.0.0.1:{self.nodes[0].port + TLS_PORT_OFFSET}",
+            "--command-config",
+            str(self.folder / "client.properties"),
+        ]
 
     def spawn(self, node):
         raise NotImplementedError
@@ -192,13 +207,22 @@ class Millrace(System):
     overrides = {}
 
     def spawn(self, node):
-        settings = {"node.id": node.number, "listeners": self.client_listeners(node),
-                    "log.dirs": node.folder / "data", "admin.listener": f"127.0.0.1:{node.controller_port + 1}",
-                    "min.insync.replicas": 1 if len(self.nodes) == 1 else 2, "log.durability": "replicated", **self.settings}
+        settings = {
+            "node.id": node.number,
+            "listeners": self.client_listeners(node),
+            "log.dirs": node.folder / "data",
+            "admin.listener": f"127.0.0.1:{node.controller_port + 1}",
+            "min.insync.replicas": 1 if len(self.nodes) == 1 else 2,
+            "log.durability": "replicated",
+            **self.settings,
+        }
         if len(self.nodes) > 1:
             voters = ",".join(f"{n.number}@127.0.0.1:{n.controller_port}" for n in self.nodes)
-            settings |= {"listeners": f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}",
-                         "controller.listener.names": "CONTROLLER", "controller.quorum.voters": voters}
+            settings |= {
+                "listeners": f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}",
+                "controller.listener.names": "CONTROLLER",
+                "controller.quorum.voters": voters,
+            }
         command = [self.binary, "server"]
         for key, value in (settings | self.overrides).items():
             command += ["--set", f"{key}={value}"]
@@ -213,6 +237,7 @@ class Millrace(System):
 
 def millrace_at(revision):
     """Millrace as it was at `revision`, as another system: built once, below build/against."""
+
     def git(*arguments, **how):
         return subprocess.run(["git", *arguments], cwd=ROOT, check=True, stdout=subprocess.PIPE, **how).stdout
 
@@ -224,7 +249,9 @@ def millrace_at(revision):
         source.mkdir(parents=True, exist_ok=True)
         subprocess.run(["tar", "-x", "-C", source], input=git("archive", commit), check=True)
         subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True, stdout=subprocess.DEVNULL)
-        subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            ["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True, stdout=subprocess.DEVNULL
+        )
 
     class Earlier(Millrace):
         name = f"{Millrace.name}@{commit[:8]}"
@@ -246,14 +273,23 @@ class Kafka(System):
         copies = 1 if alone else 3
         for node in self.nodes:
             settings = {
-                "process.roles": "broker,controller", "node.id": node.number,
+                "process.roles": "broker,controller",
+                "node.id": node.number,
                 "listeners": f"{self.client_listeners(node)},CONTROLLER://127.0.0.1:{node.controller_port}",
-                "advertised.listeners": self.client_listeners(node), "controller.listener.names": "CONTROLLER",
-                "log.dirs": node.folder / "data", "offsets.topic.replication.factor": copies,
-                "transaction.state.log.replication.factor": copies, "share.coordinator.state.topic.replication.factor": copies,
-                "transaction.state.log.min.isr": 1 if alone else 2, "share.coordinator.state.topic.min.isr": 1 if alone else 2,
-                "min.insync.replicas": 1 if alone else 2, "group.initial.rebalance.delay.ms": 0,
-                "log.segment.delete.delay.ms": 1000, **self.tuning, **self.settings}
+                "advertised.listeners": self.client_listeners(node),
+                "controller.listener.names": "CONTROLLER",
+                "log.dirs": node.folder / "data",
+                "offsets.topic.replication.factor": copies,
+                "transaction.state.log.replication.factor": copies,
+                "share.coordinator.state.topic.replication.factor": copies,
+                "transaction.state.log.min.isr": 1 if alone else 2,
+                "share.coordinator.state.topic.min.isr": 1 if alone else 2,
+                "min.insync.replicas": 1 if alone else 2,
+                "group.initial.rebalance.delay.ms": 0,
+                "log.segment.delete.delay.ms": 1000,
+                **self.tuning,
+                **self.settings,
+            }
             if alone:
                 settings["controller.quorum.bootstrap.servers"] = f"127.0.0.1:{node.controller_port}"
                 # A node that stands still while the other system is measured is not to be fenced for it.
@@ -263,8 +299,16 @@ class Kafka(System):
             else:
                 settings["controller.quorum.voters"] = ",".join(f"{n.number}@127.0.0.1:{n.controller_port}" for n in self.nodes)
             (node.folder / "server.properties").write_text("".join(f"{k}={v}\n" for k, v in settings.items()))
-            command = [*self.java([]), "kafka.tools.StorageTool", "format", "-t", "q1Sh-9_ISia_zwGINzRvyQ", "-c",
-                       str(node.folder / "server.properties"), *(["--standalone"] if alone else [])]
+            command = [
+                *self.java([]),
+                "kafka.tools.StorageTool",
+                "format",
+                "-t",
+                "q1Sh-9_ISia_zwGINzRvyQ",
+                "-c",
+                str(node.folder / "server.properties"),
+                *(["--standalone"] if alone else []),
+            ]
             done = subprocess.run(command, capture_output=True, text=True, env=CLEAN_ENVIRONMENT)
             if done.returncode:
                 raise RuntimeError(f"formatting Kafka's directory failed:\n{done.stdout[-1000:]}{done.stderr[-1000:]}")
@@ -284,11 +328,16 @@ class Kafka(System):
 
 class KafkaTuned(Kafka):
     """Tuned for two cores."""
+
     name = "kafka-tuned"
     heap = ["-Xms4g", "-Xmx4g", "-XX:+AlwaysPreTouch", "-XX:+UseParallelGC"]
-    tuning = {"num.network.threads": 2, "num.io.threads": 2, "background.threads": 2,
-              # The default of 20 ms would limit a producer to 50 transactions per second.
-              "add.partitions.to.txn.retry.backoff.ms": 2}
+    tuning = {
+        "num.network.threads": 2,
+        "num.io.threads": 2,
+        "background.threads": 2,
+        # The default of 20 ms would limit a producer to 50 transactions per second.
+        "add.partitions.to.txn.retry.backoff.ms": 2,
+    }
 
 
 def kafka_version():

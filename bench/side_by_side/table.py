@@ -1,5 +1,6 @@
 """From samples to ratios: for each round Millrace against the better of Kafka's configurations (or against an earlier Millrace), then
 the median of rounds."""
+
 import json
 import pathlib
 import statistics
@@ -8,15 +9,36 @@ import statistics
 SMALL = {"requests_per_s": 3, "cpu_us_per_request": 1 / 5}
 LARGE = {"mb_per_s": 3.5, "cpu_s_per_gb": 1 / 5, "machine_s_per_gb": 1 / 5}
 CALM = {"p50_us": 1, "p99_9_us": 1 / 5}
-RATIOS = {"P1": SMALL, "P2": SMALL, "P3": LARGE | {"mb_per_s": 4}, "P4": LARGE, "P5": LARGE, "P6": {"cpu_us_per_batch": 1 / 5},
-          "P8/zstd": {"cpu_s_per_raw_gb": 2 / 3}, "P8/lz4": {"cpu_s_per_raw_gb": 1 / 2},
-          "D1/1x1": {"requests_per_s": 1.4}, "D1/1x5": {"requests_per_s": 4},
-          "D1/16x5": {"requests_per_s": 10}, "D2": {"requests_per_s": 10}, "C1": {"mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2},
-          "T1": {"fetch_mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2}, "L1/1k": CALM, "L1/1k/durable": CALM, "L1/10k": CALM,
-          "X1": {"requests_per_s": 10}, "Q1": {"records_per_s": 3},
-          "T2/max": {"mb_per_s": 3}, "S1": {"clean_start_s": 1 / 20, "idle_rss_mb": 1 / 20}}
-FIGURES = {"S1": {"idle_cores": 0.001}, "M1": {"create_per_s": 20_000}, "M1/100000": {}, "F1": {"p50_s": 0.7, "worst_s": 1},
-           "X2": {"time_ratio": 1.05}}
+RATIOS = {
+    "P1": SMALL,
+    "P2": SMALL,
+    "P3": LARGE | {"mb_per_s": 4},
+    "P4": LARGE,
+    "P5": LARGE,
+    "P6": {"cpu_us_per_batch": 1 / 5},
+    "P8/zstd": {"cpu_s_per_raw_gb": 2 / 3},
+    "P8/lz4": {"cpu_s_per_raw_gb": 1 / 2},
+    "D1/1x1": {"requests_per_s": 1.4},
+    "D1/1x5": {"requests_per_s": 4},
+    "D1/16x5": {"requests_per_s": 10},
+    "D2": {"requests_per_s": 10},
+    "C1": {"mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2},
+    "T1": {"fetch_mb_per_s": 1.3, "cpu_s_per_gb": 1 / 2},
+    "L1/1k": CALM,
+    "L1/1k/durable": CALM,
+    "L1/10k": CALM,
+    "X1": {"requests_per_s": 10},
+    "Q1": {"records_per_s": 3},
+    "T2/max": {"mb_per_s": 3},
+    "S1": {"clean_start_s": 1 / 20, "idle_rss_mb": 1 / 20},
+}
+FIGURES = {
+    "S1": {"idle_cores": 0.001},
+    "M1": {"create_per_s": 20_000},
+    "M1/100000": {},
+    "F1": {"p50_s": 0.7, "worst_s": 1},
+    "X2": {"time_ratio": 1.05},
+}
 SLOWER = 0.03  # than an earlier revision: more than that is marked
 # Why a row misses: {"P5 mb_per_s": "..."}, written by whoever looked into it.
 REASONS = pathlib.Path(__file__).resolve().parent / "reasons.json"
@@ -54,8 +76,11 @@ def compare(rows, samples, other="kafka"):
             ratios, best = [], {}
             for r in sorted({s["round"] for s in own}):
                 ours = [s["sample"].get(key) for s in own if s["round"] == r and s["system"] == "millrace"]
-                theirs = [(s["sample"].get(key), s["system"]) for s in own
-                          if s["round"] == r and s["system"].startswith(other) and s["sample"].get(key) is not None]
+                theirs = [
+                    (s["sample"].get(key), s["system"])
+                    for s in own
+                    if s["round"] == r and s["system"].startswith(other) and s["sample"].get(key) is not None
+                ]
                 if not theirs:
                     continue
                 value, name = (max if larger else min)(theirs)
@@ -66,13 +91,25 @@ def compare(rows, samples, other="kafka"):
             others = [v for values in best.values() for v in values]
             bound = [s["system"] for s in own if s["sample"].get("generator_bound")]
             ratio, figure = statistics.median(ratios) if ratios else None, statistics.median(mine) if mine else None
-            out.append({"verdict": verdict(row.id, key, larger, ratio, figure) if other == "kafka" else "",
-                        "row": row.id, "title": row.title, "metric": title, "larger": larger, "target": row.target,
-                        "millrace": figure, "other": statistics.median(others) if others else None,
-                        "other_which": max(best, key=lambda n: len(best[n])) if best else "",
-                        "ratio": ratio, "low": min(ratios, default=None),
-                        "high": max(ratios, default=None), "rounds": len(ratios), "bound": sorted(set(bound)),
-                        "load": max((s["load_average"] for s in own), default=0)})
+            out.append(
+                {
+                    "verdict": verdict(row.id, key, larger, ratio, figure) if other == "kafka" else "",
+                    "row": row.id,
+                    "title": row.title,
+                    "metric": title,
+                    "larger": larger,
+                    "target": row.target,
+                    "millrace": figure,
+                    "other": statistics.median(others) if others else None,
+                    "other_which": max(best, key=lambda n: len(best[n])) if best else "",
+                    "ratio": ratio,
+                    "low": min(ratios, default=None),
+                    "high": max(ratios, default=None),
+                    "rounds": len(ratios),
+                    "bound": sorted(set(bound)),
+                    "load": max((s["load_average"] for s in own), default=0),
+                }
+            )
     return out
 
 
@@ -87,8 +124,15 @@ def text(entries, other="kafka"):
     for e in entries:
         ratio = f"{e['ratio']:.2f}x" if e["ratio"] is not None else "-"
         spread = f"{e['low']:.2f}..{e['high']:.2f}" if e["ratio"] is not None else "-"
-        marks = " ".join([*(["generator-bound: " + ",".join(e["bound"])] if e["bound"] else []), e["other_which"],
-                          *(["SLOWER"] if other != "kafka" and is_slower(e) else [])])
-        lines.append(f"{e['row']:<12} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
-                     f"{e['load']:>5.1f}  {marks}")
+        marks = " ".join(
+            [
+                *(["generator-bound: " + ",".join(e["bound"])] if e["bound"] else []),
+                e["other_which"],
+                *(["SLOWER"] if other != "kafka" and is_slower(e) else []),
+            ]
+        )
+        lines.append(
+            f"{e['row']:<12} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
+            f"{e['load']:>5.1f}  {marks}"
+        )
     return "\n".join(lines)

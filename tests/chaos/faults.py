@@ -33,6 +33,7 @@ def in_namespace(number, work):
             out.append(e)
         finally:
             os.close(descriptor)
+
     thread = threading.Thread(target=enter)
     thread.start()
     thread.join()
@@ -70,8 +71,11 @@ class Links:
 
 def compile_shim(source, folder):
     library = pathlib.Path(folder) / (source.stem + ".so")
-    subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-O1", "-o", str(library), str(source), "-ldl", "-lpthread"],
-                   check=True, capture_output=True)
+    subprocess.run(
+        [os.environ.get("CC", "cc"), "-shared", "-fPIC", "-O1", "-o", str(library), str(source), "-ldl", "-lpthread"],
+        check=True,
+        capture_output=True,
+    )
     return library
 
 
@@ -137,6 +141,7 @@ class Tools:
             s.bind(("0.0.0.0", 7777))
             s.settimeout(0.3)
             return s
+
         pair = {}
         for n in (98, 99):
             self.network.add(n)
@@ -155,6 +160,7 @@ class Tools:
                 return pair[b].recv(10) == b"x"
             except TimeoutError:
                 return False
+
         eventually(lambda: passes(98, 99), 3)
         found = [(passes(98, 99), passes(99, 98))]
         links.cut(98, 99)
@@ -172,18 +178,28 @@ class Tools:
         self.network.add(98)
         Links.slow(98, 1000)
         Links.fast(98)
-        if subprocess.run(["tc", "qdisc", "add", "dev", "v98", "root", "netem", "delay", "100ms", "loss", "1%"],
-                          capture_output=True).returncode != 0:
+        if (
+            subprocess.run(
+                ["tc", "qdisc", "add", "dev", "v98", "root", "netem", "delay", "100ms", "loss", "1%"], capture_output=True
+            ).returncode
+            != 0
+        ):
             self.missing["latency and loss by netem"] = "the kernel has no netem: slow-link (tbf) and flap stand for them"
 
     def disk_fails(self):
         library = compile_shim(ROOT / "tests/e2e/lib/disk_shim.c", self.folder)
         control = self.folder / "probe.rules"
         control.write_text(f"sync {self.folder} 1 1 error {EIO}\n")
-        script = (f"import os\nf = open('{self.folder}/probe.data', 'wb')\nf.write(b'x')\nf.flush()\n"
-                  "try:\n  os.fsync(f.fileno())\nexcept OSError as e:\n  print('errno', e.errno)\nos.fsync(f.fileno())\nprint('good')")
-        done = subprocess.run(["python3", "-c", script], capture_output=True, text=True,
-                              env={**os.environ, "LD_PRELOAD": str(library), "DISK_SHIM": str(control)})
+        script = (
+            f"import os\nf = open('{self.folder}/probe.data', 'wb')\nf.write(b'x')\nf.flush()\n"
+            "try:\n  os.fsync(f.fileno())\nexcept OSError as e:\n  print('errno', e.errno)\nos.fsync(f.fileno())\nprint('good')"
+        )
+        done = subprocess.run(
+            ["python3", "-c", script],
+            capture_output=True,
+            text=True,
+            env={**os.environ, "LD_PRELOAD": str(library), "DISK_SHIM": str(control)},
+        )
         if done.stdout.split() != ["errno", str(EIO), "good"]:
             raise RuntimeError(f"the disk's shim does nothing: {done.stdout}{done.stderr}")
         self.shims.append(library)
@@ -192,16 +208,23 @@ class Tools:
         library = compile_shim(ROOT / "tests/chaos/clock_shim.c", self.folder)
         control = self.folder / "probe.clock"
         control.write_text("-5000000")
-        done = subprocess.run(["python3", "-c", "import time; print(time.time())"], capture_output=True, text=True,
-                              env={**os.environ, "LD_PRELOAD": str(library), "CLOCK_SHIM": str(control)})
+        done = subprocess.run(
+            ["python3", "-c", "import time; print(time.time())"],
+            capture_output=True,
+            text=True,
+            env={**os.environ, "LD_PRELOAD": str(library), "CLOCK_SHIM": str(control)},
+        )
         if not -5010 < float(done.stdout) - time.time() < -4990:
             raise RuntimeError(f"the clock's shim does nothing: {done.stdout}{done.stderr}")
         self.shims.append(library)
 
     def environment(self, node):
         """What a broker is started with so that its disk and clock can be meddled with."""
-        return {"LD_PRELOAD": ":".join(map(str, self.shims)), "DISK_SHIM": str(node.folder / "rules"),
-                "CLOCK_SHIM": str(node.folder / "clock")}
+        return {
+            "LD_PRELOAD": ":".join(map(str, self.shims)),
+            "DISK_SHIM": str(node.folder / "rules"),
+            "CLOCK_SHIM": str(node.folder / "clock"),
+        }
 
 
 class Filler:
@@ -345,6 +368,7 @@ class Injection:
                 self.over.wait(self.fault.how["ms"] / 1000)
                 self.end_isolate()
                 self.over.wait(self.fault.how["ms"] / 1000)
+
         self.thread = threading.Thread(target=flap)
         self.thread.start()
 

@@ -18,8 +18,8 @@ STEP_SECONDS = 14  # about, with the time for work between faults: how many step
 @dataclasses.dataclass
 class Fault:
     kind: str
-    target: str       # "broker 2", "leader own-0", "controller", "coordinator members", "all"
-    begins: float     # seconds after the step
+    target: str  # "broker 2", "leader own-0", "controller", "coordinator members", "all"
+    begins: float  # seconds after the step
     lasts: float
     how: dict
 
@@ -40,27 +40,30 @@ class Step:
 
 @dataclasses.dataclass
 class Plan:
-    settings: list    # of the brokers
+    settings: list  # of the brokers
     partitions: dict  # topic -> partitions
-    kinds: list       # that may occur
+    kinds: list  # that may occur
     steps: list
 
     def __str__(self):
         topics = ", ".join(f"{t}:{n}" for t, n in self.partitions.items())
-        return "\n".join([f"settings: {' '.join(self.settings)}", f"topics: {topics}", f"kinds: {' '.join(self.kinds)}",
-                          *map(str, self.steps)])
+        return "\n".join(
+            [f"settings: {' '.join(self.settings)}", f"topics: {topics}", f"kinds: {' '.join(self.kinds)}", *map(str, self.steps)]
+        )
 
 
 def plan(seed, minutes, brokers, only=()):
     r = random.Random(f"chaos {seed} {brokers}")
     partitions = {"own": r.randint(2, 6), "rdk": r.randint(2, 6), "keys": r.randint(1, 3)}
     durability = "replicated" if r.random() < 0.25 else "fsync"
-    settings = [f"log.segment.bytes={r.choice((1 << 20, 1 << 20, 4 << 20, 1 << 30))}",
-                f"replica.lag.time.max.ms={r.choice((2_000, 5_000, 10_000, 30_000))}",
-                f"replica.fetch.wait.max.ms={r.choice((50, 500))}",
-                f"replica.fetch.max.bytes={r.choice((1 << 12, 1 << 16, 1 << 20))}",
-                f"offsets.topic.num.partitions={r.randint(1, 8)}",
-                f"log.durability={durability}"]
+    settings = [
+        f"log.segment.bytes={r.choice((1 << 20, 1 << 20, 4 << 20, 1 << 30))}",
+        f"replica.lag.time.max.ms={r.choice((2_000, 5_000, 10_000, 30_000))}",
+        f"replica.fetch.wait.max.ms={r.choice((50, 500))}",
+        f"replica.fetch.max.bytes={r.choice((1 << 12, 1 << 16, 1 << 20))}",
+        f"offsets.topic.num.partitions={r.randint(1, 8)}",
+        f"log.durability={durability}",
+    ]
     # Each seed with a part of the kinds: what always happens together hides what happens alone.
     kinds = [k for k in KINDS if r.random() < 0.55]
     while len(kinds) < 4:

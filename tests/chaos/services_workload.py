@@ -65,8 +65,14 @@ class Client(threading.Thread):
             self.book.error(f"{self.label} write", str(e)[:80])
         if offset is not None:
             self.ends[partition] = offset + 1
-        self.book.add(op="send", result=result, client=self.label, idempotent=True, **{"from": began, "to": clock()},
-                      items=[[f"{self.topic}-{partition}", offset, value]])
+        self.book.add(
+            op="send",
+            result=result,
+            client=self.label,
+            idempotent=True,
+            **{"from": began, "to": clock()},
+            items=[[f"{self.topic}-{partition}", offset, value]],
+        )
 
     def poll(self, reader="reader"):
         """Whether the read has succeeded."""
@@ -79,8 +85,13 @@ class Client(threading.Thread):
         for partition, offset, _ in records:
             self.positions[partition] = offset + 1
         if records:
-            self.book.add(op="poll", result="ok", client=f"{self.label}-{reader}", **{"from": began, "to": clock()},
-                          items=[[f"{self.topic}-{p}", offset, value] for p, offset, value in records])
+            self.book.add(
+                op="poll",
+                result="ok",
+                client=f"{self.label}-{reader}",
+                **{"from": began, "to": clock()},
+                items=[[f"{self.topic}-{p}", offset, value] for p, offset, value in records],
+            )
             self.book.counts[f"{self.label} polled"] += len(records)
         return True
 
@@ -97,7 +108,9 @@ class Client(threading.Thread):
     def read_again(self, ends, seconds):
         """Reads from the beginning to `ends`; whether they were reached."""
         self.rewind()
-        return eventually(lambda: self.poll("last-reader") and all(p >= end for p, end in zip(self.positions, ends)), seconds, 0.1)
+        return eventually(
+            lambda: self.poll("last-reader") and all(p >= end for p, end in zip(self.positions, ends)), seconds, 0.1
+        )
 
 
 class CommandLine(Client):
@@ -106,8 +119,13 @@ class CommandLine(Client):
         self.bootstrap = bootstrap
 
     def command(self, *words, given=""):
-        done = subprocess.run([BINARY, *map(str, words), "-b", self.bootstrap, "--timeout", "10"], input=given, capture_output=True,
-                              text=True, env=OWN_ENVIRONMENT)
+        done = subprocess.run(
+            [BINARY, *map(str, words), "-b", self.bootstrap, "--timeout", "10"],
+            input=given,
+            capture_output=True,
+            text=True,
+            env=OWN_ENVIRONMENT,
+        )
         if done.returncode < 0:
             print(f"WRONG millrace {words[0]} ended with signal {-done.returncode}: {done.stderr[-300:]!r}", flush=True)
         if done.returncode != 0:
@@ -119,8 +137,10 @@ class CommandLine(Client):
         return json.loads(said)["partitions"][0]["first_offset"]
 
     def read(self):
-        said = "".join(self.command("consume", self.topic, "--partition", p, "--from", offset, "--exit-at-end", "-f", r"%p %o %s\n")
-                       for p, offset in enumerate(self.positions))
+        said = "".join(
+            self.command("consume", self.topic, "--partition", p, "--from", offset, "--exit-at-end", "-f", r"%p %o %s\n")
+            for p, offset in enumerate(self.positions)
+        )
         return [tuple(map(int, line.split())) for line in said.splitlines()]
 
 
@@ -144,7 +164,11 @@ class Proxy(Client):
         path = f"/consumers/proxy/instances/{name}"
         places = [{"topic": self.topic, "partition": p} for p in range(len(self.positions))]
         ok(self.server.post(f"{path}/assignments", {"partitions": places}))
-        ok(self.server.post(f"{path}/positions", {"offsets": [{**place, "offset": at} for place, at in zip(places, self.positions)]}))
+        ok(
+            self.server.post(
+                f"{path}/positions", {"offsets": [{**place, "offset": at} for place, at in zip(places, self.positions)]}
+            )
+        )
         return path
 
     def read(self):
@@ -200,6 +224,7 @@ def work(arguments, book, registry, proxy, sql):
         while any(client.is_alive() for client in clients):
             print("progress " + json.dumps(dict(book.counts)) + "\n", end="", flush=True)
             time.sleep(0.5)
+
     threading.Thread(target=tell, daemon=True).start()
     for line in sys.stdin:
         if line.strip() == "stop-writing":
@@ -210,8 +235,9 @@ def work(arguments, book, registry, proxy, sql):
             print("written\n", end="", flush=True)
         elif line.strip() == "finish":
             # The command line reads to the ends of the partitions.
-            return (all(client.read_again(client.ends, arguments.final_seconds) for client in (command_line, schemas))
-                    and all(client.read_again(command_line.positions, arguments.final_seconds) for client in others))
+            return all(client.read_again(client.ends, arguments.final_seconds) for client in (command_line, schemas)) and all(
+                client.read_again(command_line.positions, arguments.final_seconds) for client in others
+            )
     return False
 
 
@@ -224,8 +250,11 @@ def main():
     parser.add_argument("--final-seconds", type=float, default=60)
     arguments = parser.parse_args()
     book, folder = Book(arguments.history, arguments.first_value), arguments.history.parent
-    with (Service(folder, "registry", arguments.bootstrap) as registry, Service(folder, "rest", arguments.bootstrap) as proxy,
-          SqlServer(folder, arguments.bootstrap) as sql):
+    with (
+        Service(folder, "registry", arguments.bootstrap) as registry,
+        Service(folder, "rest", arguments.bootstrap) as proxy,
+        SqlServer(folder, arguments.bootstrap) as sql,
+    ):
         services = [service.start() for service in (registry, proxy, sql)]
         complete = work(arguments, book, *services)
         for service in services:

@@ -30,8 +30,14 @@ from confluent_kafka.admin import (
 
 from lib.recorded_clients import STAYS_WITH_BROKERS, History, clock
 
-QUIET = {"log_level": 0, "error_cb": lambda e: None, "reconnect.backoff.max.ms": 1000, "socket.timeout.ms": 10_000,
-         "socket.connection.setup.timeout.ms": 3_000, "topic.metadata.refresh.interval.ms": 5_000}
+QUIET = {
+    "log_level": 0,
+    "error_cb": lambda e: None,
+    "reconnect.backoff.max.ms": 1000,
+    "socket.timeout.ms": 10_000,
+    "socket.connection.setup.timeout.ms": 3_000,
+    "topic.metadata.refresh.interval.ms": 5_000,
+}
 KEYS = 40
 
 
@@ -54,17 +60,33 @@ class Writer(threading.Thread):
         self.random, self.ending, self.unanswered = random.Random(f"{name} {arguments.seed}"), threading.Event(), {}
         self.idempotent, self.failed = settings.get("enable.idempotence", False), False
         self.certain = settings["acks"] == "all"
-        self.producer = Producer({"bootstrap.servers": arguments.bootstrap, "request.timeout.ms": 5_000, "linger.ms": 5,
-                                  "message.timeout.ms": 90_000, "queue.buffering.max.messages": 4_000, **QUIET, **settings,
-                                  **({"debug": arguments.debug, "log_level": 7} if arguments.debug else {})})
+        self.producer = Producer(
+            {
+                "bootstrap.servers": arguments.bootstrap,
+                "request.timeout.ms": 5_000,
+                "linger.ms": 5,
+                "message.timeout.ms": 90_000,
+                "queue.buffering.max.messages": 4_000,
+                **QUIET,
+                **settings,
+                **({"debug": arguments.debug, "log_level": 7} if arguments.debug else {}),
+            }
+        )
 
     def note(self, value, result, offset=None, **times):
         p, began, key = self.unanswered.pop(value)
         item = [f"{self.topic}-{p}", offset, value]
         if key is not None:
             item += [None, key]
-        self.book.add(op="send", result=result, client=f"{self.label}.{p}", items=[item], **{"from": began}, **times,
-                      **({"idempotent": True} if self.idempotent else {}))
+        self.book.add(
+            op="send",
+            result=result,
+            client=f"{self.label}.{p}",
+            items=[item],
+            **{"from": began},
+            **times,
+            **({"idempotent": True} if self.idempotent else {}),
+        )
 
     def send(self, p):
         value, began = self.book.value(), clock()
@@ -84,8 +106,9 @@ class Writer(threading.Thread):
 
         self.unanswered[value] = (p, began, key)
         try:
-            self.producer.produce(self.topic, b"%d:%s" % (value, b"x" * self.random.randrange(200)), key=key, partition=p,
-                                  on_delivery=delivered)
+            self.producer.produce(
+                self.topic, b"%d:%s" % (value, b"x" * self.random.randrange(200)), key=key, partition=p, on_delivery=delivered
+            )
         except BufferError:
             del self.unanswered[value]  # it never left
         except KafkaException:
@@ -134,13 +157,25 @@ class Polling(threading.Thread):
                 self.book.error(self.label, m.error())
                 continue
             epoch = m.leader_epoch()
-            items.append([f"{m.topic()}-{m.partition()}", m.offset(), int(m.value().split(b":")[0]),
-                          epoch if epoch is not None and epoch >= 0 else None])
+            items.append(
+                [
+                    f"{m.topic()}-{m.partition()}",
+                    m.offset(),
+                    int(m.value().split(b":")[0]),
+                    epoch if epoch is not None and epoch >= 0 else None,
+                ]
+            )
             last[(m.topic(), m.partition())] = m.offset() + 1
         if items:
             reset, self.reset = self.reset, False
-            self.book.add(op="poll", result="ok", client=self.label, **{"from": began, "to": clock()}, items=items,
-                          **({"reset": True} if reset else {}))
+            self.book.add(
+                op="poll",
+                result="ok",
+                client=self.label,
+                **{"from": began, "to": clock()},
+                items=items,
+                **({"reset": True} if reset else {}),
+            )
             self.book.counts["polled"] += len(items)
         return last
 
@@ -152,8 +187,17 @@ class Reader(Polling):
         super().__init__(name, book)
         self.at = {(t, p): 0 for t, n in arguments.reads.items() for p in range(n)}
         # An offset that is out of range was lost: an error, not a reason to begin anew.
-        self.consumer = Consumer({"bootstrap.servers": arguments.bootstrap, "group.id": name, "auto.offset.reset": "error",
-                                  "enable.auto.commit": False, "fetch.wait.max.ms": 100, **STAYS_WITH_BROKERS, **QUIET})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": arguments.bootstrap,
+                "group.id": name,
+                "auto.offset.reset": "error",
+                "enable.auto.commit": False,
+                "fetch.wait.max.ms": 100,
+                **STAYS_WITH_BROKERS,
+                **QUIET,
+            }
+        )
         self.consumer.assign([TopicPartition(t, p, 0) for t, p in self.at])
 
     def run(self):
@@ -193,8 +237,14 @@ class Member(Polling):
 
     def assigned(self, consumer, partitions):
         self.done, self.reset = {}, True
-        self.book.add(op="assign", result="ok", client=self.label, group=self.arguments.group, **{"from": clock(), "to": clock()},
-                      items=[[f"{p.topic}-{p.partition}"] for p in partitions])
+        self.book.add(
+            op="assign",
+            result="ok",
+            client=self.label,
+            group=self.arguments.group,
+            **{"from": clock(), "to": clock()},
+            items=[[f"{p.topic}-{p.partition}"] for p in partitions],
+        )
 
     def revoked(self, consumer, partitions):
         self.commit(consumer)
@@ -202,8 +252,14 @@ class Member(Polling):
 
     def lost(self, consumer, partitions):
         self.done, self.reset = {}, True
-        self.book.add(op="revoke", result="ok", client=self.label, group=self.arguments.group, **{"from": clock(), "to": clock()},
-                      items=[[f"{p.topic}-{p.partition}"] for p in partitions])
+        self.book.add(
+            op="revoke",
+            result="ok",
+            client=self.label,
+            group=self.arguments.group,
+            **{"from": clock(), "to": clock()},
+            items=[[f"{p.topic}-{p.partition}"] for p in partitions],
+        )
 
     def commit(self, consumer):
         offsets = [TopicPartition(t, p, o) for (t, p), o in self.done.items()]
@@ -217,19 +273,37 @@ class Member(Polling):
         except KafkaException as e:
             self.book.error("commit", e.args[0])
         ended = clock()
-        for result, chosen in (("ok", [o for o in offsets if (o.topic, o.partition) in good]),
-                               ("info", [o for o in offsets if (o.topic, o.partition) not in good])):
+        for result, chosen in (
+            ("ok", [o for o in offsets if (o.topic, o.partition) in good]),
+            ("info", [o for o in offsets if (o.topic, o.partition) not in good]),
+        ):
             if chosen:
-                self.book.add(op="commit", result=result, client=self.label, group=self.arguments.group,
-                              **{"from": began, "to": ended}, items=[[f"{o.topic}-{o.partition}", o.offset] for o in chosen])
+                self.book.add(
+                    op="commit",
+                    result=result,
+                    client=self.label,
+                    group=self.arguments.group,
+                    **{"from": began, "to": ended},
+                    items=[[f"{o.topic}-{o.partition}", o.offset] for o in chosen],
+                )
         if good:
             self.book.counts["commits"] += 1
 
     def run(self):
         while not self.ending.is_set():
-            consumer = Consumer({"bootstrap.servers": self.arguments.bootstrap, "group.id": self.arguments.group,
-                                 "auto.offset.reset": "earliest", "enable.auto.commit": False, "session.timeout.ms": 6_000,
-                                 "heartbeat.interval.ms": 1_000, "fetch.wait.max.ms": 100, **STAYS_WITH_BROKERS, **QUIET})
+            consumer = Consumer(
+                {
+                    "bootstrap.servers": self.arguments.bootstrap,
+                    "group.id": self.arguments.group,
+                    "auto.offset.reset": "earliest",
+                    "enable.auto.commit": False,
+                    "session.timeout.ms": 6_000,
+                    "heartbeat.interval.ms": 1_000,
+                    "fetch.wait.max.ms": 100,
+                    **STAYS_WITH_BROKERS,
+                    **QUIET,
+                }
+            )
             consumer.subscribe([self.topic], on_assign=self.assigned, on_revoke=self.revoked, on_lost=self.lost)
             until, commit_at = time.monotonic() + self.random.uniform(10, 35), time.monotonic() + 0.5
             while not self.ending.is_set() and time.monotonic() < until:
@@ -249,8 +323,15 @@ class Observer(threading.Thread):
         self.label, self.arguments, self.book, self.ending = name, arguments, book, threading.Event()
         self.admin = AdminClient({"bootstrap.servers": arguments.bootstrap, **QUIET})
         self.committed = [TopicPartition(topic, p) for p in range(partitions)]
-        self.consumer = Consumer({"bootstrap.servers": arguments.bootstrap, "group.id": arguments.group, "enable.auto.commit": False,
-                                  **STAYS_WITH_BROKERS, **QUIET})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": arguments.bootstrap,
+                "group.id": arguments.group,
+                "enable.auto.commit": False,
+                **STAYS_WITH_BROKERS,
+                **QUIET,
+            }
+        )
 
     def run(self):
         while not self.ending.is_set():
@@ -273,9 +354,14 @@ class Observer(threading.Thread):
             began = clock()
             try:
                 found = [f for f in self.consumer.committed(self.committed, timeout=3) if f.error is None]
-                self.book.add(op="fetch_commit", result="ok", client=self.label, group=self.arguments.group,
-                              **{"from": began, "to": clock()},
-                              items=[[f"{f.topic}-{f.partition}", None if f.offset == OFFSET_INVALID else f.offset] for f in found])
+                self.book.add(
+                    op="fetch_commit",
+                    result="ok",
+                    client=self.label,
+                    group=self.arguments.group,
+                    **{"from": began, "to": clock()},
+                    items=[[f"{f.topic}-{f.partition}", None if f.offset == OFFSET_INVALID else f.offset] for f in found],
+                )
             except KafkaException as e:
                 self.book.error("committed", e.args[0])
             self.ending.wait(0.3)
@@ -285,8 +371,12 @@ class Administrator(threading.Thread):
     """Creates, alters, extends and deletes topics of its own, one call after the other, and remembers what each may be now: a
     call whose answer did not come leaves two possibilities."""
 
-    NOT_DONE = (KafkaError.TOPIC_ALREADY_EXISTS, KafkaError.INVALID_REPLICATION_FACTOR, KafkaError.UNKNOWN_TOPIC_OR_PART,
-                KafkaError.INVALID_PARTITIONS)
+    NOT_DONE = (
+        KafkaError.TOPIC_ALREADY_EXISTS,
+        KafkaError.INVALID_REPLICATION_FACTOR,
+        KafkaError.UNKNOWN_TOPIC_OR_PART,
+        KafkaError.INVALID_PARTITIONS,
+    )
 
     def __init__(self, arguments, book):
         super().__init__(daemon=True)
@@ -317,11 +407,19 @@ class Administrator(threading.Thread):
         self.made += 1
         name, partitions = f"churn-{self.made}", self.random.randint(1, 3)
         retention = str(self.random.randrange(10**6, 10**9))
-        done = self.call("create", self.admin.create_topics([NewTopic(name, partitions, 3, config={"retention.ms": retention})],
-                                                            operation_timeout=10, request_timeout=10))
+        done = self.call(
+            "create",
+            self.admin.create_topics(
+                [NewTopic(name, partitions, 3, config={"retention.ms": retention})], operation_timeout=10, request_timeout=10
+            ),
+        )
         # One that is said to exist was made by an attempt whose answer was lost: the name is used once.
-        self.topics[name] = {"there": {True} if done else {True, False}, "partitions": {partitions}, "retention": {retention},
-                             "made": time.monotonic()}
+        self.topics[name] = {
+            "there": {True} if done else {True, False},
+            "partitions": {partitions},
+            "retention": {retention},
+            "made": time.monotonic(),
+        }
 
     def delete(self, name):
         done = self.call("delete", self.admin.delete_topics([name], operation_timeout=10, request_timeout=10))
@@ -339,8 +437,9 @@ class Administrator(threading.Thread):
 
     def extend(self, name):
         partitions = max(self.topics[name]["partitions"]) + 1
-        done = self.call("extend", self.admin.create_partitions([NewPartitions(name, partitions)], operation_timeout=10,
-                                                                request_timeout=10))
+        done = self.call(
+            "extend", self.admin.create_partitions([NewPartitions(name, partitions)], operation_timeout=10, request_timeout=10)
+        )
         # INVALID_PARTITIONS may be the answer to a second attempt of what the first did.
         self.topics[name]["partitions"] = {partitions} if done else self.topics[name]["partitions"] | {partitions}
 
@@ -394,6 +493,7 @@ class Administrator(threading.Thread):
 def main():
     def topics(text):
         return {name: int(n) for name, _, n in (t.partition(":") for t in text.split(","))}
+
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--bootstrap", required=True)
     parser.add_argument("--history", type=pathlib.Path, required=True)
@@ -412,10 +512,12 @@ def main():
     book.file.write(json.dumps({"compacted": [f"{keyed}-{p}" for p in range(keyed_partitions)]}) + "\n")
     idempotent = {"enable.idempotence": True, "acks": "all"}
     rate = arguments.rate
-    writers = [Writer("rdk-idempotent", arguments, book, topic, partitions, rate * 0.5, idempotent),
-               Writer("rdk-plain", arguments, book, topic, partitions, rate * 0.2, {"acks": "all"}),
-               Writer("rdk-leader-only", arguments, book, topic, partitions, rate * 0.1, {"acks": "1"}),
-               Writer("rdk-keys", arguments, book, keyed, keyed_partitions, rate * 0.2, idempotent, keys=True)]
+    writers = [
+        Writer("rdk-idempotent", arguments, book, topic, partitions, rate * 0.5, idempotent),
+        Writer("rdk-plain", arguments, book, topic, partitions, rate * 0.2, {"acks": "all"}),
+        Writer("rdk-leader-only", arguments, book, topic, partitions, rate * 0.1, {"acks": "1"}),
+        Writer("rdk-keys", arguments, book, keyed, keyed_partitions, rate * 0.2, idempotent, keys=True),
+    ]
     reader = Reader("rdk-reader", arguments, book)
     members = [Member(f"rdk-member-{i}", arguments, book, topic) for i in (1, 2)]
     observer = Observer("rdk-observer", arguments, book, topic, partitions)
@@ -432,6 +534,7 @@ def main():
         names = ("acknowledged", "unknown", "polled", "commits", "administered")
         while not over.wait(0.5):
             say("progress " + json.dumps({n: book.counts[n] for n in names}))
+
     teller = threading.Thread(target=tell, daemon=True)
     teller.start()
 

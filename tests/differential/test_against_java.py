@@ -7,8 +7,13 @@ import pytest
 
 from lib.programs import RELEASE, ROOT, passes
 
-sizes = pytest.mark.parametrize("more", [
-    pytest.param([], id="short"), pytest.param(["--long"], id="long", marks=[pytest.mark.long_kafka, pytest.mark.timeout(3600)])])
+sizes = pytest.mark.parametrize(
+    "more",
+    [
+        pytest.param([], id="short"),
+        pytest.param(["--long"], id="long", marks=[pytest.mark.long_kafka, pytest.mark.timeout(3600)]),
+    ],
+)
 pytestmark = [pytest.mark.differential, pytest.mark.clients("java-tools")]
 
 

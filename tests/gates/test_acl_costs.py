@@ -38,5 +38,3 @@ def test_acls_add_little():
     for key, before in plain.items():
         more = checked[key] / before - 1
         assert more < LIMIT, f"{key}: {before:.0f}, with ACLs {checked[key]:.0f} ({more:+.2%})"
-
-

@@ -39,8 +39,16 @@ REQUESTS = {
     "produce-1KiB": (["produce", "--topic", "one", *KIB], 200, 1200),
     "produce-16KiB": (["produce", "--topic", "one", "--batch-bytes", "16384", "--acks", "1"], 200, 1200),
     "produce-100-partitions": (["produce", "--topic", "hundred", *KIB, "--partitions-per-request", "100"], 30, 130),
-    "fetch-1-partition": (["consume", "--topic", "one", "--from-beginning", "--no-session", "--partition-max-bytes", "1100"], 200, 1200),
-    "fetch-100-partitions": (["consume", "--topic", "hundred", "--from-beginning", "--no-session", "--partition-max-bytes", "1100"], 20, 80),
+    "fetch-1-partition": (
+        ["consume", "--topic", "one", "--from-beginning", "--no-session", "--partition-max-bytes", "1100"],
+        200,
+        1200,
+    ),
+    "fetch-100-partitions": (
+        ["consume", "--topic", "hundred", "--from-beginning", "--no-session", "--partition-max-bytes", "1100"],
+        20,
+        80,
+    ),
     "fetch-session-64KiB": (["consume", "--topic", "one", "--from-beginning", "--partition-max-bytes", "65536"], 20, 120),
     "offset-commit": (["commits", "--topic", "one"], 200, 1200),
 }
@@ -54,8 +62,25 @@ IDLE_CONNECTIONS = 500
 
 def perf(broker, arguments, requests):
     one = [] if arguments[0] == "consume" else ["-k", "1", "-d", "1"]
-    done = subprocess.run([harness.BINARY, "perf", *arguments, *one, "--requests", str(requests), "-b", f"127.0.0.1:{broker.port}",
-                           "--timeout", "60", "--json"], capture_output=True, text=True, timeout=300, stdin=subprocess.DEVNULL)
+    done = subprocess.run(
+        [
+            harness.BINARY,
+            "perf",
+            *arguments,
+            *one,
+            "--requests",
+            str(requests),
+            "-b",
+            f"127.0.0.1:{broker.port}",
+            "--timeout",
+            "60",
+            "--json",
+        ],
+        capture_output=True,
+        text=True,
+        timeout=300,
+        stdin=subprocess.DEVNULL,
+    )
     if done.returncode:
         raise RuntimeError(f"perf {' '.join(arguments)}: {done.stderr.strip()}")
     return json.loads(done.stdout)
@@ -113,6 +138,7 @@ def counted(folder, wanted, figures):
         figures[f"{name}: allocations"] = each["allocations"]
         figures[f"{name}: copied bytes"] = each["moved"]
         figures[f"{name}: system calls"] = each["calls"]
+
     if not wanted or BUFFERED in wanted:
         with Broker(folder, "buffered").start(environment=preload) as broker:
             prepare(broker)
@@ -148,13 +174,22 @@ def callgrind(folder, wanted, figures, settings=(), set_up=lambda broker: None):
     """One broker under callgrind; a dump after each run has the instructions since the one before."""
     with Broker(folder, "callgrind", settings=[NO_BUFFER, *settings]) as broker:
         out = folder / "callgrind.out"
-        command = ["valgrind", "-q", "--tool=callgrind", f"--callgrind-out-file={out}", "--combine-dumps=no",
-                   "--fair-sched=yes", harness.BINARY, "server"]
+        command = [
+            "valgrind",
+            "-q",
+            "--tool=callgrind",
+            f"--callgrind-out-file={out}",
+            "--combine-dumps=no",
+            "--fair-sched=yes",
+            harness.BINARY,
+            "server",
+        ]
         for setting in broker.settings:
             command += ["--set", setting]
         with broker.log_path.open("ab") as log:
-            broker.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                              env=harness.OWN_ENVIRONMENT)
+            broker.process = subprocess.Popen(
+                command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env=harness.OWN_ENVIRONMENT
+            )
         if not eventually(lambda: broker.process.poll() is not None or broker.answers(), 90, 0.1):
             raise RuntimeError(f"the broker does not answer under callgrind:\n{broker.log()[-1000:]}")
         number = 0
@@ -168,6 +203,7 @@ def callgrind(folder, wanted, figures, settings=(), set_up=lambda broker: None):
             if not eventually(lambda: file.exists() and "totals:" in file.read_text()[-4000:], 30):
                 raise RuntimeError(f"callgrind wrote no {file.name}")
             return int(re.search(r"^(?:totals|summary): (\d+)", file.read_text(), re.M).group(1))
+
         set_up(broker)
         prepare(broker)
         dumped()
@@ -191,8 +227,11 @@ def environment():
     library = next((p.resolve().name for p in pathlib.Path("/usr/lib").glob("*-linux-gnu*/libstdc++.so.6")), "")
     flags = re.search(r"^flags\s*:(.*)$", pathlib.Path("/proc/cpuinfo").read_text(), re.M)
     known = set(flags.group(1).split()) if flags else set()
-    return {"compiler": f"g++ {version}, {platform.machine()}", "libraries": f"{' '.join(platform.libc_ver())}, {library}",
-            "processor": " ".join(f for f in ("sse4_2", "avx2", "erms", "fsrm", "bmi2", "rtm") if f in known)}
+    return {
+        "compiler": f"g++ {version}, {platform.machine()}",
+        "libraries": f"{' '.join(platform.libc_ver())}, {library}",
+        "processor": " ".join(f for f in ("sse4_2", "avx2", "erms", "fsrm", "bmi2", "rtm") if f in known),
+    }
 
 
 def limit_of(entry):
@@ -202,8 +241,13 @@ def limit_of(entry):
 
 def too_many(figures, old, same_machine):
     """Figures above their limits."""
-    return [key for key, value in figures.items() if key in old["figures"] and value > limit_of(old["figures"][key]) and
-            (same_machine or not key.endswith(": instructions"))]
+    return [
+        key
+        for key, value in figures.items()
+        if key in old["figures"]
+        and value > limit_of(old["figures"][key])
+        and (same_machine or not key.endswith(": instructions"))
+    ]
 
 
 def count(folder, names, instructions):

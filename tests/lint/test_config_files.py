@@ -26,8 +26,9 @@ def test_the_files_agree_with_the_table():
     assert names == sorted(names) and len(set(names)) == len(names), "the broker table is not sorted"
     for option in table["broker"] + table["topic"]:
         assert option["doc"].strip().endswith("."), f"{option['name']}: its description is no sentence"
-    assert not set(names) & set(table["kafka_known"]), ("a key is in the table and among the ignored ones: "
-           f"{sorted(set(names) & set(table['kafka_known']))}")
+    assert not set(names) & set(table["kafka_known"]), (
+        f"a key is in the table and among the ignored ones: {sorted(set(names) & set(table['kafka_known']))}"
+    )
     for option in table["topic"]:
         for synonym in option["synonyms"]:
             assert synonym["name"] in options, f"{option['name']}: its synonym {synonym['name']} is not in the table"
@@ -46,12 +47,13 @@ def test_the_files_agree_with_the_table():
             assert key not in seen, f"{name}:{number}: {key} is there twice"
             seen.add(key)
             if hidden and key in options:
-                assert value == (options[key]["default"] or ""), f"{name}:{number}: {key} is shown as {value!r}, its default is {options[key]['default']!r}"
+                assert value == (options[key]["default"] or ""), (
+                    f"{name}:{number}: {key} is shown as {value!r}, its default is {options[key]['default']!r}"
+                )
         if name in WHOLE:
             missing = sorted(k for k, o in options.items() if o["used"] and k not in seen)
             assert not missing, f"{name}: missing {', '.join(missing)}"
-        done = subprocess.run([dump, "--check", str(ROOT / "config" / name)], text=True, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT)
+        done = subprocess.run(
+            [dump, "--check", str(ROOT / "config" / name)], text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        )
         assert done.returncode == 0 and "without effect" not in done.stdout, f"{name} is refused:\n{done.stdout}"
-
-

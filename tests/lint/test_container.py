@@ -60,5 +60,3 @@ def test_the_container_files_hold_together():
         assert not re.search(r"PROCESS_ROLES:.*(registry|rest|sql)", compose), f"{path.name} runs a service in a broker's process"
         for ports in re.findall(r"^\s+ports:(.*)", compose, re.M):
             assert all(p.startswith("127.0.0.1:") for p in json.loads(ports)), f"{path.name} publishes{ports} to the network"
-
-

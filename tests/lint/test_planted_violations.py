@@ -75,14 +75,14 @@ int total(int from) { return static_cast<int>(World(from).time(3)); }
 #include "log/index.h"
 """,
     "src/log/index.h": "#pragma once\n",
-    "src/io/disk.h": "#pragma once\n#include <fcntl.h>\n#include <mutex>\n#include <thread>\ninline int now() { return ::open(\"x\", 0); }\n",
-    "src/net/loop.cc": "#include <asio.hpp>\n#include \"io/disk.h\"\nvoid run() { asio::io_context c; throw 1; }\n",
-    "src/server/main.cc": "#include <spdlog/spdlog.h>\n#include <CLI/CLI.hpp>\n#include \"log/segment.h\"\n#include \"millrace/cluster.h\"\n",
+    "src/io/disk.h": '#pragma once\n#include <fcntl.h>\n#include <mutex>\n#include <thread>\ninline int now() { return ::open("x", 0); }\n',
+    "src/net/loop.cc": '#include <asio.hpp>\n#include "io/disk.h"\nvoid run() { asio::io_context c; throw 1; }\n',
+    "src/server/main.cc": '#include <spdlog/spdlog.h>\n#include <CLI/CLI.hpp>\n#include "log/segment.h"\n#include "millrace/cluster.h"\n',
     "src/cli/topic.cc": "#include <CLI/CLI.hpp>\n#include <nlohmann/json.hpp>\n#include <fstream>\n",
     "src/partition/partition.h": "#pragma once\n#include <mutex>\nclass P { std::mutex lock_; };\n",
-    "src/meta/record.cc": "#include \"proto/metadata.pb.h\"\n",
+    "src/meta/record.cc": '#include "proto/metadata.pb.h"\n',
     "src/client/client.cc": "int f() { co_await g(); co_return; }\n",
-    "include/millrace/cluster.h": "#pragma once\n#include <memory>\n#include \"millrace/options.h\"\n",
+    "include/millrace/cluster.h": '#pragma once\n#include <memory>\n#include "millrace/options.h"\n',
     "include/millrace/options.h": "#pragma once\n",
 }
 
@@ -108,7 +108,7 @@ PLANTED = [
     ("src/broker/a.cc", "#include <sys/socket.h>", "world", "socket"),
     ("src/broker/a.cc", "int f() { return ::socket(1, 2, 3); }", "world", "socket"),
     ("src/broker/a.cc", "int f() { return setsockopt(1, 2, 3, 4, 5); }", "world", "socket"),
-    ("src/log/segment.h", '#include <fcntl.h>', "world", "file call"),
+    ("src/log/segment.h", "#include <fcntl.h>", "world", "file call"),
     ("src/log/segment.h", 'inline auto f() { return fopen("x", "r"); }', "world", "fopen"),
     ("src/log/segment.h", 'inline auto f() { return ::open("x", 0); }', "world", "open"),
     ("src/log/segment.h", 'inline void f() { std::ifstream in("x"); }', "world", "ifstream"),
@@ -128,8 +128,8 @@ PLANTED = [
     ("src/sim/a.cc", "void f() { ::sleep(1); }", "world", "sleep"),
     ("src/broker/a.cc", "bool f() { return std::regex_match(a, b); }", "world", "regex"),
     ("src/broker/a.cc", 'auto f() { return std::getenv("HOME"); }', "world", "environment"),
-    ("src/broker/a.cc", 'void f() { std::cout << 1; }', "world", "console"),
-    ("src/broker/a.cc", '#define NOW() std::chrono::system_clock::now()', "world", "clock"),
+    ("src/broker/a.cc", "void f() { std::cout << 1; }", "world", "console"),
+    ("src/broker/a.cc", "#define NOW() std::chrono::system_clock::now()", "world", "clock"),
     ("tests/unit/log/a.cc", "void f() { std::this_thread::sleep_for(x); }", "world", "unit test"),
     ("src/broker/a.cc", "#include <asio.hpp>", "heavy", "asio"),
     ("src/broker/a.cc", "asio::io_context* c();", "heavy", "asio"),
@@ -168,8 +168,6 @@ WAIVED = [
 pytestmark = pytest.mark.builds()
 
 
-
-
 def write(root, name, text, append=False):
     path = root / name
     path.parent.mkdir(parents=True, exist_ok=True)
@@ -179,8 +177,12 @@ def write(root, name, text, append=False):
 
 
 def check(root):
-    done = subprocess.run([sys.executable, ROOT / "scripts/check/layers", "--root", root], text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    done = subprocess.run(
+        [sys.executable, ROOT / "scripts/check/layers", "--root", root],
+        text=True,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
     return done.returncode, done.stdout
 
 

@@ -17,7 +17,9 @@ pytestmark = pytest.mark.builds()
 def scripts(interpreter):
     """The files whose first line names it."""
     folders = (".ci", "bench", "findings", "packaging", "scripts", "tests")
-    files = (path for folder in folders for path in (ROOT / folder).rglob("*") if path.is_file() and "node_modules" not in path.parts)
+    files = (
+        path for folder in folders for path in (ROOT / folder).rglob("*") if path.is_file() and "node_modules" not in path.parts
+    )
     return sorted(path for path in files if re.match(rb"#!.*\b(%s)\b" % interpreter.encode(), path.read_bytes()[:80]))
 
 

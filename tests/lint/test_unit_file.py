@@ -10,14 +10,31 @@ from lib.harness import ROOT
 
 EXPOSURE_MAX = 2.0
 PROMISED = {
-    "Type": "notify", "User": "millrace", "NoNewPrivileges": "yes", "ProtectSystem": "strict",
-    "StateDirectory": "millrace", "Restart": "on-failure", "RestartPreventExitStatus": "2 3", "KillSignal": "SIGTERM",
-    "TimeoutStopSec": None, "LimitNOFILE": None, "CapabilityBoundingSet": "", "MemoryDenyWriteExecute": "yes",
-    "WatchdogSec": None, "ExecReload": None,
+    "Type": "notify",
+    "User": "millrace",
+    "NoNewPrivileges": "yes",
+    "ProtectSystem": "strict",
+    "StateDirectory": "millrace",
+    "Restart": "on-failure",
+    "RestartPreventExitStatus": "2 3",
+    "KillSignal": "SIGTERM",
+    "TimeoutStopSec": None,
+    "LimitNOFILE": None,
+    "CapabilityBoundingSet": "",
+    "MemoryDenyWriteExecute": "yes",
+    "WatchdogSec": None,
+    "ExecReload": None,
 }
 PROMISED_OF_SERVICES = {
-    "Type": "exec", "User": "millrace", "NoNewPrivileges": "yes", "ProtectSystem": "strict", "StateDirectory": "millrace-%i",
-    "Restart": "on-failure", "RestartPreventExitStatus": "2", "MemoryMax": "2G", "InaccessiblePaths": "-/var/lib/millrace",
+    "Type": "exec",
+    "User": "millrace",
+    "NoNewPrivileges": "yes",
+    "ProtectSystem": "strict",
+    "StateDirectory": "millrace-%i",
+    "Restart": "on-failure",
+    "RestartPreventExitStatus": "2",
+    "MemoryMax": "2G",
+    "InaccessiblePaths": "-/var/lib/millrace",
 }
 
 

@@ -1,6 +1,5 @@
 """Stream processing applications as processes of their own."""
 
-
 import contextlib
 import json
 import pathlib
@@ -17,8 +16,12 @@ EXAMPLE = pathlib.Path(BINARY).with_name("millrace-streams-example")
 @contextlib.contextmanager
 def application(node, command, *settings):
     """Runs `command BOOTSTRAP STATE_DIRECTORY SETTING...`, with an empty directory."""
-    with subprocess.Popen([*command, f"127.0.0.1:{node.port}", tempfile.mkdtemp(dir=node.folder), *settings],
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(
+        [*command, f"127.0.0.1:{node.port}", tempfile.mkdtemp(dir=node.folder), *settings],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    ) as process:
         try:
             yield process
         finally:

@@ -5,8 +5,12 @@ import pytest
 from rows import FILES, HERE, names_of
 
 # The records have the dates of the talks, so retention is off.
-SETTINGS = ["log.retention.check.interval.ms=86400000", "group.min.session.timeout.ms=500", "transaction.state.log.num.partitions=2",
-            "transaction.abort.timed.out.transaction.cleanup.interval.ms=500"]
+SETTINGS = [
+    "log.retention.check.interval.ms=86400000",
+    "group.min.session.timeout.ms=500",
+    "transaction.state.log.num.partitions=2",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms=500",
+]
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -15,5 +19,9 @@ def pytest_collection_modifyitems(items):
     for item in (item for item in items if item.path.is_relative_to(HERE)):
         row = ids[item.callspec.params["script"] if hasattr(item, "callspec") else item.path]
         item.user_properties.append(("row", row))
-        for marker in (pytest.mark.called(*names_of(row)), pytest.mark.roles("registry", "rest", "sql"), pytest.mark.settings(*SETTINGS)):
+        for marker in (
+            pytest.mark.called(*names_of(row)),
+            pytest.mark.roles("registry", "rest", "sql"),
+            pytest.mark.settings(*SETTINGS),
+        ):
             item.add_marker(marker)

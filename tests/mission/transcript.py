@@ -1,6 +1,5 @@
 """Follows the SQL files of sql/. README.md describes their format."""
 
-
 import itertools
 import json
 import os
@@ -21,21 +20,28 @@ SERVER_NUMBERS = itertools.count()
 
 def sql_server(node, service, *settings):
     """A running SQL server in its own process, with an empty state directory."""
-    return SqlServer(node.folder, f"127.0.0.1:{node.port}", [f"ksql.service.id={service}", *settings],
-                     f"sql{next(SERVER_NUMBERS)}").start()
+    return SqlServer(
+        node.folder, f"127.0.0.1:{node.port}", [f"ksql.service.id={service}", *settings], f"sql{next(SERVER_NUMBERS)}"
+    ).start()
 
 
 def check_command(node, sql, command, mark, lines):
-    environment = {**command_environment(node), "SQL": sql.url, "REST": node.rest.url,
-                   "PATH": f"{pathlib.Path(BINARY).absolute().parent}:{os.environ['PATH']}"}
+    environment = {
+        **command_environment(node),
+        "SQL": sql.url,
+        "REST": node.rest.url,
+        "PATH": f"{pathlib.Path(BINARY).absolute().parent}:{os.environ['PATH']}",
+    }
     pattern = lines[0] if mark == "~" else "^" + re.escape("\n".join(lines)) + "$" if mark else ""
     runs = []
 
     def as_expected():
-        runs.append(subprocess.run(["bash", "-c", command], cwd=HERE, env=environment, capture_output=True, text=True,
-                                   timeout=PATIENCE))
+        runs.append(
+            subprocess.run(["bash", "-c", command], cwd=HERE, env=environment, capture_output=True, text=True, timeout=PATIENCE)
+        )
         return runs[-1].returncode == 0 and re.search(pattern, runs[-1].stdout, re.S)
-    assert eventually(as_expected, PATIENCE) if mark else as_expected(), f'{command}: {runs[-1].stdout + runs[-1].stderr}'
+
+    assert eventually(as_expected, PATIENCE) if mark else as_expected(), f"{command}: {runs[-1].stdout + runs[-1].stderr}"
 
 
 def check_rows(sql, query, lines):
@@ -55,7 +61,7 @@ def check_statement(sql, statement, mark, lines):
         answer, refused = json.dumps((sql.rows if is_query else sql.run)(statement, EVERY_UPDATE)), False
     except SqlError as error:
         answer, refused = str(error), True
-    assert refused == (mark == "!") and all(re.search(line, answer, re.S) for line in lines), f'{statement}: {answer}'
+    assert refused == (mark == "!") and all(re.search(line, answer, re.S) for line in lines), f"{statement}: {answer}"
 
 
 def follow(node, name, sql=None):

@@ -1,6 +1,5 @@
 """What the tests of the package and of the image share: namespaces, Debian roots, and the commands of docs/install.md."""
 
-
 import contextlib
 import os
 import pathlib
@@ -18,8 +17,14 @@ from lib.harness import ROOT, eventually
 
 def sh(script, prefix=(), check=True, seconds=600):
     """Runs a bash script, which stops at its first error. Returns the standard output."""
-    done = subprocess.run([*prefix, "bash", "-eo", "pipefail", "-c", script], text=True, capture_output=True,
-                          stdin=subprocess.DEVNULL, timeout=seconds, cwd=ROOT)
+    done = subprocess.run(
+        [*prefix, "bash", "-eo", "pipefail", "-c", script],
+        text=True,
+        capture_output=True,
+        stdin=subprocess.DEVNULL,
+        timeout=seconds,
+        cwd=ROOT,
+    )
     if check and done.returncode != 0:
         raise RuntimeError(f"exit code {done.returncode} of\n{script}\n{done.stdout[-3000:]}{done.stderr[-3000:]}")
     return done.stdout.strip()
@@ -38,10 +43,6 @@ def debian_root(name, *packages):
         include = " ".join(f"--include={p}" for p in packages)
         sh(f"mmdebstrap --quiet --variant=minbase --format=tar {include} bookworm {path}.part; mv {path}.part {path}")
     return path
-
-
-
-
 
 
 @contextlib.contextmanager

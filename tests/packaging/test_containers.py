@@ -1,7 +1,6 @@
 """Builds docker/Dockerfile and runs the compose files with Podman, in a private network. Needs root, but no registry:
 mmdebstrap makes the base image."""
 
-
 import contextlib
 import json
 import os
@@ -37,8 +36,14 @@ def configure_engine(work):
     (work / "storage.conf").write_text(f'[storage]\ndriver = "overlay"\ngraphroot = "{work}/storage"\nrunroot = "/run/storage"\n')
     (work / "docker").write_text('#!/bin/sh\n[ "$1" = compose ] && shift && exec docker-compose "$@"\nexec podman "$@"\n')
     (work / "docker").chmod(0o755)
-    os.environ.update(CONTAINERS_CONF=f"{work}/containers.conf", CONTAINERS_STORAGE_CONF=f"{work}/storage.conf", HOME=str(work),
-                      DOCKER_HOST="unix:///run/podman.sock", PATH=f"{work}:{os.environ['PATH']}", COMPOSE_HTTP_TIMEOUT="300")
+    os.environ.update(
+        CONTAINERS_CONF=f"{work}/containers.conf",
+        CONTAINERS_STORAGE_CONF=f"{work}/storage.conf",
+        HOME=str(work),
+        DOCKER_HOST="unix:///run/podman.sock",
+        PATH=f"{work}:{os.environ['PATH']}",
+        COMPOSE_HTTP_TIMEOUT="300",
+    )
 
 
 def build_image(work, build):
@@ -87,7 +92,9 @@ def check_confinement():
         facts = sh(f"cd /proc/{container['State']['Pid']}; cat status mounts")
         addresses = {p["HostIp"] for ports in container["HostConfig"]["PortBindings"].values() for p in ports or []}
         wanted = ("Uid:\t1000\t", "CapBnd:\t0000000000000000", "NoNewPrivs:\t1", " / overlay ro,")
-        assert ([w for w in wanted if w not in facts], addresses) == ([], {"127.0.0.1"}), f"{container['Name']}: not root, no capabilities, read-only, published on loopback"
+        assert ([w for w in wanted if w not in facts], addresses) == ([], {"127.0.0.1"}), (
+            f"{container['Name']}: not root, no capabilities, read-only, published on loopback"
+        )
 
 
 def check_project(brokers, login="", services=0):
@@ -161,12 +168,11 @@ def test_the_image_and_the_compose_files(build):
         configure_engine(work)
         build_image(work, build)
         leave_network()
-        with subprocess.Popen(["podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]],
-                              stderr=subprocess.DEVNULL) as engine:
+        with subprocess.Popen(
+            ["podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]], stderr=subprocess.DEVNULL
+        ) as engine:
             try:
                 check_ours()
                 check_written_for_kafka(work)
             finally:
                 engine.terminate()
-
-

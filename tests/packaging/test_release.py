@@ -1,6 +1,4 @@
-"""The files of scripts/dev/release, without installing them. test_services.py and test_containers.py are the long runs that do.
-"""
-
+"""The files of scripts/dev/release, without installing them. test_services.py and test_containers.py are the long runs that do."""
 
 import json
 
@@ -11,8 +9,6 @@ from lib.programs import RELEASE, passes
 from sandbox import sh
 
 pytestmark = pytest.mark.packages("run", "release")
-
-
 
 
 @pytest.mark.package
@@ -26,14 +22,22 @@ def test_the_files_of_a_release(folder):
     assert there("sha256sum --check SHA256SUMS").count(": OK") == 3, "the checksums are right"
     there("dpkg-deb --raw-extract *.deb .deb; mv .deb/* .; tar -xf *.tar.gz")
     sbom = json.loads(there("cat *.cdx.json"))
-    assert there("sha256sum */bin/millrace").split()[::2] == [sbom["metadata"]["component"]["hashes"][0]["content"]] * 2, "package and tarball have the program that the SBOM describes"
-    assert list({"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}) == [], "the SBOM has linked, loaded and compiled-in libraries"
+    assert there("sha256sum */bin/millrace").split()[::2] == [sbom["metadata"]["component"]["hashes"][0]["content"]] * 2, (
+        "package and tarball have the program that the SBOM describes"
+    )
+    assert list({"libc6", "libssl3", "libcurl4", "libasio-dev"} - {c["name"] for c in sbom["components"]}) == [], (
+        "the SBOM has linked, loaded and compiled-in libraries"
+    )
     assert there("cat DEBIAN/conffiles") == "/etc/millrace/millrace.properties", "an upgrade keeps the configuration"
     assert there("ls lib/systemd/system").split() == ["millrace.service", "millrace@.service"], "the package has the units"
     assert r"\-\-partitions" in there("zcat usr/share/man/man1/millrace-topic.1.gz"), "the manual has the options"
     assert there("zcat usr/share/man/man1/* | groff -man -Tutf8 -ww -z 2>&1") == "", "groff accepts the manual"
-    assert (there(". usr/share/bash-completion/completions/millrace; "
-                 "COMP_WORDS=(millrace doc) COMP_CWORD=1; _millrace_complete; echo $COMPREPLY")) == "doctor", "bash completes a command"
+    assert (
+        there(
+            ". usr/share/bash-completion/completions/millrace; "
+            "COMP_WORDS=(millrace doc) COMP_CWORD=1; _millrace_complete; echo $COMPREPLY"
+        )
+    ) == "doctor", "bash completes a command"
 
 
 @pytest.mark.install

@@ -1,6 +1,5 @@
 """The package in a bare Debian 12, and docs/install.md on four machines that run systemd (containers, private network)."""
 
-
 import contextlib
 import json
 import os
@@ -38,7 +37,9 @@ def check_bare_root(work):
     inside("apt-get remove -y millrace")
     assert inside(f"tail -1 {CONFIG}") == "broker.rack=a", "upgrade and removal keep an edited configuration"
     inside("apt-get purge -y millrace")
-    assert inside("find /etc /usr /var/lib -path '*millrace*'").split() == ["/var/lib/millrace", "/var/lib/millrace/data"], "a purge leaves only the data"
+    assert inside("find /etc /usr /var/lib -path '*millrace*'").split() == ["/var/lib/millrace", "/var/lib/millrace/data"], (
+        "a purge leaves only the data"
+    )
 
 
 def prepare_system(work):
@@ -62,7 +63,10 @@ class Machine:
         self.nspawn = subprocess.Popen(
             f"echo $$ > {self.cgroup}/cgroup.procs; exec systemd-nspawn --quiet --boot --directory {work}/{name} --register=no "
             f"--keep-unit --link-journal=no --console=read-only --network-namespace-path=/run/netns/{name}",
-            shell=True, stdout=subprocess.DEVNULL, env={**os.environ, "SYSTEMD_LOG_LEVEL": "warning"})
+            shell=True,
+            stdout=subprocess.DEVNULL,
+            env={**os.environ, "SYSTEMD_LOG_LEVEL": "warning"},
+        )
 
     def wait_for_boot(self):
         if not eventually(lambda: self.run("systemctl is-active multi-user.target", check=False) == "active", 120, 0.5):
@@ -90,7 +94,7 @@ class Machine:
 
     def expect(self, what, name, text):
         found = eventually(lambda: text in self.show(name), 90, 0.5)
-        assert found, f'{self.name}: {what}: {self.show(name)}'
+        assert found, f"{self.name}: {what}: {self.show(name)}"
 
     def expect_serving(self, when):
         self.expect(f"serves {when}", "StatusText", "is the active controller")
@@ -112,11 +116,15 @@ class Orders:
     def write(self, when):
         self.tool(f"seq {self.count + 1} {self.count + 100} | millrace produce orders")
         self.count += 100
-        assert eventually(lambda: self.tool("millrace partition list --under-replicated --json") == "[]", 90, 0.5), f"all replicas are in sync {when}"
+        assert eventually(lambda: self.tool("millrace partition list --under-replicated --json") == "[]", 90, 0.5), (
+            f"all replicas are in sync {when}"
+        )
 
     def verify(self):
         read = self.tool("millrace consume orders --from beginning --exit-at-end").split()
-        assert sorted(read) == sorted(["hello", *map(str, range(1, self.count + 1))]), f"all {self.count + 1} records are there, once"
+        assert sorted(read) == sorted(["hello", *map(str, range(1, self.count + 1))]), (
+            f"all {self.count + 1} records are there, once"
+        )
 
 
 def check_one_broker(machine):
@@ -130,9 +138,14 @@ def check_one_broker(machine):
 
     machine.run(step("services"))
     assert_becomes(lambda: machine.run("millrace schema config", check=False), "BACKWARD", "the registry serves")
-    assert_becomes(lambda: "greetings" in machine.run("millrace sql -e 'SHOW TOPICS;'", check=False), True, "the SQL server serves")
+    assert_becomes(
+        lambda: "greetings" in machine.run("millrace sql -e 'SHOW TOPICS;'", check=False), True, "the SQL server serves"
+    )
     units = "millrace@registry millrace@rest millrace@sql"
-    assert sorted(machine.run(f"systemctl show --value -p MemoryMax,SubState {units}").split()) == [str(2 << 30)] * 3 + ["running"] * 3, "each service runs with a limit of memory"
+    assert (
+        sorted(machine.run(f"systemctl show --value -p MemoryMax,SubState {units}").split())
+        == [str(2 << 30)] * 3 + ["running"] * 3
+    ), "each service runs with a limit of memory"
     machine.run(f"sudo systemctl disable --now {units}")
 
     machine.run(f"""sudo install -d -o millrace /srv/millrace; echo log.dirs=/srv/millrace | sudo tee -a {CONFIG}
@@ -145,7 +158,9 @@ def check_one_broker(machine):
                     sudo -u millrace CREDENTIALS_DIRECTORY=/run/credentials/millrace.service millrace health""")
     machine.expect_serving("with another directory and a credential")
     machine.run(f"echo log.dirz=x | sudo tee -a {CONFIG}; ! sudo systemctl restart millrace")
-    assert (machine.show("SubState"), machine.show("ExecMainStatus")) == ("failed", "2"), "a wrong configuration is not tried again"
+    assert (machine.show("SubState"), machine.show("ExecMainStatus")) == ("failed", "2"), (
+        "a wrong configuration is not tried again"
+    )
     machine.run("sudo systemctl reset-failed millrace; sudo find /var/lib/millrace -mindepth 1 -delete")
 
 
@@ -159,7 +174,9 @@ def check_failures(three, orders):
     victim.add_drop_in("[Service]\nWatchdogSec=8s")
     victim.run("sudo systemctl restart millrace")
     with frozen_thread(victim.process_of("system.slice/millrace.service"), "loop"):
-        assert eventually(lambda: "Watchdog timeout" in victim.run("sudo journalctl -u millrace"), 60, 1), "the watchdog ends a broker with one stuck loop"
+        assert eventually(lambda: "Watchdog timeout" in victim.run("sudo journalctl -u millrace"), 60, 1), (
+            "the watchdog ends a broker with one stuck loop"
+        )
     victim.expect("systemd has restarted it", "NRestarts", "1")
     victim.expect_serving("after the watchdog")
     orders.write("after the watchdog")
@@ -170,9 +187,15 @@ def check_reload(three):
     for machine in three:
         process, serial = machine.show("MainPID"), machine.run("openssl x509 -noout -serial -in node.pem")
         machine.run(step("reload"))
-        assert_becomes(lambda: (
-            machine.show("MainPID"), machine.run("openssl s_client localhost:9092 | openssl x509 -noout -serial", check=False),
-            "reloaded the TLS settings" in machine.run("sudo journalctl -u millrace")), (process, serial, True), f"{machine.name}: the same process presents the new certificate")
+        assert_becomes(
+            lambda: (
+                machine.show("MainPID"),
+                machine.run("openssl s_client localhost:9092 | openssl x509 -noout -serial", check=False),
+                "reloaded the TLS settings" in machine.run("sudo journalctl -u millrace"),
+            ),
+            (process, serial, True),
+            f"{machine.name}: the same process presents the new certificate",
+        )
 
 
 def check_upgrade(three, orders):
@@ -180,9 +203,13 @@ def check_upgrade(three, orders):
     for machine in three:
         process = machine.show("MainPID")
         machine.run("rm -f *.deb; cp /new/*.deb .\n" + install)
-        assert machine.run(f"sudo readlink /proc/{process}/exe") == "/usr/bin/millrace (deleted)", f"{machine.name}: the package does not restart the broker"
+        assert machine.run(f"sudo readlink /proc/{process}/exe") == "/usr/bin/millrace (deleted)", (
+            f"{machine.name}: the package does not restart the broker"
+        )
         machine.run(restart)
-        assert eventually(lambda: "stopped cleanly" in machine.run(f"sudo journalctl _PID={process}")), f"{machine.name}: the old process stopped cleanly"
+        assert eventually(lambda: "stopped cleanly" in machine.run(f"sudo journalctl _PID={process}")), (
+            f"{machine.name}: the old process stopped cleanly"
+        )
         orders.write(f"after the upgrade of {machine.name}")
 
 
@@ -197,7 +224,9 @@ def check_cluster(three, fourth):
         machine.expect_serving("in the new cluster")
     first.run(step("use"))
     findings = json.loads(first.run("sudo -u millrace millrace doctor --json"))
-    assert [f for f in findings if f["level"] != "ok" and f["check"] not in ("limits", "clock", "disk")] == [], "the doctor is content with the running node"
+    assert [f for f in findings if f["level"] != "ok" and f["check"] not in ("limits", "clock", "disk")] == [], (
+        "the doctor is content with the running node"
+    )
     orders = Orders(first)
     check_failures(three, orders)
     check_reload(three)
@@ -219,7 +248,9 @@ def check_cluster(three, fourth):
 @pytest.mark.packages("run", "release", "containers")
 def test_the_package_under_systemd():
     with workspace("systemd-nspawn", "lintian", "dh") as work, contextlib.ExitStack() as running:
-        sh(f"scripts/dev/release --build {RELEASE} --out {work}/old; scripts/dev/release --build {RELEASE} --out {work}/new --suffix +1")
+        sh(
+            f"scripts/dev/release --build {RELEASE} --out {work}/old; scripts/dev/release --build {RELEASE} --out {work}/new --suffix +1"
+        )
         assert sh(f"lintian {work}/old/*.deb") == "", "lintian has no error and no warning"
         check_bare_root(work)
         prepare_system(work)
@@ -235,5 +266,3 @@ def test_the_package_under_systemd():
         # The tarball.
         machines[2].run("sudo dpkg --purge millrace; sudo rm -rf /var/lib/millrace /etc/millrace; sudo userdel millrace")
         assert machines[2].run(step("tarball") + step("one")).endswith("hello"), "a broker from the tarball serves"
-
-

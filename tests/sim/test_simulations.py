@@ -47,9 +47,13 @@ def test_a_seed_is_one_run_with_either_compiler(seed):
 
 
 @pytest.mark.long_simulations
-@pytest.mark.parametrize(("program", "count"), [
-    pytest.param(program, count // BLOCKS, id=program, marks=pytest.mark.builds(program))
-    for program, count in ((STORAGE, 100_000), (CLUSTER, 5_000), (STREAMS, 20_000))])
+@pytest.mark.parametrize(
+    ("program", "count"),
+    [
+        pytest.param(program, count // BLOCKS, id=program, marks=pytest.mark.builds(program))
+        for program, count in ((STORAGE, 100_000), (CLUSTER, 5_000), (STREAMS, 20_000))
+    ],
+)
 @pytest.mark.parametrize("block", range(BLOCKS))
 def test_many_seeds(program, count, block, seed):
     simulate(program, 10 * seed + block * count, count)

@@ -1,6 +1,4 @@
-"""The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its own.
-"""
-
+"""The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its own."""
 
 import json
 import pathlib
@@ -24,6 +22,7 @@ def section(heading):
     def register(function):
         SECTIONS[heading] = function
         return function
+
     return register
 
 
@@ -64,9 +63,11 @@ class Site(Cluster):
 
     def voters_now(self):
         """(leader, voters), as soon as a node says."""
+
         def ask():
             answers = [n.tries(n.quorum) for n in self.serving()]
             return next(((a[1], sorted(a[2])) for a in answers if a and a[0] == 0), None)
+
         return eventually(ask, PATIENCE, 0.1)
 
     def roles(self):
@@ -76,6 +77,7 @@ class Site(Cluster):
 
     def at_leader(self, topic, action):
         """Repeats `action(connection)` at the leader of partition 0 until it gives something."""
+
         def attempt():
             for asked in self.serving():
                 leader = self.nodes.get(asked.leaders(topic).get(0))
@@ -86,11 +88,14 @@ class Site(Cluster):
                 except (AttributeError, OSError, EOFError, RuntimeError):
                     pass
             return None
+
         return eventually(attempt, PATIENCE, 0.1)
 
     def write(self, topic="t", count=20, replicas=3):
         if topic not in self.written:
-            if not eventually(lambda: any(n.tries(lambda: n.create(topic, 1, replicas)) in (0, 36) for n in self.serving()), PATIENCE, 0.1):
+            if not eventually(
+                lambda: any(n.tries(lambda: n.create(topic, 1, replicas)) in (0, 36) for n in self.serving()), PATIENCE, 0.1
+            ):
                 raise RuntimeError(f"{topic} is not created")
         known = self.written.setdefault(topic, [])
         values = [f"{topic}-{len(known) + i}".encode() for i in range(count)]
@@ -100,19 +105,22 @@ class Site(Cluster):
 
     def has_all(self, when):
         for topic, values in self.written.items():
+
             def complete(c):
                 return set(values) <= {value for _, value in c.read_values(topic)}
+
             assert self.at_leader(topic, complete), f"{when}, {topic} has its {len(values)} acknowledged records"
 
     def in_sync(self, topic="t"):
         def full():
             views = [n.tries(lambda: n.metadata([topic])["topics"][topic][1]) for n in self.serving()]
             return all(view and len(view[0][4]) == len(view[0][3]) for view in views)
+
         return eventually(full, PATIENCE, 0.1)
 
     def replace(self, node):
         code, said, complaint = self.tool("cluster", "replace", str(node.number))
-        assert code == 0 and "new directory" in said, f'cluster replace {node.number}: {said + complaint}'
+        assert code == 0 and "new directory" in said, f"cluster replace {node.number}: {said + complaint}"
 
     def survives_loss_of(self, node):
         """The other two voters form a majority."""
@@ -122,14 +130,18 @@ class Site(Cluster):
         self.has_all(f"without node {node.number}")
 
     def says(self, node, text):
-        assert eventually(lambda: text in reason(node), PATIENCE, 0.1), f"/health of node {node.number} says '{text}': {reason(node)}"
+        assert eventually(lambda: text in reason(node), PATIENCE, 0.1), (
+            f"/health of node {node.number} says '{text}': {reason(node)}"
+        )
 
     def refuses(self, node, text, code=REFUSED):
         before = len(node.log())
         node.spawn()
         eventually(lambda: not node.runs or node.healthy(), PATIENCE, 0.1)
         said = node.log()[before:]
-        assert node.process.poll() == code and text in said, f"node {node.number} refuses to start: '{text}': exit code {node.process.poll()}: {said[-600:]}"
+        assert node.process.poll() == code and text in said, (
+            f"node {node.number} refuses to start: '{text}': exit code {node.process.poll()}: {said[-600:]}"
+        )
         node.kill()
 
     def stop(self):
@@ -147,7 +159,9 @@ def internal(node):
 
 
 def offline(*arguments):
-    done = subprocess.run([BINARY, *map(str, arguments)], env=OWN_ENVIRONMENT, capture_output=True, text=True, stdin=subprocess.DEVNULL)
+    done = subprocess.run(
+        [BINARY, *map(str, arguments)], env=OWN_ENVIRONMENT, capture_output=True, text=True, stdin=subprocess.DEVNULL
+    )
     return done.returncode, done.stdout + done.stderr
 
 
@@ -162,6 +176,7 @@ def put_aside(node):
     def back():
         shutil.rmtree(node.directory, ignore_errors=True)
         aside.rename(node.directory)
+
     return back
 
 
@@ -261,7 +276,9 @@ def test_lost_majority(site):
     site.up(broker)
     site.in_sync()
     site.in_sync("replicated")
-    assert "stop the node first" in offline("disk", "recover-quorum", one.directory, "--yes")[1], "a running node is not recovered"
+    assert "stop the node first" in offline("disk", "recover-quorum", one.directory, "--yes")[1], (
+        "a running node is not recovered"
+    )
     for node in two, three, one:
         node.kill()
     two.lose_disk()
@@ -274,9 +291,11 @@ def test_lost_majority(site):
     assert offline("disk", "recover-quorum", two.directory, "--yes")[0] != 0, "a node that lost its disk is not recovered"
     before = files_of(one.directory)
     code, said = offline("disk", "recover-quorum", one.directory)
-    assert code == 0 and "what may be lost" in said and files_of(one.directory) == before, f'without --yes the command says what may be lost, and changes nothing: {said}'
+    assert code == 0 and "what may be lost" in said and files_of(one.directory) == before, (
+        f"without --yes the command says what may be lost, and changes nothing: {said}"
+    )
     code, said = offline("disk", "recover-quorum", one.directory, "--yes")
-    assert code == 0 and "only voter" in said, f'with --yes node 1 becomes the only voter: {said}'
+    assert code == 0 and "only voter" in said, f"with --yes node 1 becomes the only voter: {said}"
     assert offline("disk", "recover-quorum", one.directory, "--yes")[0] == 0, "the command can be repeated"
     site.up(one)
     disk_of_three_returns()
@@ -353,7 +372,7 @@ def test_lost_metadata(site):
     for directory in first, second:
         shutil.rmtree(directory / kept.name, ignore_errors=True)
     code, said = offline("disk", "adopt", kept.rename(first / kept.name), f"--topic-id={topic_id}", "--yes")
-    assert code == 0, f'disk adopt: {said}'
+    assert code == 0, f"disk adopt: {said}"
     site.up()
     site.has_all("in the new cluster")
 
@@ -433,7 +452,9 @@ def test_duplicate(site):
         twin = site.extra(original.number, f"twin-of-{original.number}").spawn()
         site.says(twin, f"the other process with node.id {original.number}, at {internal(original)}")
     site.all[-2].kill()
-    assert not eventually(lambda: not serves_clients() or twin.healthy(), 7, 0.2), "the voter keeps its place for longer than a session"
+    assert not eventually(lambda: not serves_clients() or twin.healthy(), 7, 0.2), (
+        "the voter keeps its place for longer than a session"
+    )
     assert any("two processes have node.id" in n.log() for n in (leader, other)), "another node logs the duplicate"
 
     voter.pause()
@@ -441,7 +462,9 @@ def test_duplicate(site):
     voter.resume()
     assert eventually(serves_clients, PATIENCE, 0.2), "after a pause the voter gets its place back"
     voter.kill()
-    assert eventually(lambda: leader.metadata()["brokers"].get(voter.number) == twin.port, PATIENCE, 0.2), "without the voter the other process takes over"
+    assert eventually(lambda: leader.metadata()["brokers"].get(voter.number) == twin.port, PATIENCE, 0.2), (
+        "without the voter the other process takes over"
+    )
     site.up(voter)
     assert eventually(serves_clients, PATIENCE, 0.2), "after a restart the voter gets its place back"
     twin.kill()
@@ -460,7 +483,7 @@ def test_moved(site):
     site.up()
     site.down()
     for node in one, two, three:
-        node.internal, = free_ports(1)
+        (node.internal,) = free_ports(1)
         node.spawn()
     site.says(one, "controller.quorum.voters")
     site.down()
@@ -497,6 +520,7 @@ def test_foreign(site):
 @section("Everything was restarted")
 def test_restarted(site):
     """Only controller.quorum.bootstrap.servers is set: grown from one node, all named from the start, and a separate controller."""
+
     def bootstrap(*nodes):
         return ["controller.quorum.voters=", "controller.quorum.bootstrap.servers=" + ",".join(map(internal, nodes))]
 
@@ -509,7 +533,9 @@ def test_restarted(site):
     site.replace(three)
     site.write()
     # They are stored within half a second after the voters have changed. The file has its content twice.
-    assert eventually(lambda: any(f.read_bytes().count(b"127.0.0.1") == 2 * 3 for f in two.directory.glob("quorum-addresses")), PATIENCE), "node 2 stores the addresses of the voters"
+    assert eventually(
+        lambda: any(f.read_bytes().count(b"127.0.0.1") == 2 * 3 for f in two.directory.glob("quorum-addresses")), PATIENCE
+    ), "node 2 stores the addresses of the voters"
     site.down()
     two.spawn()
     site.says(two, f"needs 2 of the 3 voters: node 1 does not answer at {internal(one)}; node 3 does not answer")
@@ -530,7 +556,7 @@ def test_restarted(site):
     site.down(three)
     three.own = bootstrap(one, two, three)
     site.up()
-    assert site.voters_now()[1] == [1, 2, 3], f'three empty bootstrap servers become three voters: {site.voters_now()}'
+    assert site.voters_now()[1] == [1, 2, 3], f"three empty bootstrap servers become three voters: {site.voters_now()}"
 
     for node in one, two, three:
         node.lose_disk()
@@ -546,7 +572,10 @@ def test_restarted(site):
 
 @section("The nodes refuse each other")
 def test_super_users(site):
-    site.settings += ["authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true"]
+    site.settings += [
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "allow.everyone.if.no.acl.found=true",
+    ]
     site.refuses(site.nodes[1], "add User:ANONYMOUS to super.users", code=2)
     alone = site.extra(1, "alone")
     alone.own = ["controller.quorum.voters=", f"controller.quorum.bootstrap.servers=localhost:{alone.internal}"]
@@ -556,9 +585,3 @@ def test_super_users(site):
     site.up()
     site.write()
     site.has_all("with super.users")
-
-
-
-
-
-

@@ -1,6 +1,5 @@
 """Three nodes on loopback are one cluster: started in any order, asked anywhere, one of them killed, stopped, started again."""
 
-
 import json
 import pathlib
 import shutil
@@ -35,7 +34,9 @@ def test_three_combined_nodes(folder):
     three.spawn()
     health = eventually(lambda: three.tries(lambda: three.get("/health")))
     assert (health and health[0]) == 503, "a node that waits for the quorum is not healthy"
-    assert eventually(lambda: "quorum" in json.loads(three.get("/health")[1]).get("reason", "")), f'and says what it waits for: {health}'
+    assert eventually(lambda: "quorum" in json.loads(three.get("/health")[1]).get("reason", "")), (
+        f"and says what it waits for: {health}"
+    )
     began = time.monotonic()
     assert three.stop() == 0, "SIGTERM ends it"
     assert time.monotonic() - began < 2, "at once"
@@ -49,7 +50,9 @@ def test_three_combined_nodes(folder):
     for n in nodes.values():
         assert eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20), f"node {n.number} serves"
     for n in nodes.values():
-        assert eventually(lambda n=n: n.metadata()["brokers"] == {m.number: m.port for m in nodes.values()}), f'node {n.number} knows all three: {n.metadata()}'
+        assert eventually(lambda n=n: n.metadata()["brokers"] == {m.number: m.port for m in nodes.values()}), (
+            f"node {n.number} knows all three: {n.metadata()}"
+        )
     assert len({n.metadata()["cluster"] for n in nodes.values()}) == 1, "they are one cluster"
     for n in nodes.values():
         error, leader, members = n.quorum()
@@ -70,9 +73,8 @@ def test_three_combined_nodes(folder):
     assert three.create("too-many", 1, 4) == 38, "more replicas than brokers are refused"
 
     # Every node finds the same coordinator.
-    found = [eventually(lambda n=n: (lambda c: c if c[0] == 0 else None)(n.coordinator("a-group")), 15)
-             for n in nodes.values()]
-    assert len(set(found)) == 1 and found[0], f'the same: {found}'
+    found = [eventually(lambda n=n: (lambda c: c if c[0] == 0 else None)(n.coordinator("a-group")), 15) for n in nodes.values()]
+    assert len(set(found)) == 1 and found[0], f"the same: {found}"
 
     # The leader of the metadata log is killed.
     leader = nodes[one.quorum()[1]]
@@ -84,15 +86,23 @@ def test_three_combined_nodes(folder):
     for n in others:
         led = eventually(lambda n=n: all(p[1] in {m.number for m in others} for p in placed(n, "at-1") or [(0, -1)]))
         assert led, f"node {n.number} knows new leaders: {placed(n, 'at-1')}"
-        assert eventually(lambda n=n: all(leader.number in p[5] for p in placed(n, "at-1"))), f"and its replicas offline: {placed(n, 'at-1')}"
+        assert eventually(lambda n=n: all(leader.number in p[5] for p in placed(n, "at-1"))), (
+            f"and its replicas offline: {placed(n, 'at-1')}"
+        )
     leader.start()
     for n in nodes.values():
         assert eventually(lambda n=n: len(n.metadata()["brokers"]) == 3), f"node {n.number} has it back"
 
     # Writes that are refused are told of.
     def tool(*arguments):
-        return subprocess.run([BINARY, *arguments, "-b", f"127.0.0.1:{one.port}"], env=OWN_ENVIRONMENT, capture_output=True,
-                              text=True, timeout=60, stdin=subprocess.DEVNULL).stdout
+        return subprocess.run(
+            [BINARY, *arguments, "-b", f"127.0.0.1:{one.port}"],
+            env=OWN_ENVIRONMENT,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            stdin=subprocess.DEVNULL,
+        ).stdout
 
     def health(n):
         return json.loads(n.get("/health")[1])
@@ -108,20 +118,28 @@ def test_three_combined_nodes(folder):
     refusing = eventually(lambda: health(leader) if "strict" in health(leader).get("reason", "") else None, 10)
     assert refusing and refusing["status"] == "refusing_writes", "the leader's /health names the topic"
     assert leader.get("/health")[0] == 200, "and is healthy"
-    assert (eventually(
-        lambda: "topic strict: 1 of its partitions refuse acks=all, with 2 of 3 needed" in leader.log())), "so does its log"
-    assert eventually(lambda: "refuses acks=all: 2 in sync, 3 needed" in tool("topic", "describe", "strict")), "and topic describe"
+    assert eventually(lambda: "topic strict: 1 of its partitions refuse acks=all, with 2 of 3 needed" in leader.log()), (
+        "so does its log"
+    )
+    assert eventually(lambda: "refuses acks=all: 2 in sync, 3 needed" in tool("topic", "describe", "strict")), (
+        "and topic describe"
+    )
     # Other topics are refused, too, until the replicas of the last restart are back in sync.
     refused = "refusing acks=all (fewer in-sync replicas than min.insync.replicas): strict\n"
     assert eventually(lambda: refused in tool("cluster", "status"), 15, 0.5), f"and cluster status: {tool('cluster', 'status')}"
     with leader.connect() as c:
         assert c.produce("strict", batch([b"x"]))[0] == 19, "acks=all is refused"
-    for index, p in enumerate(eventually(lambda: (lambda s: s if s and all(p[1] not in (-1, gone.number) for p in s) else None)(
-            placed(one, "pair")), 10)):
+    for index, p in enumerate(
+        eventually(
+            lambda: (lambda s: s if s and all(p[1] not in (-1, gone.number) for p in s) else None)(placed(one, "pair")), 10
+        )
+    ):
         with nodes[p[1]].connect() as c:
-            assert_becomes(lambda: c.produce("pair", batch([b"x"]), index)[0], 0, f"with two replicas it is taken by one: {index}")
+            assert_becomes(
+                lambda: c.produce("pair", batch([b"x"]), index)[0], 0, f"with two replicas it is taken by one: {index}"
+            )
     gone.start()
-    assert eventually(lambda: health(leader) == {"status": "ok"}, 20), f'it is over when the third is back: {health(leader)}'
+    assert eventually(lambda: health(leader) == {"status": "ok"}, 20), f"it is over when the third is back: {health(leader)}"
     assert eventually(lambda: "topic strict takes writes again" in leader.log()), "and the log says so"
 
     # A node takes its leave.
@@ -131,8 +149,12 @@ def test_three_combined_nodes(folder):
     for n in rest:
         found = n.metadata()
         # Clients are still told its address for a while.
-        assert eventually(lambda n=n: all(leaving.number in p[5] for t in ("at-1", "at-2", "at-3") for p in placed(n, t))), f"node {n.number} has its replicas offline: {found['topics']}"
-        assert all(p[1] not in (-1, leaving.number) for t in ("at-1", "at-2", "at-3") for p in placed(n, t)), f"and knows other leaders: {found['topics']}"
+        assert eventually(lambda n=n: all(leaving.number in p[5] for t in ("at-1", "at-2", "at-3") for p in placed(n, t))), (
+            f"node {n.number} has its replicas offline: {found['topics']}"
+        )
+        assert all(p[1] not in (-1, leaving.number) for t in ("at-1", "at-2", "at-3") for p in placed(n, t)), (
+            f"and knows other leaders: {found['topics']}"
+        )
     leaving.start()
     assert eventually(lambda: len(leaving.metadata()["brokers"]) == 3), "it comes back"
 
@@ -150,7 +172,7 @@ def test_three_combined_nodes(folder):
     three.stop()
     code, said = stranger.run_to_end(15)
     assert code == 3, "an empty directory with another cluster id"
-    assert "cluster" in said, f'and why is said: {said[-500:]}'
+    assert "cluster" in said, f"and why is said: {said[-500:]}"
     three.start()
 
     # All stop.
@@ -160,7 +182,9 @@ def test_three_combined_nodes(folder):
         assert n.process.wait(20) == 0, f"node {n.number} stops"
     for n in nodes.values():
         n.spawn()
-    assert all(eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20) for n in nodes.values()), "and all come again"
+    assert all(eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20) for n in nodes.values()), (
+        "and all come again"
+    )
     assert eventually(lambda: placed(two, "at-3")), "with what there was"
 
 
@@ -176,13 +200,14 @@ def test_a_controller_and_two_brokers(folder):
     for n in nodes:
         assert eventually(lambda n=n: n.tries(lambda: n.get("/health")[0]) == 200, 20), f"node {n.number} serves"
     for n in brokers:
-        assert eventually(lambda n=n: sorted(n.metadata()["brokers"]) == [2, 3]), f'broker {n.number} knows both: {n.metadata()}'
+        assert eventually(lambda n=n: sorted(n.metadata()["brokers"]) == [2, 3]), f"broker {n.number} knows both: {n.metadata()}"
         assert n.quorum() == (0, 1, [1]), f"and describes the quorum at {n.number}"
         assert n.create(f"split-{n.number}", 2, 2) == 0, f"a topic is created at {n.number}"
     assert eventually(lambda: placed(brokers[0], "split-3")), "and seen at the other"
     brokers[0].kill()
-    assert (eventually(
-        lambda: all(p[1] == 3 for p in placed(brokers[1], "split-2") or [(0, -1)]), 6)), "the other leads all within the session's end"
+    assert eventually(lambda: all(p[1] == 3 for p in placed(brokers[1], "split-2") or [(0, -1)]), 6), (
+        "the other leads all within the session's end"
+    )
     brokers[0].start()
     assert controller.stop() == 0, "the controller stops"
     controller.spawn()
@@ -198,8 +223,14 @@ def test_a_cluster_grown_from_one_node(folder):
     serves = lambda n: eventually(lambda: n.tries(lambda: n.get("/health")[0]) == 200, 20)  # noqa: E731
 
     def replace(n, through):
-        done = subprocess.run([BINARY, "cluster", "replace", str(n), "--timeout", "30", "-b", f"127.0.0.1:{through.port}"],
-                              env=OWN_ENVIRONMENT, capture_output=True, text=True, timeout=60, stdin=subprocess.DEVNULL)
+        done = subprocess.run(
+            [BINARY, "cluster", "replace", str(n), "--timeout", "30", "-b", f"127.0.0.1:{through.port}"],
+            env=OWN_ENVIRONMENT,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            stdin=subprocess.DEVNULL,
+        )
         return done.returncode, done.stderr
 
     # A single node, whose word on its quorum rots.
@@ -227,7 +258,7 @@ def test_a_cluster_grown_from_one_node(folder):
     pathlib.Path(one.directory, "quorum-addresses").unlink(missing_ok=True)
     code, said = one.run_to_end(15)
     assert code not in (0, "still running"), "knowing nobody, it does not start"
-    assert "controller.quorum.bootstrap.servers" in said, f'and says what it needs: {said[-500:]}'
+    assert "controller.quorum.bootstrap.servers" in said, f"and says what it needs: {said[-500:]}"
     one.spawn(more=[f"controller.quorum.bootstrap.servers=127.0.0.1:{ports[1]}"])
     assert serves(one), "with a name it serves"
     assert replace(1, two) == (0, ""), "and gets its vote back"
@@ -256,16 +287,18 @@ def test_a_cluster_grown_from_one_node(folder):
     assert not placed(one, "fourth"), "it does not know their topics"
 
 
-
-
 def test_a_quorum_shrunk_to_one_node(folder):
     ports = free_ports(2)
     one, two = Grown(folder, 1, ports[0]), Grown(folder, 2, ports[1], ports[0])
     serves = lambda n: eventually(lambda: n.tries(lambda: n.get("/health")[0]) == 200, 20)  # noqa: E731
 
     def cluster(*arguments):
-        return subprocess.Popen([BINARY, "cluster", *arguments, "--timeout", "30", "-b", f"127.0.0.1:{one.port}"],
-                                env=OWN_ENVIRONMENT, stdout=subprocess.DEVNULL, stdin=subprocess.DEVNULL)
+        return subprocess.Popen(
+            [BINARY, "cluster", *arguments, "--timeout", "30", "-b", f"127.0.0.1:{one.port}"],
+            env=OWN_ENVIRONMENT,
+            stdout=subprocess.DEVNULL,
+            stdin=subprocess.DEVNULL,
+        )
 
     # Of two voters one is left, and its word on the quorum rots.
     one.spawn()
@@ -274,7 +307,7 @@ def test_a_quorum_shrunk_to_one_node(folder):
     assert cluster("replace", "2").wait(60) == 0, "the second gets a vote"
     time.sleep(1.5)  # it is written down within a second
     leaving = cluster("decommission", "2")
-    assert eventually(lambda: one.quorum()[2] == [1], 20), f'and gives it back: {one.quorum()}'
+    assert eventually(lambda: one.quorum()[2] == [1], 20), f"and gives it back: {one.quorum()}"
     assert two.stop() == 0, "it stops"
     assert leaving.wait(60) == 0, "and has left"
     time.sleep(1.5)
@@ -283,5 +316,3 @@ def test_a_quorum_shrunk_to_one_node(folder):
     one.spawn()
     assert serves(one), "it starts"
     assert eventually(lambda: one.tries(lambda: one.create("again", 1, 1)) == 0, 15) is True, "and leads"
-
-

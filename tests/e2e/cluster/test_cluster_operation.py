@@ -5,7 +5,6 @@ leaders elected, a broker added, the load spread, brokers drained, decommissione
 - the tool's exit codes say what has happened.
 """
 
-
 import contextlib
 import json
 import random
@@ -31,15 +30,22 @@ class Operated(Cluster):
         return super().placed(topic)
 
     def settled(self):
-        return all(found and all(len(isr) == len(replicas) for _, replicas, isr in found.values())
-                   for found in (self.placed(TOPIC), self.placed("others")))
+        return all(
+            found and all(len(isr) == len(replicas) for _, replicas, isr in found.values())
+            for found in (self.placed(TOPIC), self.placed("others"))
+        )
 
 
 def decommission(cluster, number, seconds=60):
     """(exit code, what it said): the node is stopped when the tool asks for it."""
-    tool = subprocess.Popen(cluster.command("cluster", "decommission", str(number), "--timeout", str(seconds)),
-                            env=OWN_ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                            stdin=subprocess.DEVNULL)
+    tool = subprocess.Popen(
+        cluster.command("cluster", "decommission", str(number), "--timeout", str(seconds)),
+        env=OWN_ENVIRONMENT,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        stdin=subprocess.DEVNULL,
+    )
     said = ""
     for line in tool.stderr:
         said += line
@@ -66,12 +72,15 @@ def is_even(cluster):
 def operate(cluster):
     # Status.
     found = cluster.status()
-    assert [(n["node"], n["state"], n["roles"]) for n in found["nodes"]] == [(n, "alive", "broker,controller") for n in (1, 2, 3)], "all nodes are alive"
+    assert [(n["node"], n["state"], n["roles"]) for n in found["nodes"]] == [
+        (n, "alive", "broker,controller") for n in (1, 2, 3)
+    ], "all nodes are alive"
     assert sorted(r["node"] for r in found["quorum"]["replicas"] if r["part"] != "observer") == [1, 2, 3], "all vote"
-    assert ([found["partitions"][k] for k in (
-        "under_replicated", "under_min_isr", "leaderless", "offline", "damaged_replicas")]) == [0, 0, 0, 0, []], "nothing is amiss"
+    assert (
+        [found["partitions"][k] for k in ("under_replicated", "under_min_isr", "leaderless", "offline", "damaged_replicas")]
+    ) == [0, 0, 0, 0, []], "nothing is amiss"
     code, said, _ = cluster.tool("cluster", "status")
-    assert code == 0 and "metadata quorum" in said, f'and as text: {said}'
+    assert code == 0 and "metadata quorum" in said, f"and as text: {said}"
 
     # Too few brokers for a drain.
     code, _, why = cluster.tool("cluster", "drain", "3")
@@ -95,32 +104,38 @@ def operate(cluster):
     # A broker is killed and comes back.
     cluster.nodes[3].kill()
     others = eventually(lambda: all(p[0] in (1, 2) for p in cluster.placed().values() or [(0,)]), 10)
-    assert others, f'others lead: {cluster.placed()}'
+    assert others, f"others lead: {cluster.placed()}"
     code, _, why = cluster.tool("partition", "elect", f"{TOPIC}:0")
     assert code == REFUSED, "the preferred replica cannot be elected"
-    assert_becomes(lambda: [n["state"] for n in cluster.status()["nodes"]], ["alive", "alive", "fenced"], "the status knows it is fenced")
+    assert_becomes(
+        lambda: [n["state"] for n in cluster.status()["nodes"]], ["alive", "alive", "fenced"], "the status knows it is fenced"
+    )
     assert eventually(lambda: cluster.status()["partitions"]["under_replicated"] >= PARTITIONS), "and what lacks a replica"
     cluster.nodes[3].start()
     assert eventually(cluster.settled, 30), "it is in sync again"
     assert cluster.tool("partition", "elect")[0] == OK, "now it can be elected"
-    assert eventually(lambda: all(p[0] == 3 for p in cluster.placed().values())), f'and leads: {cluster.placed()}'
+    assert eventually(lambda: all(p[0] == 3 for p in cluster.placed().values())), f"and leads: {cluster.placed()}"
 
     # A fourth broker.
     assert cluster.add(4), "it joins"
-    assert_becomes(lambda: [(n["roles"], n["state"]) for n in cluster.status()["nodes"] if n["node"] == 4], [("broker", "alive")], "as a broker that follows the metadata log")
+    assert_becomes(
+        lambda: [(n["roles"], n["state"]) for n in cluster.status()["nodes"] if n["node"] == 4],
+        [("broker", "alive")],
+        "as a broker that follows the metadata log",
+    )
     found = cluster.status()
     assert [r["node"] for r in found["quorum"]["replicas"] if r["part"] == "observer"] == [4], "and observes"
     before = cluster.placed()
     code, said, _ = cluster.tool("cluster", "rebalance", "--dry-run", "--json")
     plan = json.loads(said)
-    assert code == OK and plan["copies"] > 0, f'a plan: {said}'
+    assert code == OK and plan["copies"] > 0, f"a plan: {said}"
     assert cluster.placed() == before, "that has changed nothing"
     assert json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1]) == plan, "and is the same again"
     code, said, why = cluster.tool("cluster", "rebalance")
     assert code == OK, "rebalanced"
-    assert eventually(lambda: is_even(cluster)), f'replicas and preferred leaders differ by one at most: {load(cluster)}'
+    assert eventually(lambda: is_even(cluster)), f"replicas and preferred leaders differ by one at most: {load(cluster)}"
     leaders = lambda: cluster.status()["partitions"]["led_by_others_than_preferred"]  # noqa: E731
-    assert eventually(lambda: leaders() == 0, 10), f'which lead: {leaders()}'
+    assert eventually(lambda: leaders() == 0, 10), f"which lead: {leaders()}"
     assert json.loads(cluster.tool("cluster", "rebalance", "--dry-run", "--json")[1])["moves"] == [], "nothing more to do"
 
     # A move is cancelled.
@@ -131,14 +146,18 @@ def operate(cluster):
     assert code == UNFINISHED, "a move to a broker that hangs is not finished in time"
     assert "have started continue" in why, "which is said"
     moving = cluster.asked("partition", "list", "--reassigning")
-    assert [(m["topic"], m["partition"], m["adding"], m["removing"]) for m in moving] == [(TOPIC, partition, [4], [replicas[2]])], "it is under way"
+    assert [(m["topic"], m["partition"], m["adding"], m["removing"]) for m in moving] == [
+        (TOPIC, partition, [4], [replicas[2]])
+    ], "it is under way"
     code, _, why = cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")
     assert (code, why) == (OK, ""), "cancelled"
     assert cluster.asked("partition", "list", "--reassigning") == [], "nothing moves"
     assert_becomes(lambda: cluster.placed()[partition][1], replicas, "the replicas are where they were")
-    assert cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")[0] == REFUSED, "what does not move cannot be cancelled"
+    assert cluster.tool("partition", "reassign", "--cancel", f"{TOPIC}:{partition}")[0] == REFUSED, (
+        "what does not move cannot be cancelled"
+    )
     cluster.nodes[4].resume()
-    assert eventually(cluster.settled, 30), f'all replicas are in sync again: {cluster.placed()}'
+    assert eventually(cluster.settled, 30), f"all replicas are in sync again: {cluster.placed()}"
 
     # A throttled move.
     assert cluster.nodes[1].create("heavy", 1, 2) == 0, "a topic"
@@ -153,49 +172,51 @@ def operate(cluster):
     code, _, why = cluster.tool("partition", "reassign", "heavy:0=" + ",".join(map(str, target)), "--throttle", "1000000")
     took = time.monotonic() - began
     assert (code, why) == (OK, ""), "moved"
-    assert 3 < took < 20, f'at a megabyte a second: {took:.1f} s'
+    assert 3 < took < 20, f"at a megabyte a second: {took:.1f} s"
     left = [r for r in cluster.asked("config", "get", "--topic", "heavy") if "throttled" in r["key"]]
     left += [r for n in target for r in cluster.asked("config", "get", "--broker", str(n)) if "throttled" in r["key"]]
     assert left == [], "the throttle is lifted"
     began = time.monotonic()
     code, _, why = cluster.tool("partition", "reassign", "heavy:0=" + ",".join(map(str, at)))
-    assert code == OK and time.monotonic() - began < took, f'without one it is faster: {why} {time.monotonic() - began:.1f} s'
+    assert code == OK and time.monotonic() - began < took, f"without one it is faster: {why} {time.monotonic() - began:.1f} s"
 
     # A broker is drained.
     code, said, why = cluster.tool("cluster", "drain", "3", "--json")
     assert (code, why) == (OK, ""), "drained"
-    assert json.loads(said)["partitions_moved"] > 0, f'partitions were moved: {said}'
+    assert json.loads(said)["partitions_moved"] > 0, f"partitions were moved: {said}"
     assert_becomes(lambda: load(cluster)[3], (0, 0), "nothing is there")
     assert json.loads(cluster.tool("cluster", "drain", "3", "--json")[1])["partitions_moved"] == 0, "again: nothing to do"
     assert cluster.tool("cluster", "rebalance")[0] == OK, "the load is spread again"
-    assert eventually(lambda: is_even(cluster)), f'evenly: {load(cluster)}'
+    assert eventually(lambda: is_even(cluster)), f"evenly: {load(cluster)}"
 
     # A broker is decommissioned.
     code, said = decommission(cluster, 4)
     assert code == OK, "decommissioned"
     assert_becomes(lambda: [n["node"] for n in cluster.status()["nodes"]], [1, 2, 3], "it is forgotten")
-    assert eventually(cluster.settled, 20), f'all replicas are in sync: {cluster.placed()}'
+    assert eventually(cluster.settled, 20), f"all replicas are in sync: {cluster.placed()}"
 
     # A voter has lost its disk.
     lost = next(n for n in (1, 2, 3) if n != cluster.status()["controller_id"])
     node = cluster.nodes[lost]
     votes = {r["node"]: r["directory"] for r in cluster.status()["quorum"]["replicas"]}
-    assert json.loads(cluster.tool("cluster", "replace", str(lost), "--json")[1])["replaced"] is False, "there is nothing to replace yet"
+    assert json.loads(cluster.tool("cluster", "replace", str(lost), "--json")[1])["replaced"] is False, (
+        "there is nothing to replace yet"
+    )
     node.lose_disk()
     node.spawn()
     assert eventually(node.healthy, 30), "it serves with an empty directory"
     code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
     assert (code, why) == (OK, ""), "replaced"
     now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
-    assert now.get(lost, ("",))[0] in ("voter", "leader"), f'it votes: {now}'
-    assert now[lost][1] != votes[lost], f'with another directory: {(now, votes)}'
-    assert eventually(cluster.settled, 40), f'its replicas are in sync again: {cluster.placed()}'
+    assert now.get(lost, ("",))[0] in ("voter", "leader"), f"it votes: {now}"
+    assert now[lost][1] != votes[lost], f"with another directory: {(now, votes)}"
+    assert eventually(cluster.settled, 40), f"its replicas are in sync again: {cluster.placed()}"
     other = cluster.nodes[next(n for n in (1, 2, 3) if n not in (lost, cluster.status()["controller_id"]))]
     other.kill()
     assert eventually(lambda: node.tries(lambda: node.create("with-two", 1, 2)) == 0, 10), "the quorum does without another voter"
     other.start()
     followers = lambda: [r["node"] for r in cluster.status()["quorum"]["replicas"] if r["part"] == "observer"]  # noqa: E731
-    assert eventually(lambda: followers() == [], 20), f'who was decommissioned follows no more: {followers()}'
+    assert eventually(lambda: followers() == [], 20), f"who was decommissioned follows no more: {followers()}"
     node.stop()
     node.start()
     assert eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30), "the vote survives a restart"
@@ -221,8 +242,8 @@ def operate(cluster):
     code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "30")
     assert (code, why, json.loads(said or "{}").get("replaced")) == (OK, "", True), "it can be given its vote back"
     now = {r["node"]: (r["part"], r["directory"]) for r in cluster.status()["quorum"]["replicas"]}
-    assert now.get(lost, ("",))[0] in ("voter", "leader"), f'it votes: {now}'
-    assert now[lost][1] != votes[lost], f'not as who it was: {(now, votes)}'
+    assert now.get(lost, ("",))[0] in ("voter", "leader"), f"it votes: {now}"
+    assert now[lost][1] != votes[lost], f"not as who it was: {(now, votes)}"
     node.stop()
     node.start()
     assert eventually(lambda: len(cluster.placed()) == PARTITIONS and cluster.settled(), 30), "the vote survives a restart"
@@ -233,13 +254,15 @@ def retire_controller(cluster):
     assert cluster.add(5), "a fifth broker joins"
     code, said = decommission(cluster, cluster.status()["controller_id"])
     assert code == OK, "decommissioned"
-    assert said.find(", no longer a voter") > 0, f'the others vote: {said}'
+    assert said.find(", no longer a voter") > 0, f"the others vote: {said}"
     # Who only follows has to find the new leader.
     following = lambda: {r["node"]: r["directory"] is not None for r in cluster.status()["quorum"]["replicas"]}.get(5)  # noqa: E731
     assert eventually(following, 15), f"who follows has found the new leader: {cluster.status()['quorum']}"
-    assert eventually(lambda: {n["node"]: n["state"] for n in cluster.status()["nodes"]}.get(5) == "alive", 10) is True, "and lives"
+    assert eventually(lambda: {n["node"]: n["state"] for n in cluster.status()["nodes"]}.get(5) == "alive", 10) is True, (
+        "and lives"
+    )
     assert sum(r["part"] != "observer" for r in cluster.status()["quorum"]["replicas"]) == 2, "two voters are left"
-    assert eventually(cluster.settled, 20), f'all replicas are in sync: {cluster.placed()}'
+    assert eventually(cluster.settled, 20), f"all replicas are in sync: {cluster.placed()}"
 
 
 def by_chance(cluster, operations, seed):
@@ -278,10 +301,10 @@ def by_chance(cluster, operations, seed):
         took = time.monotonic() - began
         longest = max(longest, took)
         done[what] = done.get(what, 0) + 1
-        assert good, f'{number + 1}: {what} ({took:.1f} s): seed {seed}: {why}'
+        assert good, f"{number + 1}: {what} ({took:.1f} s): seed {seed}: {why}"
         time.sleep(dice.random())
     print(f"# {done}, the longest took {longest:.1f} s", flush=True)
-    assert eventually(cluster.settled, 30), f'all replicas are in sync: {cluster.placed()}'
+    assert eventually(cluster.settled, 30), f"all replicas are in sync: {cluster.placed()}"
 
 
 @contextlib.contextmanager

@@ -7,7 +7,6 @@ must work without it.
   pause     it accepts connections and answers nothing
 """
 
-
 import json
 import subprocess
 import time
@@ -37,13 +36,21 @@ class Scenario:
     def __init__(self, dev, name, speed):
         self.dev, self.name, self.speed = dev, name, speed
         self.first, self.second = dev.servers.split(",")[0], Asked(dev.port + 1)
-        self.registry, self.proxy, self.sql = Http(dev.told["schema registry"]), Http(dev.told["REST proxy"]), Sql(dev.told["SQL server"])
+        self.registry, self.proxy, self.sql = (
+            Http(dev.told["schema registry"]),
+            Http(dev.told["REST proxy"]),
+            Sql(dev.told["SQL server"]),
+        )
         self.admin = Http(dev.metrics[0].removesuffix("/metrics"))
 
     def create(self, topic, replicas, configs=()):
         """`replicas`: a list for each partition."""
         placed = array([i32(p) + array([i32(n) for n in nodes]) for p, nodes in enumerate(replicas)])
-        body = array([text(topic) + i32(-1) + i16(-1) + placed + array([text(k) + text(v) for k, v in configs])]) + i32(20_000) + i8(0)
+        body = (
+            array([text(topic) + i32(-1) + i16(-1) + placed + array([text(k) + text(v) for k, v in configs])])
+            + i32(20_000)
+            + i8(0)
+        )
         with self.second.connect(30) as c:
             r = c.request(CREATE_TOPICS, 2, body)
         r.i32()
@@ -60,8 +67,12 @@ class Scenario:
         return [node["state"] for node in nodes] == ["fenced", "alive", "alive"]
 
     def post_record(self):
-        status, answer = self.proxy.post("/topics/t", {"records": [{"value": 2, "partition": 0}]}, timeout=PATIENCE_SECONDS,
-                                         headers={"Content-Type": "application/vnd.kafka.json.v2+json"})
+        status, answer = self.proxy.post(
+            "/topics/t",
+            {"records": [{"value": 2, "partition": 0}]},
+            timeout=PATIENCE_SECONDS,
+            headers={"Content-Type": "application/vnd.kafka.json.v2+json"},
+        )
         return status == 200 and answer["offsets"][0]["error_code"] is None
 
     def register(self, name):
@@ -90,19 +101,28 @@ class Scenario:
 
     def jobs(self):
         """Name -> a function that gives something true. Only our own clients have a time limit."""
-        own = {"produce": self.produce, "cluster status": self.status,
-               "consume": lambda: "2" in self.millrace("consume", "t", "--from", "beginning", "--exit-at-end").split(),
-               "topic create": lambda: self.millrace("topic", "create", "later", "-r", 2) is not None,
-               "cluster features": lambda: "millrace.version" in self.millrace("cluster", "features"),
-               "REST proxy": self.post_record, "registry": lambda: self.register("after"), "SQL pull query": self.pull}
+        own = {
+            "produce": self.produce,
+            "cluster status": self.status,
+            "consume": lambda: "2" in self.millrace("consume", "t", "--from", "beginning", "--exit-at-end").split(),
+            "topic create": lambda: self.millrace("topic", "create", "later", "-r", 2) is not None,
+            "cluster features": lambda: "millrace.version" in self.millrace("cluster", "features"),
+            "REST proxy": self.post_record,
+            "registry": lambda: self.register("after"),
+            "SQL pull query": self.pull,
+        }
         if self.name == "pause":
             return own, {}
-        own |= {"produce with only its address": lambda: self.produce(self.first),
-                "cluster status with only its address": lambda: self.status(self.first)}
-        return own, {"kcat produces": lambda: self.kcat("-P", "-t", "t", "-p", 0) == "",
-                     "kcat produces with idempotence": lambda: self.kcat("-P", "-t", "t", "-p", 0, "-X", "enable.idempotence=true") == "",
-                     "kcat consumes": lambda: "2" in self.kcat("-C", "-t", "t", "-p", 0, "-e").split(),
-                     "kcat consumes in a group": lambda: self.kcat("-G", "g", "-o", "beginning", "-c", 1, "t") != ""}
+        own |= {
+            "produce with only its address": lambda: self.produce(self.first),
+            "cluster status with only its address": lambda: self.status(self.first),
+        }
+        return own, {
+            "kcat produces": lambda: self.kcat("-P", "-t", "t", "-p", 0) == "",
+            "kcat produces with idempotence": lambda: self.kcat("-P", "-t", "t", "-p", 0, "-X", "enable.idempotence=true") == "",
+            "kcat consumes": lambda: "2" in self.kcat("-C", "-t", "t", "-p", 0, "-e").split(),
+            "kcat consumes in a group": lambda: self.kcat("-G", "g", "-o", "beginning", "-c", 1, "t") != "",
+        }
 
     def attempt(self, what, job, limited=False):
         began = time.monotonic()
@@ -114,10 +134,13 @@ class Scenario:
         self.prepare()
         fault, repair = ("pause", "resume") if self.name == "pause" else ("isolate", "heal")
         assert self.dev.run(fault, "1")[0] == 0, f"{self.name}: dev {fault} 1"
-        assert (eventually(
-            lambda: all(self.second.leaders(topic).get(0) in (2, 3) for topic in ("t", "_schemas")), 60, 0.05)), f"{self.name}: other brokers lead"
+        assert eventually(lambda: all(self.second.leaders(topic).get(0) in (2, 3) for topic in ("t", "_schemas")), 60, 0.05), (
+            f"{self.name}: other brokers lead"
+        )
         if fault == "isolate":
-            assert_becomes(self.health, (200 if self.name == "alone" else 503, "no_controller"), f"{self.name}: /health", seconds=15)
+            assert_becomes(
+                self.health, (200 if self.name == "alone" else 503, "no_controller"), f"{self.name}: /health", seconds=15
+            )
         own, others = self.jobs()
         with ThreadPoolExecutor(1 if self.speed else len(own)) as pool:
             attempts = [pool.submit(self.attempt, what, job, self.speed and what in own) for what, job in (own | others).items()]
@@ -127,7 +150,13 @@ class Scenario:
         assert_becomes(self.health, (200, "ok"), f"{self.name}: /health afterwards")
 
 
-@pytest.mark.parametrize("speed", [pytest.param(False, id="all_at_once", marks=pytest.mark.faults), pytest.param(True, id="timed", marks=[pytest.mark.speed, pytest.mark.alone])])
+@pytest.mark.parametrize(
+    "speed",
+    [
+        pytest.param(False, id="all_at_once", marks=pytest.mark.faults),
+        pytest.param(True, id="timed", marks=[pytest.mark.speed, pytest.mark.alone]),
+    ],
+)
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_clients_leave_the_broker(folder, name, speed):
     """With `speed`, one client works at a time, and ours may take MOVE_SECONDS_MAX."""

@@ -14,7 +14,6 @@ Each broker gets a network namespace of its own where that is allowed (root, uns
 namespaces and is skipped, loudly, without. Correctness fails the run; speed is printed, and judged only in the group `speed`.
 """
 
-
 import dataclasses
 import random
 import threading
@@ -38,22 +37,20 @@ class Size:
     speed: bool = False
 
 
-every_size = pytest.mark.parametrize("size", [
-    pytest.param(Size(kills=2, rounds=1, pause=6, cut=4, calm=2), id="short", marks=pytest.mark.faults),
-    pytest.param(Size(), id="long", marks=pytest.mark.long_cluster),
-    pytest.param(Size(speed=True), id="timed", marks=[pytest.mark.speed, pytest.mark.alone])])
+every_size = pytest.mark.parametrize(
+    "size",
+    [
+        pytest.param(Size(kills=2, rounds=1, pause=6, cut=4, calm=2), id="short", marks=pytest.mark.faults),
+        pytest.param(Size(), id="long", marks=pytest.mark.long_cluster),
+        pytest.param(Size(speed=True), id="timed", marks=[pytest.mark.speed, pytest.mark.alone]),
+    ],
+)
 pytestmark = [pytest.mark.timeout(900), pytest.mark.usefixtures("seed")]
 
 
 @pytest.fixture
 def network(separate_hosts):
     return separate_hosts
-
-
-
-
-
-
 
 
 @pytest.mark.long_cluster
@@ -75,6 +72,7 @@ def test_kills(cluster):
         print(f"# kills: {kills} kills", flush=True)
         s.settle("after the last kill")
 
+
 @every_size
 def test_gaps(cluster, size):
     with Scene(cluster, "gaps", pause=0.005) as s:
@@ -93,13 +91,17 @@ def test_gaps(cluster, size):
             gap = s.gap(led, at) if led else s.gap(range(s.partitions), at)
             (both if victim == controller else plain).append(gap)
             when = time.strftime("%H:%M:%S", time.localtime(wall)) + f".{int(wall * 1000) % 1000:03}"
-            print(f"# gaps: {when} broker {victim}{' (leads the metadata)' if victim == controller else ''} killed, "
-                  f"partitions {led}: {gap:.3f} s; {load()}", flush=True)
+            print(
+                f"# gaps: {when} broker {victim}{' (leads the metadata)' if victim == controller else ''} killed, "
+                f"partitions {led}: {gap:.3f} s; {load()}",
+                flush=True,
+            )
             cluster.nodes[victim].spawn()
         s.settle("after the last kill")
         figures("gap after SIGKILL", plain, 0.7, 1.0, size.speed)
         figures("gap after SIGKILL of the metadata's leader", both, 0.7, 1.0, size.speed)
         figures("gap after SIGKILL, all", plain + both, 0.7, 1.0, size.speed)
+
 
 @every_size
 def test_controller(cluster, size):
@@ -114,7 +116,9 @@ def test_controller(cluster, size):
             cluster.nodes[victim].kill()
             living = next(n for n in cluster.nodes.values() if n.runs)
             name = f"made-{i}-{time.time_ns()}"
-            made = eventually(lambda: living.tries(lambda: living.create(name, 1)) in (0, 36), 20, 0.01)  # 36: it is there already
+            made = eventually(
+                lambda: living.tries(lambda: living.create(name, 1)) in (0, 36), 20, 0.01
+            )  # 36: it is there already
             created.append(time.monotonic() - at)
             assert made, f"controller: topics can be created again, round {i}"
             # librdkafka's AdminClient keeps to the controller that it knew until its next look at the metadata, which it has
@@ -134,6 +138,7 @@ def test_controller(cluster, size):
         figures("metadata writes after the death of the metadata's leader", created, None, 3.0, size.speed)
         figures("the same through librdkafka's AdminClient, which waits by itself", by_admin)
         figures("gap of partitions that others lead", others, None, 1.0, size.speed)
+
 
 @every_size
 def test_pause(cluster, size):
@@ -164,13 +169,14 @@ def test_pause(cluster, size):
                 t.join()
             answers.append(time.monotonic() - resumed)
             assert lonely.taken == 0, "pause: the zombie acknowledges nothing"
-            assert late == 6 and set(lonely.refused) <= {6, 7}, f'pause: it answers that it leads no more: {lonely.refused}'
+            assert late == 6 and set(lonely.refused) <= {6, 7}, f"pause: it answers that it leads no more: {lonely.refused}"
             # What writers had sent to it comes back to them only now.
             eventually(lambda: all(any(t > resumed for t in w.answered[p][-1:]) for w in s.writers for p in led), 30, 0.05)
             gaps.append(s.gap(led, at, size.pause))
             s.settle("after the pause")
         figures("gap when the leader is paused", gaps, None, 5.0, size.speed)
         figures("until the leader that goes on has answered what waited", answers, None, 2.0, size.speed)
+
 
 @every_size
 def test_cut(cluster, size):
@@ -185,7 +191,10 @@ def test_cut(cluster, size):
             leader = controller if random.random() < 0.5 and s.led_by(controller) else cluster.leader(s.topic)
             led = s.led_by(leader)
             rest = [n for n in cluster.nodes if n != leader]
-            print(f"# cut {way}: broker {leader}{' (leads the metadata)' if leader == controller else ''}, partitions {led}", flush=True)
+            print(
+                f"# cut {way}: broker {leader}{' (leads the metadata)' if leader == controller else ''}, partitions {led}",
+                flush=True,
+            )
             at = time.monotonic()
             if way != "in":
                 cluster.cut([leader], rest, back=way == "both")
@@ -198,6 +207,7 @@ def test_cut(cluster, size):
             def knock():
                 while not ending.is_set():
                     lonely.send(2)
+
             knocking = [threading.Thread(target=knock) for _ in range(2)]
             for t in knocking:
                 t.start()
@@ -206,6 +216,7 @@ def test_cut(cluster, size):
             def new_leader():
                 found = one.leaders(s.topic)
                 return found and all(found.get(p, -1) not in (-1, leader) for p in led)
+
             assert eventually(new_leader, 20, 0.1), f"cut {way}: the majority elects others"
             # Clients reach it still: it sends them away as soon as it cannot know any more that it leads.
             lone = cluster.nodes[leader]
@@ -213,6 +224,7 @@ def test_cut(cluster, size):
             def aside():
                 found = lone.tries(lambda: lone.metadata([s.topic]))
                 return found and leader not in found["brokers"] and all(found["topics"][s.topic][1][p][1] == -1 for p in led)
+
             assert eventually(aside, 10, 0.1), f"cut {way}: it does not name itself to clients"
             stepped_down.append(time.monotonic() - at)
             assert lonely.send(2, acks=1) == 6, f"cut {way}: it refuses acks=1, too"
@@ -231,6 +243,7 @@ def test_cut(cluster, size):
         figures("gap when the leader is cut off", gaps, None, 5.0, size.speed)
         figures("until the leader that is cut off steps down", stepped_down, None, 7.0, size.speed)
         figures("in sync again after healing", joined, None, 15.0, size.speed)
+
 
 @every_size
 def test_term(cluster, size):
@@ -254,6 +267,7 @@ def test_term(cluster, size):
         s.settle("at the end")
         figures("gap after SIGTERM", gaps, None, 0.2, size.speed)
 
+
 @every_size
 def test_rolling(cluster, size):
     with Scene(cluster, "rolling", pause=0.005, settings={"message.timeout.ms": 30_000}) as s:
@@ -268,6 +282,7 @@ def test_rolling(cluster, size):
             gaps.append(s.gap(range(s.partitions), at, time.monotonic() - at))
         figures("longest stall for each restart", gaps, None, 1.0, size.speed)
 
+
 @pytest.mark.long_cluster
 def test_replace(cluster):
     with Scene(cluster, "replace", pause=0.006) as s:
@@ -279,12 +294,25 @@ def test_replace(cluster):
         gone = next(n for n in before[0] if n != cluster.controller())
 
         def move(old, to):
-            placement = {p: [to if n == old else n for n in r] for p, r in
-                         {p: f.replicas for p, f in cluster.partitions(s.topic).items()}.items() if old in r}
+            placement = {
+                p: [to if n == old else n for n in r]
+                for p, r in {p: f.replicas for p, f in cluster.partitions(s.topic).items()}.items()
+                if old in r
+            }
             living = next(n for n in cluster.nodes.values() if n.runs and n.number not in (old, to))
             assert cluster.reassign(living, s.topic, placement) == 0, "replace: reassignment is taken"
-            assert (eventually(lambda: cluster.full(s.topic) and all(
-                to in f.replicas and old not in f.replicas for p, f in cluster.partitions(s.topic).items() if p in placement), 60, 0.2)), f'replace: reassignment ends: { {p: (f.replicas, f.isrs) for p, f in cluster.partitions(s.topic).items()}}'
+            assert eventually(
+                lambda: (
+                    cluster.full(s.topic)
+                    and all(
+                        to in f.replicas and old not in f.replicas
+                        for p, f in cluster.partitions(s.topic).items()
+                        if p in placement
+                    )
+                ),
+                60,
+                0.2,
+            ), f"replace: reassignment ends: { {p: (f.replicas, f.isrs) for p, f in cluster.partitions(s.topic).items()} }"
 
         cluster.nodes[gone].kill()  # and its disk with it: its replicas go to the new one
         move(gone, number)
@@ -296,11 +324,3 @@ def test_replace(cluster):
         assert eventually(lambda: cluster.nodes[gone].leaders(s.topic), 30, 0.2), "replace: the first one comes back"
         move(number, gone)
         assert cluster.remove(number) == 0, "replace: the new one goes"
-
-
-
-
-
-
-
-

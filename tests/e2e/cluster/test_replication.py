@@ -8,7 +8,6 @@
 - with two of three brokers gone acks=all is refused or waits, it is never acknowledged.
 """
 
-
 import time
 
 import pytest
@@ -21,15 +20,6 @@ EVERY_SECONDS = 5  # from kill to kill
 
 # A quick scrub: damage is found within a second or two.
 pytestmark = pytest.mark.settings("log.scrub.bytes.per.second=52428800", "log.scrub.interval.ms=1000")
-
-
-
-
-
-
-
-
-
 
 
 def damaged_replica(cluster):
@@ -56,9 +46,10 @@ def damaged_replica(cluster):
 
     def log():
         return node.log_path.read_bytes()[said:].decode(errors="replace")
+
     node.spawn()
-    assert eventually(lambda: "copied anew" in log(), 40, 0.2), f'what was damaged is copied anew: {log()[-2000:]}'
-    assert "the partition is offline" in log() and str(partition) in log(), f'the damage was named: {log()[-2000:]}'
+    assert eventually(lambda: "copied anew" in log(), 40, 0.2), f"what was damaged is copied anew: {log()[-2000:]}"
+    assert "the partition is offline" in log() and str(partition) in log(), f"the damage was named: {log()[-2000:]}"
     assert cluster.wait_full(TOPIC, 40), "it is in every ISR again"
     kept = list(partition.parent.glob(f"{TOPIC}-0.*.stray"))
     assert len(kept) == 1, "what was there is kept"
@@ -85,8 +76,12 @@ def test_damaged_while_serving(cluster):
     is the only replica, nothing is given up. At the end every broker in turn is the only one that was not killed."""
     topic, lone = "scrubbed", "lone"
     segments = {"segment.bytes": str(1 << 20)}
-    assert ([cluster.create(topic, 1, config=segments),
-                                       cluster.create(lone, 1, replicas=1, config={**segments, "min.insync.replicas": "1"})]) == [None, None], "create the topics"
+    assert (
+        [
+            cluster.create(topic, 1, config=segments),
+            cluster.create(lone, 1, replicas=1, config={**segments, "min.insync.replicas": "1"}),
+        ]
+    ) == [None, None], "create the topics"
     assert cluster.wait_full(topic, 20) and cluster.wait_full(lone, 20), "all in sync"
     writer = Writer("s", cluster.servers, 0.002, topic, 1)
     filler = Producer({"bootstrap.servers": cluster.servers, "acks": "all", "batch.size": 20_000, **QUICK})
@@ -103,8 +98,10 @@ def test_damaged_while_serving(cluster):
         node = cluster.nodes[number]
         before = len(list(node.directory.glob(f"{topic}-0.*.stray")))
         since = flip(node, topic)
-        assert eventually(lambda: "copied anew" in said(node, since), 30, 0.2), f'{role}: what was damaged is copied anew: {said(node, since)[-2000:]}'
-        assert cluster.wait_full(topic, 40), f'{role}: it is in the ISR again: {said(node, since)[-2000:]}'
+        assert eventually(lambda: "copied anew" in said(node, since), 30, 0.2), (
+            f"{role}: what was damaged is copied anew: {said(node, since)[-2000:]}"
+        )
+        assert cluster.wait_full(topic, 40), f"{role}: it is in the ISR again: {said(node, since)[-2000:]}"
         if role == "leader":
             assert eventually(lambda: cluster.leader(topic) not in (-1, leader)), "another leads"
         assert len(list(node.directory.glob(f"{topic}-0.*.stray"))) == before + 1, f"{role}: what was there is kept"
@@ -116,16 +113,24 @@ def test_damaged_while_serving(cluster):
     assert eventually(lambda: cluster.partitions(topic) and len(cluster.partitions(topic)[0].isrs) == 2, 20, 0.1), "one is away"
     node = cluster.nodes[damaged]
     since = flip(node, topic)
-    assert eventually(lambda: f"{topic}-0" in said(node, since) and "checksum does not match" in said(node, since), 30, 0.2), "two in sync: the damage is named"
+    assert eventually(lambda: f"{topic}-0" in said(node, since) and "checksum does not match" in said(node, since), 30, 0.2), (
+        "two in sync: the damage is named"
+    )
     time.sleep(3)
-    assert (sorted(cluster.partitions(topic)[0].isrs), "put aside" in said(node, since)) == (sorted([leader, damaged]), False), "two in sync: nothing is given up"
+    assert (sorted(cluster.partitions(topic)[0].isrs), "put aside" in said(node, since)) == (sorted([leader, damaged]), False), (
+        "two in sync: nothing is given up"
+    )
     cluster.nodes[away].spawn()
-    assert eventually(lambda: "copied anew" in said(node, since), 60, 0.2), f'three in sync: it is copied anew: {said(node, since)[-2000:]}'
+    assert eventually(lambda: "copied anew" in said(node, since), 60, 0.2), (
+        f"three in sync: it is copied anew: {said(node, since)[-2000:]}"
+    )
     assert cluster.wait_full(topic, 40), "three in sync again"
 
     node = cluster.nodes[cluster.leader(lone)]
     since = flip(node, lone)
-    assert eventually(lambda: f"{lone}-0" in said(node, since) and "checksum does not match" in said(node, since), 30, 0.2), "the only copy: the damage is named"
+    assert eventually(lambda: f"{lone}-0" in said(node, since) and "checksum does not match" in said(node, since), 30, 0.2), (
+        "the only copy: the damage is named"
+    )
     time.sleep(3)
     assert cluster.leader(lone) == node.number and not list(node.directory.glob(f"{lone}-0.*.stray")), "and it stays"
 
@@ -175,14 +180,16 @@ def test_killed_leaders_and_a_damaged_replica(cluster, seconds):
     found, ends, at = read_all(cluster.servers, "reader")
     assert at == ends, "a consumer reads everything"
     judge(writers, found)
-    print(f"# {kills} kills, {sum(len(w.acknowledged) for w in writers)} records acknowledged, longest pause of a "
-          f"producer {max(w.longest_gap for w in writers):.2f} s", flush=True)
+    print(
+        f"# {kills} kills, {sum(len(w.acknowledged) for w in writers)} records acknowledged, longest pause of a "
+        f"producer {max(w.longest_gap for w in writers):.2f} s",
+        flush=True,
+    )
 
     # A damaged replica.
     damaged_replica(cluster)
     again, ends, at = read_all(cluster.servers, "reader of what was copied")
     judge(writers, again)
-
 
     # One broker alone.
     partitions = cluster.partitions(TOPIC)
@@ -201,5 +208,3 @@ def test_killed_leaders_and_a_damaged_replica(cluster, seconds):
     assert cluster.wait_full(TOPIC, 60), "all come back"
     again, ends, at = read_all(cluster.servers, "reader2")
     judge(writers, again)
-
-

@@ -10,7 +10,6 @@ application; its history is judged by `millrace verify history`: nothing lost, n
 Each broker gets a network namespace of its own where that is allowed, else ports on loopback.
 """
 
-
 import time
 
 import pytest
@@ -26,22 +25,9 @@ CALM_SECONDS = 2  # between two restarts, after all are in sync
 pytestmark = pytest.mark.timeout(900)
 
 
-
 @pytest.fixture
 def network(separate_hosts):
     return separate_hosts
-
-
-
-
-
-
-
-
-
-
-
-
 
 
 def settle(cluster, applications, what, seconds=60):
@@ -49,16 +35,28 @@ def settle(cluster, applications, what, seconds=60):
     in_sync = eventually(lambda: all(cluster.full(t) for t in topics), seconds, 0.2)
     assert in_sync, f"{what}: all replicas are in sync: {[cluster.placed(t) for t in topics]}"
 
+
 def restart(cluster, node, applications, what):
     began = time.monotonic()
     assert node.terminate(40) == 0, f"{what}: the exit code of broker {node.number}"
     ended = time.monotonic()
     node.spawn()
     settle(cluster, applications, what)
-    print(f"# {what}: broker {node.number} ended in {ended - began:.2f} s, all in sync after {time.monotonic() - began:.1f} s; {load()}",
-          flush=True)
+    print(
+        f"# {what}: broker {node.number} ended in {ended - began:.2f} s, all in sync after {time.monotonic() - began:.1f} s; {load()}",
+        flush=True,
+    )
 
-@pytest.mark.parametrize(("clients", "calm"), [pytest.param(FOUR_CLIENTS, 1, id="four_clients", marks=[pytest.mark.zoo, pytest.mark.clients(*FOUR_CLIENTS)]), pytest.param(list(CLIENTS), CALM_SECONDS, id="all_clients", marks=[pytest.mark.long_cluster, pytest.mark.clients(*CLIENTS)])])
+
+@pytest.mark.parametrize(
+    ("clients", "calm"),
+    [
+        pytest.param(FOUR_CLIENTS, 1, id="four_clients", marks=[pytest.mark.zoo, pytest.mark.clients(*FOUR_CLIENTS)]),
+        pytest.param(
+            list(CLIENTS), CALM_SECONDS, id="all_clients", marks=[pytest.mark.long_cluster, pytest.mark.clients(*CLIENTS)]
+        ),
+    ],
+)
 def test_rolling_restart(cluster, clients, calm):
     with Applications(cluster, clients, "rolling") as applications:
         settle(cluster, applications, "rolling: before")
@@ -66,6 +64,7 @@ def test_rolling_restart(cluster, clients, calm):
             time.sleep(calm)
             restart(cluster, node, applications, "rolling")
         time.sleep(calm)
+
 
 @pytest.mark.long_cluster
 @pytest.mark.clients(*CLIENTS)
@@ -86,6 +85,7 @@ def test_term(cluster):
         s.settle("at the end")
     figures("gap after SIGTERM", gaps)
 
+
 @pytest.mark.speed
 @pytest.mark.alone
 @pytest.mark.timeout(3600)
@@ -93,12 +93,17 @@ def test_term(cluster):
 def test_many_partitions(cluster):
     stops, count = [], 5000
     # Java's client has all partitions of a broker in one request, and fetch sessions. librdkafka has neither.
-    with Applications(cluster, ["java-4"], "large", count, 300) as large, Applications(cluster, ["confluent", "franz-go"], "many") as others:
+    with (
+        Applications(cluster, ["java-4"], "large", count, 300) as large,
+        Applications(cluster, ["confluent", "franz-go"], "many") as others,
+    ):
         for node in list(cluster.nodes.values()):
             settle(cluster, large, "many", 300)
             settle(cluster, others, "many")
             since, logs = time.time(), list(node.directory.glob(f"{large.all[0].topic}-*/*.log"))
-            assert len(logs) >= count and eventually(lambda: all(log.stat().st_mtime > since for log in logs), 120, 0.5), f"many: all logs of broker {node.number} get new records"
+            assert len(logs) >= count and eventually(lambda: all(log.stat().st_mtime > since for log in logs), 120, 0.5), (
+                f"many: all logs of broker {node.number} get new records"
+            )
             began = time.monotonic()
             assert node.terminate(120) == 0, f"many: the exit code of broker {node.number}"
             stops.append(time.monotonic() - began)
@@ -107,6 +112,7 @@ def test_many_partitions(cluster):
             assert eventually(node.healthy, 300, 0.1), f"many: broker {node.number} serves again"
         settle(cluster, large, "many: at the end", 300)
     figures(f"stop with {count} partitions", stops, None, STOP_SECONDS_MAX, judged=True)
+
 
 @pytest.mark.long_cluster
 @pytest.mark.clients(*CLIENTS)
@@ -125,7 +131,3 @@ def test_replace(cluster):
         code, said, why = cluster.tool("cluster", "replace", str(lost), "--json", "--timeout", "60")
         assert (code, why) == (0, ""), "replace: its vote is given back"
         time.sleep(CALM_SECONDS)
-
-
-
-

@@ -5,7 +5,6 @@ group work all the time; `millrace verify history` judges what they saw. After e
 If both releases have the same format level, there is nothing to finalize, and the way back stays open.
 """
 
-
 import time
 
 import pytest
@@ -24,8 +23,6 @@ CONTROLLER_ONLY = 4
 CALM_SECONDS = 3  # of load on each mixture of releases
 
 
-
-
 class Upgrade:
     def __init__(self, cluster, previous):
         self.cluster, self.previous = cluster, previous
@@ -40,17 +37,22 @@ class Upgrade:
         def in_sync():
             topics = self.brokers[0].metadata()["topics"].values()
             return all(len(replicas) == len(isr) for _, partitions in topics for _, _, _, replicas, isr, _ in partitions)
+
         assert code == 0 and eventually(lambda: node.healthy() and in_sync(), 60, 0.2), f"{what}: all replicas are in sync"
-        assert [b.create(self.cluster.next_topic("made"), 1) for b in self.brokers] == [0] * 3, f"{what}: each broker creates a topic"
+        assert [b.create(self.cluster.next_topic("made"), 1) for b in self.brokers] == [0] * 3, (
+            f"{what}: each broker creates a topic"
+        )
         if node in self.brokers:
             time.sleep(CALM_SECONDS)
 
     def set_quotas(self):
-        return found([users.set_quota(b.connect(30), {"user": "ann"}, 1000) for b in self.brokers if b.binary == BINARY], "ErrorCode")
+        return found(
+            [users.set_quota(b.connect(30), {"user": "ann"}, 1000) for b in self.brokers if b.binary == BINARY], "ErrorCode"
+        )
 
     def cannot_finalize(self, what, words):
         code, _, why = self.cluster.tool("cluster", "finalize")
-        assert code != 0 and words in why, f'no finalization with {what}: {why}'
+        assert code != 0 and words in why, f"no finalization with {what}: {why}"
 
     def leader_last(self):
         """The leader of the metadata log is restarted last, so that each release leads nodes of the other."""
@@ -90,8 +92,9 @@ class Upgrade:
         self.go_back()
         for node, older in zip(self.brokers, ("2,3", "3", None)):
             self.restart(node, BINARY)
-            assert ([f["older_brokers"] for f in cluster.asked("cluster", "features")
-                                                                      if f["feature"] == FEATURE]) == [older], "cluster features names the older brokers"
+            assert ([f["older_brokers"] for f in cluster.asked("cluster", "features") if f["feature"] == FEATURE]) == [older], (
+                "cluster features names the older brokers"
+            )
         controller.terminate(40)
         self.cannot_finalize("a controller that is down", f"Node {CONTROLLER_ONLY} does not answer")
         self.restart(controller, self.previous)
@@ -102,14 +105,16 @@ class Upgrade:
         late.terminate(40)
         late.binary = self.previous
         code, said = late.run_to_end(30)
-        assert code not in (0, "still running") and FEATURE in said, f'the previous release is now refused: {(code, said)}'
+        assert code not in (0, "still running") and FEATURE in said, f"the previous release is now refused: {(code, said)}"
         self.restart(late, BINARY)
         assert self.set_quotas() == [0] * 3, "quotas are accepted"
 
 
 @pytest.mark.upgrade
 @pytest.mark.timeout(7200)
-@pytest.mark.parametrize("revision", [pytest.param(LAST_OF_LEVEL_0, id="previous_level"), pytest.param("63baa2c", id="same_level")])
+@pytest.mark.parametrize(
+    "revision", [pytest.param(LAST_OF_LEVEL_0, id="previous_level"), pytest.param("63baa2c", id="same_level")]
+)
 def test_rolling_upgrade(folder, monkeypatch, revision):
     previous = earlier_release(revision)
     monkeypatch.setenv("BROKER_KILLED_MARKER", str(folder / "killed"))

@@ -3,7 +3,6 @@ Apache Kafka, and the outcomes are compared. So are the errors for requests with
 field. MEANT lists the differences that are meant; any other difference fails, and so does an entry that is no longer needed.
 """
 
-
 import concurrent.futures
 import copy
 import pathlib
@@ -21,37 +20,79 @@ TOPIC_KEY = "describeConfigs of a topic/entries/"
 # (the outcome's path, Millrace's value, Kafka's value, why), the first three as regular expressions. "-": there is no such outcome.
 MEANT = [
     (r".*clientInstanceId", "id", "null", "Millrace accepts the metrics of clients without a plug-in (docs/quotas.md)"),
-    (r"Admin.abortTransaction of a living one/all", "!ConcurrentTransactionsException", "null",
-     "Kafka aborts a part of the transaction (docs/transactions.md)"),
+    (
+        r"Admin.abortTransaction of a living one/all",
+        "!ConcurrentTransactionsException",
+        "null",
+        "Kafka aborts a part of the transaction (docs/transactions.md)",
+    ),
     (r"describeShareGroups/.*Epoch", "2", r"\d+", "Kafka assigns the first partitions in a later epoch (docs/share-groups.md)"),
     (r"createTopics validateOnly/id", "no id", "id", "Kafka invents an id for the topic that it does not create"),
-    (rf"{TOPIC_KEY}(confluent\..*|durability|validation|errors\.deadletterqueue\..*)/.*", ".*", "-", "keys that Kafka 4.3.1 lacks"),
-    (rf"{TOPIC_KEY}min.insync.replicas/(isDefault|source|synonyms/1/.*)", "true|DEFAULT_CONFIG|-", ".*",
-     "Kafka's controller stores a cluster-wide value; Millrace's default depends on the number of replicas"),
+    (
+        rf"{TOPIC_KEY}(confluent\..*|durability|validation|errors\.deadletterqueue\..*)/.*",
+        ".*",
+        "-",
+        "keys that Kafka 4.3.1 lacks",
+    ),
+    (
+        rf"{TOPIC_KEY}min.insync.replicas/(isDefault|source|synonyms/1/.*)",
+        "true|DEFAULT_CONFIG|-",
+        ".*",
+        "Kafka's controller stores a cluster-wide value; Millrace's default depends on the number of replicas",
+    ),
     (r"describeFeatures/.*/millrace.version/.*", ".*", "-", "the level of Millrace's own formats (docs/upgrades.md)"),
-    (r"describeFeatures/.*/supportedFeatures/(eligible.leader.replicas|kraft|metadata).version/minVersion", ".*", ".*",
-     "these features cannot be switched off or lowered"),
+    (
+        r"describeFeatures/.*/supportedFeatures/(eligible.leader.replicas|kraft|metadata).version/minVersion",
+        ".*",
+        ".*",
+        "these features cannot be switched off or lowered",
+    ),
     (r"describeFeatures/.*/supportedFeatures/share.version/maxVersion", "2", "1", "dead letter topics, as in Kafka 4.4"),
-    (r"CreateDelegationToken with null OwnerPrincipalType|Metadata with null Topics.Name", ".*", r"\[-1\]",
-     "Kafka answers UNKNOWN_SERVER_ERROR"),
+    (
+        r"CreateDelegationToken with null OwnerPrincipalType|Metadata with null Topics.Name",
+        ".*",
+        r"\[-1\]",
+        "Kafka answers UNKNOWN_SERVER_ERROR",
+    ),
     (r"DescribeTopicPartitions with empty Cursor", r"\[\]", r"\[42\]", "a cursor need not name a topic of the request"),
-    (r"RemoveRaftVoter with null ClusterId|Share(Fetch|Acknowledge) with empty GroupId|SyncGroup with null Protocol(Name|Type)",
-     r"\[\d+\]", r"\[\d+\]", "the request has two faults, and the brokers report different ones"),
+    (
+        r"RemoveRaftVoter with null ClusterId|Share(Fetch|Acknowledge) with empty GroupId|SyncGroup with null Protocol(Name|Type)",
+        r"\[\d+\]",
+        r"\[\d+\]",
+        "the request has two faults, and the brokers report different ones",
+    ),
 ]
 
 SETTINGS = [
-    AUTHORIZER, "super.users=User:ANONYMOUS;User:admin", f"delegation.token.secret.key={PASSWORD * 2}", "sasl.enabled.mechanisms=PLAIN",
-    "auto.create.topics.enable=false", "group.initial.rebalance.delay.ms=0", "controller.listener.names=CONTROLLER", "node.id=1",
-    "process.roles=broker,controller", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-    "log.segment.delete.delay.ms=500", "share.coordinator.state.topic.num.partitions=1", "log.message.timestamp.after.max.ms=9223372036854775807",
-    *(f"group.{kind}.{key}" for kind in ("consumer", "share")
-      for key in ("min.heartbeat.interval.ms=100", "heartbeat.interval.ms=100", "assignment.interval.ms=0"))]
+    AUTHORIZER,
+    "super.users=User:ANONYMOUS;User:admin",
+    f"delegation.token.secret.key={PASSWORD * 2}",
+    "sasl.enabled.mechanisms=PLAIN",
+    "auto.create.topics.enable=false",
+    "group.initial.rebalance.delay.ms=0",
+    "controller.listener.names=CONTROLLER",
+    "node.id=1",
+    "process.roles=broker,controller",
+    "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+    "log.segment.delete.delay.ms=500",
+    "share.coordinator.state.topic.num.partitions=1",
+    "log.message.timestamp.after.max.ms=9223372036854775807",
+    *(
+        f"group.{kind}.{key}"
+        for kind in ("consumer", "share")
+        for key in ("min.heartbeat.interval.ms=100", "heartbeat.interval.ms=100", "assignment.interval.ms=0")
+    ),
+]
 
 
 def listeners(port, sasl_port, controller_port):
     clients = f"PLAINTEXT://127.0.0.1:{port},SASL_PLAINTEXT://127.0.0.1:{sasl_port}"
-    return [f"listeners={clients},CONTROLLER://127.0.0.1:{controller_port}", f"advertised.listeners={clients}",
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"]
+    return [
+        f"listeners={clients},CONTROLLER://127.0.0.1:{controller_port}",
+        f"advertised.listeners={clients}",
+        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+    ]
 
 
 def start_millrace(folder, sasl_port, dirs):
@@ -59,9 +100,15 @@ def start_millrace(folder, sasl_port, dirs):
     users.touch(0o600)
     users.write_text(f"admin={PASSWORD}\n")
     broker, (controller_port,) = Broker(folder), free_ports(1)
-    broker.settings = [broker.settings[2], *SETTINGS, *listeners(broker.port, sasl_port, controller_port), f"log.dirs={','.join(dirs)}",
-                       f"controller.quorum.voters=1@127.0.0.1:{controller_port}", f"bootstrap.users.file={users}",
-                       "sasl.plain.allow.cleartext=true"]
+    broker.settings = [
+        broker.settings[2],
+        *SETTINGS,
+        *listeners(broker.port, sasl_port, controller_port),
+        f"log.dirs={','.join(dirs)}",
+        f"controller.quorum.voters=1@127.0.0.1:{controller_port}",
+        f"bootstrap.users.file={users}",
+        "sasl.plain.allow.cleartext=true",
+    ]
     return broker.start()
 
 
@@ -69,8 +116,14 @@ def start_kafka(folder, sasl_port, dirs):
     kafka = Kafka(folder)
     login = f'org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="{PASSWORD}";'
     with kafka.properties.open("a") as file:
-        print(*SETTINGS, *listeners(kafka.port, sasl_port, kafka.controller_port), f"log.dirs={','.join(dirs)}",
-              f"listener.name.sasl_plaintext.plain.sasl.jaas.config={login}", sep="\n", file=file)
+        print(
+            *SETTINGS,
+            *listeners(kafka.port, sasl_port, kafka.controller_port),
+            f"log.dirs={','.join(dirs)}",
+            f"listener.name.sasl_plaintext.plain.sasl.jaas.config={login}",
+            sep="\n",
+            file=file,
+        )
     kafka.format()
     return kafka.spawn()
 
@@ -127,6 +180,7 @@ def java_outcomes(classes, folder, port, sasl_port, dirs):
                 return c.find_coordinator("streams") == 0
         except (OSError, EOFError):
             return False
+
     assert eventually(serves, 120, 0.1), f"the broker in {folder.name} does not serve"
     with Connection(port, 60) as c:
         new_topic(c, "input")
@@ -139,9 +193,21 @@ sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule require
 fetch.max.wait.ms=20
 retry.backoff.ms=10
 """)
-    lines = subprocess.run([*JAVA[:-1], f"{JARS}/*:{classes}", "-Dlog4j2.level=OFF", "ClientCalls", folder / "client.properties", *dirs,
-                            "60000" if folder.name == "millrace" else "10"],
-                           stdout=subprocess.PIPE, text=True, check=True, timeout=600).stdout.splitlines()
+    lines = subprocess.run(
+        [
+            *JAVA[:-1],
+            f"{JARS}/*:{classes}",
+            "-Dlog4j2.level=OFF",
+            "ClientCalls",
+            folder / "client.properties",
+            *dirs,
+            "60000" if folder.name == "millrace" else "10",
+        ],
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+        timeout=600,
+    ).stdout.splitlines()
     return dict(line.split("\t", 1) for line in lines)
 
 
@@ -180,13 +246,25 @@ def test_every_method_has_the_outcome_that_it_has_on_kafka(folder):
         for side in sides:
             side.mkdir()
         with start_millrace(sides[0], sasl_ports[0], dirs[0]) as millrace, start_kafka(sides[1], sasl_ports[1], dirs[1]) as kafka:
-            subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*", "-d", folder,
-                            pathlib.Path(__file__).with_name("ClientCalls.java")], check=True)
+            subprocess.run(
+                [
+                    "javac",
+                    "-J-XX:TieredStopAtLevel=1",
+                    "-proc:none",
+                    "-cp",
+                    f"{JARS}/*",
+                    "-d",
+                    folder,
+                    pathlib.Path(__file__).with_name("ClientCalls.java"),
+                ],
+                check=True,
+            )
             ports = millrace.port, kafka.port
             ours, theirs = pool.map(java_outcomes, [folder] * 2, sides, ports, sasl_ports, dirs)
             offered = [highest_versions(port) for port in ports]
-            versions = {name: min(each[api.key] for each in offered) for name, api in sorted(APIS.items())
-                        if all(api.key in each for each in offered)}
+            versions = {
+                name: min(each[api.key] for each in offered)
+                for name, api in sorted(APIS.items())
+                if all(api.key in each for each in offered)
+            }
             compare(ours | nullable_outcomes(millrace.port, versions), theirs | nullable_outcomes(kafka.port, versions))
-
-

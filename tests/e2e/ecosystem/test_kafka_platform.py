@@ -4,7 +4,6 @@ All of it is Kafka's own, from its published jars, with its defaults but for sho
 Connect worker are killed during transactions.
 """
 
-
 import contextlib
 import http.client
 import json
@@ -17,43 +16,52 @@ from lib.apache_kafka import Kafka
 from lib.harness import LIST_OFFSETS, array, eventually, free_ports, i8, i32, i64, text
 from lib.java_programs import Program, Reader, send, servers
 
-pytestmark = [pytest.mark.kafka, pytest.mark.clients("java-tools"), pytest.mark.timeout(900), pytest.mark.settings("group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=true", "log.durability=fsync")]
-
-
-
-
-
-
+pytestmark = [
+    pytest.mark.kafka,
+    pytest.mark.clients("java-tools"),
+    pytest.mark.timeout(900),
+    pytest.mark.settings("group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=true", "log.durability=fsync"),
+]
 
 
 # --- clients ---
 
 
-
 def create(broker, name, partitions=1, **configs):
     admin = AdminClient({"bootstrap.servers": servers(broker), "log_level": 0})
-    admin.create_topics([NewTopic(name, partitions, 1, config={k.replace("_", "."): v for k, v in configs.items()})])[name].result(30)
-
-
-
-
+    admin.create_topics([NewTopic(name, partitions, 1, config={k.replace("_", "."): v for k, v in configs.items()})])[
+        name
+    ].result(30)
 
 
 # --- Connect ---
+
 
 class Worker(Program):
     """A distributed Connect worker; its connectors are given by REST."""
 
     def __init__(self, folder, broker):
         self.port = free_ports(1)[0]
-        settings = {"bootstrap.servers": servers(broker), "group.id": "connect", "listeners": f"http://127.0.0.1:{self.port}",
-                    "key.converter": "org.apache.kafka.connect.storage.StringConverter",
-                    "value.converter": "org.apache.kafka.connect.storage.StringConverter", "offset.flush.interval.ms": 500,
-                    "config.storage.topic": "connect-configs", "offset.storage.topic": "connect-offsets",
-                    "status.storage.topic": "connect-status", "config.storage.replication.factor": -1,
-                    "offset.storage.replication.factor": -1, "status.storage.replication.factor": -1,
-                    "offset.storage.partitions": 3, "status.storage.partitions": 2, "exactly.once.source.support": "enabled",
-                    "consumer.isolation.level": "read_committed", "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0}
+        settings = {
+            "bootstrap.servers": servers(broker),
+            "group.id": "connect",
+            "listeners": f"http://127.0.0.1:{self.port}",
+            "key.converter": "org.apache.kafka.connect.storage.StringConverter",
+            "value.converter": "org.apache.kafka.connect.storage.StringConverter",
+            "offset.flush.interval.ms": 500,
+            "config.storage.topic": "connect-configs",
+            "offset.storage.topic": "connect-offsets",
+            "status.storage.topic": "connect-status",
+            "config.storage.replication.factor": -1,
+            "offset.storage.replication.factor": -1,
+            "status.storage.replication.factor": -1,
+            "offset.storage.partitions": 3,
+            "status.storage.partitions": 2,
+            "exactly.once.source.support": "enabled",
+            "consumer.isolation.level": "read_committed",
+            "plugin.discovery": "service_load",
+            "scheduled.rebalance.max.delay.ms": 0,
+        }
         properties = folder / "worker.properties"
         properties.write_text("".join(f"{k}={v}\n" for k, v in settings.items()))
         super().__init__(folder, "connect", "org.apache.kafka.connect.cli.ConnectDistributed", properties)
@@ -69,8 +77,10 @@ class Worker(Program):
             return 0, None
 
     def ready(self):
-        return eventually(lambda: self.process.poll() is not None or self.call("GET", "/connectors")[0] == 200, 60, 0.2) \
+        return (
+            eventually(lambda: self.process.poll() is not None or self.call("GET", "/connectors")[0] == 200, 60, 0.2)
             and self.process.poll() is None
+        )
 
     def states(self, name):
         """Of the connector and its tasks."""
@@ -78,7 +88,10 @@ class Worker(Program):
         return [body["connector"]["state"], *(t["state"] for t in body["tasks"])] if status == 200 else []
 
 
-@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_kafka, pytest.mark.timeout(1800)])])
+@pytest.mark.parametrize(
+    "long",
+    [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_kafka, pytest.mark.timeout(1800)])],
+)
 def test_connect(folder, broker, long):
     source, sink = folder / "source.txt", folder / "sink.txt"
     lines = [f"line {i}" for i in range(500)]
@@ -88,24 +101,37 @@ def test_connect(folder, broker, long):
         return eventually(lambda: sink.exists() and len(sink.read_text().splitlines()) >= count, 40, 0.1)
 
     with Worker(folder, broker) as worker:
-        assert worker.ready(), f'a Connect worker starts with exactly-once sources: {worker.log()[-2000:]}'
-        for name, config in {"source": {"connector.class": "FileStreamSource", "file": str(source), "topic": "lines",
-                                        "exactly.once.support": "required"},
-                             "sink": {"connector.class": "FileStreamSink", "file": str(sink), "topics": "lines"}}.items():
+        assert worker.ready(), f"a Connect worker starts with exactly-once sources: {worker.log()[-2000:]}"
+        for name, config in {
+            "source": {
+                "connector.class": "FileStreamSource",
+                "file": str(source),
+                "topic": "lines",
+                "exactly.once.support": "required",
+            },
+            "sink": {"connector.class": "FileStreamSink", "file": str(sink), "topics": "lines"},
+        }.items():
             status, body = worker.call("PUT", f"/connectors/{name}/config", {"tasks.max": "1", **config})
-            assert status == 201, f'a connector: {name}: {body}'
+            assert status == 201, f"a connector: {name}: {body}"
         copied(300)
-        assert sink.exists() and sink.read_text().splitlines() == lines[:300], f'every line went through the topic, in order: {worker.log()[-1000:]}'
+        assert sink.exists() and sink.read_text().splitlines() == lines[:300], (
+            f"every line went through the topic, in order: {worker.log()[-1000:]}"
+        )
         for name in ("source", "sink"):
-            assert eventually(lambda n=name: (lambda s: s if len(s) == 2 else None)(worker.states(n)), 10) == ["RUNNING", "RUNNING"], f"it runs: {name}"
-        assert worker.stop(), f'the worker stops: {worker.log()[-1000:]}'
+            assert eventually(lambda n=name: (lambda s: s if len(s) == 2 else None)(worker.states(n)), 10) == [
+                "RUNNING",
+                "RUNNING",
+            ], f"it runs: {name}"
+        assert worker.stop(), f"the worker stops: {worker.log()[-1000:]}"
 
     with source.open("a") as f:
         f.write("".join(f"{line}\n" for line in lines[300:]))
     with Worker(folder, broker) as worker:
-        assert worker.ready(), f'the worker starts again: {worker.log()[-2000:]}'
+        assert worker.ready(), f"the worker starts again: {worker.log()[-2000:]}"
         copied(500)
-        assert sink.read_text().splitlines() == lines, f'and goes on where both connectors were: {len(sink.read_text().splitlines())}'
+        assert sink.read_text().splitlines() == lines, (
+            f"and goes on where both connectors were: {len(sink.read_text().splitlines())}"
+        )
         if not long:
             return
         # From now on a transaction stays open for up to 500 ms, so that the kills interrupt one.
@@ -118,14 +144,16 @@ def test_connect(folder, broker, long):
                     f.write("".join(f"{line}\n" for line in more))
                 lines += more
                 if victim:
-                    assert eventually(lambda: has_open_transaction(broker, "lines"), 30, 0.01), "a transaction is open at the kill"
+                    assert eventually(lambda: has_open_transaction(broker, "lines"), 30, 0.01), (
+                        "a transaction is open at the kill"
+                    )
                     victim.process.kill()
                     victim.process.wait()
                 if victim is broker:
                     broker.start()
                 with Worker(folder, broker) if victim is worker else contextlib.nullcontext():
                     found = [value for _, value in reader.until(lambda r: len(r) >= len(lines), 120)]
-                assert found == lines, f'the topic has {len(lines)} lines exactly once: {len(found)}\n{worker.log()[-1000:]}'
+                assert found == lines, f"the topic has {len(lines)} lines exactly once: {len(found)}\n{worker.log()[-1000:]}"
 
 
 def has_open_transaction(broker, topic):
@@ -138,6 +166,7 @@ def has_open_transaction(broker, topic):
 
 
 # --- MirrorMaker 2 ---
+
 
 def test_mirror_maker(folder, broker):
     with Kafka(folder) as kafka:
@@ -154,34 +183,59 @@ def test_mirror_maker(folder, broker):
         committing.commit(offsets=[TopicPartition("orders", p, 10) for p in range(3)], asynchronous=False)
         committing.close()
 
-        settings = {"clusters": "millrace, kafka", "millrace.bootstrap.servers": servers(broker), "kafka.bootstrap.servers": servers(kafka),
-                    "millrace->kafka.enabled": "true", "kafka->millrace.enabled": "true", "millrace->kafka.topics": "orders",
-                    "kafka->millrace.topics": "payments", "replication.factor": 1, "refresh.topics.interval.seconds": 1,
-                    "refresh.groups.interval.seconds": 1, "sync.topic.configs.interval.seconds": 1, "emit.checkpoints.interval.seconds": 1,
-                    "sync.group.offsets.enabled": "true", "sync.group.offsets.interval.seconds": 1, "offset.flush.interval.ms": 1000,
-                    "offset.lag.max": 0, "checkpoints.topic.replication.factor": 1, "heartbeats.topic.replication.factor": 1,
-                    "offset-syncs.topic.replication.factor": 1, "offset.storage.replication.factor": 1,
-                    "status.storage.replication.factor": 1, "config.storage.replication.factor": 1}
+        settings = {
+            "clusters": "millrace, kafka",
+            "millrace.bootstrap.servers": servers(broker),
+            "kafka.bootstrap.servers": servers(kafka),
+            "millrace->kafka.enabled": "true",
+            "kafka->millrace.enabled": "true",
+            "millrace->kafka.topics": "orders",
+            "kafka->millrace.topics": "payments",
+            "replication.factor": 1,
+            "refresh.topics.interval.seconds": 1,
+            "refresh.groups.interval.seconds": 1,
+            "sync.topic.configs.interval.seconds": 1,
+            "emit.checkpoints.interval.seconds": 1,
+            "sync.group.offsets.enabled": "true",
+            "sync.group.offsets.interval.seconds": 1,
+            "offset.flush.interval.ms": 1000,
+            "offset.lag.max": 0,
+            "checkpoints.topic.replication.factor": 1,
+            "heartbeats.topic.replication.factor": 1,
+            "offset-syncs.topic.replication.factor": 1,
+            "offset.storage.replication.factor": 1,
+            "status.storage.replication.factor": 1,
+            "config.storage.replication.factor": 1,
+        }
         properties = folder / "mirror.properties"
         properties.write_text("".join(f"{k} = {v}\n" for k, v in settings.items()))
         with Program(folder, "mirror", "org.apache.kafka.connect.mirror.MirrorMaker", properties) as maker:
             with Reader(kafka, "millrace.orders") as reader:
                 found = reader.until(lambda r: len(r) >= len(orders), 90)
-                assert sorted(found) == sorted(orders), f'Kafka has what Millrace had: {len(found)} records\n{maker.log()[-1500:]}'
+                assert sorted(found) == sorted(orders), (
+                    f"Kafka has what Millrace had: {len(found)} records\n{maker.log()[-1500:]}"
+                )
             with Reader(broker, "kafka.payments") as reader:
                 found = reader.until(lambda r: len(r) >= len(payments), 60)
-                assert sorted(found) == sorted(payments), f'Millrace has what Kafka had: {len(found)} records\n{maker.log()[-1500:]}'
-            for where, topic, key, value in ((kafka, "millrace.orders", "retention.ms", "7200000"),
-                                             (kafka, "millrace.orders", "cleanup.policy", "compact,delete"),
-                                             (broker, "kafka.payments", "max.message.bytes", "200000")):
-                assert (eventually(lambda w=where, t=topic, k=key, v=value: config(w, t, k) == v, 20, 0.3)
-                             and value) == value, f"{topic} has its original's {key}"
-            assert eventually(lambda: committed(kafka, "billing", "millrace.orders") > 0, 40, 0.5), f'offsets of a group are translated: {maker.log()[-1500:]}'
+                assert sorted(found) == sorted(payments), (
+                    f"Millrace has what Kafka had: {len(found)} records\n{maker.log()[-1500:]}"
+                )
+            for where, topic, key, value in (
+                (kafka, "millrace.orders", "retention.ms", "7200000"),
+                (kafka, "millrace.orders", "cleanup.policy", "compact,delete"),
+                (broker, "kafka.payments", "max.message.bytes", "200000"),
+            ):
+                assert (eventually(lambda w=where, t=topic, k=key, v=value: config(w, t, k) == v, 20, 0.3) and value) == value, (
+                    f"{topic} has its original's {key}"
+                )
+            assert eventually(lambda: committed(kafka, "billing", "millrace.orders") > 0, 40, 0.5), (
+                f"offsets of a group are translated: {maker.log()[-1500:]}"
+            )
             send(broker, "orders", [("k0", "one more")])
             with Reader(kafka, "millrace.orders") as reader:
                 found = reader.until(lambda r: ("k0", "one more") in r, 30)
-                assert ("k0", "one more") in found, f'and what is written from now on comes along: {len(found)} records'
-            assert maker.stop(40), f'MirrorMaker stops: {maker.log()[-1000:]}'
+                assert ("k0", "one more") in found, f"and what is written from now on comes along: {len(found)} records"
+            assert maker.stop(40), f"MirrorMaker stops: {maker.log()[-1000:]}"
 
 
 def config(broker, topic, key):
@@ -195,7 +249,3 @@ def committed(broker, group, topic):
     admin = AdminClient({"bootstrap.servers": servers(broker), "log_level": 0})
     answer = admin.list_consumer_group_offsets([ConsumerGroupTopicPartitions(group)])[group].result(20)
     return sum(max(p.offset, 0) for p in answer.topic_partitions if p.topic == topic)
-
-
-
-

@@ -2,7 +2,6 @@
 brokers are killed.
 """
 
-
 import collections
 import json
 import pathlib
@@ -17,14 +16,16 @@ from lib.harness import eventually
 from lib.java_programs import JARS, Program, Reader, send
 
 TOOLS = f"{zoo.BUILD}/java/tools/*"
-SETTINGS = ["group.streams.initial.rebalance.delay.ms=500", "group.streams.num.standby.replicas=1",
-            "group.streams.min.session.timeout.ms=15000", "group.streams.session.timeout.ms=15000",
-            "transaction.state.log.num.partitions=4", "auto.create.topics.enable=false"]
+SETTINGS = [
+    "group.streams.initial.rebalance.delay.ms=500",
+    "group.streams.num.standby.replicas=1",
+    "group.streams.min.session.timeout.ms=15000",
+    "group.streams.session.timeout.ms=15000",
+    "transaction.state.log.num.partitions=4",
+    "auto.create.topics.enable=false",
+]
 
 pytestmark = [pytest.mark.kafka, pytest.mark.clients("java-tools"), pytest.mark.timeout(900), pytest.mark.settings(*SETTINGS)]
-
-
-
 
 
 class Jvm(Program):
@@ -45,9 +46,20 @@ class Jvm(Program):
 
     def start(self, name, topology, application, protocol, *settings):
         # Without a cache every input record has its own output record.
-        self.command("start", name, topology, f"application.id={application}", f"group.protocol={protocol}", f"client.id={name}",
-                     f"bootstrap.servers={self.servers}", f"state.dir={self.folder}/state/{name}", "commit.interval.ms=200",
-                     "statestore.cache.max.bytes=0", f"application.server={name}:1", *settings)
+        self.command(
+            "start",
+            name,
+            topology,
+            f"application.id={application}",
+            f"group.protocol={protocol}",
+            f"client.id={name}",
+            f"bootstrap.servers={self.servers}",
+            f"state.dir={self.folder}/state/{name}",
+            "commit.interval.ms=200",
+            "statestore.cache.max.bytes=0",
+            f"application.server={name}:1",
+            *settings,
+        )
 
     def reaches(self, name, state):
         return eventually(lambda: re.findall(rf"^{name} is (\w+)", self.log(), re.M)[-1:] == [state], 60, 0.1)
@@ -59,7 +71,10 @@ class Jvm(Program):
 @pytest.fixture
 def classes(folder):
     source = pathlib.Path(__file__).with_name("StreamsPrograms.java")
-    subprocess.run(["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*:{TOOLS}", "-d", folder / "classes", source], check=True)
+    subprocess.run(
+        ["javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", f"{JARS}/*:{TOOLS}", "-d", folder / "classes", source],
+        check=True,
+    )
 
 
 @pytest.fixture
@@ -74,7 +89,7 @@ def counts_are_exact(what, reader, words):
     for word, count in reader.until(lambda records: len(records) >= len(words), 120):
         found[word].append(int(count))
     wanted = {word: list(range(1, n + 1)) for word, n in collections.Counter(words).items()}
-    assert found == wanted, f'{what}: {len(reader.records)} records for {len(words)} words'
+    assert found == wanted, f"{what}: {len(reader.records)} records for {len(words)} words"
 
 
 def test_releases(cluster, jvm):
@@ -83,39 +98,52 @@ def test_releases(cluster, jvm):
         cluster.create(f"app-{topic}", 2)
     words = []
     with Reader(cluster, "app-counted") as reader:
+
         def release(name, topology, protocol, what):
             send(cluster, "app-sentences", [(str(i), "ant bee asp") for i in range(20)])
             words.extend(["ant", "bee", "asp"] * 20)
             jvm.start(name, topology, "app", protocol)
-            assert jvm.reaches(name, "RUNNING"), f'the {name} release runs: {jvm.log()[-1500:]}'
+            assert jvm.reaches(name, "RUNNING"), f"the {name} release runs: {jvm.log()[-1500:]}"
             counts_are_exact(what, reader, words)
 
         release("first", "words", "classic", "words are counted in a classic group")
         jvm.command("close", "first")
         release("second", "words", "streams", "a streams group takes over the offsets of the classic group")
-        for option, expected in (("--state", r"app .* Stable +1"), ("--members", r"ACTIVE: 0:\[0, ?1\]; 1:\[0, ?1\]"),
-                                 ("--offsets", r"app +app-sentences +1 ")):
+        for option, expected in (
+            ("--state", r"app .* Stable +1"),
+            ("--members", r"ACTIVE: 0:\[0, ?1\]; 1:\[0, ?1\]"),
+            ("--offsets", r"app +app-sentences +1 "),
+        ):
             said = jvm.tool("--describe", "--group", "app", option)
-            assert re.search(expected, said), f'kafka-streams-groups --describe {option}: {said}'
+            assert re.search(expected, said), f"kafka-streams-groups --describe {option}: {said}"
         jvm.command("close", "second")
         release("third", "words-and-initials", "streams", "the empty group takes a changed topology and keeps its offsets")
         with Reader(cluster, "app-initials") as initials:
             counts_are_exact("the new subtopology gets only new records", initials, ["a", "b", "a"] * 20)
         jvm.command("close", "third")
-    for arguments, expected in (("--list --state", r"app +Empty"),
-                                ("--reset-offsets --group app --input-topic app-sentences --to-offset 3 --execute", r"app-sentences +1 +3"),
-                                ("--delete-offsets --group app --input-topic app-sentences", r"app-sentences +1 +Successful"),
-                                ("--delete --group app --delete-all-internal-topics", "was successful")):
+    for arguments, expected in (
+        ("--list --state", r"app +Empty"),
+        ("--reset-offsets --group app --input-topic app-sentences --to-offset 3 --execute", r"app-sentences +1 +3"),
+        ("--delete-offsets --group app --input-topic app-sentences", r"app-sentences +1 +Successful"),
+        ("--delete --group app --delete-all-internal-topics", "was successful"),
+    ):
         said = jvm.tool(*arguments.split())
-        assert re.search(expected, said), f'kafka-streams-groups {arguments}: {said}'
-    assert sorted(t for t in cluster.metadata().topics if t.startswith("app-")) == ["app-counted", "app-initials", "app-sentences"], "the internal topics are deleted with the group"
+        assert re.search(expected, said), f"kafka-streams-groups {arguments}: {said}"
+    assert sorted(t for t in cluster.metadata().topics if t.startswith("app-")) == [
+        "app-counted",
+        "app-initials",
+        "app-sentences",
+    ], "the internal topics are deleted with the group"
 
 
 def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
     """Three instances each of the word count and the movie topology. In each round a broker is killed while they work."""
     counter, rater = f"words-{protocol}", f"movies-{protocol}"
-    for topic in (f"{counter}-sentences", f"{counter}-counted",
-                  *(f"{rater}-{t}" for t in ("raw-movies", "movies", "raw-ratings", "average-ratings", "rated-movies"))):
+    for topic in (
+        f"{counter}-sentences",
+        f"{counter}-counted",
+        *(f"{rater}-{t}" for t in ("raw-movies", "movies", "raw-ratings", "average-ratings", "rated-movies")),
+    ):
         cluster.create(topic, 3)
     instances = [(i, f"{application}-{i}") for i in range(3) for application in (counter, rater)]
 
@@ -128,7 +156,10 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
         return [name for i, name in instances if not jvms[i].reaches(name, "RUNNING")]
 
     def agree_on_hosts():
-        said = {tuple(re.findall(rf"active {counter}-(\d), standbys 1", jvms[i].command("hosts", f"{counter}-{i}", "w0"))) for i in range(3)}
+        said = {
+            tuple(re.findall(rf"active {counter}-(\d), standbys 1", jvms[i].command("hosts", f"{counter}-{i}", "w0")))
+            for i in range(3)
+        }
         return len(said) == 1 and said.pop()
 
     for i in range(3):
@@ -160,18 +191,23 @@ def exactly_once(cluster, jvms, protocol, rounds, records, new_jvm=None):
                 jvms[0] = new_jvm(f"jvm-after-kill-{protocol}")
                 start(0)
             feed()
-            counts_are_exact(f"{protocol}: {len(words)} words are counted exactly once, broker {victim.number} killed", reader, words)
+            counts_are_exact(
+                f"{protocol}: {len(words)} words are counted exactly once, broker {victim.number} killed", reader, words
+            )
             victim.spawn()
             assert cluster.ready() and cluster.wait_full(f"{counter}-counted"), "the broker is back"
 
     averages = {str(m): {"ratings": len(r), "average": sum(r) / len(r)} for m, r in ratings.items()}
     rated = {m: {"title": f"Movie {m}", **average} for m, average in averages.items() if int(m) < 50}
     for topic, model in (("average-ratings", averages), ("rated-movies", rated)):
+
         def table(found):
             return {key: value and json.loads(value) for key, value in dict(found).items()}
 
         with Reader(cluster, f"{rater}-{topic}") as reader:
-            assert table(reader.until(lambda r, m=model: table(r) == m, 120)) == model, f"{protocol}: {topic} equals the batch model"
+            assert table(reader.until(lambda r, m=model: table(r) == m, 120)) == model, (
+                f"{protocol}: {topic} equals the batch model"
+            )
     assert not_running() == [], f"{protocol}: all instances still run"
 
 

@@ -3,7 +3,6 @@ manage the broker's ACLs, users, quotas and delegation tokens. The test writes t
 `tests/zoo/run --write-docs`.
 """
 
-
 import concurrent.futures
 import os
 import pathlib
@@ -23,8 +22,10 @@ from lib.zoo import BUILD, CLIENTS, LOGINS, java_command
 OAUTH_JARS = [*BUILD.glob("java/tools/jackson-*"), *BUILD.glob("java/tools/jose4j-*")]
 PROGRAMS = {
     **{f"java-{n}": java_command(f"clients-{n}", "Logins", *OAUTH_JARS) for n in (3, 4)},
-    **{name: [sys.executable, ROOT / "tests/zoo/python/logins.py", name]
-       for name in ("kafka-python", "kcat", "confluent", "millrace")},
+    **{
+        name: [sys.executable, ROOT / "tests/zoo/python/logins.py", name]
+        for name in ("kafka-python", "kcat", "confluent", "millrace")
+    },
     **{name: [BUILD / "go/logins", name] for name in ("franz-go", "sarama")},
     "kafkajs": ["node", BUILD / "kafkajs/logins.js"],
     "librdkafka": [BUILD / "librdkafka-logins"],
@@ -32,8 +33,13 @@ PROGRAMS = {
 TOOLS = ("kafka-acls", "kafka-configs:users", "kafka-configs:clients", "kafka-configs:ips", "kafka-delegation-tokens")
 PASSWORD_MECHANISMS = ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN")
 # Each way to log in has a topic of its name, which only this user (and admin) may use.
-USERS = {"TLS": "ANONYMOUS", "mTLS": "CN=carol", **dict.fromkeys(PASSWORD_MECHANISMS, "ann"), "OAUTHBEARER": "olga",
-         "secure-init": "admin"}
+USERS = {
+    "TLS": "ANONYMOUS",
+    "mTLS": "CN=carol",
+    **dict.fromkeys(PASSWORD_MECHANISMS, "ann"),
+    "OAUTHBEARER": "olga",
+    "secure-init": "admin",
+}
 # What a client's error must mention. With TLS 1.3 a client learns late that its certificate was refused, and may see only
 # that the connection is closed.
 REFUSALS = {"TLS": "certif|x509", "mTLS": "certif|alert|handshake|clos|lost|reset|pipe|disconnect|EOF"}
@@ -50,8 +56,14 @@ expired credential it must report an error, and nothing may be written. All SASL
 
 
 def millrace(words, given=""):
-    return subprocess.run([BINARY, *words.split()], input=given, stdout=subprocess.PIPE, text=True, check=True,
-                          env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": "init/client/millrace.properties"}).stdout
+    return subprocess.run(
+        [BINARY, *words.split()],
+        input=given,
+        stdout=subprocess.PIPE,
+        text=True,
+        check=True,
+        env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": "init/client/millrace.properties"},
+    ).stdout
 
 
 def start(broker, ca, issuer):
@@ -64,13 +76,20 @@ def start(broker, ca, issuer):
     valid = ca.issue("broker")
     identities = {"tls": valid, "mtls": valid, "login": valid, "expired": ca.issue("old-broker", days=-1)}
     broker.settings = [
-        f"listeners={listeners}", f"advertised.listeners={listeners}", f"controller.quorum.voters=1@{at['CONTROLLER']}",
+        f"listeners={listeners}",
+        f"advertised.listeners={listeners}",
+        f"controller.quorum.voters=1@{at['CONTROLLER']}",
         "listener.security.protocol.map=TLS:SSL,SASL_SSL:SASL_SSL,CONTROLLER:SSL,EXPIRED:SSL,MTLS:SSL,LOGIN:SASL_SSL",
         *(f"listener.name.{name}.{setting}" for name, own in identities.items() for setting in ca.settings(own)),
-        "listener.name.mtls.ssl.client.auth=required", *issuer.settings(),
+        "listener.name.mtls.ssl.client.auth=required",
+        *issuer.settings(),
         "listener.name.login.sasl.enabled.mechanisms=OAUTHBEARER," + ",".join(PASSWORD_MECHANISMS),
-        "admin.listener=", "connection.failed.authentication.delay.ms=1", "sasl.login.timeout.ms=60000",
-        "group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"]
+        "admin.listener=",
+        "connection.failed.authentication.delay.ms=1",
+        "sasl.login.timeout.ms=60000",
+        "group.initial.rebalance.delay.ms=0",
+        "offsets.topic.num.partitions=1",
+    ]
     broker.tls = ca.client()
     broker.start(arguments=["--config", "init/node-1/millrace.properties", *(f"--set={s}" for s in broker.settings)])
     millrace("topic create " + " ".join(USERS))
@@ -86,27 +105,39 @@ def make_cases(folder, at, ca, issuer):
     (folder / "other").mkdir()
     other = Authority(folder / "other")  # has the name of `ca`, so that clients present its certificates
     identities = {"valid": ca.issue("carol"), "wrong": other.issue("carol"), "expired": ca.issue("old", "/CN=carol", days=-1)}
-    tokens = {"valid": issuer.token("olga"), "wrong": Issuer(folder / "other").token("olga"),
-              "expired": issuer.token("olga", lifetime=-3600)}
-    return {"TLS.valid": (at["TLS"], ca), "TLS.wrong": (at["TLS"], Authority(folder, "unknown")), "TLS.expired": (at["EXPIRED"], ca),
-            **{f"mTLS.{kind}": (at["MTLS"], ca, identity) for kind, identity in identities.items()},
-            **{f"{m}.{kind}": (at["LOGIN"], ca, None, m, kind) for m in PASSWORD_MECHANISMS for kind in tokens},
-            **{f"OAUTHBEARER.{kind}": (at["LOGIN"], ca, None, "OAUTHBEARER", token) for kind, token in tokens.items()},
-            "secure-init.valid": None}
+    tokens = {
+        "valid": issuer.token("olga"),
+        "wrong": Issuer(folder / "other").token("olga"),
+        "expired": issuer.token("olga", lifetime=-3600),
+    }
+    return {
+        "TLS.valid": (at["TLS"], ca),
+        "TLS.wrong": (at["TLS"], Authority(folder, "unknown")),
+        "TLS.expired": (at["EXPIRED"], ca),
+        **{f"mTLS.{kind}": (at["MTLS"], ca, identity) for kind, identity in identities.items()},
+        **{f"{m}.{kind}": (at["LOGIN"], ca, None, m, kind) for m in PASSWORD_MECHANISMS for kind in tokens},
+        **{f"OAUTHBEARER.{kind}": (at["LOGIN"], ca, None, "OAUTHBEARER", token) for kind, token in tokens.items()},
+        "secure-init.valid": None,
+    }
 
 
 def write_properties(file, style, address, ca, identity=None, mechanism=None, secret=None):
     java, package = style != "librdkafka", "org.apache.kafka.common.security"
-    lines = [f"bootstrap.servers={address}", *(ca.settings(identity) if java else [f"ssl.ca.location={ca.certificate}"]),
-             *(["security.protocol=SASL_SSL", f"sasl.mechanism={mechanism}"] if mechanism else ["security.protocol=SSL"])]
+    lines = [
+        f"bootstrap.servers={address}",
+        *(ca.settings(identity) if java else [f"ssl.ca.location={ca.certificate}"]),
+        *(["security.protocol=SASL_SSL", f"sasl.mechanism={mechanism}"] if mechanism else ["security.protocol=SSL"]),
+    ]
     if identity and not java:
         lines += [f"ssl.certificate.location={identity.certificate}", f"ssl.key.location={identity.key}"]
     if mechanism == "OAUTHBEARER":
         pathlib.Path(f"{file}.token").write_text(secret)
         if java:
-            lines += [f"sasl.jaas.config={package}.oauthbearer.OAuthBearerLoginModule required;",
-                      f"sasl.login.callback.handler.class={package}.oauthbearer.OAuthBearerLoginCallbackHandler",
-                      f"sasl.oauthbearer.token.endpoint.url=file:{os.path.abspath(file)}.token"]
+            lines += [
+                f"sasl.jaas.config={package}.oauthbearer.OAuthBearerLoginModule required;",
+                f"sasl.login.callback.handler.class={package}.oauthbearer.OAuthBearerLoginCallbackHandler",
+                f"sasl.oauthbearer.token.endpoint.url=file:{os.path.abspath(file)}.token",
+            ]
     elif mechanism and java:
         module = "plain.Plain" if mechanism == "PLAIN" else "scram.Scram"
         lines += [f'sasl.jaas.config={package}.{module}LoginModule required username="ann" password="{secret}";']
@@ -117,11 +148,12 @@ def write_properties(file, style, address, ca, identity=None, mechanism=None, se
 
 def outcomes_of(command, names):
     """{name: the rest of the line that the program prints for it}"""
-    done = subprocess.run(["timeout", "180", *command], capture_output=True, text=True,
-                          env={**OWN_ENVIRONMENT, "MILLRACE_BIN": BINARY})
+    done = subprocess.run(
+        ["timeout", "180", *command], capture_output=True, text=True, env={**OWN_ENVIRONMENT, "MILLRACE_BIN": BINARY}
+    )
     printed = dict(line.partition(" ")[::2] for line in done.stdout.splitlines())
     if done.returncode != 0:
-        pytest.fail(f'the program for {names[0]} ends: exit code {done.returncode}: {done.stderr[-1000:]}')
+        pytest.fail(f"the program for {names[0]} ends: exit code {done.returncode}: {done.stderr[-1000:]}")
     return {name: printed.get(name, "no result") for name in names}
 
 
@@ -148,7 +180,7 @@ def judge(name, outcome, stored):
         assert (outcome, name in stored) == ("ok", True), name
         return
     reason = REFUSALS.get(way, "authenticat|disconnected|clos" if client == "kafka-python" else "authenticat")
-    assert name not in stored and re.search(reason, outcome, re.I), f'{name} is refused: {outcome}'
+    assert name not in stored and re.search(reason, outcome, re.I), f"{name} is refused: {outcome}"
 
 
 def section(cases, tried):
@@ -156,10 +188,22 @@ def section(cases, tried):
         return "n/a" if name not in tried else "refused" if re.search("wrong|expired", name) else "ok"
 
     clients = sorted(PROGRAMS)
-    rows = [["login", *clients], ["---"] * (len(clients) + 1),
-            *([case.replace(".", ", "), *(cell(f"{case}.{client}") for client in clients)] for case in cases)]
-    return "\n".join(["## Logins", LEGEND, *(f"| {' | '.join(row)} |" for row in rows), "", "| Kafka's tool | result |", "|---|---|",
-                      *(f"| {tool.replace(':', ', ')} | {cell(tool)} |" for tool in TOOLS)])
+    rows = [
+        ["login", *clients],
+        ["---"] * (len(clients) + 1),
+        *([case.replace(".", ", "), *(cell(f"{case}.{client}") for client in clients)] for case in cases),
+    ]
+    return "\n".join(
+        [
+            "## Logins",
+            LEGEND,
+            *(f"| {' | '.join(row)} |" for row in rows),
+            "",
+            "| Kafka's tool | result |",
+            "|---|---|",
+            *(f"| {tool.replace(':', ', ')} | {cell(tool)} |" for tool in TOOLS),
+        ]
+    )
 
 
 @pytest.mark.zoo

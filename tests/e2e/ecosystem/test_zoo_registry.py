@@ -2,7 +2,6 @@
 manages the registry. Writes the section "Schema registry" for `tests/zoo/run --write-docs`.
 """
 
-
 import json
 import re
 
@@ -48,22 +47,28 @@ def exchange(node, clients, writers, topic, form, cells):
             if writer != "python-header" or reader not in PREFIX_ONLY:
                 assert found == payments[writer], f"{FORMATS[form]}: {writer} to {reader}"
                 cells[writer][reader].append(FORMATS[form][0])
-    assert node.registry.get(f"/subjects/{topic}-value/versions") == (200, [1]), f"{FORMATS[form]}: all have registered one version"
+    assert node.registry.get(f"/subjects/{topic}-value/versions") == (200, [1]), (
+        f"{FORMATS[form]}: all have registered one version"
+    )
 
 
 def test_messages_with_imports(node):
     """Generated messages that import other files, and that are nested in another message."""
-    for topic, message, shown in (("times", RetryInfo(retry_delay={"seconds": 60}), {"retryDelay": "60s"}),
-                                  ("nested", BadRequest.FieldViolation(field="x"), {"field": "x"})):
+    for topic, message, shown in (
+        ("times", RetryInfo(retry_delay={"seconds": 60}), {"retryDelay": "60s"}),
+        ("nested", BadRequest.FieldViolation(field="x"), {"field": "x"}),
+    ):
         context = SerializationContext(topic, MessageField.VALUE)
         writing, reading = (SchemaRegistryClient({"url": node.registry.url}) for _ in range(2))
         data = ProtobufSerializer(type(message), writing, {"skip.known.types": False})(message, context)
-        assert ProtobufDeserializer(type(message), schema_registry_client=reading)(data, context) == message, f"{topic}: python reads"
+        assert ProtobufDeserializer(type(message), schema_registry_client=reading)(data, context) == message, (
+            f"{topic}: python reads"
+        )
         millrace(node, "topic", "create", topic)
         with node.connect() as c:
             assert_becomes(lambda: c.produce(topic, batch([data]))[0], 0, f"{topic}: stored")
         printed = millrace(node, "consume", topic, "--protobuf", "-n", 1)[1]
-        assert shown.items() <= json.loads(printed).items(), f'{topic}: millrace reads: {printed}'
+        assert shown.items() <= json.loads(printed).items(), f"{topic}: millrace reads: {printed}"
 
 
 def management(client):
@@ -74,8 +79,11 @@ def management(client):
             return error.http_status_code, error.error_code
 
     def order(*more):
-        return Schema(json.dumps({"type": "record", "name": "Order", "fields": [{"name": "paid", "type": "zoo.Payment"}, *more]}),
-                      "AVRO", [SchemaReference("zoo.Payment", "avsc-value", 1)])
+        return Schema(
+            json.dumps({"type": "record", "name": "Order", "fields": [{"name": "paid", "type": "zoo.Payment"}, *more]}),
+            "AVRO",
+            [SchemaReference("zoo.Payment", "avsc-value", 1)],
+        )
 
     first, breaking = client.register_schema("order", order()), order({"name": "n", "type": "int"})
     client.clear_caches()
@@ -115,8 +123,9 @@ def test_every_client_reads_every_other(node):
         assert c.read_values("unindexed")[0][1][5:14] == b"\x0a\x0bkafkajs", "its first field directly follows the id"
     management(SchemaRegistryClient({"url": node.registry.url}))
     assert node.stop() == 0, "the node stops"
-    rows = [["writer \\ reader", *clients], ["---"] * (len(clients) + 1),
-            *([writer, *(" ".join(sorted(cell, key="APJ".find)) or "n/a" for cell in row.values())] for writer, row in cells.items())]
+    rows = [
+        ["writer \\ reader", *clients],
+        ["---"] * (len(clients) + 1),
+        *([writer, *(" ".join(sorted(cell, key="APJ".find)) or "n/a" for cell in row.values())] for writer, row in cells.items()),
+    ]
     REGISTRY.write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in rows)]))
-
-

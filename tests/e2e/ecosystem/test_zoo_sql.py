@@ -2,7 +2,6 @@
 for `tests/zoo/run --write-docs`.
 """
 
-
 import itertools
 import json
 import runpy
@@ -20,7 +19,7 @@ from lib.sql_client import SqlServer
 from lib.zoo import BUILD, SQL
 
 PATIENCE = 60  # seconds
-ROWS = [["tea", 2, True], ["tea \"green\"", 3, False], ["tea", 5, True]]
+ROWS = [["tea", 2, True], ['tea "green"', 3, False], ["tea", 5, True]]
 LEGEND = """## SQL
 
 The clients are unmodified (`tests/e2e/ecosystem/test_zoo_sql.py`), and run their queries over HTTP/2. ksqldb-client is the package on npm, the
@@ -44,8 +43,10 @@ def insert(client, stream):
 
 
 def statements(client, stream, sql):
-    client.run(f"CREATE STREAM {stream} (item STRING KEY, units INT, paid BOOLEAN) "
-               f"WITH (kafka_topic='{stream}', value_format='JSON', partitions=1);")
+    client.run(
+        f"CREATE STREAM {stream} (item STRING KEY, units INT, paid BOOLEAN) "
+        f"WITH (kafka_topic='{stream}', value_format='JSON', partitions=1);"
+    )
     client.run(f"CREATE TABLE {stream}_SUMS AS SELECT item, SUM(units) AS total FROM {stream} GROUP BY item EMIT CHANGES;")
     return [len(sql.run(f"DESCRIBE {stream};")[0]["sourceDescription"]["readQueries"]), stream in client.streams()], [1, True]
 
@@ -86,6 +87,7 @@ def close_query(client, stream, _):
 
 def queued_rows(sql, stream):
     """Opens the flow control window only when the whole result waits in the server."""
+
     def events():
         while True:
             peer.sendall(connection.data_to_send())
@@ -94,7 +96,9 @@ def queued_rows(sql, stream):
     connection = h2.connection.H2Connection()
     connection.initiate_connection()
     connection.update_settings({SettingCodes.INITIAL_WINDOW_SIZE: 0})
-    connection.send_headers(1, [(":method", "POST"), (":scheme", "http"), (":authority", "localhost"), (":path", "/query-stream")])
+    connection.send_headers(
+        1, [(":method", "POST"), (":scheme", "http"), (":authority", "localhost"), (":path", "/query-stream")]
+    )
     connection.send_data(1, json.dumps({"sql": f"SELECT * FROM {stream} LIMIT 3;"}).encode(), end_stream=True)
     with socket.create_connection(("127.0.0.1", sql.port), PATIENCE) as peer:
         received = events()
@@ -125,5 +129,3 @@ def test_every_client(folder, node):
         queued_rows(server.sql, "ORDERS0")
         assert server.stop(PATIENCE) == 0, "the server stops"
     SQL.write_text("\n".join([LEGEND, *(f"| {' | '.join(row)} |" for row in table)]))
-
-

@@ -14,6 +14,7 @@ JARS = zoo.BUILD / "java/tools"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400m", "-cp", f"{JARS}/*"]
 CLUSTER_ID = "MkU3OEVBNTcwNTJENDM2Qk"
 
+
 class Kafka:
     """Apache Kafka: broker and controller in one process; the directory outlives it."""
 
@@ -44,13 +45,19 @@ log.segment.delete.delay.ms=500
         self.process = None
 
     def format(self):
-        subprocess.run([*JAVA, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.properties, "--standalone"],
-                       check=True, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, timeout=60)
+        subprocess.run(
+            [*JAVA, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", self.properties, "--standalone"],
+            check=True,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE,
+            timeout=60,
+        )
 
     def spawn(self):
         with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen([*JAVA, "kafka.Kafka", str(self.properties)], stdout=log,
-                                            stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL)
+            self.process = subprocess.Popen(
+                [*JAVA, "kafka.Kafka", str(self.properties)], stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL
+            )
         return self
 
     def wait(self):

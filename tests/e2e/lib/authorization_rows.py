@@ -1,15 +1,28 @@
 """For every API: the ACLs that it needs according to Kafka's documentation, and a request that needs them. test_authorization.py
 generates its checks from this table, and fails if a broker advertises an API or a version that has no row."""
 
-
 import collections
 
 from lib.harness import batch, eventually
 from lib.messages import ask, errors
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID, TOKEN, USER = range(2, 8)
-(ANY, ALL, READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, CLUSTER_ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS, IDEMPOTENT_WRITE,
- CREATE_TOKENS, DESCRIBE_TOKENS) = range(1, 15)
+(
+    ANY,
+    ALL,
+    READ,
+    WRITE,
+    CREATE,
+    DELETE,
+    ALTER,
+    DESCRIBE,
+    CLUSTER_ACTION,
+    DESCRIBE_CONFIGS,
+    ALTER_CONFIGS,
+    IDEMPOTENT_WRITE,
+    CREATE_TOKENS,
+    DESCRIBE_TOKENS,
+) = range(1, 15)
 LITERAL, PREFIXED = 3, 4
 DENY, ALLOW = 2, 3
 DENIAL = {TOPIC: 29, GROUP: 30, CLUSTER: 31, TRANSACTIONAL_ID: 53, USER: 65}
@@ -22,13 +35,27 @@ Row = collections.namedtuple("Row", "api needs fields versions shows error nodes
 
 
 def acl(need, principal="User:ann", permission=ALLOW, pattern=LITERAL, host="*"):
-    return dict(ResourceType=need.kind, ResourceName=need.name, ResourcePatternType=pattern, Principal=principal, Host=host,
-                Operation=need.operation, PermissionType=permission)
+    return dict(
+        ResourceType=need.kind,
+        ResourceName=need.name,
+        ResourcePatternType=pattern,
+        Principal=principal,
+        Host=host,
+        Operation=need.operation,
+        PermissionType=permission,
+    )
 
 
 def acl_filter(principal=None):
-    return dict(ResourceTypeFilter=ANY, ResourceNameFilter=None, PatternTypeFilter=ANY, PrincipalFilter=principal, HostFilter=None,
-                Operation=ANY, PermissionType=ANY)
+    return dict(
+        ResourceTypeFilter=ANY,
+        ResourceNameFilter=None,
+        PatternTypeFilter=ANY,
+        PrincipalFilter=principal,
+        HostFilter=None,
+        Operation=ANY,
+        PermissionType=ANY,
+    )
 
 
 def create_acls(connection, acls):
@@ -42,8 +69,15 @@ def cluster(operation):
 
 def streams_join(source, changelogs=()):
     part = dict(SubtopologyId="0", SourceTopics=[source], StateChangelogTopics=[dict(Name=name) for name in changelogs])
-    return dict(MemberId="m", RebalanceTimeoutMs=60_000, ProcessId="p", ActiveTasks=[], StandbyTasks=[], WarmupTasks=[],
-                Topology=dict(Subtopologies=[part]))
+    return dict(
+        MemberId="m",
+        RebalanceTimeoutMs=60_000,
+        ProcessId="p",
+        ActiveTasks=[],
+        StandbyTasks=[],
+        WarmupTasks=[],
+        Topology=dict(Subtopologies=[part]),
+    )
 
 
 def rows(prefix, topic_id, new_topic, share_session):
@@ -55,10 +89,18 @@ def rows(prefix, topic_id, new_topic, share_session):
     def row(api, *needs, versions="0+", shows=None, error=None, nodes_only=False, **fields):
         out.append(Row(api, needs, fields, versions, shows, error, nodes_only))
 
-    def topic(operation, name=t): return Need(TOPIC, name, operation)
-    def group(operation, name=g): return Need(GROUP, name, operation)
-    def txn(operation): return Need(TRANSACTIONAL_ID, x, operation)
-    def data(**how): return [dict(Name=t, TopicId=topic_id, PartitionData=[dict(Records=batch([b"v"], **how))])]
+    def topic(operation, name=t):
+        return Need(TOPIC, name, operation)
+
+    def group(operation, name=g):
+        return Need(GROUP, name, operation)
+
+    def txn(operation):
+        return Need(TRANSACTIONAL_ID, x, operation)
+
+    def data(**how):
+        return [dict(Name=t, TopicId=topic_id, PartitionData=[dict(Records=batch([b"v"], **how))])]
+
     named = [dict(Name=t, Partitions=[{}])]
     by_id = [dict(TopicId=topic_id, Partitions=[{}])]
     either = [{**named[0], **by_id[0]}]
@@ -86,7 +128,13 @@ def rows(prefix, topic_id, new_topic, share_session):
     row("CreatePartitions", topic(ALTER), Topics=[dict(Name=t, Count=1, Assignments=None)])
     old = f"{prefix}.old"
     row("DeleteTopics", topic(DELETE, old), TimeoutMs=9000, TopicNames=lambda: new_topic(old) and [old], Topics=[dict(Name=old)])
-    row("DeleteTopics", topic(DELETE, old), TimeoutMs=9000, versions="6+", Topics=lambda: [dict(Name=None, TopicId=new_topic(old))])
+    row(
+        "DeleteTopics",
+        topic(DELETE, old),
+        TimeoutMs=9000,
+        versions="6+",
+        Topics=lambda: [dict(Name=None, TopicId=new_topic(old))],
+    )
     for kind, name, need in (2, t, topic), (32, g, group), (4, "", cluster), (8, "2", cluster), (16, "metrics", cluster):
         resources = [dict(ResourceType=kind, ResourceName=name)]
         row("DescribeConfigs", need(DESCRIBE_CONFIGS), Resources=resources)
@@ -103,8 +151,14 @@ def rows(prefix, topic_id, new_topic, share_session):
         row(api, group(READ), GroupId=g, MemberId="unknown")
     row("SyncGroup", group(READ), GroupId=g, MemberId="unknown", ProtocolType="consumer", ProtocolName="range")
     row("OffsetCommit", group(READ), topic(READ), GroupId=g, Topics=either)
-    row("OffsetFetch", group(DESCRIBE), topic(DESCRIBE), GroupId=g, Topics=indexed,
-        Groups=[dict(GroupId=g, Topics=[dict(indexed[0], TopicId=topic_id)])])
+    row(
+        "OffsetFetch",
+        group(DESCRIBE),
+        topic(DESCRIBE),
+        GroupId=g,
+        Topics=indexed,
+        Groups=[dict(GroupId=g, Topics=[dict(indexed[0], TopicId=topic_id)])],
+    )
     row("OffsetDelete", group(DELETE), topic(READ), GroupId=g, Topics=[dict(Name=t, Partitions=[dict(PartitionIndex=1)])])
     row("DescribeGroups", group(DESCRIBE), Groups=[g])
     for need in group(DESCRIBE), cluster(DESCRIBE):
@@ -118,10 +172,19 @@ def rows(prefix, topic_id, new_topic, share_session):
     idle = f"{prefix}.idle"  # a share group without members
     session = dict(GroupId=idle, MemberId=lambda: share_session(idle), ShareSessionEpoch=1)
     row("ShareFetch", group(READ, idle), topic(READ), MaxRecords=1, MaxBytes=1000, Topics=by_id, **session)
-    row("ShareAcknowledge", group(READ, idle), topic(READ), **session,
-        Topics=[dict(TopicId=topic_id, Partitions=[dict(AcknowledgementBatches=[dict(AcknowledgeTypes=[1])])])])
-    row("DescribeShareGroupOffsets", group(DESCRIBE, idle), topic(DESCRIBE),
-        Groups=[dict(GroupId=idle, Topics=[dict(TopicName=t, Partitions=[0])])])
+    row(
+        "ShareAcknowledge",
+        group(READ, idle),
+        topic(READ),
+        **session,
+        Topics=[dict(TopicId=topic_id, Partitions=[dict(AcknowledgementBatches=[dict(AcknowledgeTypes=[1])])])],
+    )
+    row(
+        "DescribeShareGroupOffsets",
+        group(DESCRIBE, idle),
+        topic(DESCRIBE),
+        Groups=[dict(GroupId=idle, Topics=[dict(TopicName=t, Partitions=[0])])],
+    )
     row("AlterShareGroupOffsets", group(READ, idle), topic(READ), GroupId=idle, Topics=[dict(TopicName=t, Partitions=[{}])])
     row("DeleteShareGroupOffsets", group(DELETE, idle), topic(READ), GroupId=idle, Topics=[dict(TopicName=t)])
     row("ReadShareGroupStateSummary", cluster(CLUSTER_ACTION), GroupId=g, Topics=by_id)
@@ -133,8 +196,15 @@ def rows(prefix, topic_id, new_topic, share_session):
     for need in cluster(IDEMPOTENT_WRITE), topic(WRITE):
         row("InitProducerId", need, error=31, TransactionalId=None)
     row("InitProducerId", txn(WRITE), TransactionalId=x, TransactionTimeoutMs=60_000)
-    row("AddPartitionsToTxn", txn(WRITE), topic(WRITE), V3AndBelowTransactionalId=x, V3AndBelowProducerId=10**9,
-        V3AndBelowTopics=numbered, Transactions=[dict(stranger, Topics=numbered)])
+    row(
+        "AddPartitionsToTxn",
+        txn(WRITE),
+        topic(WRITE),
+        V3AndBelowTransactionalId=x,
+        V3AndBelowProducerId=10**9,
+        V3AndBelowTopics=numbered,
+        Transactions=[dict(stranger, Topics=numbered)],
+    )
     row("AddOffsetsToTxn", txn(WRITE), group(READ), GroupId=g, **stranger)
     row("TxnOffsetCommit", txn(WRITE), group(READ), topic(READ), GroupId=g, Topics=either, **stranger)
     row("EndTxn", txn(WRITE), **stranger)
@@ -159,18 +229,32 @@ def rows(prefix, topic_id, new_topic, share_session):
     row("DeleteAcls", cluster(ALTER), Filters=[acl_filter("User:nobody")])
     row("AlterClientQuotas", cluster(ALTER_CONFIGS), Entries=[dict(Entity=[dict(EntityType="user", EntityName="other")])])
     row("AlterUserScramCredentials", cluster(ALTER), Deletions=[dict(Name="other", Mechanism=1)])
-    row("CreateDelegationToken", Need(USER, "User:other", CREATE_TOKENS), versions="3+", OwnerPrincipalType="User",
-        OwnerPrincipalName="other")
+    row(
+        "CreateDelegationToken",
+        Need(USER, "User:other", CREATE_TOKENS),
+        versions="3+",
+        OwnerPrincipalType="User",
+        OwnerPrincipalName="other",
+    )
     row("DescribeDelegationToken", Need(USER, "User:bob", DESCRIBE_TOKENS), shows="'bob'", Owners=None)
 
     # These need no ACL.
     row("CreateDelegationToken", versions="1-2")
-    for api in ("ApiVersions", "DescribeCluster", "RenewDelegationToken", "ExpireDelegationToken", "GetTelemetrySubscriptions",
-                "PushTelemetry"):
+    for api in (
+        "ApiVersions",
+        "DescribeCluster",
+        "RenewDelegationToken",
+        "ExpireDelegationToken",
+        "GetTelemetrySubscriptions",
+        "PushTelemetry",
+    ):
         row(api)
     return out
+
+
 PASSWORD, MECHANISM = "not-a-real-password", "SCRAM-SHA-256"
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
 
 def succeeds(c, api, version, **fields):
     """Repeats a request while its coordinator is starting."""

@@ -27,16 +27,52 @@ class Authority(Identity):
 
     def __init__(self, folder, name="ca"):
         super().__init__(folder, name)
-        openssl("req", "-x509", "-key", self.key, "-subj", f"/CN={name}", "-days", 3650, "-out", self.certificate,
-                "-addext", "keyUsage=critical,keyCertSign")
+        openssl(
+            "req",
+            "-x509",
+            "-key",
+            self.key,
+            "-subj",
+            f"/CN={name}",
+            "-days",
+            3650,
+            "-out",
+            self.certificate,
+            "-addext",
+            "keyUsage=critical,keyCertSign",
+        )
 
     def issue(self, name, subject=None, hosts=("DNS:localhost", "IP:127.0.0.1"), days=365, rsa=False):
         """For servers and clients. The subject is CN=name unless it is given ("/O=shop/CN=x"). days=-1: expired."""
         made = Identity(self.key.parent, name, rsa)
-        request = openssl("req", "-new", "-utf8", "-key", made.key, "-subj", subject or f"/CN={name}",
-                          "-addext", "subjectAltName=" + ",".join(hosts), "-addext", "extendedKeyUsage=serverAuth,clientAuth")
-        openssl("x509", "-req", "-CA", self.certificate, "-CAkey", self.key, "-days", days, "-copy_extensions", "copy",
-                "-out", made.certificate, given=request)
+        request = openssl(
+            "req",
+            "-new",
+            "-utf8",
+            "-key",
+            made.key,
+            "-subj",
+            subject or f"/CN={name}",
+            "-addext",
+            "subjectAltName=" + ",".join(hosts),
+            "-addext",
+            "extendedKeyUsage=serverAuth,clientAuth",
+        )
+        openssl(
+            "x509",
+            "-req",
+            "-CA",
+            self.certificate,
+            "-CAkey",
+            self.key,
+            "-days",
+            days,
+            "-copy_extensions",
+            "copy",
+            "-out",
+            made.certificate,
+            given=request,
+        )
         made.keystore.touch(0o600)
         made.keystore.write_text(made.key.read_text() + made.certificate.read_text())
         return made

@@ -14,7 +14,6 @@ what can be done to them, and what they say of themselves.
 Only the standard library, but for `Cluster.admin`, which is confluent-kafka's.
 """
 
-
 import json
 import os
 import pathlib
@@ -47,6 +46,7 @@ ADMIN = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100, **CLIENT_L
 
 
 # --- the network ---
+
 
 class Namespaces:
     """One network namespace for each broker, joined by this process's own, where the clients are. Links are cut by rules of
@@ -119,12 +119,16 @@ class Loopback:
 
 
 def namespaces_work():
-    probe = ("ip link set lo up && echo 1 > /proc/sys/net/ipv4/ip_forward && mkdir -p /run/netns && mount -t tmpfs none /run/netns"
-             " && ip netns add p && ip link add v type veth peer name e netns p && ip rule add from 10.0.0.1 to 10.0.0.2 blackhole"
-             " && nsenter --net=/run/netns/p true")
+    probe = (
+        "ip link set lo up && echo 1 > /proc/sys/net/ipv4/ip_forward && mkdir -p /run/netns && mount -t tmpfs none /run/netns"
+        " && ip netns add p && ip link add v type veth peer name e netns p && ip rule add from 10.0.0.1 to 10.0.0.2 blackhole"
+        " && nsenter --net=/run/netns/p true"
+    )
     try:
-        return os.geteuid() == 0 and subprocess.run(["unshare", "-n", "-m", "sh", "-c", probe], capture_output=True,
-                                                    timeout=20).returncode == 0
+        return (
+            os.geteuid() == 0
+            and subprocess.run(["unshare", "-n", "-m", "sh", "-c", probe], capture_output=True, timeout=20).returncode == 0
+        )
     except (OSError, subprocess.TimeoutExpired):
         return False
 
@@ -149,6 +153,7 @@ def network(base=0):
 
 # --- the brokers ---
 
+
 class Questions:
     """What can be asked of a node through `connect(timeout)`."""
 
@@ -168,6 +173,7 @@ class Questions:
         def topic():
             error, name, _ = r.i16(), r.text(), r.i8()
             return name, (error, [p for _, p in sorted(r.array(partition))])
+
         return {"cluster": cluster, "controller": controller, "brokers": brokers, "topics": dict(r.array(topic))}
 
     def leaders(self, topic):
@@ -249,12 +255,20 @@ class Node(Questions, Broker):
     @property
     def settings(self):
         client = f"PLAINTEXT://{self.address}," if "broker" in self.roles else ""
-        return [f"node.id={self.number}", f"process.roles={self.roles}",
-                f"listeners={client}CONTROLLER://{self.host}:{self.internal}",
-                "controller.listener.names=CONTROLLER", f"controller.quorum.voters={self.cluster.voters}",
-                f"log.dirs={self.directory}", f"admin.listener={self.host}:{self.admin_port}",
-                "group.initial.rebalance.delay.ms=100", "default.replication.factor=3", "offsets.topic.num.partitions=4",
-                *self.cluster.settings, *self.own]
+        return [
+            f"node.id={self.number}",
+            f"process.roles={self.roles}",
+            f"listeners={client}CONTROLLER://{self.host}:{self.internal}",
+            "controller.listener.names=CONTROLLER",
+            f"controller.quorum.voters={self.cluster.voters}",
+            f"log.dirs={self.directory}",
+            f"admin.listener={self.host}:{self.admin_port}",
+            "group.initial.rebalance.delay.ms=100",
+            "default.replication.factor=3",
+            "offsets.topic.num.partitions=4",
+            *self.cluster.settings,
+            *self.own,
+        ]
 
     def spawn(self, environment=None, more=()):
         """Starts the process and does not wait; `start` waits until it answers."""
@@ -264,8 +278,9 @@ class Node(Questions, Broker):
             variables["KAFKA_ADVERTISED_LISTENERS"] = dict(s.split("=", 1) for s in [*self.settings, *more])["listeners"]
         command = [*self.cluster.network.prefix(self.number), self.binary, "server", *options]
         with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                            env={**variables, **(environment or {})})
+            self.process = subprocess.Popen(
+                command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env={**variables, **(environment or {})}
+            )
         return self
 
     @property
@@ -332,6 +347,7 @@ class Cluster:
             node.spawn()
         try:
             from confluent_kafka.admin import AdminClient
+
             self.admin = AdminClient({"bootstrap.servers": self.servers, **ADMIN})
         except ImportError:
             pass  # then nobody may ask for `admin`
@@ -339,8 +355,11 @@ class Cluster:
     def ready(self, seconds=30):
         """All nodes that run know each other and serve."""
         running = [n for n in self.nodes.values() if n.runs]
-        return eventually(lambda: all(n.healthy() for n in running) and len(self.brokers()) == len(
-            [n for n in running if "broker" in n.roles]), seconds, 0.1)
+        return eventually(
+            lambda: all(n.healthy() for n in running) and len(self.brokers()) == len([n for n in running if "broker" in n.roles]),
+            seconds,
+            0.1,
+        )
 
     def stop(self):
         for node in self.nodes.values():
@@ -384,6 +403,7 @@ class Cluster:
     def metadata(self, topic=None):
         """confluent-kafka's; None if nobody answers."""
         from confluent_kafka import KafkaException
+
         try:
             return self.admin.list_topics(topic, timeout=3)
         except KafkaException:
@@ -437,6 +457,7 @@ class Cluster:
         """The error, None if there is none."""
         from confluent_kafka import KafkaException
         from confluent_kafka.admin import NewTopic
+
         new = NewTopic(name, partitions, replicas, config={"min.insync.replicas": "2", **(config or {})})
         future = self.admin.create_topics([new], operation_timeout=seconds, request_timeout=seconds)[name]
         try:
@@ -447,8 +468,10 @@ class Cluster:
 
     def reassign(self, node, topic, placement):
         """AlterPartitionReassignments 0 to a node: {partition: [replicas]}; the top error."""
+
         def compact(s):
             return bytes([len(s) + 1]) + s.encode()
+
         partitions = b"".join(i32(p) + bytes([len(r) + 1]) + b"".join(i32(n) for n in r) + b"\0" for p, r in placement.items())
         body = i32(10_000) + b"\x02" + compact(topic) + bytes([len(placement) + 1]) + partitions + b"\0" + b"\0"
         return struct.unpack(">h", node.ask(45, 0, body)[4:6])[0]
@@ -458,8 +481,14 @@ class Cluster:
 
     def tool(self, *arguments, seconds=120):
         """`millrace ARGUMENTS`: (exit code, what it printed, what it complained of)"""
-        done = subprocess.run(self.command(*arguments), env=OWN_ENVIRONMENT, capture_output=True, text=True, timeout=seconds,
-                              stdin=subprocess.DEVNULL)
+        done = subprocess.run(
+            self.command(*arguments),
+            env=OWN_ENVIRONMENT,
+            capture_output=True,
+            text=True,
+            timeout=seconds,
+            stdin=subprocess.DEVNULL,
+        )
         return done.returncode, done.stdout, done.stderr
 
     def asked(self, *arguments):

@@ -11,17 +11,19 @@ from lib.harness import BINARY, OWN_ENVIRONMENT, Connection, free_ports
 REGISTRY_OFFSET = 8081 - 9092
 SQL_OFFSET = 8088 - 9092
 
+
 def free_port_groups(count):
     """Client ports for which the ports of nodes and services are free as well."""
     ports = []
     with contextlib.ExitStack() as held:
         while len(ports) < count:
-            port, = free_ports(1)
+            (port,) = free_ports(1)
             with contextlib.suppress(OSError):
                 for offset in (0, 1, 2, REGISTRY_OFFSET, REGISTRY_OFFSET + 1, SQL_OFFSET):
                     held.enter_context(socket.create_server(("127.0.0.1", port + offset)))
                 ports.append(port)
     return ports
+
 
 class Dev:
     def __init__(self, folder, port, brokers=3, directory=None):
@@ -34,8 +36,9 @@ class Dev:
         if self.directory:
             command += ["--directory", str(self.directory)]
         with (self.folder / "log").open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, text=True,
-                                            env=self.environment)
+            self.process = subprocess.Popen(
+                command, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, text=True, env=self.environment
+            )
         self.told, self.metrics = {}, []
         for line in self.process.stdout:
             name, _, value = line.strip().partition("  ")
@@ -64,6 +67,7 @@ class Dev:
     @property
     def servers(self):
         return self.told["bootstrap.servers"]
+
 
 class Asked(Questions):
     def __init__(self, port):

@@ -1,6 +1,5 @@
 """For tests of disks: a producer that remembers what was acknowledged, and the reading of it later."""
 
-
 import re
 import time
 
@@ -48,6 +47,7 @@ class Acked:
             r.i64(), r.i64()
             r.array(lambda: (r.i32(), r.text()))
             return error, base, r.text()
+
         error, base, message = r.array(lambda: (r.text(), r.array(one)))[0][1][0]
         return error, message or "", base
 
@@ -62,7 +62,9 @@ class Acked:
                 wrong.append(f"{topic}-{partition}: a record is there twice")
             lost = [(o, v[:20]) for o, v in acked if there.get(o) != v]
             if lost:
-                wrong.append(f"{topic}-{partition}: {len(lost)} of {len(acked)} acknowledged records are not there, first {lost[0]}")
+                wrong.append(
+                    f"{topic}-{partition}: {len(lost)} of {len(acked)} acknowledged records are not there, first {lost[0]}"
+                )
         return wrong
 
     def count(self):
@@ -118,6 +120,7 @@ def metadata(connection, topic):
     def one():
         r.i16(), r.text(), r.i8()
         return r.array(partition)
+
     return sorted(r.array(one)[0], key=lambda p: p[1])
 
 
@@ -130,8 +133,12 @@ def log_dirs(connection):
         error, path = r.i16(), r.text()
         r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i64(), r.i64(), r.i8()))))
         return path, error
+
     return dict(r.array(one))
+
+
 FAST_SCRUB = ["log.scrub.bytes.per.second=1073741824", "log.scrub.interval.ms=1000"]
+
 
 def flip(path, position, bit=0):
     with path.open("r+b") as f:
@@ -139,8 +146,11 @@ def flip(path, position, bit=0):
         byte = f.read(1)[0]
         f.seek(position)
         f.write(bytes([byte ^ (1 << bit)]))
+
+
 SMALL_BUFFER = "log.tail.buffer.bytes=8388608"
 DIRECT_BYTES = "millrace_direct_written_bytes_total"
+
 
 def metric(broker, name):
     return sum(float(v) for v in re.findall(rf"^{name}(?:{{[^}}]*}})? (\S+)$", broker.get("/metrics")[1], re.M))

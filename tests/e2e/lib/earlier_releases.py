@@ -6,12 +6,15 @@ from lib.harness import ROOT
 
 LAST_OF_LEVEL_0 = "fc52d450c982df44a0def182087dc04147e1c7c2"
 
+
 def earlier_release(revision):
     """The program of that commit. The first call compiles it, in build/previous."""
     source = ROOT / "build/previous" / revision
     if not (source / "build/release/millrace").exists():
         source.mkdir(parents=True, exist_ok=True)
-        subprocess.run(["tar", "-x"], input=subprocess.check_output(["git", "archive", revision], cwd=ROOT), cwd=source, check=True)
+        subprocess.run(
+            ["tar", "-x"], input=subprocess.check_output(["git", "archive", revision], cwd=ROOT), cwd=source, check=True
+        )
         subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
         subprocess.run(["cmake", "--build", "build/release", "--target", "millrace"], cwd=source, check=True)
     return source / "build/release/millrace"

@@ -22,6 +22,7 @@ DESCRIBE_CLUSTER, DESCRIBE_PRODUCERS, LIST_CONFIG_RESOURCES, DESCRIBE_TOPIC_PART
 OFFSETS = "__consumer_offsets"
 OFFSETS_PARTITIONS = 4
 
+
 def uvarint(v):
     out = bytearray()
     while v > 0x7F:
@@ -30,12 +31,17 @@ def uvarint(v):
     out.append(v)
     return bytes(out)
 
+
 def compact(v):
     return uvarint(0) if v is None else uvarint(len(v.encode()) + 1) + v.encode()
 
+
 def compact_array(items):
     return uvarint(len(items) + 1) + b"".join(items)
+
+
 NO_TAGS = b"\0"
+
 
 class FlexibleReader(Reader):
     def uvarint(self):
@@ -67,6 +73,7 @@ class FlexibleReader(Reader):
             self.uvarint()
             self.take(self.uvarint())
 
+
 class Asker(Connection):
     def flexible(self, api, version, body):
         sent = self.send(api, version, NO_TAGS + body)
@@ -85,7 +92,9 @@ class Asker(Connection):
 
     def commit(self, group, topic, offset, version=2, retention=-1, partitions=1, metadata=""):
         """The error of the last partition."""
-        head = text(group) + i32(-1) + text("") + (text(None) if version >= 7 else b"") + (i64(retention) if version <= 4 else b"")
+        head = (
+            text(group) + i32(-1) + text("") + (text(None) if version >= 7 else b"") + (i64(retention) if version <= 4 else b"")
+        )
         one = lambda p: i32(p) + i64(offset) + (i32(-1) if version >= 6 else b"") + text(metadata)  # noqa: E731
         body = head + array([text(topic) + array([one(p) for p in range(partitions)])])
 
@@ -94,6 +103,7 @@ class Asker(Connection):
             if version >= 3:
                 r.i32()
             return r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i16()))))[0][1][-1][1]
+
         return self.once_loaded(ask)
 
     def committed(self, group, topic):
@@ -122,13 +132,22 @@ class Asker(Connection):
         r = self.request(DESCRIBE_CONFIGS, 1, array([i8(kind) + text(name) + asked]) + i8(0))
         r.i32()
         synonyms = lambda: r.array(lambda: (r.text(), r.text(), r.i8()))  # noqa: E731
-        found = r.array(lambda: (r.i16(), r.text(), r.i8(), r.text(),
-                                 r.array(lambda: (r.text(), r.text(), r.i8(), r.i8(), r.i8(), synonyms()))))[0]
+        found = r.array(
+            lambda: (
+                r.i16(),
+                r.text(),
+                r.i8(),
+                r.text(),
+                r.array(lambda: (r.text(), r.text(), r.i8(), r.i8(), r.i8(), synonyms())),
+            )
+        )[0]
         return found[0], {c[0]: (c[1], c[3]) for c in found[4]}
 
     def replace_configs(self, kind, name, values):
         """The older AlterConfigs; the error."""
-        r = self.request(ALTER_CONFIGS, 0, array([i8(kind) + text(name) + array([text(k) + text(v) for k, v in values.items()])]) + i8(0))
+        r = self.request(
+            ALTER_CONFIGS, 0, array([i8(kind) + text(name) + array([text(k) + text(v) for k, v in values.items()])]) + i8(0)
+        )
         r.i32()
         return r.array(lambda: (r.i16(), r.text(), r.i8(), r.text()))[0][0]
 
@@ -139,8 +158,11 @@ class Asker(Connection):
 
     def producers(self, topic, partitions):
         """[(partition, error, [(id, epoch, last sequence, coordinator epoch, start of its transaction)])]"""
-        r = self.flexible(DESCRIBE_PRODUCERS, 0,
-                          compact_array([compact(topic) + compact_array([i32(p) for p in partitions]) + NO_TAGS]) + NO_TAGS)
+        r = self.flexible(
+            DESCRIBE_PRODUCERS,
+            0,
+            compact_array([compact(topic) + compact_array([i32(p) for p in partitions]) + NO_TAGS]) + NO_TAGS,
+        )
         r.i32()
 
         def producer():
@@ -152,6 +174,7 @@ class Asker(Connection):
             number, error = r.i32(), r.i16()
             r.text()
             return number, error, r.array(producer)
+
         return r.array(lambda: (r.text(), r.array(partition)))[0][1]
 
     def metadata_operations(self, topics, of_cluster, of_topics):
@@ -179,12 +202,14 @@ class Asker(Connection):
 
     def describe_group(self, group, operations=0):
         """(error, state, operations)"""
+
         def ask():
             r = self.request(DESCRIBE_GROUPS, 3, array([text(group)]) + i8(operations))
             r.i32()
             member = lambda: (r.text(), r.text(), r.text(), r.blob(), r.blob())  # noqa: E731
             found = r.array(lambda: (r.i16(), r.text(), r.text(), r.text(), r.text(), r.array(member), r.i32()))[0]
             return found[0], found[2], found[6]
+
         return self.once_loaded(ask)
 
     def groups(self):
@@ -196,6 +221,7 @@ class Asker(Connection):
         r = self.request(DELETE_GROUPS, 0, array([text(group)]))
         r.i32()
         return r.array(lambda: (r.text(), r.i16()))[0][1]
+
 
 def records_of(b):
     """(key, value or None) of an uncompressed batch."""

@@ -7,6 +7,7 @@ import pathlib
 
 PTRACE_DETACH, PTRACE_SEIZE, PTRACE_INTERRUPT, WAIT_FOR_THREADS = 17, 0x4206, 0x4207, 0x40000000
 
+
 @contextlib.contextmanager
 def frozen_thread(process, name):
     """Stops one thread, as a debugger does: the oldest whose name contains `name`, because resolver threads inherit names."""

@@ -21,8 +21,9 @@ import time
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BINARY = os.environ.get("MILLRACE_BIN") or str(ROOT / "build/release/millrace")
 # What is set here for others must not configure the broker under test.
-OWN_ENVIRONMENT = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_"))
-                   and k != "CLUSTER_ID"}
+OWN_ENVIRONMENT = {
+    k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE_", "KAFKA_", "SCHEMA_REGISTRY_")) and k != "CLUSTER_ID"
+}
 
 PRODUCE, FETCH, LIST_OFFSETS, METADATA = 0, 1, 2, 3
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN_GROUP, HEARTBEAT, LEAVE_GROUP, SYNC_GROUP = range(8, 15)
@@ -34,6 +35,7 @@ TRANSACTIONAL = 0x10  # an attribute of batches
 
 
 # --- waiting ---
+
 
 def eventually(probe, seconds=10.0, step=0.02):
     """Polls until `probe` gives something true; that, or its last value when time is over."""
@@ -106,16 +108,21 @@ class Broker:
         self.port, self.admin_port = free_ports(2)
         self.directory = directory or self.folder / f"{name}-data"
         self.log_path = self.folder / f"{name}.log"
-        self.settings = [f"listeners=PLAINTEXT://127.0.0.1:{self.port}", f"log.dirs={self.directory}",
-                         f"admin.listener=127.0.0.1:{self.admin_port}", *settings]
+        self.settings = [
+            f"listeners=PLAINTEXT://127.0.0.1:{self.port}",
+            f"log.dirs={self.directory}",
+            f"admin.listener=127.0.0.1:{self.admin_port}",
+            *settings,
+        ]
         self.process = None
 
     def spawn(self, arguments=None, environment=None, more=(), prefix=()):
         options, variables = passed_on([*self.settings, *more] if arguments is None else [])
         command = [*prefix, BINARY, self.command, *options, *(arguments or [])]
         with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
-                                            env={**variables, **(environment or {})})
+            self.process = subprocess.Popen(
+                command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env={**variables, **(environment or {})}
+            )
         atexit.register(self.process.kill)
         return self
 
@@ -191,10 +198,21 @@ class Broker:
 
 # --- encoding ---
 
-def i8(v): return struct.pack(">b", v)
-def i16(v): return struct.pack(">h", v)
-def i32(v): return struct.pack(">i", v)
-def i64(v): return struct.pack(">q", v)
+
+def i8(v):
+    return struct.pack(">b", v)
+
+
+def i16(v):
+    return struct.pack(">h", v)
+
+
+def i32(v):
+    return struct.pack(">i", v)
+
+
+def i64(v):
+    return struct.pack(">q", v)
 
 
 def text(v):
@@ -218,12 +236,19 @@ class Reader:
         if size < 0 or self.at + size > len(self.data):
             raise EOFError(f"{size} bytes at {self.at} of {len(self.data)}")
         self.at += size
-        return self.data[self.at - size:self.at]
+        return self.data[self.at - size : self.at]
 
-    def i8(self): return struct.unpack(">b", self.take(1))[0]
-    def i16(self): return struct.unpack(">h", self.take(2))[0]
-    def i32(self): return struct.unpack(">i", self.take(4))[0]
-    def i64(self): return struct.unpack(">q", self.take(8))[0]
+    def i8(self):
+        return struct.unpack(">b", self.take(1))[0]
+
+    def i16(self):
+        return struct.unpack(">h", self.take(2))[0]
+
+    def i32(self):
+        return struct.unpack(">i", self.take(4))[0]
+
+    def i64(self):
+        return struct.unpack(">q", self.take(8))[0]
 
     def text(self):
         size = self.i16()
@@ -241,6 +266,7 @@ class Reader:
 
 
 # --- record batches ---
+
 
 def crc32c_table():
     table = []
@@ -274,21 +300,42 @@ def varint(v):
 def record(value, key=None, offset_delta=0, timestamp_delta=0, headers=()):
     def sized(data):
         return varint(-1) if data is None else varint(len(data)) + data
-    body = (i8(0) + varint(timestamp_delta) + varint(offset_delta) + sized(key) + sized(value)
-            + varint(len(headers)) + b"".join(sized(name) + sized(headers[name]) for name in headers))
+
+    body = (
+        i8(0)
+        + varint(timestamp_delta)
+        + varint(offset_delta)
+        + sized(key)
+        + sized(value)
+        + varint(len(headers))
+        + b"".join(sized(name) + sized(headers[name]) for name in headers)
+    )
     return varint(len(body)) + body
 
 
-def batch(values, keys=None, attributes=0, base_offset=0, magic=2, timestamp=None, producer=(-1, -1, -1), count=None,
-          delta=None, records=None, crc=None):
+def batch(
+    values,
+    keys=None,
+    attributes=0,
+    base_offset=0,
+    magic=2,
+    timestamp=None,
+    producer=(-1, -1, -1),
+    count=None,
+    delta=None,
+    records=None,
+    crc=None,
+):
     """`records`: the section as it is to lie in the batch (compressed, or a lie); else it is made of `values`."""
     timestamp = int(time.time() * 1000) if timestamp is None else timestamp
     if records is None:
         keys = keys or [None] * len(values)
         records = b"".join(record(v, k, i) for i, (v, k) in enumerate(zip(values, keys)))
     count = len(values) if count is None else count
-    tail = struct.pack(">hiqqqhii", attributes, len(values) - 1 if delta is None else delta, timestamp, timestamp, *producer,
-                       count) + records
+    tail = (
+        struct.pack(">hiqqqhii", attributes, len(values) - 1 if delta is None else delta, timestamp, timestamp, *producer, count)
+        + records
+    )
     crc = crc32c(tail) if crc is None else crc
     return struct.pack(">qiibI", base_offset, len(tail) + 9, -1, magic, crc) + tail
 
@@ -301,10 +348,22 @@ def batches_of(data):
         if at + 12 + length > len(data):
             break
         attributes, delta, first, largest, pid, pepoch, sequence, count = struct.unpack_from(">hiqqqhii", data, at + 21)
-        out.append({"base": base, "epoch": epoch, "magic": magic, "attributes": attributes, "last": base + delta,
-                    "first_timestamp": first, "max_timestamp": largest, "count": count, "producer": pid, "producer_epoch": pepoch,
-                    "records": data[at + 61:at + 12 + length],
-                    "crc_ok": crc == crc32c(data[at + 21:at + 12 + length])})
+        out.append(
+            {
+                "base": base,
+                "epoch": epoch,
+                "magic": magic,
+                "attributes": attributes,
+                "last": base + delta,
+                "first_timestamp": first,
+                "max_timestamp": largest,
+                "count": count,
+                "producer": pid,
+                "producer_epoch": pepoch,
+                "records": data[at + 61 : at + 12 + length],
+                "crc_ok": crc == crc32c(data[at + 21 : at + 12 + length]),
+            }
+        )
         at += 12 + length
     return out
 
@@ -327,17 +386,18 @@ def values_of(b):
     while at < len(r):
         size, at = number(at)
         end = at + size
-        _, at = number(at + 1)   # attributes, timestamp
-        _, at = number(at)       # offset
+        _, at = number(at + 1)  # attributes, timestamp
+        _, at = number(at)  # offset
         size, at = number(at)
-        at += max(size, 0)       # key
+        at += max(size, 0)  # key
         size, at = number(at)
-        out.append(r[at:at + size])
+        out.append(r[at : at + size])
         at = end
     return out
 
 
 # --- a connection ---
+
 
 class Connection:
     def __init__(self, port, timeout=10, host="127.0.0.1", tls=None):
@@ -414,11 +474,13 @@ class Connection:
         def one():
             r.i32()
             return r.i16(), r.i64(), r.i64(), r.i64() if version >= 5 else None
+
         return r.array(lambda: (r.text(), r.array(one)))[0][1][0]
 
     def send_produce(self, topic, data, partition=0, acks=-1, version=7, timeout=10000):
-        return self.send(PRODUCE, version, text(None) + i16(acks) + i32(timeout) +
-                         array([text(topic) + array([i32(partition) + blob(data)])]))
+        return self.send(
+            PRODUCE, version, text(None) + i16(acks) + i32(timeout) + array([text(topic) + array([i32(partition) + blob(data)])])
+        )
 
     def fetch(self, topic, offset, partition=0, version=11, epoch=-1, replica=-1, session=(0, -1), wait=0, size=1 << 24):
         """{top, session, error, high, start, records}; error None if the partition is not in the answer."""
@@ -477,6 +539,7 @@ class Connection:
             if version >= 4:
                 r.i32()
             return out
+
         return r.array(lambda: (r.text(), r.array(answer)))[0][1][0]
 
     def alter_config(self, topic, values, operation=0, kind=2):
@@ -488,12 +551,18 @@ class Connection:
 
     def commit_offset(self, group, topic, offset, metadata="", partition=0, generation=-1, member=""):
         """The error. A coordinator that is still loading is asked again."""
-        body = (text(group) + i32(generation) + text(member) + i64(-1)
-                + array([text(topic) + array([i32(partition) + i64(offset) + text(metadata)])]))
+        body = (
+            text(group)
+            + i32(generation)
+            + text(member)
+            + i64(-1)
+            + array([text(topic) + array([i32(partition) + i64(offset) + text(metadata)])])
+        )
 
         def ask():
             r = self.request(OFFSET_COMMIT, 2, body)
             return r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i16()))))[0][1][0][1]
+
         return self.once_loaded(ask)
 
     def committed_offset(self, group, topic, partition=0):
@@ -508,6 +577,7 @@ class Connection:
                 return top
             _, offset, metadata, error = found[0][1][0]
             return error, offset, metadata
+
         return self.once_loaded(ask)
 
     def find_coordinator(self, key):

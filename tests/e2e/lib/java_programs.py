@@ -14,16 +14,26 @@ LOG4J = """<?xml version="1.0" encoding="UTF-8"?>
 </Console></Appenders><Loggers><Root level="WARN"><AppenderRef ref="out"/></Root></Loggers></Configuration>
 """
 
+
 class Program:
     """A Java program of the platform, with its output in a file."""
 
     def __init__(self, folder, name, *command, classes=""):
         self.folder, self.log_path = folder, folder / f"{name}.log"
         (folder / "log4j2.xml").write_text(LOG4J)
-        java = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx400m", f"-Dlog4j2.configurationFile={folder}/log4j2.xml",
-                "-cp", f"{JARS}/*:{classes}"]
+        java = [
+            "java",
+            "-XX:TieredStopAtLevel=1",
+            "-XX:+UseSerialGC",
+            "-Xmx400m",
+            f"-Dlog4j2.configurationFile={folder}/log4j2.xml",
+            "-cp",
+            f"{JARS}/*:{classes}",
+        ]
         with self.log_path.open("ab") as log:
-            self.process = subprocess.Popen([*java, *map(str, command)], stdin=subprocess.PIPE, stdout=log, stderr=subprocess.STDOUT)
+            self.process = subprocess.Popen(
+                [*java, *map(str, command)], stdin=subprocess.PIPE, stdout=log, stderr=subprocess.STDOUT
+            )
 
     def log(self):
         return self.log_path.read_text(errors="replace")
@@ -45,26 +55,38 @@ class Program:
             self.process.kill()
             self.process.wait()
 
+
 def servers(broker):
     """The bootstrap servers of a broker or of a cluster."""
     return getattr(broker, "servers", None) or f"127.0.0.1:{broker.port}"
 
+
 def send(broker, topic, records):
     # The partitions that Java's clients choose: Streams joins by them.
-    producer = Producer({"bootstrap.servers": servers(broker), "partitioner": "murmur2_random", "enable.idempotence": True,
-                         "log_level": 0})
+    producer = Producer(
+        {"bootstrap.servers": servers(broker), "partitioner": "murmur2_random", "enable.idempotence": True, "log_level": 0}
+    )
     for key, value in records:
         producer.produce(topic, value, key)
     if producer.flush(60):
         raise RuntimeError(f"{topic}: records were not acknowledged")
 
+
 class Reader:
     """All committed records of a topic so far, as (key, value)."""
 
     def __init__(self, broker, topic):
-        self.consumer = Consumer({"bootstrap.servers": servers(broker), "group.id": f"reader-{topic}", "auto.offset.reset": "earliest",
-                                  "enable.auto.commit": False, "allow.auto.create.topics": False, "topic.metadata.refresh.interval.ms": 500,
-                                  "log_level": 0})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": servers(broker),
+                "group.id": f"reader-{topic}",
+                "auto.offset.reset": "earliest",
+                "enable.auto.commit": False,
+                "allow.auto.create.topics": False,
+                "topic.metadata.refresh.interval.ms": 500,
+                "log_level": 0,
+            }
+        )
         self.consumer.subscribe([topic])
         self.records, self.last_offsets = [], {}
 

@@ -18,11 +18,18 @@ from lib.harness import free_ports
 
 TOPIC = "kill9"
 # Clients come back within milliseconds instead of seconds.
-QUICK = {"reconnect.backoff.ms": 5, "reconnect.backoff.max.ms": 40, "retry.backoff.ms": 10, "log_level": 0,
-         "socket.nagle.disable": True}
+QUICK = {
+    "reconnect.backoff.ms": 5,
+    "reconnect.backoff.max.ms": 40,
+    "retry.backoff.ms": 10,
+    "log_level": 0,
+    "socket.nagle.disable": True,
+}
+
 
 class Violation(AssertionError):
     """A rule was broken."""
+
 
 class KilledBroker:
     """The process under test. It is started again and again with the same command."""
@@ -73,6 +80,7 @@ class KilledBroker:
     def tail(self):
         return "\n".join((self.folder / "broker.log").read_text(errors="replace").splitlines()[-15:])
 
+
 class Writer:
     """An idempotent producer with a thread of its own. A value is "writer partition number"."""
 
@@ -83,12 +91,22 @@ class Writer:
         self.offsets = {}  # (partition, offset) -> number, where an acknowledgement named the offset
         self.count, self.error, self.stop = 0, None, threading.Event()
         self.lock = threading.Lock()
-        self.producer = Producer({
-            "bootstrap.servers": bootstrap, "enable.idempotence": True, "acks": "all", "linger.ms": 1,
-            "batch.num.messages": 100, "message.timeout.ms": 120_000, "request.timeout.ms": 5000,
-            # What waits must be gone within the timeout on a slow disk too.
-            "queue.buffering.max.messages": 20_000,
-            "compression.type": ("none", "lz4", "zstd")[index % 3], "error_cb": self.on_error, **QUICK})
+        self.producer = Producer(
+            {
+                "bootstrap.servers": bootstrap,
+                "enable.idempotence": True,
+                "acks": "all",
+                "linger.ms": 1,
+                "batch.num.messages": 100,
+                "message.timeout.ms": 120_000,
+                "request.timeout.ms": 5000,
+                # What waits must be gone within the timeout on a slow disk too.
+                "queue.buffering.max.messages": 20_000,
+                "compression.type": ("none", "lz4", "zstd")[index % 3],
+                "error_cb": self.on_error,
+                **QUICK,
+            }
+        )
         self.thread = threading.Thread(target=self.run, daemon=True)
 
     def on_error(self, error):
@@ -102,8 +120,9 @@ class Writer:
         _, partition, number = map(int, message.value().split())
         with self.lock:
             if number != self.acked[partition]:
-                self.error = self.error or (f"writer {self.index}, partition {partition}: {number} was acknowledged, "
-                                            f"{self.acked[partition]} was expected")
+                self.error = self.error or (
+                    f"writer {self.index}, partition {partition}: {number} was acknowledged, {self.acked[partition]} was expected"
+                )
             self.acked[partition] = number + 1
             self.count += 1
             if message.offset() >= 0:
@@ -125,6 +144,7 @@ class Writer:
         if left:
             self.error = self.error or f"writer {self.index}: {left} records were not acknowledged within 60 s"
 
+
 class Log:
     """What a reader saw: for each partition the records from offset 0 on. Each new record is judged."""
 
@@ -141,19 +161,32 @@ class Log:
             raise Violation(f"partition {partition}, offset {offset}: the record was sent to {sent_to}")
         if number != self.next[partition][writer]:
             what = "is there twice or out of order" if number < self.next[partition][writer] else "comes too early"
-            raise Violation(f"partition {partition}, offset {offset}: record {number} of writer {writer} {what}, "
-                            f"{self.next[partition][writer]} was expected")
+            raise Violation(
+                f"partition {partition}, offset {offset}: record {number} of writer {writer} {what}, "
+                f"{self.next[partition][writer]} was expected"
+            )
         self.next[partition][writer] += 1
         self.records[partition].append(value)
 
     def total(self):
         return sum(map(len, self.records))
 
+
 def open_consumer(bootstrap, starts):
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "kill9", "enable.auto.commit": False,
-                         "auto.offset.reset": "error", "fetch.wait.max.ms": 20, "fetch.error.backoff.ms": 10, **QUICK})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": bootstrap,
+            "group.id": "kill9",
+            "enable.auto.commit": False,
+            "auto.offset.reset": "error",
+            "fetch.wait.max.ms": 20,
+            "fetch.error.backoff.ms": 10,
+            **QUICK,
+        }
+    )
     consumer.assign([TopicPartition(TOPIC, p, offset) for p, offset in enumerate(starts)])
     return consumer
+
 
 def take(consumer, wait):
     """The next records; errors that pass are left out."""
@@ -164,6 +197,7 @@ def take(consumer, wait):
         elif message.error().code() != KafkaError._PARTITION_EOF and not message.error().retriable():
             raise Violation(f"a reader got {message.error()}")
     return batch
+
 
 class Reader:
     """Reads on through all kills."""
@@ -182,6 +216,7 @@ class Reader:
         except Exception as error:
             self.error = error
 
+
 @dataclasses.dataclass
 class Plan:
     rounds: int
@@ -190,6 +225,7 @@ class Plan:
     writers: int = 3
     partitions: int = 4
     rate: int = 3000  # records a second of each writer
+
 
 class Rounds:
     def __init__(self, plan, broker):
@@ -232,7 +268,9 @@ class Rounds:
                 if offset != position[partition]:
                     raise Violation(f"partition {partition}: offset {offset} came where {position[partition]} was expected")
                 if offset < goal[partition] and known[partition][offset] != message.value():
-                    raise Violation(f"partition {partition}, offset {offset}: was {known[partition][offset]}, is {message.value()}")
+                    raise Violation(
+                        f"partition {partition}, offset {offset}: was {known[partition][offset]}, is {message.value()}"
+                    )
                 position[partition] += 1
                 self.reread += 1
             if time.monotonic() > deadline:
@@ -245,8 +283,10 @@ class Rounds:
         for writer in self.writers:
             for partition, acked in enumerate(writer.acked):
                 if self.log.next[partition][writer.index] < acked:
-                    raise Violation(f"partition {partition}: {acked} records of writer {writer.index} were acknowledged, "
-                                    f"{self.log.next[partition][writer.index]} are there")
+                    raise Violation(
+                        f"partition {partition}: {acked} records of writer {writer.index} were acknowledged, "
+                        f"{self.log.next[partition][writer.index]} are there"
+                    )
             for (partition, offset), number in writer.offsets.items():
                 if self.log.records[partition][offset] != b"%d %d %d" % (writer.index, partition, number):
                     raise Violation(f"partition {partition}: record {number} of writer {writer.index} is not at offset {offset}")
@@ -284,12 +324,18 @@ class Rounds:
                 self.early += 1
             self.broker.start()
             if number % 10 == 0 or number == plan.rounds:
-                print(f"round {number}: {sum(w.count for w in self.writers)} acknowledged, {self.log.total()} read, "
-                      f"{time.monotonic() - began:.1f} s", flush=True)
+                print(
+                    f"round {number}: {sum(w.count for w in self.writers)} acknowledged, {self.log.total()} read, "
+                    f"{time.monotonic() - began:.1f} s",
+                    flush=True,
+                )
         self.everybody_writes()
         self.stop_writers()
-        self.wait_until(lambda: all(self.log.next[p][w.index] >= w.acked[p] for w in self.writers
-                                    for p in range(plan.partitions)), "the reader has every acknowledged record", 60)
+        self.wait_until(
+            lambda: all(self.log.next[p][w.index] >= w.acked[p] for w in self.writers for p in range(plan.partitions)),
+            "the reader has every acknowledged record",
+            60,
+        )
         self.reader.stop.set()
         self.reader.thread.join()
         self.check()
@@ -300,12 +346,16 @@ class Rounds:
             raise Violation(f"the exit code after SIGTERM was {code}:\n{self.broker.tail()}")
         sent, acked = sum(sum(w.next) for w in self.writers), sum(w.count for w in self.writers)
         starts = self.broker.start_times[1:] or self.broker.start_times
-        print(f"{plan.rounds} kills and {self.early} during a restart in {time.monotonic() - began:.1f} s: {sent} records sent, {acked} acknowledged "
-              f"({named} with their offset), {self.log.total()} there, 0 missing, 0 twice, 0 out of order, "
-              f"{self.reread} read again")
-        print(f"restart to first answer: median {statistics.median(starts) * 1000:.0f} ms, longest {max(starts) * 1000:.0f} ms; "
-              f"then until every writer was acknowledged: median {statistics.median(self.resume_times) * 1000:.0f} ms, "
-              f"longest {max(self.resume_times) * 1000:.0f} ms")
+        print(
+            f"{plan.rounds} kills and {self.early} during a restart in {time.monotonic() - began:.1f} s: {sent} records sent, {acked} acknowledged "
+            f"({named} with their offset), {self.log.total()} there, 0 missing, 0 twice, 0 out of order, "
+            f"{self.reread} read again"
+        )
+        print(
+            f"restart to first answer: median {statistics.median(starts) * 1000:.0f} ms, longest {max(starts) * 1000:.0f} ms; "
+            f"then until every writer was acknowledged: median {statistics.median(self.resume_times) * 1000:.0f} ms, "
+            f"longest {max(self.resume_times) * 1000:.0f} ms"
+        )
 
     def stop_writers(self):
         for writer in self.writers:

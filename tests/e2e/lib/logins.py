@@ -1,6 +1,5 @@
 """SASL for harness.Connection, written from the RFCs, and an identity provider that signs tokens with the openssl program."""
 
-
 import base64
 import functools
 import hashlib
@@ -89,24 +88,36 @@ class Issuer:
         elif algorithm in self.CURVES:
             curve, size = self.CURVES[algorithm]
             public = generate("EC", "-pkeyopt", f"ec_paramgen_curve:{curve}")
-            self.jwk = {"kty": "EC", "crv": curve, "x": url64(public[-2 * size:-size]), "y": url64(public[-size:])}
+            self.jwk = {"kty": "EC", "crv": curve, "x": url64(public[-2 * size : -size]), "y": url64(public[-size:])}
         else:
             public = generate("RSA", "-pkeyopt", f"rsa_keygen_bits:{bits}")
-            self.jwk = {"kty": "RSA", "n": url64(public[-5 - bits // 8:-5]), "e": url64(public[-3:])}
+            self.jwk = {"kty": "RSA", "n": url64(public[-5 - bits // 8 : -5]), "e": url64(public[-3:])}
         self.jwk["kid"] = key_id
         self.jwks_path.write_text(json.dumps({"keys": [self.jwk]}))
 
     def settings(self):
-        return [f"sasl.oauthbearer.jwks.endpoint.url=file://{self.jwks_path}", f"sasl.oauthbearer.expected.issuer={self.name}",
-                f"sasl.oauthbearer.expected.audience={self.audience}"]
+        return [
+            f"sasl.oauthbearer.jwks.endpoint.url=file://{self.jwks_path}",
+            f"sasl.oauthbearer.expected.issuer={self.name}",
+            f"sasl.oauthbearer.expected.audience={self.audience}",
+        ]
 
     def token(self, subject, lifetime=3600, algorithm=None, header=None, **claims):
         """`lifetime` is in seconds and may be negative. A claim that is None is left out."""
         algorithm, now = algorithm or self.algorithm, int(time.time())
-        claims = {"sub": subject, "iss": self.name, "aud": self.audience, "iat": min(now, now + lifetime - 1),
-                  "exp": now + lifetime, **claims}
-        content = (url64({"alg": algorithm, "kid": self.key_id, **(header or {})}) + "."
-                   + url64({k: v for k, v in claims.items() if v is not None}))
+        claims = {
+            "sub": subject,
+            "iss": self.name,
+            "aud": self.audience,
+            "iat": min(now, now + lifetime - 1),
+            "exp": now + lifetime,
+            **claims,
+        }
+        content = (
+            url64({"alg": algorithm, "kid": self.key_id, **(header or {})})
+            + "."
+            + url64({k: v for k, v in claims.items() if v is not None})
+        )
         return content + "." + url64(self.sign(content.encode(), algorithm))
 
     def sign(self, content, algorithm):
@@ -117,5 +128,5 @@ class Issuer:
         signature = openssl("dgst", "-sha" + algorithm[2:], "-sign", self.key, *pss, given=content)
         if algorithm not in self.CURVES:
             return signature
-        der = Reader(signature[3 if signature[1] == 0x81 else 2:])  # a sequence of two integers
+        der = Reader(signature[3 if signature[1] == 0x81 else 2 :])  # a sequence of two integers
         return b"".join(int.from_bytes(der.take(der.take(2)[1]), "big").to_bytes(self.CURVES[algorithm][1], "big") for _ in "rs")

@@ -12,20 +12,21 @@ import subprocess
 import time
 
 SHUTDOWN = 0x8004587D  # EXT4_IOC_SHUTDOWN: _IOR('X', 125, __u32)
-NO_LOG_FLUSH = 2       # the journal stays as it is, as in a power cut
-
-
+NO_LOG_FLUSH = 2  # the journal stays as it is, as in a power cut
 
 
 def impossible():
     """Why loop mounts cannot be made here; None if they can."""
     if os.geteuid() != 0:
         return "loop mounts need root"
-    script = ("set -e; d=$(mktemp -d); trap 'umount $d 2>/dev/null; rm -rf $d $d.img' EXIT; truncate -s 8M $d.img; "
-              "mkfs.ext4 -q $d.img; mount -o loop $d.img $d")
+    script = (
+        "set -e; d=$(mktemp -d); trap 'umount $d 2>/dev/null; rm -rf $d $d.img' EXIT; truncate -s 8M $d.img; "
+        "mkfs.ext4 -q $d.img; mount -o loop $d.img $d"
+    )
     try:
-        tried = subprocess.run(["unshare", "--mount", "--propagation", "private", "sh", "-c", script],
-                               capture_output=True, text=True, timeout=60)
+        tried = subprocess.run(
+            ["unshare", "--mount", "--propagation", "private", "sh", "-c", script], capture_output=True, text=True, timeout=60
+        )
     except OSError as error:
         return str(error)
     return None if tried.returncode == 0 else tried.stderr.strip().replace("\n", "; ") or "mount failed"

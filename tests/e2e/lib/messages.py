@@ -4,14 +4,22 @@
     ask(connection, "ListOffsets", 7, Topics=[{"Name": "orders", "Partitions": [{"Timestamp": -1}]}])
 """
 
-
 import re
 import struct
 
 from lib.harness import ROOT, Reader, i16, i32
 
-FORMATS = {"bool": ">?", "int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d",
-           "uuid": "16s"}
+FORMATS = {
+    "bool": ">?",
+    "int8": ">b",
+    "int16": ">h",
+    "uint16": ">H",
+    "int32": ">i",
+    "uint32": ">I",
+    "int64": ">q",
+    "float64": ">d",
+    "uuid": "16s",
+}
 
 
 def within(versions, version):
@@ -25,6 +33,7 @@ class Field:
 
         def after(word):
             return words[words.index(word) + 1] if word in words else None
+
         self.is_array, self.kind = kind.startswith("[]"), kind.strip("[]?")
         self.versions = words[0] if words and words[0][0].isdigit() else "0+"
         self.nullable = "0+" if kind.endswith("?") else after("nullable")

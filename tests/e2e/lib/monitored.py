@@ -1,7 +1,6 @@
 """What test_monitoring.py and test_alerts.py share: Debian's Prometheus with the files of config/, a broker with security, and groups
 that are behind for different reasons."""
 
-
 import atexit
 import contextlib
 import http.client
@@ -39,9 +38,17 @@ class Prometheus:
             targets = json.dumps([f"{b.host}:{b.admin_port}" for b in brokers])
             config += job.replace("millrace", name).replace('["localhost:9644"]', targets)
         (folder / "prometheus.yml").write_text(config)
-        self.port, = free_ports(1)
-        self.process = subprocess.Popen([program("prometheus"), f"--web.listen-address=127.0.0.1:{self.port}", "--log.level=error",
-                                         "--config.file=prometheus.yml", "--storage.tsdb.path=series"], cwd=folder)
+        (self.port,) = free_ports(1)
+        self.process = subprocess.Popen(
+            [
+                program("prometheus"),
+                f"--web.listen-address=127.0.0.1:{self.port}",
+                "--log.level=error",
+                "--config.file=prometheus.yml",
+                "--storage.tsdb.path=series",
+            ],
+            cwd=folder,
+        )
         atexit.register(self.stop)
 
     def stop(self):
@@ -65,8 +72,15 @@ class Prometheus:
 
 
 def monitored_cluster(folder):
-    return Cluster(folder, Loopback(), settings=["metrics.group.interval.ms=1000", "transaction.state.log.num.partitions=1",
-                                                 "share.coordinator.state.topic.num.partitions=1"])
+    return Cluster(
+        folder,
+        Loopback(),
+        settings=[
+            "metrics.group.interval.ms=1000",
+            "transaction.state.log.num.partitions=1",
+            "share.coordinator.state.topic.num.partitions=1",
+        ],
+    )
 
 
 class Secured(Broker):
@@ -78,12 +92,17 @@ class Secured(Broker):
         self.authority = Authority(folder)
         self.identity = self.authority.issue("secured")
         super().__init__(folder, "secured")
-        self.tls_port, = free_ports(1)
+        (self.tls_port,) = free_ports(1)
         self.settings[0] += f",SASL_SSL://127.0.0.1:{self.tls_port}"
         users = self.secret_file("users", f"admin={self.PASSWORD}", f"guest={self.PASSWORD}")
-        self.settings += [*self.authority.settings(self.identity), "sasl.enabled.mechanisms=SCRAM-SHA-256",
-                          f"bootstrap.users.file={users}", "authorizer.class.name=standard", "super.users=User:admin",
-                          f"delegation.token.secret.key=${{file:{self.secret_file('token-key', self.PASSWORD)}}}"]
+        self.settings += [
+            *self.authority.settings(self.identity),
+            "sasl.enabled.mechanisms=SCRAM-SHA-256",
+            f"bootstrap.users.file={users}",
+            "authorizer.class.name=standard",
+            "super.users=User:admin",
+            f"delegation.token.secret.key=${{file:{self.secret_file('token-key', self.PASSWORD)}}}",
+        ]
 
     def secret_file(self, name, *lines):
         path = self.folder / name
@@ -92,10 +111,22 @@ class Secured(Broker):
         return path
 
     def tool(self, user, *arguments):
-        login = self.secret_file(f"{user}.properties", "security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-256",
-                                 f"sasl.username={user}", f"sasl.password={self.PASSWORD}", *self.authority.settings())
-        return subprocess.run([BINARY, *arguments, "-b", f"127.0.0.1:{self.tls_port}", "--command-config", login], text=True,
-                              env=OWN_ENVIRONMENT, capture_output=True, stdin=subprocess.DEVNULL, timeout=120)
+        login = self.secret_file(
+            f"{user}.properties",
+            "security.protocol=SASL_SSL",
+            "sasl.mechanism=SCRAM-SHA-256",
+            f"sasl.username={user}",
+            f"sasl.password={self.PASSWORD}",
+            *self.authority.settings(),
+        )
+        return subprocess.run(
+            [BINARY, *arguments, "-b", f"127.0.0.1:{self.tls_port}", "--command-config", login],
+            text=True,
+            env=OWN_ENVIRONMENT,
+            capture_output=True,
+            stdin=subprocess.DEVNULL,
+            timeout=120,
+        )
 
 
 class LaggingGroups:
@@ -140,8 +171,16 @@ class LaggingGroups:
     def consumer(self, name):
         with self.coordinator(name) as c:
             assert eventually(lambda: c.commit_offset(name, name, 0) == 0, 30)
-        return Consumer({**self.client, "group.id": name, "client.id": name, "enable.auto.commit": False,
-                         "isolation.level": "read_committed", "auto.offset.reset": "earliest"})
+        return Consumer(
+            {
+                **self.client,
+                "group.id": name,
+                "client.id": name,
+                "enable.auto.commit": False,
+                "isolation.level": "read_committed",
+                "auto.offset.reset": "earliest",
+            }
+        )
 
     def block_rebalance(self, group):
         """A second member joins, and the first one never joins again."""

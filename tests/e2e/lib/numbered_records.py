@@ -9,8 +9,15 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from lib.harness import eventually
 
 TOPIC, PARTITIONS = "replicated", 3
-QUICK = {"reconnect.backoff.ms": 10, "reconnect.backoff.max.ms": 100, "retry.backoff.ms": 20, "log_level": 0,
-         "topic.metadata.refresh.interval.ms": 500, "socket.nagle.disable": True}
+QUICK = {
+    "reconnect.backoff.ms": 10,
+    "reconnect.backoff.max.ms": 100,
+    "retry.backoff.ms": 20,
+    "log_level": 0,
+    "topic.metadata.refresh.interval.ms": 500,
+    "socket.nagle.disable": True,
+}
+
 
 class Writer(threading.Thread):
     """Sends numbered records to every partition in turn; remembers what was acknowledged where."""
@@ -21,9 +28,18 @@ class Writer(threading.Thread):
         self.topic = topic
         self.acknowledged, self.failures, self.sent = {}, [], [0] * partitions
         self.longest_gap, self.last = 0.0, None
-        self.producer = Producer({"bootstrap.servers": servers, "enable.idempotence": True, "acks": "all", "linger.ms": 2,
-                                  "message.timeout.ms": 120_000, "request.timeout.ms": 5_000,
-                                  "on_delivery": self.delivered, **QUICK})
+        self.producer = Producer(
+            {
+                "bootstrap.servers": servers,
+                "enable.idempotence": True,
+                "acks": "all",
+                "linger.ms": 2,
+                "message.timeout.ms": 120_000,
+                "request.timeout.ms": 5_000,
+                "on_delivery": self.delivered,
+                **QUICK,
+            }
+        )
 
     def delivered(self, error, message):
         if error:
@@ -52,10 +68,12 @@ class Writer(threading.Thread):
         self.join()
         return self.producer.flush(seconds)
 
+
 def read_all(servers, group, topic=TOPIC, partitions=PARTITIONS):
     """Every record of the topic: partition -> [(offset, writer, number)]."""
-    consumer = Consumer({"bootstrap.servers": servers, "group.id": group, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False, **QUICK})
+    consumer = Consumer(
+        {"bootstrap.servers": servers, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False, **QUICK}
+    )
     found = {p: [] for p in range(partitions)}
 
     def end_of(partition):
@@ -76,6 +94,7 @@ def read_all(servers, group, topic=TOPIC, partitions=PARTITIONS):
             at[m.partition()] = m.offset() + 1
     consumer.close()
     return found, ends, at
+
 
 def judge(writers, found):
     for w in writers:

@@ -21,8 +21,15 @@ def passes(*command, idle=False, cwd=ROOT, **environment):
     __tracebackhide__ = True
     words = [str(word) for word in command]
     done = subprocess.run(
-        ["nice", "-n", "19", *words] if idle else words, cwd=cwd, env={**os.environ, **SANITIZER_OPTIONS, **environment},
-        stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        ["nice", "-n", "19", *words] if idle else words,
+        cwd=cwd,
+        env={**os.environ, **SANITIZER_OPTIONS, **environment},
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        errors="replace",
+    )
     lines = done.stdout.splitlines()
     if done.returncode != 0:
         earlier = [line for line in lines[:-LINES_SHOWN] if line.startswith(("FAIL", "-- to see it"))][:LINES_SHOWN]

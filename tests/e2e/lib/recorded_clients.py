@@ -2,7 +2,6 @@
 readers, one that speaks to a single broker, and a scene of them all.
 """
 
-
 import json
 import os
 import random
@@ -48,7 +47,7 @@ class History:
             self.file.write('{"final_reads":true}\n')
         self.file.close()
         done = subprocess.run([BINARY, "verify", "history", str(self.path)], capture_output=True, text=True)
-        assert done.returncode == 0, f'{what}: the history obeys all rules: {(done.stdout + done.stderr)[-1500:]}'
+        assert done.returncode == 0, f"{what}: the history obeys all rules: {(done.stdout + done.stderr)[-1500:]}"
 
 
 class Writer(threading.Thread):
@@ -61,8 +60,17 @@ class Writer(threading.Thread):
         self.ending = threading.Event()
         self.answered = {p: [] for p in range(partitions)}  # monotonic seconds
         self.errors, self.acknowledged, self.unanswered = [], 0, {}
-        self.producer = Producer({"bootstrap.servers": cluster.servers, "enable.idempotence": True, "acks": "all",
-                                  "message.timeout.ms": 120_000, "error_cb": lambda e: None, **CLIENT_LOG, **(settings or {})})
+        self.producer = Producer(
+            {
+                "bootstrap.servers": cluster.servers,
+                "enable.idempotence": True,
+                "acks": "all",
+                "message.timeout.ms": 120_000,
+                "error_cb": lambda e: None,
+                **CLIENT_LOG,
+                **(settings or {}),
+            }
+        )
 
     def send(self, p):
         value, began = self.history.value(), clock()
@@ -81,7 +89,9 @@ class Writer(threading.Thread):
             self.history.add(result="ok", items=[[f"{self.topic}-{p}", message.offset(), value]], **operation)
 
         try:
-            self.producer.produce(self.topic, b"%d:%s" % (value, b"x" * random.randrange(200)), partition=p, on_delivery=delivered)
+            self.producer.produce(
+                self.topic, b"%d:%s" % (value, b"x" * random.randrange(200)), partition=p, on_delivery=delivered
+            )
         except BufferError:
             del self.unanswered[value]
             self.producer.poll(0.05)
@@ -99,8 +109,14 @@ class Writer(threading.Thread):
         self.join()
         self.producer.flush(seconds)
         for value, (p, began) in self.unanswered.items():
-            self.history.add(op="send", result="info", client=f"{self.label}.{p}", idempotent=True,
-                             items=[[f"{self.topic}-{p}", None, value]], **{"from": began})
+            self.history.add(
+                op="send",
+                result="info",
+                client=f"{self.label}.{p}",
+                idempotent=True,
+                items=[[f"{self.topic}-{p}", None, value]],
+                **{"from": began},
+            )
         return len(self.unanswered)
 
     def gap(self, p, at, window=15.0):
@@ -127,9 +143,17 @@ class Reader(threading.Thread):
         self.label, self.history, self.topic = name, history, topic
         self.ending, self.errors = threading.Event(), []
         self.at = dict.fromkeys(range(partitions), 0)
-        self.consumer = Consumer({"bootstrap.servers": cluster.servers, "group.id": name, "auto.offset.reset": "earliest",
-                                  "enable.auto.commit": False, "error_cb": lambda e: None, **STAYS_WITH_BROKERS,
-                                  **CLIENT_LOG})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": cluster.servers,
+                "group.id": name,
+                "auto.offset.reset": "earliest",
+                "enable.auto.commit": False,
+                "error_cb": lambda e: None,
+                **STAYS_WITH_BROKERS,
+                **CLIENT_LOG,
+            }
+        )
         self.consumer.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
 
     def poll(self, seconds):
@@ -142,8 +166,13 @@ class Reader(threading.Thread):
         ended = clock()
         for p, records in by.items():
             self.at[p] = records[-1][0] + 1
-            self.history.add(op="poll", result="ok", client=f"{self.label}.{p}", **{"from": began, "to": ended},
-                             items=[[f"{self.topic}-{p}", o, v] for o, v in records])
+            self.history.add(
+                op="poll",
+                result="ok",
+                client=f"{self.label}.{p}",
+                **{"from": began, "to": ended},
+                items=[[f"{self.topic}-{p}", o, v] for o, v in records],
+            )
 
     def run(self):
         while not self.ending.is_set():
@@ -186,7 +215,12 @@ class Lonely:
         try:
             with socket.create_connection((self.node.host, self.node.port), timeout=seconds) as c:
                 data = batch([b"%d:" % value])
-                body = text(None) + i16(acks) + i32(int(seconds * 800)) + array([text(self.topic) + array([i32(self.partition) + blob(data)])])
+                body = (
+                    text(None)
+                    + i16(acks)
+                    + i32(int(seconds * 800))
+                    + array([text(self.topic) + array([i32(self.partition) + blob(data)])])
+                )
                 frame = i16(0) + i16(7) + i32(1) + text("lonely") + body
                 c.sendall(i32(len(frame)) + frame)
                 answer = exactly(c, struct.unpack(">i", exactly(c, 4))[0])
@@ -212,8 +246,10 @@ class Scene:
         self.cluster, self.name, self.partitions = cluster, name, partitions
         self.topic = cluster.next_topic(f"t-{name}")
         self.history = History(cluster.folder / f"{self.topic}.history")
-        self.make = lambda: ([Writer(f"w{i}", cluster, self.history, self.topic, partitions, pause, settings) for i in range(writers)],
-                             [Reader(f"r{i}", cluster, self.history, self.topic, partitions) for i in range(readers)])
+        self.make = lambda: (
+            [Writer(f"w{i}", cluster, self.history, self.topic, partitions, pause, settings) for i in range(writers)],
+            [Reader(f"r{i}", cluster, self.history, self.topic, partitions) for i in range(readers)],
+        )
 
     def __enter__(self):
         error = self.cluster.create(self.topic, self.partitions)
@@ -248,7 +284,8 @@ class Scene:
     def settle(self, what, seconds=60):
         """Everything in every ISR again, and what leads is where it shall be."""
         assert self.cluster.wait_full(self.topic, seconds), (
-            f"{self.name}: {what}: all replicas come back into sync: {self.cluster.partitions(self.topic)}")
+            f"{self.name}: {what}: all replicas come back into sync: {self.cluster.partitions(self.topic)}"
+        )
 
     def led_by(self, node):
         return self.cluster.led_by(node, self.topic)
@@ -258,9 +295,11 @@ def figures(name, gaps, limit_p50=None, limit_worst=None, judged=False):
     if not gaps:
         return
     p50, worst = statistics.median(gaps), max(gaps)
-    print(f"# {name}: {len(gaps)} gaps, p50 {p50:.3f} s, worst {worst:.3f} s; {load()}; "
-          f"all: {' '.join(f'{g:.2f}' for g in gaps)}", flush=True)
+    print(
+        f"# {name}: {len(gaps)} gaps, p50 {p50:.3f} s, worst {worst:.3f} s; {load()}; all: {' '.join(f'{g:.2f}' for g in gaps)}",
+        flush=True,
+    )
     if judged:
         if limit_p50:
-            assert p50 < limit_p50, f'{name}: p50 under {limit_p50} s: {p50:.3f}'
-        assert worst < limit_worst, f'{name}: worst under {limit_worst} s: {worst:.3f}'
+            assert p50 < limit_p50, f"{name}: p50 under {limit_p50} s: {p50:.3f}"
+        assert worst < limit_worst, f"{name}: worst under {limit_worst} s: {worst:.3f}"

@@ -3,7 +3,6 @@
 A format is the extension of a schema file. A payment is (id, amount); read() gives a text for a record that it cannot decode.
 """
 
-
 import atexit
 import json
 import subprocess
@@ -30,9 +29,15 @@ class Program:
     def __init__(self, name, node):
         self.log = node.folder / f"{name}.log"
         with self.log.open("w") as log:
-            self.process = subprocess.Popen(["timeout", "300", *PROGRAMS[name], f"127.0.0.1:{node.port}", node.registry.url],
-                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, encoding="utf-8", cwd=HOME,
-                                            env={**OWN_ENVIRONMENT, "PYTHONPATH": str(HOME), "PYTHONUTF8": "1"})
+            self.process = subprocess.Popen(
+                ["timeout", "300", *PROGRAMS[name], f"127.0.0.1:{node.port}", node.registry.url],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=log,
+                encoding="utf-8",
+                cwd=HOME,
+                env={**OWN_ENVIRONMENT, "PYTHONPATH": str(HOME), "PYTHONUTF8": "1"},
+            )
         atexit.register(self.process.terminate)
 
     def ask(self, count, *words):
@@ -47,8 +52,10 @@ class Program:
         assert answer == ["ok"], answer
 
     def read(self, topic, form, count):
-        return [line if line.startswith("error") else (line.rpartition(" ")[0], float(line.split()[-1]))
-                for line in self.ask(count, "read", topic, form, count)]
+        return [
+            line if line.startswith("error") else (line.rpartition(" ")[0], float(line.split()[-1]))
+            for line in self.ask(count, "read", topic, form, count)
+        ]
 
 
 class CommandLine:
@@ -56,8 +63,14 @@ class CommandLine:
         self.node = node
 
     def write(self, topic, form, payment):
-        code, output = millrace(self.node, "produce", topic, "--value-schema", SOURCE / f"payment.{form}",
-                                given=json.dumps({"id": payment[0], "amount": payment[1]}))
+        code, output = millrace(
+            self.node,
+            "produce",
+            topic,
+            "--value-schema",
+            SOURCE / f"payment.{form}",
+            given=json.dumps({"id": payment[0], "amount": payment[1]}),
+        )
         assert code == 0, output
 
     def read(self, topic, _, count):
@@ -81,14 +94,22 @@ class Proxy:
         return f"application/vnd.kafka.{self.NAMES[form]}.v2+json"
 
     def write(self, topic, form, payment):
-        body = {"value_schema": (SOURCE / f"payment.{form}").read_text(), "records": [{"value": {"id": payment[0], "amount": payment[1]}}]}
+        body = {
+            "value_schema": (SOURCE / f"payment.{form}").read_text(),
+            "records": [{"value": {"id": payment[0], "amount": payment[1]}}],
+        }
         self.call("POST", f"/topics/{topic}", body, **{"Content-Type": self.media(form)})
 
     def read(self, topic, form, count):
         self.call("POST", f"/consumers/{topic}", {"name": "one", "format": self.NAMES[form], "auto.offset.reset": "earliest"})
         instance, records = f"/consumers/{topic}/instances/one", []
         self.call("POST", f"{instance}/subscription", {"topics": [topic]})
-        eventually(lambda: records.extend(self.call("GET", f"{instance}/records?timeout=100", Accept=self.media(form)))
-                   or len(records) >= count, 60)
+        eventually(
+            lambda: (
+                records.extend(self.call("GET", f"{instance}/records?timeout=100", Accept=self.media(form)))
+                or len(records) >= count
+            ),
+            60,
+        )
         self.call("DELETE", instance)
         return [(r["value"]["id"], r["value"]["amount"]) for r in records]

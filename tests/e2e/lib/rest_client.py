@@ -1,6 +1,5 @@
 """What the tests of the REST proxy share: a client of the proxy, and librdkafka as the second opinion."""
 
-
 import base64
 import http.client
 import json
@@ -14,11 +13,24 @@ from lib.services import Http
 succeeded = set()  # (method, path) of all requests with a 2xx status
 
 
-def b64(data): return base64.b64encode(data).decode()
-def media(name): return f"application/vnd.kafka.{name}.v2+json"
-def code(answer): return answer[1].get("error_code", answer[0]) if isinstance(answer[1], dict) else answer[0]
-def pick(item, *names): return tuple(item[name] for name in names)
-def where(topic, partition=0, **more): return {"topic": topic, "partition": partition, **more}
+def b64(data):
+    return base64.b64encode(data).decode()
+
+
+def media(name):
+    return f"application/vnd.kafka.{name}.v2+json"
+
+
+def code(answer):
+    return answer[1].get("error_code", answer[0]) if isinstance(answer[1], dict) else answer[0]
+
+
+def pick(item, *names):
+    return tuple(item[name] for name in names)
+
+
+def where(topic, partition=0, **more):
+    return {"topic": topic, "partition": partition, **more}
 
 
 class Rest(Http):
@@ -57,8 +69,9 @@ class Rest(Http):
         return self.produce(topic, [{"value": v} for v in values])
 
     def instance(self, group, topics=None, assigned=None, settings=None):
-        uri = self.ok("POST", f"/consumers/{group}",
-                      {"format": "json", "auto.offset.reset": "earliest", **(settings or {})})["base_uri"]
+        uri = self.ok("POST", f"/consumers/{group}", {"format": "json", "auto.offset.reset": "earliest", **(settings or {})})[
+            "base_uri"
+        ]
         if topics:
             self.ok("POST", uri + "/subscription", {"topics": topics})
         if assigned:
@@ -74,9 +87,17 @@ class Rest(Http):
         return [r["value"] for r in self.read(*how)]
 
     def consumer(self, group):
-        return Consumer({**self.client_config, "group.id": group, "enable.auto.commit": False,
-                         "enable.partition.eof": True, "fetch.wait.max.ms": 10, "auto.offset.reset": "earliest",
-                         "heartbeat.interval.ms": 100})
+        return Consumer(
+            {
+                **self.client_config,
+                "group.id": group,
+                "enable.auto.commit": False,
+                "enable.partition.eof": True,
+                "fetch.wait.max.ms": 10,
+                "auto.offset.reset": "earliest",
+                "heartbeat.interval.ms": 100,
+            }
+        )
 
     def stored(self, topic, partitions=1):
         """All messages of the topic, read by librdkafka."""
@@ -108,8 +129,10 @@ class Stream:
 
     def __init__(self, rest, topic):
         self.socket = socket.create_connection(("127.0.0.1", rest.port), 100)
-        self.socket.sendall(f"POST {rest.cluster}/topics/{topic}/records HTTP/1.1\r\nHost: localhost\r\n"
-                            "Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n".encode())
+        self.socket.sendall(
+            f"POST {rest.cluster}/topics/{topic}/records HTTP/1.1\r\nHost: localhost\r\n"
+            "Content-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n".encode()
+        )
         self.response = http.client.HTTPResponse(self.socket)
 
     def send(self, data):

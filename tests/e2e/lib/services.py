@@ -1,6 +1,5 @@
 """Starts services such as the schema registry, as roles of a node or as processes of their own, and calls them by HTTP."""
 
-
 import base64
 import contextlib
 import http.client
@@ -24,14 +23,18 @@ class Http:
     def open(self, method, path, body=None, headers=None, timeout=60):
         """Gives the response as a stream. A body other than bytes is sent as JSON."""
         address = urllib.parse.urlsplit(self.url).netloc
-        connection = (http.client.HTTPSConnection(address, timeout=timeout, context=self.tls) if self.url.startswith("https")
-                      else http.client.HTTPConnection(address, timeout=timeout))
+        connection = (
+            http.client.HTTPSConnection(address, timeout=timeout, context=self.tls)
+            if self.url.startswith("https")
+            else http.client.HTTPConnection(address, timeout=timeout)
+        )
         usual = {} if body is None else {"Content-Type": "application/json"}
         if self.login:
             usual["Authorization"] = "Basic " + base64.b64encode(":".join(self.login).encode()).decode()
         try:
-            connection.request(method, path, body if body is None or isinstance(body, bytes) else json.dumps(body),
-                               {**usual, **(headers or {})})
+            connection.request(
+                method, path, body if body is None or isinstance(body, bytes) else json.dumps(body), {**usual, **(headers or {})}
+            )
             yield connection.getresponse()
         finally:
             connection.close()
@@ -45,10 +48,17 @@ class Http:
         except ValueError:
             return response.status, text
 
-    def get(self, path, **how): return self.call("GET", path, **how)
-    def post(self, path, body=None, **how): return self.call("POST", path, body, **how)
-    def put(self, path, body=None, **how): return self.call("PUT", path, body, **how)
-    def delete(self, path, **how): return self.call("DELETE", path, **how)
+    def get(self, path, **how):
+        return self.call("GET", path, **how)
+
+    def post(self, path, body=None, **how):
+        return self.call("POST", path, body, **how)
+
+    def put(self, path, body=None, **how):
+        return self.call("PUT", path, body, **how)
+
+    def delete(self, path, **how):
+        return self.call("DELETE", path, **how)
 
     def serves(self, role):
         try:
@@ -77,8 +87,9 @@ def await_services(node):
 
 def start_platform(folder, roles=("registry", "rest"), settings=(), name="broker"):
     """One running node with services. Their keys in `settings` begin with the role: "registry.kafkastore.topic=x"."""
-    node = with_services(Broker(folder, name, settings=["offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]),
-                         roles)
+    node = with_services(
+        Broker(folder, name, settings=["offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]), roles
+    )
     node.settings += settings
     return await_services(node.start())
 
@@ -89,8 +100,15 @@ def command_environment(node):
 
 def millrace(node, *words, given=""):
     """Runs a command against a node with a registry: (exit code, both outputs)."""
-    done = subprocess.run([BINARY, *map(str, words)], input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          encoding="utf-8", timeout=120, env=command_environment(node))
+    done = subprocess.run(
+        [BINARY, *map(str, words)],
+        input=given,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        encoding="utf-8",
+        timeout=120,
+        env=command_environment(node),
+    )
     return done.returncode, done.stdout
 
 
@@ -101,8 +119,11 @@ class Service(Broker):
         super().__init__(folder, name or role)
         self.command = role
         self.http = Http(f"http://127.0.0.1:{self.port}")
-        self.settings = [f"listeners={self.http.url}", f"bootstrap.servers={bootstrap}",
-                         *(s if s.startswith("log.level") else f"{role}.{s}" for s in settings)]
+        self.settings = [
+            f"listeners={self.http.url}",
+            f"bootstrap.servers={bootstrap}",
+            *(s if s.startswith("log.level") else f"{role}.{s}" for s in settings),
+        ]
 
     def answers(self):
         return self.http.serves(self.command)

@@ -7,8 +7,10 @@ DELETE_RECORDS, DELETE_GROUPS, HEARTBEAT, SHARE_FETCH, SHARE_ACKNOWLEDGE = 21, 4
 DESCRIBE_OFFSETS, ALTER_OFFSETS, DELETE_OFFSETS = 90, 91, 92
 GROUP = 32
 
+
 def structs(*items):
     return compact_array([item + NO_TAGS for item in items])
+
 
 class Member(Asker):
     """Sends single requests for partition 0. The group and the topic have the same name."""
@@ -27,10 +29,12 @@ class Member(Asker):
 
     def call(self, api, version, body):
         """(top-level error, reader behind it)"""
+
         def ask():
             r = self.flexible(api, version, compact(self.group) + body + NO_TAGS)
             _, error, _ = r.i32(), r.i16(), r.text()
             return error, r
+
         return self.once_loaded(ask)
 
     def heartbeat(self, epoch):
@@ -46,7 +50,9 @@ class Member(Asker):
     def in_session(self, api, fields, acks, epoch, tail=b""):
         epoch = self.epoch if epoch is None else epoch
         listed = structs(*(i64(first) + i64(last) + compact_array([i8(t) for t in types]) for first, last, *types in acks))
-        error, r = self.call(api, 2, compact(self.name) + i32(epoch) + fields + structs(self.topic_id + structs(i32(0) + listed)) + tail)
+        error, r = self.call(
+            api, 2, compact(self.name) + i32(epoch) + fields + structs(self.topic_id + structs(i32(0) + listed)) + tail
+        )
         if error:
             return error, r
         self.epoch = epoch + 1
@@ -68,11 +74,15 @@ class Member(Asker):
 
     def progress(self):
         """[(start offset, lag)] of all partitions with state, or an error."""
+
         def ask():
             r = self.flexible(DESCRIBE_OFFSETS, 1, structs(compact(self.group) + compact(None)) + NO_TAGS)
             r.i32(), r.uvarint(), r.text()
-            topics = r.array(lambda: (r.text(), r.take(16), r.array(lambda: (r.i32(), r.i64(), r.i32(), r.i64(), r.i16(), r.text()))))
+            topics = r.array(
+                lambda: (r.text(), r.take(16), r.array(lambda: (r.i32(), r.i64(), r.i32(), r.i64(), r.i16(), r.text())))
+            )
             return r.i16() or [(p[1], p[3]) for topic in topics for p in topic[2]]
+
         return self.once_loaded(ask)
 
     def reset(self, offset):
@@ -82,4 +92,5 @@ class Member(Asker):
         def ask():
             r = self.request(DELETE_GROUPS, 1, array([text(self.group)]))
             return (r.i32(), r.i32(), r.text(), r.i16())[3]
+
         return self.once_loaded(ask)

@@ -8,19 +8,41 @@ from lib.harness import Broker
 
 EIO, ENOSPC, EROFS = 5, 28, 30
 
+
 def build_shim(folder):
     library = folder / "disk_shim.so"
-    subprocess.run([os.environ.get("CC", "cc"), "-shared", "-fPIC", "-O1", "-o", str(library),
-                    str(pathlib.Path(__file__).with_name("disk_shim.c")), "-ldl", "-lpthread"], check=True)
+    subprocess.run(
+        [
+            os.environ.get("CC", "cc"),
+            "-shared",
+            "-fPIC",
+            "-O1",
+            "-o",
+            str(library),
+            str(pathlib.Path(__file__).with_name("disk_shim.c")),
+            "-ldl",
+            "-lpthread",
+        ],
+        check=True,
+    )
     return library
+
 
 class Shimmed(Broker):
     """A broker with the library in it."""
 
     def __init__(self, folder, name, library, directories):
-        super().__init__(folder, name, ",".join(map(str, directories)),
-                         ["log.segment.bytes=1048576", "offsets.topic.num.partitions=2", "log.dirs.free.bytes.min=0",
-                          "log.flush.offset.checkpoint.interval.ms=1000"])
+        super().__init__(
+            folder,
+            name,
+            ",".join(map(str, directories)),
+            [
+                "log.segment.bytes=1048576",
+                "offsets.topic.num.partitions=2",
+                "log.dirs.free.bytes.min=0",
+                "log.flush.offset.checkpoint.interval.ms=1000",
+            ],
+        )
         self.control = pathlib.Path(folder) / f"{name}.control"
         self.notes = pathlib.Path(f"{self.control}.log")
         self.control.write_text("")

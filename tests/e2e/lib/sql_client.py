@@ -1,6 +1,5 @@
 """Starts SQL servers and runs statements and queries on them by HTTP."""
 
-
 import contextlib
 import json
 
@@ -36,6 +35,7 @@ class Sql(Http):
     @contextlib.contextmanager
     def query(self, text, properties=None):
         """Gives (header, iterator over rows) once the query reads. A row is a list, a tombstone a tuple. Raises SqlError."""
+
         def rows():
             for message in map(json.loads, filter(bytes.strip, response)):
                 if "errorMessage" in message:

@@ -12,6 +12,7 @@ BROKER = ["group.min.session.timeout.ms=500", "transaction.state.log.num.partiti
 QUICK = ["session.timeout.ms=1500", "heartbeat.interval.ms=100", "transaction.timeout.ms=2000", "commit.interval.ms=100"]
 EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2"}
 
+
 class Deployment:
     """SQL servers with one service id. A query is named by its sink."""
 
@@ -28,22 +29,35 @@ class Deployment:
             server.__exit__()
 
     def add(self, *streams_settings, more=()):
-        settings = [*more, f"ksql.service.id={self.name}", f"ksql.internal.topic.replicas={self.replicas}",
-                    *(f"ksql.streams.{s}" for s in (f"replication.factor={self.replicas}", *streams_settings))]
+        settings = [
+            *more,
+            f"ksql.service.id={self.name}",
+            f"ksql.internal.topic.replicas={self.replicas}",
+            *(f"ksql.streams.{s}" for s in (f"replication.factor={self.replicas}", *streams_settings)),
+        ]
         self.servers.append(SqlServer(self.folder, self.bootstrap, settings, f"{self.name}{len(self.servers)}"))
         return self.servers[-1].start()
 
     def source(self, kind, name, columns, partitions, more=""):
-        self.servers[0].sql.run(f"CREATE {kind} {name} ({columns}) WITH (kafka_topic='{name}', value_format='DELIMITED', "
-                                f"partitions={partitions}, replicas={self.replicas}{more});")
+        self.servers[0].sql.run(
+            f"CREATE {kind} {name} ({columns}) WITH (kafka_topic='{name}', value_format='DELIMITED', "
+            f"partitions={partitions}, replicas={self.replicas}{more});"
+        )
 
     def derive(self, kind, name, select, properties=None):
         answer = self.servers[0].sql.run(f"CREATE {kind} {name} WITH (kafka_topic='{name}') AS {select};", properties)
         self.queries[name] = answer[0]["commandStatus"]["queryId"]
 
     def cli(self, *words, given=""):
-        return subprocess.run([BINARY, *words, "-b", self.bootstrap], input=given, stdout=subprocess.PIPE, text=True, check=True,
-                              env=OWN_ENVIRONMENT, timeout=PATIENCE).stdout
+        return subprocess.run(
+            [BINARY, *words, "-b", self.bootstrap],
+            input=given,
+            stdout=subprocess.PIPE,
+            text=True,
+            check=True,
+            env=OWN_ENVIRONMENT,
+            timeout=PATIENCE,
+        ).stdout
 
     def write(self, topic, lines):
         self.cli("produce", topic, "--key-separator", ":", given="\n".join(lines) + "\n")
@@ -67,6 +81,7 @@ class Deployment:
     def shares(self, servers, query, role="active"):
         return sorted(len(self.tasks(server, query, role)) for server in servers)
 
+
 @contextlib.contextmanager
 def millrace_brokers(folder, count, settings=()):
     voters = dict(enumerate(free_ports(count), 1))
@@ -75,7 +90,10 @@ def millrace_brokers(folder, count, settings=()):
         for node in nodes:
             eventually(lambda: node.tries(lambda: len(node.metadata()["brokers"])) == count, PATIENCE)
         yield nodes
+
+
 COUNT = "SELECT k, COUNT(*) AS c FROM e WHERE v > 0 GROUP BY k"
+
 
 def has_rows(what, server, rows, columns="k, c"):
     assert_becomes(lambda: server.sql.table(f"SELECT {columns} FROM n;"), rows, what, seconds=PATIENCE)

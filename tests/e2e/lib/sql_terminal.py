@@ -1,6 +1,5 @@
 """`millrace sql` on a pseudo terminal."""
 
-
 import fcntl
 import os
 import pty
@@ -17,8 +16,11 @@ class Terminal:
     def __init__(self, home, *arguments, columns=120):
         self.master, slave = pty.openpty()
         fcntl.ioctl(slave, termios.TIOCSWINSZ, struct.pack("4H", 24, columns, 0, 0))
-        self.process = subprocess.Popen([BINARY, "sql", *arguments], preexec_fn=lambda: os.login_tty(slave),
-                                        env={**OWN_ENVIRONMENT, "TERM": "xterm", "HOME": str(home)})
+        self.process = subprocess.Popen(
+            [BINARY, "sql", *arguments],
+            preexec_fn=lambda: os.login_tty(slave),
+            env={**OWN_ENVIRONMENT, "TERM": "xterm", "HOME": str(home)},
+        )
         os.close(slave)
 
     def __enter__(self):

@@ -22,6 +22,7 @@ CLIENTS = {
     "kafkajs": ["node", zoo.BUILD / "kafkajs/steady.js"],
 }
 
+
 class Application:
     """One client program: a topic of its own, two lines of output, a history."""
 
@@ -55,15 +56,25 @@ class Application:
             if line.startswith("{") and '"client"' in line:
                 report = json.loads(line)
         why = report.get("errors") or self.errors.read_text(errors="replace")[-800:]
-        assert report.get("error_count") == 0, f"{self.name}: no error reaches the application: {(report.get('error_count'), why)}"
-        assert 0 < report.get("acknowledged", 0) <= report.get("consumed", 0), f'{self.name}: everything it produced it consumes: {report}'
+        assert report.get("error_count") == 0, (
+            f"{self.name}: no error reaches the application: {(report.get('error_count'), why)}"
+        )
+        assert 0 < report.get("acknowledged", 0) <= report.get("consumed", 0), (
+            f"{self.name}: everything it produced it consumes: {report}"
+        )
         judged = subprocess.run([BINARY, "verify", "history", str(self.history)], capture_output=True, text=True)
         complete = '{"final_reads":true}' in self.history.read_text()
-        assert judged.returncode == 0 and complete, f'{self.name}: nothing is lost, doubled or out of order: {(judged.stdout + judged.stderr)[-1200:]}'
+        assert judged.returncode == 0 and complete, (
+            f"{self.name}: nothing is lost, doubled or out of order: {(judged.stdout + judged.stderr)[-1200:]}"
+        )
         if report:
-            print(f"# {self.name} {report['version']}: {report['acknowledged']} acknowledged, {report['consumed']} consumed, "
-                  f"longest pause of a partition {report['longest_pause_ms']} ms, {report['error_count']} errors", flush=True)
+            print(
+                f"# {self.name} {report['version']}: {report['acknowledged']} acknowledged, {report['consumed']} consumed, "
+                f"longest pause of a partition {report['longest_pause_ms']} ms, {report['error_count']} errors",
+                flush=True,
+            )
         return report
+
 
 class Applications:
     def __init__(self, cluster, names, scenario, partitions=PARTITIONS, seconds=90):

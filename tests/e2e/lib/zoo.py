@@ -86,8 +86,12 @@ def install_librdkafka():
     flags = run(["pkg-config", "--cflags", "--libs", "rdkafka"]).split()
     for source in (SOURCES / "librdkafka").glob("*.c"):
         target = BUILD / f"librdkafka-{source.stem}"
-        once(target.name, [source], target, lambda: run(
-            ["cc", "-std=gnu11", "-O1", "-Wall", "-Wextra", "-o", target, source, *flags, "-lpthread"]))
+        once(
+            target.name,
+            [source],
+            target,
+            lambda: run(["cc", "-std=gnu11", "-O1", "-Wall", "-Wextra", "-o", target, source, *flags, "-lpthread"]),
+        )
 
 
 def install_npm(name="kafkajs"):
@@ -97,8 +101,12 @@ def install_npm(name="kafkajs"):
     files = [source / "package.json", source / "package-lock.json", source / ".npmrc"]
     for file in [*files, *source.glob("*.js")]:
         copy_if_changed(file, target)
-    once(name, files, target / "node_modules",
-         lambda: run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=target))
+    once(
+        name,
+        files,
+        target / "node_modules",
+        lambda: run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=target),
+    )
 
 
 def install_java(module, main):
@@ -106,19 +114,37 @@ def install_java(module, main):
     source, libs = SOURCES / "java", BUILD / "java"
     poms = [source / "pom.xml", *source.glob("*/pom.xml")]
     with lock("java"):
-        once("maven", poms, libs, lambda: (shutil.rmtree(libs, ignore_errors=True), run(
-            ["mvn", "-B", "-q", "-f", source / "pom.xml", f"-Dzoo.libs={libs}", "dependency:copy-dependencies"])))
+        once(
+            "maven",
+            poms,
+            libs,
+            lambda: (
+                shutil.rmtree(libs, ignore_errors=True),
+                run(["mvn", "-B", "-q", "-f", source / "pom.xml", f"-Dzoo.libs={libs}", "dependency:copy-dependencies"]),
+            ),
+        )
         others = ["Transactions", "Steady", "Copier", "Logins"] if main == "Clients" else ["CoordinatorTools", "SecurityTools"]
         sources = [*(source / "src" / f"{name}.java" for name in ["Zoo", main, *others]), *source.glob(f"{module}/*.java")]
         target = BUILD / "java-classes" / module
-        once(f"javac-{module}", [*sources, *poms], target, lambda: run(
-            ["javac", "-nowarn", "-d", target, "-cp", f"{libs}/{module}/*", *sources]))
+        once(
+            f"javac-{module}",
+            [*sources, *poms],
+            target,
+            lambda: run(["javac", "-nowarn", "-d", target, "-cp", f"{libs}/{module}/*", *sources]),
+        )
 
 
 def java_command(module, main, *more_jars):
     # Programs that live for seconds start sooner without the second compiler.
-    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m",
-            "-cp", ":".join([f"{BUILD}/java-classes/{module}", f"{BUILD}/java/{module}/*", *map(str, more_jars)]), main]
+    return [
+        "java",
+        "-XX:TieredStopAtLevel=1",
+        "-XX:+UseSerialGC",
+        "-Xmx256m",
+        "-cp",
+        ":".join([f"{BUILD}/java-classes/{module}", f"{BUILD}/java/{module}/*", *map(str, more_jars)]),
+        main,
+    ]
 
 
 def go_tool(wanted):
@@ -150,8 +176,25 @@ def install_go():
     def body():
         go, environment = go_tool(wanted)
         (BUILD / "go").mkdir(exist_ok=True)
-        run([go, "build", "-buildvcs=false", "-mod=readonly", "-o", f"{BUILD}/go/", "./franz", "./sarama", "./franz-steady",
-             "./sarama-steady", "./franz-copier", "./logins", "./registry"], cwd=source, env=environment)
+        run(
+            [
+                go,
+                "build",
+                "-buildvcs=false",
+                "-mod=readonly",
+                "-o",
+                f"{BUILD}/go/",
+                "./franz",
+                "./sarama",
+                "./franz-steady",
+                "./sarama-steady",
+                "./franz-copier",
+                "./logins",
+                "./registry",
+            ],
+            cwd=source,
+            env=environment,
+        )
 
     with lock("go"):
         once("go", [source / "go.mod", source / "go.sum", *source.glob("*/*.go")], BUILD / "go" / "sarama", body)
@@ -165,10 +208,18 @@ def install_registry_clients():
     source, target = SOURCES / "registry", BUILD / "registry"
     for schema in source.glob("payment.*"):
         copy_if_changed(schema, target)
-    once("registry-protoc", [source / "payment.proto"], target / "payment_pb2.py", lambda: run(
-        ["protoc", f"-I{source}", f"--python_out={target}", f"-o{target}/payment.pb", "payment.proto"]))
-    once("registry-javac", [source / "Payments.java"], target / "Payments.class", lambda: run(
-        ["javac", "-d", target, "-cp", f"{BUILD}/java/clients-4/*:{BUILD}/java/avro/*", source / "Payments.java"]))
+    once(
+        "registry-protoc",
+        [source / "payment.proto"],
+        target / "payment_pb2.py",
+        lambda: run(["protoc", f"-I{source}", f"--python_out={target}", f"-o{target}/payment.pb", "payment.proto"]),
+    )
+    once(
+        "registry-javac",
+        [source / "Payments.java"],
+        target / "Payments.class",
+        lambda: run(["javac", "-d", target, "-cp", f"{BUILD}/java/clients-4/*:{BUILD}/java/avro/*", source / "Payments.java"]),
+    )
 
 
 @dataclasses.dataclass
@@ -185,12 +236,15 @@ def python_client(name, about, script, install=install_python):
 
 CLIENTS = [
     # The slowest first, so that two jobs end at about the same time.
-    Client("java-tools", "Kafka's own command line tools", lambda: install_java("tools", "Tools"),
-           java_command("tools", "Tools")),
-    Client("java-4", "Java kafka-clients 4.x", lambda: install_java("clients-4", "Clients"),
-           java_command("clients-4", "Clients")),
-    Client("java-3", "Java kafka-clients 3.9.x", lambda: install_java("clients-3", "Clients"),
-           java_command("clients-3", "Clients")),
+    Client(
+        "java-tools", "Kafka's own command line tools", lambda: install_java("tools", "Tools"), java_command("tools", "Tools")
+    ),
+    Client(
+        "java-4", "Java kafka-clients 4.x", lambda: install_java("clients-4", "Clients"), java_command("clients-4", "Clients")
+    ),
+    Client(
+        "java-3", "Java kafka-clients 3.9.x", lambda: install_java("clients-3", "Clients"), java_command("clients-3", "Clients")
+    ),
     Client("kafkajs", "kafkajs (Node.js)", install_npm, ["node", BUILD / "kafkajs" / "zoo.js"]),
     python_client("kcat", "kcat", "kcat/zoo_kcat.py", install_kcat),
     python_client("confluent", "confluent-kafka (Python)", "python/zoo_confluent.py"),
@@ -201,7 +255,10 @@ CLIENTS = [
 ]
 
 
-INSTALLERS = {client.name: client.install for client in CLIENTS} | {"registry": install_registry_clients, "sql": lambda: install_npm("sql")}
+INSTALLERS = {client.name: client.install for client in CLIENTS} | {
+    "registry": install_registry_clients,
+    "sql": lambda: install_npm("sql"),
+}
 
 
 def install(name):

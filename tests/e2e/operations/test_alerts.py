@@ -1,7 +1,6 @@
 """Makes every rule of config/prometheus-alerts.yml fire in Prometheus, each by a real fault of a real broker. Only the rules'
 durations are shortened. Needs a network namespace, because one fault is a listener on all addresses."""
 
-
 import contextlib
 import os
 import re
@@ -43,8 +42,14 @@ def configure(broker, key, value):
 
 
 def groups(job, cluster):
-    lagging = job.fires("GroupStalled", "GroupLagGrowing", "GroupRebalancing", "TransactionOpen", "ClientsThrottled",
-                        once=lambda: LaggingGroups(cluster))
+    lagging = job.fires(
+        "GroupStalled",
+        "GroupLagGrowing",
+        "GroupRebalancing",
+        "TransactionOpen",
+        "ClientsThrottled",
+        once=lambda: LaggingGroups(cluster),
+    )
     for group in ("healthy", "catching_up", "no_member"):
         assert_becomes(lambda: sorted(job.prometheus.firing(f'group="{group}"')), [], f"no alert for the group {group}")
     lagging.stop()
@@ -69,6 +74,7 @@ def brokers(job, cluster):
         second.kill()
         second.start()
         cluster.wait_full("strict")
+
     job.fires("Restarting", "IsrFlapping", repeat=crash)
 
 
@@ -79,6 +85,7 @@ def requests(job, broker):
 
         def produce():
             c.produce("t", batch([b"x"]))
+
         job.fires("SlowProduce", once=lambda: broker.rule("sync /disk 1 1000 slow 1100"), repeat=produce)
         job.fires("LoopBlocked", once=lambda: broker.rule("write /t-0/ 1 1 slow 1100"), repeat=produce)
         broker.rule()
@@ -89,9 +96,12 @@ def requests(job, broker):
             for _ in range(6):
                 stack.enter_context(broker.connect(0.2)).socket.sendall(bytes.fromhex("00100000 0000 0007") + bytes(900_000))
             broker.answers()
+
     job.fires("RequestMemoryFull", repeat=upload)
     with broker.connect() as c:
-        job.fires("ConnectionsRefused", once=lambda: c.alter_config("", {"max.connections.per.ip": "1"}, kind=4), repeat=broker.answers)
+        job.fires(
+            "ConnectionsRefused", once=lambda: c.alter_config("", {"max.connections.per.ip": "1"}, kind=4), repeat=broker.answers
+        )
         c.alter_config("", {"max.connections.per.ip": "1000"}, kind=4)
 
 
@@ -110,8 +120,12 @@ def storage(job, broker):
         configure(broker, "log.dirs.free.bytes.min", 0)
         assert_becomes(lambda: "DiskFull" in job.firing(), False, "DiskFull ends")
         c.create_topic("spread", 4)
-        job.fires("DirectoryFailed", "PartitionsOffline", once=lambda: broker.rule(f"sync /disk2/ 1 1000 error {EIO}"),
-                  repeat=lambda: [c.produce("spread", batch([b"x"]), p) for p in range(4)])
+        job.fires(
+            "DirectoryFailed",
+            "PartitionsOffline",
+            once=lambda: broker.rule(f"sync /disk2/ 1 1000 error {EIO}"),
+            repeat=lambda: [c.produce("spread", batch([b"x"]), p) for p in range(4)],
+        )
 
 
 def security(job, broker):
@@ -134,7 +148,9 @@ def downloaded():
 def test_every_rule_fires(downloaded, own_network, folder, shim):
     cluster, secured = monitored_cluster(folder), Secured(folder)
     faulty = Shimmed(folder, "faulty", shim, [folder / "disk1", folder / "disk2"])
-    prometheus = Prometheus(folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured], "millrace-faulty": [faulty]})
+    prometheus = Prometheus(
+        folder, {"millrace": cluster.nodes.values(), "millrace-secured": [secured], "millrace-faulty": [faulty]}
+    )
     secured.start()
     faulty.start(more=[*FAST_SCRUB, "queued.max.request.bytes=2097152", "log.cleaner.backoff.ms=500"])
     cluster.start()

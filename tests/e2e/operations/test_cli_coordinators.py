@@ -2,7 +2,6 @@
 transactions, KIP-848 groups and share groups.
 """
 
-
 import json
 import subprocess
 
@@ -13,12 +12,14 @@ from lib.exit_codes import NOT_FOUND, OK, REFUSED, USAGE
 from lib.harness import BINARY, OWN_ENVIRONMENT, batch, eventually
 
 TRANSACTIONAL_BATCH, GROUP_RESOURCE = 0x10, 32
-SETTINGS = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-            "share.coordinator.state.topic.num.partitions=1"]
+SETTINGS = [
+    "group.initial.rebalance.delay.ms=0",
+    "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+    "share.coordinator.state.topic.num.partitions=1",
+]
 
 pytestmark = pytest.mark.settings(*SETTINGS)
-
-
 
 
 class Tool:
@@ -27,8 +28,14 @@ class Tool:
         self.base = {"bootstrap.servers": f"127.0.0.1:{broker.port}", "log_level": 0}
 
     def run(self, command, code=OK, data=""):
-        done = subprocess.run([BINARY, *command.split()], input=data, capture_output=True, text=True, timeout=60,
-                              env={**OWN_ENVIRONMENT, "MILLRACE_BOOTSTRAP": self.base["bootstrap.servers"]})
+        done = subprocess.run(
+            [BINARY, *command.split()],
+            input=data,
+            capture_output=True,
+            text=True,
+            timeout=60,
+            env={**OWN_ENVIRONMENT, "MILLRACE_BOOTSTRAP": self.base["bootstrap.servers"]},
+        )
         assert done.returncode == code, f"{command}: exit code {done.returncode}: {done.stderr}"
         return done.stdout
 
@@ -68,10 +75,16 @@ def test_transactions(tool):
     assert tool.rows("transaction describe writer", "partitions") == [([{"topic": "t", "partition": 0}],)], "describe"
     assert "t:0" in tool.run("transaction describe writer"), "describe as text"
     assert tool.rows("transaction find-hanging") == [], "an open transaction does not hang"
-    for command, code in (("list --state Sleeping", USAGE), ("describe nobody", NOT_FOUND), ("abort nobody", NOT_FOUND),
-                          ("find-hanging nowhere", NOT_FOUND), ("abort", USAGE), ("abort --topic t", USAGE),
-                          ("abort --topic t --partition 0 --start-offset 2", NOT_FOUND),
-                          ("abort --topic t --partition 0 --start-offset 4", REFUSED)):
+    for command, code in (
+        ("list --state Sleeping", USAGE),
+        ("describe nobody", NOT_FOUND),
+        ("abort nobody", NOT_FOUND),
+        ("find-hanging nowhere", NOT_FOUND),
+        ("abort", USAGE),
+        ("abort --topic t", USAGE),
+        ("abort --topic t --partition 0 --start-offset 2", NOT_FOUND),
+        ("abort --topic t --partition 0 --start-offset 4", REFUSED),
+    ):
         assert tool.run(f"transaction {command}", code) == "", f"{command} fails"
     assert tool.rows("transaction abort writer", "fenced") == [(True,)], "abort"
     assert tool.committed("t") == ["committed", "plain"], "consumers continue after the abort"
@@ -86,6 +99,7 @@ def test_transactions(tool):
     states = [(r["value"]["state"], r["value"]["partitions"]) for r in tool.dumped("__transaction_state")]
     assert ("prepare_commit", ["t-0"]) in states, "dump shows the coordinator's records"
     assert "find-hanging" in tool.run("completion bash"), "completion"
+
 
 def test_groups(tool):
     tool.run("topic create g -p 1")
@@ -102,11 +116,19 @@ def test_groups(tool):
     tool.run("produce g", data="two\nthree\n")
     for name, member in (("consumer", consumer), ("share", share)):
         [(kind, [described], [partition])] = tool.rows(f"group describe {name}", "type", "members", "partitions")
-        assert (kind, partition["committed_offset"], partition["lag"], partition["member_id"]) == (name, 1, 2, described["member_id"]), f"a {name} group"
+        assert (kind, partition["committed_offset"], partition["lag"], partition["member_id"]) == (
+            name,
+            1,
+            2,
+            described["member_id"],
+        ), f"a {name} group"
         member.close()
     state = tool.dumped("__share_group_state")
     assert (state[0]["kind"], state[0]["key"]["group"]) == ("share_snapshot", "share"), "dump shows share state"
-    assert [r for r in tool.dumped("__consumer_offsets") + state if r["kind"] == "unknown" or "error" in r] == [], "dump knows all group records"
+    assert [r for r in tool.dumped("__consumer_offsets") + state if r["kind"] == "unknown" or "error" in r] == [], (
+        "dump knows all group records"
+    )
+
 
 def test_hanging_transactions(tool):
     """The broker refuses a transactional batch that no coordinator knows, so the test writes it into the file."""
@@ -130,7 +152,3 @@ def test_hanging_transactions(tool):
     tool.run("transaction abort --topic h --partition 0 --start-offset 1")
     assert tool.committed("h") == ["before", "after"], "consumers continue after the marker"
     assert tool.rows("transaction find-hanging") == [], "nothing hangs any more"
-
-
-
-

@@ -1,7 +1,6 @@
 """docs/monitoring.md against real brokers and Prometheus: the metrics, the dashboard's queries, the alerts for a dead broker,
 and the commands. test_alerts.py makes all the other alerts fire."""
 
-
 import concurrent.futures
 import json
 import re
@@ -17,7 +16,9 @@ from lib.share_member import Member
 
 def total(nodes, series):
     """The sum over `nodes` of the series that begin like this; None if there are none."""
-    found = [float(line.rpartition(" ")[2]) for n in nodes for line in n.get("/metrics")[1].splitlines() if line.startswith(series)]
+    found = [
+        float(line.rpartition(" ")[2]) for n in nodes for line in n.get("/metrics")[1].splitlines() if line.startswith(series)
+    ]
     return sum(found) if found else None
 
 
@@ -34,7 +35,7 @@ def explanations(cluster):
     with concurrent.futures.ThreadPoolExecutor(len(expected)) as pool:
         given = pool.map(lambda group: eventually(lambda: reason(group) == expected[group], 40), expected)
     for group, right in zip(expected, given):
-        assert right, f'group explain: {group}: {reason(group)}'
+        assert right, f"group explain: {group}: {reason(group)}"
     said = cluster.tool("group", "explain", "no_member", "--seconds", "0.1")[1]
     assert f"lag {LaggingGroups.BACKLOG}" in said and "Start a consumer" in said, "the text has the lag and advice"
     assert cluster.tool("group", "explain", "unknown")[0] == 4, "an unknown group"
@@ -42,23 +43,39 @@ def explanations(cluster):
 
 def values(cluster):
     nodes = cluster.nodes.values()
-    for series, value in {lag_of("no_member"): LaggingGroups.BACKLOG, lag_of("open_transaction"): LaggingGroups.BACKLOG + 1,
-                          'millrace_group_state{group="rebalancing",state="PreparingRebalance"': 1,
-                          'millrace_topic_produced_records_total{topic="no_member"': LaggingGroups.BACKLOG,
-                          'millrace_topic_fetched_bytes_total{topic="no_member"': 0,  # only followers have read it
-                          "millrace_active_controller": 1, 'millrace_cluster_brokers{state="active"': 9}.items():
+    for series, value in {
+        lag_of("no_member"): LaggingGroups.BACKLOG,
+        lag_of("open_transaction"): LaggingGroups.BACKLOG + 1,
+        'millrace_group_state{group="rebalancing",state="PreparingRebalance"': 1,
+        'millrace_topic_produced_records_total{topic="no_member"': LaggingGroups.BACKLOG,
+        'millrace_topic_fetched_bytes_total{topic="no_member"': 0,  # only followers have read it
+        "millrace_active_controller": 1,
+        'millrace_cluster_brokers{state="active"': 9,
+    }.items():
         assert_becomes(lambda: total(nodes, series), value, series)
-    assert_becomes(lambda: 3 * total(nodes, "millrace_leader_partitions") - total(nodes, "millrace_cluster_partitions"), 0, "each partition has one leader")
+    assert_becomes(
+        lambda: 3 * total(nodes, "millrace_leader_partitions") - total(nodes, "millrace_cluster_partitions"),
+        0,
+        "each partition has one leader",
+    )
 
 
 def unusual_groups(broker):
     """Prepares a share group, and groups whose ids are awkward as labels."""
-    assert (broker.tool("admin", "acl", "add", "--user", "ANONYMOUS", "--operation", "all",
-                                                             "--topic", "*", "--group", "*").returncode) == 0, "anonymous clients get access"
+    assert (
+        broker.tool("admin", "acl", "add", "--user", "ANONYMOUS", "--operation", "all", "--topic", "*", "--group", "*").returncode
+    ) == 0, "anonymous clients get access"
     with Member(broker, "queue") as c:
         c.prepare({"share.auto.offset.reset": "earliest"}, batches=3).join().take(5)
         for name in (b'a"b\\c\n d', b"latin\xe9", b"x" * 256):
-            body = i16(len(name)) + name + i32(-1) + text("") + i64(-1) + array([text("queue") + array([i32(0) + i64(4) + text("")])])
+            body = (
+                i16(len(name))
+                + name
+                + i32(-1)
+                + text("")
+                + i64(-1)
+                + array([text("queue") + array([i32(0) + i64(4) + text("")])])
+            )
             assert eventually(lambda: c.request(OFFSET_COMMIT, 2, body).data.endswith(i16(0)))
 
 
@@ -91,40 +108,62 @@ def pages(brokers):
         for name, pairs in re.findall(r"^(\w+?)(?:_count)?(\{.*\})? ", page, re.M):
             labels[name] = set(re.findall(r'[{,](\w+)="', pairs))
     lint = subprocess.run([program("promtool"), "check", "config", ROOT / "config/prometheus.yml"], capture_output=True)
-    assert lint.returncode == 0, f'promtool check config: {lint.stderr}'
+    assert lint.returncode == 0, f"promtool check config: {lint.stderr}"
 
     def named(source):
         return set(re.findall(r"\b((?:millrace|process)_\w+?)(?:_bucket)?\b", source))
+
     docs = (ROOT / "docs/monitoring.md").read_text() + (ROOT / "docs/metrics.md").read_text()
     assert sorted(named(docs + RULES.read_text()) - exported) == [], "the documentation and the rules name only real metrics"
     assert sorted(exported - named(docs)) == [], "every metric is in docs/metrics.md"
-    assert ([name for name, listed in re.findall(r"`(\w+)\{([\w,]+)\}`", docs)
-                                         if name in labels and labels[name] != set(listed.split(","))]) == [], "... with its labels"
+    assert (
+        [
+            name
+            for name, listed in re.findall(r"`(\w+)\{([\w,]+)\}`", docs)
+            if name in labels and labels[name] != set(listed.split(","))
+        ]
+    ) == [], "... with its labels"
 
 
 def dashboard(prometheus):
     board = json.loads((ROOT / "config/grafana-dashboard.json").read_text())
     queries = [target["expr"] for panel in board["panels"] for target in panel.get("targets", [])]
-    queries += ["count by ({1}) ({0})".format(*re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups())
-                for variable in board["templating"]["list"] if variable["type"] == "query"]
+    queries += [
+        "count by ({1}) ({0})".format(*re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups())
+        for variable in board["templating"]["list"]
+        if variable["type"] == "query"
+    ]
 
     def without_data():
-        queries[:] = [q for q in queries if not prometheus.query(
-            q.replace('="$job"', '=~"millrace.*"').replace("$instance", ".*").replace("$__rate_interval", "1m"))]
+        queries[:] = [
+            q
+            for q in queries
+            if not prometheus.query(
+                q.replace('="$job"', '=~"millrace.*"').replace("$instance", ".*").replace("$__rate_interval", "1m")
+            )
+        ]
         return queries
+
     assert_becomes(without_data, [], f"each of the dashboard's {len(queries)} queries has data")
 
 
 def top(cluster):
     def busy():
         shown = cluster.asked("top", "--interval", "0.3", "--rows", "20")
-        return (sorted(b["state"] for b in shown["brokers"]), sorted(t["topic"] for t in shown["topics"] if t["records_per_s"]),
-                [g["lag"] for g in shown["groups"] if g["group"] == "no_member"],
-                [r["mean_us"] <= r["p99_below_us"] for r in shown["requests"] if r["api"] == "Produce"])
-    assert_becomes(busy, (["controller", "up", "up"], ["healthy", "hot_partition", "slow", "throttled"],
-                                 [LaggingGroups.BACKLOG], [True]), "top")
+        return (
+            sorted(b["state"] for b in shown["brokers"]),
+            sorted(t["topic"] for t in shown["topics"] if t["records_per_s"]),
+            [g["lag"] for g in shown["groups"] if g["group"] == "no_member"],
+            [r["mean_us"] <= r["p99_below_us"] for r in shown["requests"] if r["api"] == "Produce"],
+        )
+
+    assert_becomes(
+        busy,
+        (["controller", "up", "up"], ["healthy", "hot_partition", "slow", "throttled"], [LaggingGroups.BACKLOG], [True]),
+        "top",
+    )
     said = cluster.tool("top", "--interval", "0.1", "-n", "2")[1]
-    assert said.count("BROKER") == 2 and "\x1b" not in said, f'top writes plain text to a pipe: {said}'
+    assert said.count("BROKER") == 2 and "\x1b" not in said, f"top writes plain text to a pipe: {said}"
 
 
 def test_log_levels(cluster):
@@ -135,8 +174,11 @@ def test_log_levels(cluster):
         cluster.create(topic, 1, config={"segment.ms": "1"})
         leader = eventually(lambda: cluster.nodes.get(cluster.leader(topic)))
         with leader.connect() as c:
-            assert eventually(lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1, 60)
+            assert eventually(
+                lambda: c.produce(topic, batch([b"x"]))[0] == 0 and len(list(leader.directory.glob(f"{topic}-0/*.log"))) > 1, 60
+            )
         return f"{topic}-0: new segment" in leader.log()
+
     assert (levels("debug"), logs_new_segment("loud")) == (["DEBUG"] * 3, True), "log-level debug"
     assert (levels("info"), logs_new_segment("quiet")) == (["INFO"] * 3, False), "log-level info"
     levels("warn", "--logger", "transaction", "--broker", "2")
@@ -154,10 +196,13 @@ def secrets(broker):
     def bundle(user):
         path = broker.folder / f"{user}.tar.gz"
         return broker.tool(user, "debug-bundle", path, "--seconds", "0.1").returncode, unpacked(path), path.stat().st_mode & 0o777
+
     broker.tool("admin", "config", "set", "--broker-default", f"some.plugin.token={broker.PASSWORD}")
     code, files, mode = bundle("admin")
     assert (code, mode) == (0, 0o600), "a bundle over TLS, for its owner only"
-    assert all(key in files["broker-1/config.json"] for key in ("token.secret.key", "some.plugin.token")), "it lists the secret keys"
+    assert all(key in files["broker-1/config.json"] for key in ("token.secret.key", "some.plugin.token")), (
+        "it lists the secret keys"
+    )
     hidden = (broker.PASSWORD, broker.identity.key.read_text().splitlines()[1])
     assert [name for name, content in files.items() if any(s in content for s in hidden)] == [], "but has no secret"
     assert bundle("admin")[:2] == (1, files), "a file is never replaced"
@@ -175,19 +220,33 @@ def dead_broker(cluster, prometheus):
     victim, *others = sorted(cluster.nodes.values(), key=lambda n: total([n], "millrace_active_controller"))
     victim.kill()
     assert_becomes(lambda: sorted(prometheus.firing() & alerts), sorted(alerts), "a dead broker fires its alerts")
-    assert (eventually(
-        lambda: total(others, "millrace_isr_shrinks_total") and total(others, "millrace_cluster_elections_total"))), "ISR changes and elections are counted"
+    assert eventually(
+        lambda: total(others, "millrace_isr_shrinks_total") and total(others, "millrace_cluster_elections_total")
+    ), "ISR changes and elections are counted"
     assert_becomes(lambda: total(others, lag_of("no_member")), LaggingGroups.BACKLOG, "the lag outlives the broker")
-    assert_becomes(lambda: cluster.asked("top", "--interval", "0.1")["brokers"][victim.number - 1]["state"], "down", "top shows it")
+    assert_becomes(
+        lambda: cluster.asked("top", "--interval", "0.1")["brokers"][victim.number - 1]["state"], "down", "top shows it"
+    )
 
     def missing_in_bundle():
         path = cluster.folder / f"{cluster.next_topic('bundle')}.tar.gz"
         files = unpacked(path) if cluster.asked("debug-bundle", path, "--seconds", "0.1") else {}
         alive = f"broker-{others[0].number}"
-        return [name for name, part in {"errors.txt": f"broker-{victim.number}", f"{alive}/log.txt": "serves as node",
-                                        f"{alive}/metrics-2.txt": "millrace_info", "group-details.json": "not_polling",
-                                        "partitions.json": "single", "transactions.json": "Ongoing", "status.json": "leader",
-                                        "directories.json": "free_bytes"}.items() if part not in files.get(name, "")]
+        return [
+            name
+            for name, part in {
+                "errors.txt": f"broker-{victim.number}",
+                f"{alive}/log.txt": "serves as node",
+                f"{alive}/metrics-2.txt": "millrace_info",
+                "group-details.json": "not_polling",
+                "partitions.json": "single",
+                "transactions.json": "Ongoing",
+                "status.json": "leader",
+                "directories.json": "free_bytes",
+            }.items()
+            if part not in files.get(name, "")
+        ]
+
     assert_becomes(missing_in_bundle, [], "debug-bundle collects the rest")
 
 

@@ -1,5 +1,4 @@
-"""`millrace perf` against a broker: every load runs, counts what the broker has, and says what it cannot do. No figure is judged.
-"""
+"""`millrace perf` against a broker: every load runs, counts what the broker has, and says what it cannot do. No figure is judged."""
 
 import json
 import subprocess
@@ -22,28 +21,63 @@ def test_loads(broker):
     pid = str(broker.process.pid)
 
     # Produce.
-    code, r, err = perf(broker, "produce", "--topic", "p", "--create-partitions", "4", "--records", "10", "--value-size",
-                        "100", "-k", "3", "-d", "4", "--requests", "600", "--broker-pid", pid)
+    code, r, err = perf(
+        broker,
+        "produce",
+        "--topic",
+        "p",
+        "--create-partitions",
+        "4",
+        "--records",
+        "10",
+        "--value-size",
+        "100",
+        "-k",
+        "3",
+        "-d",
+        "4",
+        "--requests",
+        "600",
+        "--broker-pid",
+        pid,
+    )
     assert (code, err) == (0, ""), "produce ends well"
     assert r["produce"]["requests"] >= 600, "at least as many answers as wanted"
     assert r["produce"]["records"] == r["produce"]["requests"] * 10, "ten records in a request"
     assert r["produce"]["errors"] == {}, "no errors"
-    assert (0 < r["produce"]["latency_us"]["p50"] <= r["produce"]["latency_us"]["p99_9"]
-                <= r["produce"]["latency_us"]["max"]), f"quantiles ascend: {r['produce']['latency_us']}"
+    assert 0 < r["produce"]["latency_us"]["p50"] <= r["produce"]["latency_us"]["p99_9"] <= r["produce"]["latency_us"]["max"], (
+        f"quantiles ascend: {r['produce']['latency_us']}"
+    )
     assert r["broker_processes"][0]["cpu_s"] > 0, f"the broker's CPU is told: {r['broker_processes']}"
 
     # Consume.
     code, r, err = perf(broker, "consume", "--topic", "p", "--from-beginning", "--until-end", "--verify", "--fetchers", "2")
     assert (code, err) == (0, ""), "consume ends well"
     read = r["fetch"]["records"]
-    code, again, _ = perf(broker, "consume", "--topic", "p", "--from-beginning", "--until-end", "--no-session",
-                          "--partition-max-bytes", "5000", "--consumers", "2")
+    code, again, _ = perf(
+        broker,
+        "consume",
+        "--topic",
+        "p",
+        "--from-beginning",
+        "--until-end",
+        "--no-session",
+        "--partition-max-bytes",
+        "5000",
+        "--consumers",
+        "2",
+    )
     assert (code, again["fetch"]["records"]) == (0, 2 * read), "two consumers read twice as much"
     assert read >= 6000, "all of it was read"
 
     # Compressed, many partitions, idempotent.
-    for more in (["--compression", "zstd", "--records", "20"], ["--partitions-per-request", "4"], ["--idempotent"],
-                 ["--acks", "0"], ["--acks", "1", "--batch-bytes", "16384"]):
+    for more in (
+        ["--compression", "zstd", "--records", "20"],
+        ["--partitions-per-request", "4"],
+        ["--idempotent"],
+        ["--acks", "0"],
+        ["--acks", "1", "--batch-bytes", "16384"],
+    ):
         code, r, err = perf(broker, "produce", "--topic", "p", *SECONDS, *more)
         assert (code, err, r.get("produce", {}).get("errors")) == (0, "", {}), f"produce {' '.join(more)}"
         assert r["produce"]["requests"] > 0, "something was sent"
@@ -51,12 +85,13 @@ def test_loads(broker):
     assert (code, err) == (0, ""), "what they wrote is sound"
 
     # Both.
-    code, r, err = perf(broker, "both", "--topic", "b", "--create-partitions", "2", *SECONDS, "--rate", "200", "--consumers",
-                        "2", "-k", "2")
+    code, r, err = perf(
+        broker, "both", "--topic", "b", "--create-partitions", "2", *SECONDS, "--rate", "200", "--consumers", "2", "-k", "2"
+    )
     assert (code, err) == (0, ""), "both ends well"
     sent, timed = r["produce"]["requests"], r["fetch"]["end_to_end_us"]["count"]
     assert 0 < sent <= 150, "no more than was due"  # fewer, if the machine is busy
-    assert sent <= timed <= 3 * sent, f'both consumers timed what was sent: {(sent, timed)}'
+    assert sent <= timed <= 3 * sent, f"both consumers timed what was sent: {(sent, timed)}"
 
     # Commits, connections, group.
     code, r, err = perf(broker, "commits", "--topic", "p", "-k", "2", *SECONDS)
@@ -74,26 +109,69 @@ def test_transactions(broker):
         return err if code else r["fetch"]["records"]
 
     # Transactions.
-    code, r, err = perf(broker, "transactions", "--topic", "t", "--create-partitions", "3", "-k", "1", "--records", "5",
-                        "--partitions-per-transaction", "2", "--abort-every", "3", "--requests", "9")
+    code, r, err = perf(
+        broker,
+        "transactions",
+        "--topic",
+        "t",
+        "--create-partitions",
+        "3",
+        "-k",
+        "1",
+        "--records",
+        "5",
+        "--partitions-per-transaction",
+        "2",
+        "--abort-every",
+        "3",
+        "--requests",
+        "9",
+    )
     assert (code, err) == (0, ""), "transactions end well"
     assert (r["produce"]["requests"], r["produce"]["records"]) == (9, 60), "six of nine are committed"
     # The tenth transaction had begun when the measurement ended, and was committed.
     assert records("t") == 100, "read_uncommitted counts all records, but no markers"
     assert records("t", "--read-committed") == 70, "read_committed counts no aborted records"
     assert records("t", "--read-committed", "--partition-max-bytes", "1") == 70, "also if a fetch ends within a transaction"
-    code, r, err = perf(broker, "transactions", "--topic", "u", "--create-partitions", "1", "-k", "4", "--abort-every", "2",
-                        "--compression", "lz4", "--requests", "80")
+    code, r, err = perf(
+        broker,
+        "transactions",
+        "--topic",
+        "u",
+        "--create-partitions",
+        "1",
+        "-k",
+        "4",
+        "--abort-every",
+        "2",
+        "--compression",
+        "lz4",
+        "--requests",
+        "80",
+    )
     assert (code, err) == (0, ""), "interleaved transactions end well"
     more = records("u", "--read-committed") - r["produce"]["records"]
     assert 0 <= more <= 4, "at most one more commit per producer is read"
     code, _, err = perf(broker, "transactions", "--topic", "t", "--partitions-per-transaction", "4")
-    assert code == 2, f'more partitions than the topic has: {(code, err)}'
+    assert code == 2, f"more partitions than the topic has: {(code, err)}"
 
 
 def test_share_groups(broker):
     # Share.
-    perf(broker, "produce", "--topic", "s", "--create-partitions", "2", "--records", "50", "--value-size", "10", "--requests", "200")
+    perf(
+        broker,
+        "produce",
+        "--topic",
+        "s",
+        "--create-partitions",
+        "2",
+        "--records",
+        "50",
+        "--value-size",
+        "10",
+        "--requests",
+        "200",
+    )
     written = perf(broker, "consume", "--topic", "s", "--from-beginning", "--until-end")[1]["fetch"]["records"]
     share = ["share", "--topic", "s", "--group", "queue", "--consumers", "3", "--max-wait-ms", "50"]
     code, r, err = perf(broker, *share, "--from-beginning", "--until-end")
@@ -108,18 +186,26 @@ def test_refusals(broker):
         c.create_topic("p", 4)
     # Refusals.
     code, _, err = perf(broker, "produce", "--topic", "nowhere", "--timeout", "1")
-    assert code == 4 and "nowhere" in err, f'a topic that is not there: {(code, err)}'
+    assert code == 4 and "nowhere" in err, f"a topic that is not there: {(code, err)}"
     code, _, err = perf(broker, "produce", "--topic", "p", "--idempotent", "--acks", "1")
-    assert code == 2, f'idempotence without acks=all: {(code, err)}'
+    assert code == 2, f"idempotence without acks=all: {(code, err)}"
     code, _, err = perf(broker, "produce", "--topic", "p", "--congestion", "none-such")
-    assert code == 2 and "none-such" in err, f'a congestion control that the machine lacks: {(code, err)}'
-    code, _, err = perf(broker, "produce", "--topic", "p", bootstrap="127.0.0.1:1", )
-    assert code == 3, f'nobody listens: {(code, err)}'
+    assert code == 2 and "none-such" in err, f"a congestion control that the machine lacks: {(code, err)}"
+    code, _, err = perf(broker, "produce", "--topic", "p", bootstrap="127.0.0.1:1")
+    assert code == 3, f"nobody listens: {(code, err)}"
     # An answer that is an error makes the measurement one of errors.
-    code, r, err = perf(broker, "produce", "--topic", "small", "--create-partitions", "1", "--topic-config",
-                        "max.message.bytes=500", "--requests", "5")
-    assert code == 5 and r["produce"]["errors"].get("MESSAGE_TOO_LARGE", 0) >= 5, f"refused batches are counted: {(code, r.get('produce', {}).get('errors'), err)}"
-
-
-
-
+    code, r, err = perf(
+        broker,
+        "produce",
+        "--topic",
+        "small",
+        "--create-partitions",
+        "1",
+        "--topic-config",
+        "max.message.bytes=500",
+        "--requests",
+        "5",
+    )
+    assert code == 5 and r["produce"]["errors"].get("MESSAGE_TOO_LARGE", 0) >= 5, (
+        f"refused batches are counted: {(code, r.get('produce', {}).get('errors'), err)}"
+    )

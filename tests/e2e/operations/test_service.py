@@ -1,7 +1,6 @@
 """What a service manager and an operator see: notifications, watchdog, reload, `millrace health`, `millrace doctor`, and
 the variables of Kafka's images. The tests play systemd's part; tests/packaging/test_services.py uses the real one."""
 
-
 import json
 import signal
 import socket
@@ -13,8 +12,6 @@ from lib.frozen_thread import frozen_thread
 from lib.harness import BINARY, OWN_ENVIRONMENT, Broker, assert_becomes, free_ports
 
 STUCK = "STATUS=an event loop does not respond"
-
-
 
 
 class Manager:
@@ -33,8 +30,13 @@ class Manager:
 
 
 def tool(command, settings, environment=None, prefix=()):
-    return subprocess.run([*prefix, BINARY, *command, "--config=/dev/null", *(f"--set={s}" for s in settings)], text=True,
-                          capture_output=True, env={**OWN_ENVIRONMENT, **(environment or {})}, timeout=120)
+    return subprocess.run(
+        [*prefix, BINARY, *command, "--config=/dev/null", *(f"--set={s}" for s in settings)],
+        text=True,
+        capture_output=True,
+        env={**OWN_ENVIRONMENT, **(environment or {})},
+        timeout=120,
+    )
 
 
 def test_notifications(folder):
@@ -60,13 +62,21 @@ def test_notifications(folder):
         assert tool(["health"], broker.settings).returncode == 1, "health: stopped"
 
     manager, (client, own, other) = Manager(folder / "notify-alone"), free_ports(3)
-    with Broker(folder, "alone", settings=[
-            f"listeners=PLAINTEXT://127.0.0.1:{client},CONTROLLER://127.0.0.1:{own}", "controller.listener.names=CONTROLLER",
-            f"controller.quorum.voters=1@127.0.0.1:{own},2@127.0.0.1:{other}"]).spawn(environment=manager.environment) as broker:
+    with Broker(
+        folder,
+        "alone",
+        settings=[
+            f"listeners=PLAINTEXT://127.0.0.1:{client},CONTROLLER://127.0.0.1:{own}",
+            "controller.listener.names=CONTROLLER",
+            f"controller.quorum.voters=1@127.0.0.1:{own},2@127.0.0.1:{other}",
+        ],
+    ).spawn(environment=manager.environment) as broker:
         assert manager.gets("STATUS=starting: waiting for"), "a starting node says what it waits for"
         broker.process.send_signal(signal.SIGHUP)
         # More messages than the socket can have queued before the signal (net.unix.max_dgram_qlen is 10 by default).
-        assert all(manager.gets("STATUS=starting") for _ in range(15)) and broker.process.poll() is None, "SIGHUP does not end the start"
+        assert all(manager.gets("STATUS=starting") for _ in range(15)) and broker.process.poll() is None, (
+            "SIGHUP does not end the start"
+        )
         assert tool(["health"], broker.settings).returncode == 1, "health: starting"
         assert f"cannot connect to 127.0.0.1:{other}" in tool(["doctor"], broker.settings).stdout, "doctor: a voter is down"
 
@@ -77,7 +87,9 @@ def test_doctor(folder):
     def finds(level, text, *settings, **how):
         done = tool(["doctor", "--json"], [*broker.settings, *settings], **how)
         found = [f for f in json.loads(done.stdout) if f["level"] == level and text in f["found"]]
-        assert found and bool(found[0]["advice"]) == (level != "ok") and done.returncode == (level == "error"), f'doctor: {level}: {text}: {done.stdout}'
+        assert found and bool(found[0]["advice"]) == (level != "ok") and done.returncode == (level == "error"), (
+            f"doctor: {level}: {text}: {done.stdout}"
+        )
 
     def tls(**certificate):
         return [f"listeners=SSL://127.0.0.1:{broker.port}", *authority.settings(authority.issue("node", **certificate))]
@@ -100,7 +112,3 @@ def test_doctor(folder):
         finds("ok", "the node is running")
         finds("error", "is in use", f"log.dirs={folder}/another")
         finds("warning", "cannot connect", "advertised.listeners=PLAINTEXT://127.0.0.1:1")
-
-
-
-

@@ -9,8 +9,15 @@ from confluent_kafka import KafkaException, ShareConsumer
 
 def member(servers):
     """Prints the values that it has processed; the next poll accepts them. A kill usually comes before they are printed."""
-    consumer = ShareConsumer({"bootstrap.servers": servers, "group.id": "work", "log_level": 0, "fetch.wait.max.ms": 100,
-                              "reconnect.backoff.max.ms": 500})
+    consumer = ShareConsumer(
+        {
+            "bootstrap.servers": servers,
+            "group.id": "work",
+            "log_level": 0,
+            "fetch.wait.max.ms": 100,
+            "reconnect.backoff.max.ms": 500,
+        }
+    )
     consumer.subscribe(["work"])
     parent = os.getppid()
     while os.getppid() == parent:

@@ -2,7 +2,6 @@
 expected was seen on Apache Kafka 4.3.1.
 """
 
-
 import json
 import re
 import struct
@@ -39,6 +38,7 @@ REBOOTSTRAP_REQUIRED = 129
 
 # --- flexible versions, which the harness does without ---
 
+
 def compact_text(r):
     size = uvarint(r) - 1
     return None if size < 0 else r.take(size).decode()
@@ -72,6 +72,7 @@ def features(c, version):
             out[name] = (q.i16(), q.i16())
             tags(q)
         return out
+
     epoch = struct.unpack(">q", found[1])[0] if 1 in found else -1
     return ranges(found.get(0, b"\x01")), epoch, {n: most for n, (most, _) in ranges(found.get(2, b"\x01")).items()}
 
@@ -93,12 +94,11 @@ def config_resources(c, kinds):
 # --- configurations ---
 
 
-
-
-
 def alter(c, resources, validate=False):
     """`resources`: [(kind, name, [(key, operation, value)])]; the errors."""
-    body = array([i8(kind) + text(name) + array([text(k) + i8(op) + text(v) for k, op, v in ops]) for kind, name, ops in resources])
+    body = array(
+        [i8(kind) + text(name) + array([text(k) + i8(op) + text(v) for k, op, v in ops]) for kind, name, ops in resources]
+    )
     r = c.request(INCREMENTAL_ALTER_CONFIGS, 0, body + i8(validate))
     r.i32()
     return [e for e, *_ in r.array(lambda: (r.i16(), r.text(), r.i8(), r.text()))]
@@ -130,7 +130,11 @@ def test_versions(c):
     r.i16()
     served = dict(r.array(lambda: (r.i16(), (r.i16(), r.i16()))))
     with zipfile.ZipFile(jar) as archive:
-        requests = [json.loads(re.sub(r"(?m)^\s*//.*", "", archive.read(n).decode())) for n in archive.namelist() if n.endswith("Request.json")]
+        requests = [
+            json.loads(re.sub(r"(?m)^\s*//.*", "", archive.read(n).decode()))
+            for n in archive.namelist()
+            if n.endswith("Request.json")
+        ]
     missing, behind = set(), {}
     for request in requests:
         if "broker" not in request.get("listeners", []) or request["validVersions"] == "none":
@@ -141,7 +145,9 @@ def test_versions(c):
             missing.add(name)
         elif ours[0] > versions[0] or ours[1] < versions[-1] - request.get("latestVersionUnstable", False):
             behind[name] = ours
-    assert sorted(missing) == [f"{verb}ShareGroupState" for verb in ("Delete", "Initialize", "Read", "Write")], "of the requests of Kafka 4.3.1, only those that no client may send are not offered"
+    assert sorted(missing) == [f"{verb}ShareGroupState" for verb in ("Delete", "Initialize", "Read", "Write")], (
+        "of the requests of Kafka 4.3.1, only those that no client may send are not offered"
+    )
     assert behind == {}, "all are served in all their stable versions"
 
 
@@ -149,6 +155,7 @@ def test_misrouted(c):
     def error(cluster, node):
         named = bytes([len(cluster) + 1]) + cluster.encode() if cluster else b"\0"
         return flexible_request(c, API_VERSIONS, 5, b"\x04e2e\x02\x31" + named + i32(node) + b"\0", answer_header=False).i16()
+
     ours = value(c, BROKER, "1", "cluster.id")
     assert [error(ours, 1), error(None, -1)] == [0, 0], "ApiVersions 5 for this node, or for any"
     assert [error(ours, 2), error("other", 1)] == [REBOOTSTRAP_REQUIRED] * 2, "for another node or cluster"
@@ -156,13 +163,31 @@ def test_misrouted(c):
 
 
 def test_features(c):
-    eight = {"eligible.leader.replicas.version", "group.version", "kraft.version", "metadata.version", "share.version",
-             "streams.version", "transaction.version", "millrace.version"}
+    eight = {
+        "eligible.leader.replicas.version",
+        "group.version",
+        "kraft.version",
+        "metadata.version",
+        "share.version",
+        "streams.version",
+        "transaction.version",
+        "millrace.version",
+    }
     supported, epoch, finalized = features(c, 4)
-    assert set(supported) == eight, f'eight features are known: {supported}'
+    assert set(supported) == eight, f"eight features are known: {supported}"
     assert epoch > 0, "they have an epoch"
-    assert finalized == ({"eligible.leader.replicas.version": 1, "kraft.version": 1, "metadata.version": 30, "group.version": 1,
-                  "share.version": 1, "streams.version": 1, "transaction.version": 2, "millrace.version": 1}), "in force is what is served"
+    assert finalized == (
+        {
+            "eligible.leader.replicas.version": 1,
+            "kraft.version": 1,
+            "metadata.version": 30,
+            "group.version": 1,
+            "share.version": 1,
+            "streams.version": 1,
+            "transaction.version": 2,
+            "millrace.version": 1,
+        }
+    ), "in force is what is served"
     older = features(c, 3)[0]
     assert older and all(least > 0 for least, _ in older.values()), "version 3 has no range that begins at 0"
     assert update_feature(c, "metadata.version", 30) == 0, "a level that is in force may be set"
@@ -173,11 +198,17 @@ def test_features(c):
 def test_descriptions(c, broker):
     for kind, name in ((TOPIC, "t"), (BROKER, "1")):
         everything, none = describe(c, kind, name), describe(c, kind, name, [])
-        assert none == everything and len(none[1]) > 20, f'an empty list of keys asks for all: {len(none[1])}'
+        assert none == everything and len(none[1]) > 20, f"an empty list of keys asks for all: {len(none[1])}"
     mine = describe(c, BROKER, "1")[1]
     listener = f"PLAINTEXT://127.0.0.1:{broker.port}"
-    for key, expected in (("node.id", "1"), ("broker.id", "1"), ("listeners", listener), ("advertised.listeners", listener),
-                          ("log.dirs", str(broker.directory)), ("process.roles", "broker,controller")):
+    for key, expected in (
+        ("node.id", "1"),
+        ("broker.id", "1"),
+        ("listeners", listener),
+        ("advertised.listeners", listener),
+        ("log.dirs", str(broker.directory)),
+        ("process.roles", "broker,controller"),
+    ):
         assert mine[key][0] == expected, f"{key} is shown as it is in force"
     assert mine["cluster.id"][0], f"so is the id of the cluster: {mine['cluster.id']}"
     alter_one(c, TOPIC, "t", "preallocate", " TRUE")
@@ -194,9 +225,18 @@ def test_descriptions(c, broker):
 
 def test_scram(c):
     def upsert(mechanism, length):
-        return errors(ask(c, "AlterUserScramCredentials", 0, Upsertions=[
-            dict(Name="u", Mechanism=mechanism, Iterations=4096, Salt=bytes(16), SaltedPassword=bytes(length))]))
-    assert [upsert(1, 32), upsert(2, 64), upsert(2, 32), upsert(1, 5)] == [set(), set(), {93}, {93}], "unlike in Kafka, a salted password must have the length of its hash"
+        return errors(
+            ask(
+                c,
+                "AlterUserScramCredentials",
+                0,
+                Upsertions=[dict(Name="u", Mechanism=mechanism, Iterations=4096, Salt=bytes(16), SaltedPassword=bytes(length))],
+            )
+        )
+
+    assert [upsert(1, 32), upsert(2, 64), upsert(2, 32), upsert(1, 5)] == [set(), set(), {93}, {93}], (
+        "unlike in Kafka, a salted password must have the length of its hash"
+    )
 
 
 def test_broker_settings(c):
@@ -213,7 +253,9 @@ def test_broker_settings(c):
             assert alter_one(c, BROKER, name, key, "7") == INVALID_REQUEST, who + f"{key} is a matter of files"
         assert alter_one(c, BROKER, name, "log.cleaner.threads", "many") == INVALID_REQUEST, who + "a bad value"
         assert alter_one(c, BROKER, name, "leader.replication.throttled.rate", "1000000") == 0, who + "a throttle"
-        assert alter(c, [(BROKER, name, [(k, DELETE, None) for k, *_ in ops + [("leader.replication.throttled.rate",)]])]) == [0], who + "all is taken back"
+        assert alter(c, [(BROKER, name, [(k, DELETE, None) for k, *_ in ops + [("leader.replication.throttled.rate",)]])]) == [
+            0
+        ], who + "all is taken back"
         assert not [e for e in describe(c, BROKER, name)[1].values() if e[2] in (2, 3)], who + "and gone"
 
 
@@ -227,6 +269,7 @@ def test_connections(c, broker):
             return held[-1].request(API_VERSIONS, 0).i16() != 0
         except (OSError, EOFError):
             return True
+
     assert any(refused() for _ in range(66)), "and counts at once"
     for h in held:
         h.socket.close()
@@ -235,16 +278,26 @@ def test_connections(c, broker):
 
 
 def test_lists(c):
-    for given, expected in (("compact,compact", "compact"), ("compact,delete,compact", "compact,delete"), (" delete , compact ", "delete,compact"),
-                            (" ", "")):
-        assert (alter_one(c, TOPIC, "t", "cleanup.policy", given), value(c, TOPIC, "t", "cleanup.policy")) == (0, expected), f"cleanup.policy={given!r}"
+    for given, expected in (
+        ("compact,compact", "compact"),
+        ("compact,delete,compact", "compact,delete"),
+        (" delete , compact ", "delete,compact"),
+        (" ", ""),
+    ):
+        assert (alter_one(c, TOPIC, "t", "cleanup.policy", given), value(c, TOPIC, "t", "cleanup.policy")) == (0, expected), (
+            f"cleanup.policy={given!r}"
+        )
     for given in ("compact,,delete", "compact,", "Compact", "none"):
         assert alter_one(c, TOPIC, "t", "cleanup.policy", given) == INVALID_CONFIG, f"cleanup.policy={given!r} is refused"
     assert c.create_topic("twice", 1, 1, {"cleanup.policy": "compact,compact"}) == 0, "twice in a new topic"
     key = "leader.replication.throttled.replicas"
-    assert (alter_one(c, TOPIC, "t", key, "0:1, 0:1"), value(c, TOPIC, "t", key)) == (0, "0:1,0:1"), "a replica that is throttled twice"
-    assert (alter_one(c, BROKER, "", "log.cleanup.policy", "delete,delete"),
-                                              value(c, BROKER, "1", "log.cleanup.policy")) == (0, "delete"), "log.cleanup.policy twice"
+    assert (alter_one(c, TOPIC, "t", key, "0:1, 0:1"), value(c, TOPIC, "t", key)) == (0, "0:1,0:1"), (
+        "a replica that is throttled twice"
+    )
+    assert (alter_one(c, BROKER, "", "log.cleanup.policy", "delete,delete"), value(c, BROKER, "1", "log.cleanup.policy")) == (
+        0,
+        "delete",
+    ), "log.cleanup.policy twice"
     alter_one(c, BROKER, "", "log.cleanup.policy", None, DELETE)
 
 
@@ -266,7 +319,8 @@ def test_loggers(c, broker):
             c.produce(topic, batch([v]))
             time.sleep(0.01)
         return f"{topic}-0: new segment at offset 1" in broker.log()
-    assert levels().get("root") == "INFO" and levels().get("log") == "INFO", f'loggers are listed: {levels()}'
+
+    assert levels().get("root") == "INFO" and levels().get("log") == "INFO", f"loggers are listed: {levels()}"
     assert ("1", LOGGER) in config_resources(c, [LOGGER]), "and found"
     assert not roll("quiet"), "debug lines are not written"
     assert alter(c, [(LOGGER, "1", [("log", SET, "DEBUG")])], validate=True) == [0], "a level is tried"
@@ -278,11 +332,16 @@ def test_loggers(c, broker):
     assert levels().get("log") == "INFO", "the root's counts again"
     assert not roll("quiet-again"), "debug lines are not written again"
     for what, key, level, op, error in (
-            ("a level that there is not", "log", "debug", SET, INVALID_CONFIG), ("a logger that there is not", "nobody", "INFO", SET, INVALID_CONFIG),
-            ("the root without a level", "root", None, DELETE, INVALID_REQUEST), ("levels are no lists", "log", "INFO", APPEND, INVALID_REQUEST)):
+        ("a level that there is not", "log", "debug", SET, INVALID_CONFIG),
+        ("a logger that there is not", "nobody", "INFO", SET, INVALID_CONFIG),
+        ("the root without a level", "root", None, DELETE, INVALID_REQUEST),
+        ("levels are no lists", "log", "INFO", APPEND, INVALID_REQUEST),
+    ):
         assert alter_one(c, LOGGER, "1", key, level, op) == error, what
-    assert (alter(c, [(LOGGER, "1", [("log", SET, "DEBUG"), ("nobody", SET, "DEBUG")])]),
-                                                    levels().get("log")) == ([INVALID_CONFIG], "INFO"), "of one resource all or nothing"
+    assert (alter(c, [(LOGGER, "1", [("log", SET, "DEBUG"), ("nobody", SET, "DEBUG")])]), levels().get("log")) == (
+        [INVALID_CONFIG],
+        "INFO",
+    ), "of one resource all or nothing"
     assert alter_one(c, LOGGER, "2", "log", "DEBUG") == INVALID_REQUEST, "another broker's are changed there"
     assert describe(c, LOGGER, "2")[0] == INVALID_REQUEST, "and described there"
 
@@ -294,13 +353,18 @@ def test_unserved(c, broker):
                 return d.request(api, version, body)
         except EOFError:
             return None
+
     r = ask(22, 6, b"\0\0" + i32(1000) + i64(-1) + i16(-1) + b"\0\0\0")
     assert (r and (r.take(5), r.i16())[1]) == UNSUPPORTED_VERSION, "InitProducerId 6, which is not served, gets an answer"
     r = ask(17, 1, text("PLAIN"))
     assert (r and r.i16()) == 34, "SaslHandshake hears that there is no SASL"
     for _ in range(20):  # which must not keep others out of the log
         ask(0, 2)
-    for api, version, words in ((999, 0, "api key 999"), (3, 99, "Metadata v99"), (1, 3, "Fetch v3")):  # a flexible header ends with tags
+    for api, version, words in (
+        (999, 0, "api key 999"),
+        (3, 99, "Metadata v99"),
+        (1, 3, "Fetch v3"),
+    ):  # a flexible header ends with tags
         assert ask(api, version, b"\0") is None, f"api {api} v{version} ends the connection"
         assert eventually(lambda w=words: w in broker.log(), 2), "and the log says why"
 
@@ -315,9 +379,8 @@ def test_compaction(c):
 
     def left():
         return [v for _, v in c.read_values("compacted")] == [b"c", b"x"]
-    assert eventually(left, 10, 0.2), f'a closed segment is compacted within seconds: {time.monotonic() - began}'
 
-
+    assert eventually(left, 10, 0.2), f"a closed segment is compacted within seconds: {time.monotonic() - began}"
 
 
 def test_loggers_and_features_of_three_brokers(folder):
@@ -333,8 +396,12 @@ def test_loggers_and_features_of_three_brokers(folder):
     controller = nodes[1].metadata()["controller"]
     asked = next(n for n in nodes.values() if n.number != controller)
     with asked.connect(20) as c:
-        mixed = [(BROKER, "", [("acme.key", SET, "x")]), (LOGGER, str(asked.number), [("group", SET, "ERROR")]),
-                 (TOPIC, "nowhere", [("retention.ms", SET, "5")]), (LOGGER, str(controller), [("group", SET, "ERROR")])]
+        mixed = [
+            (BROKER, "", [("acme.key", SET, "x")]),
+            (LOGGER, str(asked.number), [("group", SET, "ERROR")]),
+            (TOPIC, "nowhere", [("retention.ms", SET, "5")]),
+            (LOGGER, str(controller), [("group", SET, "ERROR")]),
+        ]
         assert alter(c, mixed) == [0, 0, 3, INVALID_REQUEST], "beside the controller's configurations"
         assert value(c, LOGGER, str(asked.number), "group") == "ERROR", "set where it was asked"
         assert value(c, BROKER, "", "acme.key") is None, "the same configuration"
@@ -344,7 +411,3 @@ def test_loggers_and_features_of_three_brokers(folder):
     with nodes[controller].connect(20) as c:
         assert value(c, LOGGER, str(controller), "group") == "INFO", "and nowhere else"
         assert features(c, 4)[::2] == supported[::2], "the same features everywhere"
-
-
-
-

@@ -3,7 +3,6 @@ reassigned, a move listed and cancelled, preferred and unclean leaders elected, 
 broker unregistered.
 """
 
-
 import pathlib
 import signal
 import subprocess
@@ -21,8 +20,21 @@ SOURCE = pathlib.Path(__file__).resolve().parent / "AdminCalls.java"
 class Admin:
     def __init__(self, folder, servers):
         subprocess.run(["javac", "-cp", f"{JARS}/*", "-d", folder, str(SOURCE)], check=True)
-        self.process = subprocess.Popen(["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx200m", "-cp", f"{JARS}/*:{folder}",
-                                         "AdminCalls", servers], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.process = subprocess.Popen(
+            [
+                "java",
+                "-XX:TieredStopAtLevel=1",
+                "-XX:+UseSerialGC",
+                "-Xmx200m",
+                "-cp",
+                f"{JARS}/*:{folder}",
+                "AdminCalls",
+                servers,
+            ],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+        )
 
     def __call__(self, line):
         self.process.stdin.write(line + "\n")
@@ -62,7 +74,9 @@ def operate(admin, nodes):
 
     # A reassignment.
     assert admin("reassign t 0 2,3,4") == "done", "begun"
-    assert eventually(lambda: described()["replicas"] == "2,3,4" and described()["isr"] in ("2,3,4",) or None, 20), f'done: {described()}'
+    assert eventually(lambda: described()["replicas"] == "2,3,4" and described()["isr"] in ("2,3,4",) or None, 20), (
+        f"done: {described()}"
+    )
     assert_becomes(lambda: admin("reassigning"), "", "nothing is under way")
     assert admin("reassign t 0 1,2,9") == "failed: InvalidReplicaAssignmentException", "a broker that is not there"
     assert admin("reassign t 7 1,2,3") == "failed: UnknownTopicOrPartitionException", "a partition that is not there"
@@ -70,7 +84,9 @@ def operate(admin, nodes):
 
     # A cancelled reassignment.
     assert admin("reassign t 0 2,3,1") == "done", "another"
-    assert eventually(lambda: described()["replicas"] == "2,3,1" and admin("reassigning") == "" or None, 20), f'done: {described()}'
+    assert eventually(lambda: described()["replicas"] == "2,3,1" and admin("reassigning") == "" or None, 20), (
+        f"done: {described()}"
+    )
     # Only an observer of the metadata log: it is no controller, which everything here goes to.
     nodes[4].process.send_signal(signal.SIGSTOP)
     assert admin("reassign t 0 2,3,4") == "done", "begun"
@@ -82,14 +98,14 @@ def operate(admin, nodes):
     assert_becomes(lambda: described()["replicas"], "2,3,1", "as before")
 
     # A preferred election.
-    assert eventually(lambda: described()["leader"] == "2", 5), f'the preferred one leads: {described()}'
+    assert eventually(lambda: described()["leader"] == "2", 5), f"the preferred one leads: {described()}"
     assert admin("elect t 0 preferred") == "failed: ElectionNotNeededException", "not needed"
     nodes[2].kill()
-    assert eventually(lambda: described()["leader"] in ("1", "3"), 10), f'another leads: {described()}'
+    assert eventually(lambda: described()["leader"] in ("1", "3"), 10), f"another leads: {described()}"
     assert_becomes(lambda: admin("nodes"), "1 alive; 2 fenced; 3 alive; 4 alive", "the dead one is fenced")
     assert admin("elect t 0 preferred") == "failed: PreferredLeaderNotAvailableException", "not available"
     nodes[2].start()
-    assert eventually(lambda: "2" in described()["isr"].split(","), 20), f'it is in sync again: {described()}'
+    assert eventually(lambda: "2" in described()["isr"].split(","), 20), f"it is in sync again: {described()}"
     assert admin("elect t 0 preferred") == "done", "elected"
     assert_becomes(lambda: described()["leader"], "2", "and leads")
 
@@ -111,7 +127,7 @@ def operate(admin, nodes):
     # A broker is unregistered.
     assert admin("unregister 9") == "failed: BrokerIdNotRegisteredException", "one that is not there"
     assert admin("reassign t 0 1,2,3") == "done", "what it has goes elsewhere"
-    assert eventually(lambda: described()["replicas"] == "1,2,3" and admin("reassigning") == "", 20), f'gone: {described()}'
+    assert eventually(lambda: described()["replicas"] == "1,2,3" and admin("reassigning") == "", 20), f"gone: {described()}"
     nodes[4].stop()
     assert eventually(lambda: "4 fenced" in admin("nodes"), 10), f"fenced: {admin('nodes')}"
     assert admin("unregister 4") == "done", "unregistered"
@@ -135,10 +151,9 @@ def test_kafkas_admin_client(folder):
         assert c.create_topic("pair", 1, 2, {"min.insync.replicas": "1"}) == 0, "another"
     assert admin("reassign t 0 1,2,3") == "done", "the first one's place"
     assert admin("reassign pair 0 1,2") == "done", "the other's"
-    assert (eventually(lambda: admin("reassigning") == "" and "isr 1,2,3" in admin("describe t")
-                                             and "isr 1,2" in admin("describe pair"), 20)), f"both lie there: {admin('describe t') + admin('describe pair')}"
+    assert eventually(
+        lambda: admin("reassigning") == "" and "isr 1,2,3" in admin("describe t") and "isr 1,2" in admin("describe pair"), 20
+    ), f"both lie there: {admin('describe t') + admin('describe pair')}"
     for topic in ("t", "pair"):
         eventually(lambda t=topic: admin(f"elect {t} 0 preferred") == "failed: ElectionNotNeededException", 10, 0.2)
     operate(admin, nodes)
-
-

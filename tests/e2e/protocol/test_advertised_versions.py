@@ -3,7 +3,6 @@ a response that is no refusal. The requests are those of lib/authorization_rows.
 an authorizer: the four security protocols, and the controller listeners of a broker, a controller and a combined node.
 """
 
-
 import collections
 import re
 import uuid
@@ -41,8 +40,11 @@ class Listener:
 
     def advertised(self, logs_in=True):
         with self.connect(logs_in) as c:
-            return [(BY_KEY[k["ApiKey"]].name, version) for k in ask(c, "ApiVersions", 0)["ApiKeys"]
-                    for version in range(k["MinVersion"], k["MaxVersion"] + 1)]
+            return [
+                (BY_KEY[k["ApiKey"]].name, version)
+                for k in ask(c, "ApiVersions", 0)["ApiKeys"]
+                for version in range(k["MinVersion"], k["MaxVersion"] + 1)
+            ]
 
     def ask_sasl(self, api, version):
         with self.connect(logs_in=False) as c:
@@ -60,6 +62,7 @@ def refusals(listener, topic_id):
         member = str(uuid.uuid4())
         ask(c, "ShareFetch", 1, GroupId=group, MemberId=member)
         return member
+
     table = rows("app", topic_id, lambda name: topic_id[::-1], share_session)
     out = collections.defaultdict(list)
     for api, version in listener.advertised():
@@ -74,7 +77,9 @@ def refusals(listener, topic_id):
         except (EOFError, OSError) as e:
             outcomes, c = ["no response" if isinstance(e, TimeoutError) else "closed"], listener.connect()
         for outcome in outcomes:
-            if not any(re.fullmatch(m[0], listener.name) and re.fullmatch(m[1], f"{api} {version}") and m[2] == outcome for m in MEANT):
+            if not any(
+                re.fullmatch(m[0], listener.name) and re.fullmatch(m[1], f"{api} {version}") and m[2] == outcome for m in MEANT
+            ):
                 out[outcome].append(f"{api} {version}")
     return dict(out)
 
@@ -88,20 +93,38 @@ def test_every_advertised_version_is_served(folder, authorizer):
     users.write_text(f"admin={PASSWORD}\n")
     internal, second = dict(zip((1, 2, 3), free_ports(3))), free_ports(1)[0]
     voters = {n: internal[n] for n in (1, 2)}
-    nodes = Node(folder, 1, voters), Split(folder, 2, "controller", voters, internal[2]), Split(folder, 3, "broker", voters, internal[3])
+    nodes = (
+        Node(folder, 1, voters),
+        Split(folder, 2, "controller", voters, internal[2]),
+        Split(folder, 3, "broker", voters, internal[3]),
+    )
     ports = dict(zip(("SSL", "SASL_PLAINTEXT", "SASL_SSL"), free_ports(3)))
     nodes[0].settings[0] += "".join(f",{name}://127.0.0.1:{port}" for name, port in {**ports, "SECOND": second}.items())
     for node in nodes:
         node.settings += [
-            "controller.listener.names=CONTROLLER,SECOND", "ssl.client.auth=required", *ca.settings(identity),
-            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,SECOND:PLAINTEXT," + ",".join(f"{n}:{n}" for n in ("PLAINTEXT", *ports)),
-            f"sasl.enabled.mechanisms={MECHANISM}", f"bootstrap.users.file={users}", f"delegation.token.secret.key={PASSWORD * 2}",
-            "transaction.state.log.num.partitions=1", "share.coordinator.state.topic.num.partitions=1", "num.network.threads=1",
-            *([AUTHORIZER, "super.users=User:ANONYMOUS;User:admin;User:CN=admin"] if authorizer else [])]
+            "controller.listener.names=CONTROLLER,SECOND",
+            "ssl.client.auth=required",
+            *ca.settings(identity),
+            "listener.security.protocol.map=CONTROLLER:PLAINTEXT,SECOND:PLAINTEXT,"
+            + ",".join(f"{n}:{n}" for n in ("PLAINTEXT", *ports)),
+            f"sasl.enabled.mechanisms={MECHANISM}",
+            f"bootstrap.users.file={users}",
+            f"delegation.token.secret.key={PASSWORD * 2}",
+            "transaction.state.log.num.partitions=1",
+            "share.coordinator.state.topic.num.partitions=1",
+            "num.network.threads=1",
+            *([AUTHORIZER, "super.users=User:ANONYMOUS;User:admin;User:CN=admin"] if authorizer else []),
+        ]
         node.spawn()
-    listeners = [Listener("PLAINTEXT", nodes[0].port), Listener("CONTROLLER, the second", second),
-                 *(Listener(name, port, ca.client(identity) if "SSL" in name else None) for name, port in ports.items()),
-                 *(Listener(f"CONTROLLER of a {role}", internal[n]) for n, role in enumerate(("combined node", "controller", "broker"), 1))]
+    listeners = [
+        Listener("PLAINTEXT", nodes[0].port),
+        Listener("CONTROLLER, the second", second),
+        *(Listener(name, port, ca.client(identity) if "SSL" in name else None) for name, port in ports.items()),
+        *(
+            Listener(f"CONTROLLER of a {role}", internal[n])
+            for n, role in enumerate(("combined node", "controller", "broker"), 1)
+        ),
+    ]
     with nodes[0], nodes[1], nodes[2]:
         for node in nodes:
             assert eventually(lambda n=node: n.tries(lambda: n.get("/health")[0]) == 200, 60), node.log()
@@ -113,7 +136,3 @@ def test_every_advertised_version_is_served(folder, authorizer):
             assert refusals(listener, topic_id) == {}, f"{what}: {len(listener.advertised())} versions"
             if listener.sasl:
                 assert listener.advertised(logs_in=False) == listener.advertised(), "the same are advertised before the login"
-
-
-
-

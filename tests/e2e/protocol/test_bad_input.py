@@ -5,7 +5,6 @@ error code that clients act on. Whatever comes in, the broker goes on serving ot
 ends with exit code 0 when told to.
 """
 
-
 import gzip
 import os
 import random
@@ -47,9 +46,15 @@ from lib.harness import (
 TOPIC, COMPACTED = "good", "compacted"
 MEMORY_MB_MAX = 150
 
-pytestmark = [pytest.mark.usefixtures("many_descriptors"), pytest.mark.settings("group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false",
-    # A thousand connections come faster than a busy machine accepts, and a refused SYN costs a second.
-    "socket.listen.backlog.size=1024")]
+pytestmark = [
+    pytest.mark.usefixtures("many_descriptors"),
+    pytest.mark.settings(
+        "group.initial.rebalance.delay.ms=0",
+        "auto.create.topics.enable=false",
+        # A thousand connections come faster than a busy machine accepts, and a refused SYN costs a second.
+        "socket.listen.backlog.size=1024",
+    ),
+]
 
 
 @pytest.fixture
@@ -76,8 +81,6 @@ def broker(broker):
     assert [line for line in broker.log().splitlines() if " error " in line] == [], "no error in its log"
 
 
-
-
 def closes(broker, what, data, half_close=False):
     """Sends raw bytes: the connection must end without an answer."""
     with Connection(broker.port, timeout=5) as c:
@@ -98,6 +101,7 @@ def closes_request(broker, what, api, version, body=b"", client="e2e"):
 
 # --- frames ---
 
+
 def test_wrong_protocol(broker):
     hello = bytes.fromhex("1603010200010001fc0303") + os.urandom(506)
     closes(broker, "TLS ClientHello on a plaintext port", hello)
@@ -110,13 +114,13 @@ def test_wrong_protocol(broker):
             c.socket.sendall(b"POST /topics/good HTTP/1.1\r\n\r\n")
             c.end()
     lines = broker.log().count("\n") - before
-    assert lines <= 20, f'a hundred such connections write few lines: {lines} lines'
+    assert lines <= 20, f"a hundred such connections write few lines: {lines} lines"
 
 
 def test_bad_frames(broker):
     closes(broker, "frame one byte over socket.request.max.bytes", i32(104857601) + b"x" * 100)
     closes(broker, "frame of 2^31-1 bytes", i32(2**31 - 1) + b"x" * 100)
-    for size in (-1, -2**31, 0, 1, 7):
+    for size in (-1, -(2**31), 0, 1, 7):
         closes(broker, f"frame of {size} bytes", i32(size) + b"\0" * 16)
     whole = i16(METADATA) + i16(1) + i32(1) + text("e2e") + array([])
     closes(broker, "frame cut in the middle", i32(len(whole)) + whole[:-3], half_close=True)
@@ -136,28 +140,50 @@ def test_bad_frames(broker):
 def test_bad_counts(broker):
     for count in (2**31 - 1, -5):
         closes_request(broker, f"Produce with {count} topics", PRODUCE, 3, text(None) + i16(1) + i32(100) + i32(count))
-        closes_request(broker, f"Produce with {count} partitions", PRODUCE, 3,
-                       text(None) + i16(1) + i32(100) + i32(1) + text(TOPIC) + i32(count))
-        closes_request(broker, f"Fetch with {count} topics", FETCH, 4,
-                       i32(-1) + i32(0) + i32(0) + i32(1000) + i8(0) + i32(count))
+        closes_request(
+            broker,
+            f"Produce with {count} partitions",
+            PRODUCE,
+            3,
+            text(None) + i16(1) + i32(100) + i32(1) + text(TOPIC) + i32(count),
+        )
+        closes_request(broker, f"Fetch with {count} topics", FETCH, 4, i32(-1) + i32(0) + i32(0) + i32(1000) + i8(0) + i32(count))
         closes_request(broker, f"CreateTopics with {count} topics", CREATE_TOPICS, 2, i32(count))
-        closes_request(broker, f"JoinGroup with {count} protocols", JOIN_GROUP, 0,
-                       text("g") + i32(10000) + text("") + text("consumer") + i32(count))
+        closes_request(
+            broker,
+            f"JoinGroup with {count} protocols",
+            JOIN_GROUP,
+            0,
+            text("g") + i32(10000) + text("") + text("consumer") + i32(count),
+        )
         size = min(count, 32767)
         closes_request(broker, f"group id of {size} bytes", HEARTBEAT, 0, i16(size) + b"abc")
     closes_request(broker, "Metadata with 2^31-1 topics", METADATA, 1, i32(2**31 - 1))
     closes_request(broker, "flexible Metadata with a count of 2^32-1", METADATA, 9, b"\0" + b"\xff\xff\xff\xff\x0f")
     closes_request(broker, "flexible Metadata with a varint without end", METADATA, 9, b"\0" + b"\xff" * 12)
-    closes_request(broker, "Produce records longer than the frame", PRODUCE, 3,
-                   text(None) + i16(1) + i32(100) + i32(1) + text(TOPIC) + i32(1) + i32(0) + i32(2**31 - 1) + b"abc")
+    closes_request(
+        broker,
+        "Produce records longer than the frame",
+        PRODUCE,
+        3,
+        text(None) + i16(1) + i32(100) + i32(1) + text(TOPIC) + i32(1) + i32(0) + i32(2**31 - 1) + b"abc",
+    )
     closes_request(broker, "Produce without a body", PRODUCE, 3)
 
 
 def test_bad_versions(broker):
     for api in (9999, 32767, -1, 20000, 4, 5, 6, 7):
         closes_request(broker, f"api key {api}", api, 0, array([]))
-    for api, version in ((METADATA, 99), (METADATA, -1), (PRODUCE, 0), (PRODUCE, 2), (FETCH, 3), (FETCH, 99), (JOIN_GROUP, 77),
-                         (CREATE_TOPICS, 1)):
+    for api, version in (
+        (METADATA, 99),
+        (METADATA, -1),
+        (PRODUCE, 0),
+        (PRODUCE, 2),
+        (FETCH, 3),
+        (FETCH, 99),
+        (JOIN_GROUP, 77),
+        (CREATE_TOPICS, 1),
+    ):
         closes_request(broker, f"api {api} version {version}", api, version, array([]))
     for version in (99, 32767, -1):
         with Connection(broker.port) as c:
@@ -165,7 +191,9 @@ def test_bad_versions(broker):
             r = c.request(API_VERSIONS, version, b"\0\4e2e\0041.0\0" if version > 0 else b"")
             error, keys = r.i16(), r.array(lambda: (r.i16(), r.i16(), r.i16()))
             own = [k for k in keys if k[0] == API_VERSIONS]
-            assert error == 35 and own and own[0][1] == 0 and own[0][2] >= 3 and r.rest() == 0, f'ApiVersions version {version}: error 35 in the layout of version 0, with the served range: {(error, keys)}'
+            assert error == 35 and own and own[0][1] == 0 and own[0][2] >= 3 and r.rest() == 0, (
+                f"ApiVersions version {version}: error 35 in the layout of version 0, with the served range: {(error, keys)}"
+            )
             again = c.request(API_VERSIONS, 0)
             assert again.i16() == 0, "... and the same connection may ask again"
 
@@ -198,6 +226,7 @@ def test_noise(broker):
 
 # --- records ---
 
+
 def test_refused_batches(broker):
     with Connection(broker.port, timeout=30) as c:
         good = batch([b"v1", b"v2"])
@@ -205,10 +234,11 @@ def test_refused_batches(broker):
         def refused(what, data, expected, topic=TOPIC, version=7, **how):
             try:
                 found = c.produce(topic, data, version=version, **how)
-                assert (found[0] in (expected if isinstance(expected, set) else {expected})
-                            and found[1] == -1), f'{what}: error {expected}: error {found[0]}, offset {found[1]}'
+                assert found[0] in (expected if isinstance(expected, set) else {expected}) and found[1] == -1, (
+                    f"{what}: error {expected}: error {found[0]}, offset {found[1]}"
+                )
             except EOFError as e:
-                pytest.fail(f'{what}: error {expected}: {e}')
+                pytest.fail(f"{what}: error {expected}: {e}")
                 c.__init__(broker.port, timeout=30)
 
         refused("wrong CRC", batch([b"v"], crc=12345), 2)
@@ -240,14 +270,22 @@ def test_refused_batches(broker):
         refused("zstd in Produce 6", batch([b"a"], attributes=4), 76, version=6)
         refused("timestamp in the year 2300", batch([b"a"], timestamp=10_413_792_000_000), 32)
         refused("no key on a compacted topic", batch([b"a"]), 87, topic=COMPACTED)
-        refused("gzip that is no gzip, on a compacted topic", batch([b"a"], attributes=1, records=b"not gzip at all"),
-                {2, 87}, topic=COMPACTED)
+        refused(
+            "gzip that is no gzip, on a compacted topic",
+            batch([b"a"], attributes=1, records=b"not gzip at all"),
+            {2, 87},
+            topic=COMPACTED,
+        )
         bomb = gzip.compress(bytes(160 << 20), 9)
         spent = broker.cpu_seconds()
-        refused(f"{len(bomb) >> 10} KiB that inflate to 160 MiB", batch([b"a"], attributes=1, records=bomb), {2, 10, 87},
-                topic=COMPACTED)
+        refused(
+            f"{len(bomb) >> 10} KiB that inflate to 160 MiB",
+            batch([b"a"], attributes=1, records=bomb),
+            {2, 10, 87},
+            topic=COMPACTED,
+        )
         spent = broker.cpu_seconds() - spent
-        assert spent < 2, f'... for less than 2 s of CPU: {spent:.1f} s'
+        assert spent < 2, f"... for less than 2 s of CPU: {spent:.1f} s"
         refused("batch over max.message.bytes", batch([bytes(1 << 20)]), 10)
         refused("acks 5", good, 21, acks=5)
         refused("acks -2", good, 21, acks=-2)
@@ -269,20 +307,28 @@ def test_refused_batches(broker):
 
 # --- requests ---
 
+
 def test_topics(broker):
     with Connection(broker.port) as c:
         for name in ("", ".", "..", "a b", "a/b", "ä", "a\0b", "x" * 250):
             assert c.create_topic(name) == 17, f"CreateTopics {name[:12]!r} ({len(name)}): invalid name"
         assert c.create_topic("y" * 249) == 0, "a name of 249 characters is fine"
         assert c.create_topic(TOPIC) == 36, "CreateTopics again: exists"
-        for configs in ({"no.such.key": "1"}, {"retention.ms": "soon"}, {"retention.ms": "-2"}, {"cleanup.policy": "burn"},
-                        {"compression.type": "rar"}, {"segment.bytes": "99999999999"}, {"min.insync.replicas": "-1"}):
+        for configs in (
+            {"no.such.key": "1"},
+            {"retention.ms": "soon"},
+            {"retention.ms": "-2"},
+            {"cleanup.policy": "burn"},
+            {"compression.type": "rar"},
+            {"segment.bytes": "99999999999"},
+            {"min.insync.replicas": "-1"},
+        ):
             assert c.create_topic("t-config", configs=configs) == 40, f"CreateTopics with {configs}: invalid config"
         assert c.create_topic("t-zero", partitions=0) == 37, "CreateTopics with 0 partitions"
         assert c.create_topic("t-negative", partitions=-7) == 37, "CreateTopics with -7 partitions"
         assert c.create_topic("t-none", replication=0) == 38, "CreateTopics with replication 0"
         assert c.create_topic("t-three", replication=3) == 38, "CreateTopics with more replicas than brokers"
-        assert c.create_topic("t-many", partitions=2**31 - 1) in (37, 44), 'CreateTopics with 2^31-1 partitions is refused: '
+        assert c.create_topic("t-many", partitions=2**31 - 1) in (37, 44), "CreateTopics with 2^31-1 partitions is refused: "
         twin = text("twin") + i32(1) + i16(1) + array([]) + array([])
         r = c.request(CREATE_TOPICS, 2, array([twin, twin]) + i32(1000) + i8(0))
         r.i32()
@@ -292,6 +338,7 @@ def test_topics(broker):
             r = c.request(CREATE_PARTITIONS, 0, array([text(topic) + i32(count) + i32(-1)]) + i32(1000) + i8(0))
             r.i32()
             return r.array(lambda: (r.text(), r.i16(), r.text()))[0][1]
+
         assert more(TOPIC, 1) == 37, "CreatePartitions to fewer"
         assert more(TOPIC, 2) == 37, "CreatePartitions to as many"
         assert more(TOPIC, -1) == 37, "CreatePartitions to -1"
@@ -324,17 +371,17 @@ def test_reading(broker):
         assert c.fetch(TOPIC, 0, partition=99)["error"] == 3, "Fetch of partition 99"
         assert c.fetch(TOPIC, 0, partition=-1)["error"] == 3, "Fetch of partition -1"
         refused = c.fetch(TOPIC, 0, replica=5)
-        assert refused["top"] == 31 and not refused["records"], f'Fetch as replica 5: 31 and no data: {refused}'
+        assert refused["top"] == 31 and not refused["records"], f"Fetch as replica 5: 31 and no data: {refused}"
         refused = c.fetch(TOPIC, 0, replica=5, version=4)
-        assert not refused["records"], f'Fetch 4 as replica 5: no data: {refused}'
+        assert not refused["records"], f"Fetch 4 as replica 5: no data: {refused}"
         assert c.fetch(TOPIC, 0, session=(12345, 5))["top"] == 70, "Fetch in an unknown session"
         odd = c.fetch(TOPIC, 0, size=-1, wait=-1)
-        assert odd["error"] == 0, f'Fetch with negative limits is answered: {odd}'
+        assert odd["error"] == 0, f"Fetch with negative limits is answered: {odd}"
         whole = c.fetch(TOPIC, 0, size=1)
         assert len(batches_of(whole["records"])) == 1, f"Fetch of 1 byte gives one whole batch: {whole['error']}"
         assert c.fetch(TOPIC, 0, epoch=999)["error"] == 75, "Fetch with an epoch to come"
         assert c.fetch(TOPIC, 0, epoch=0)["error"] == 74, "Fetch with an epoch that is over"
-        for special in (-5, -6, -7, -2**63):
+        for special in (-5, -6, -7, -(2**63)):
             assert c.list_offset(TOPIC, special)[0] == 35, f"ListOffsets {special}"
         assert c.list_offset(TOPIC, -3)[0] == 35, "ListOffsets -3 before version 7"
         assert c.list_offset("no-such-topic", -1)[0] == 3, "ListOffsets of an unknown topic"
@@ -347,6 +394,7 @@ def test_reading(broker):
             r = c.request(OFFSET_FOR_LEADER_EPOCH, 2, body)
             r.i32()
             return r.array(lambda: (r.text(), r.array(lambda: (r.i16(), r.i32(), r.i32(), r.i64()))))[0][1][0]
+
         assert epoch_end(999, 0)[0] == 75, "OffsetForLeaderEpoch with an epoch to come"
         assert epoch_end(0, 0)[0] == 74, "OffsetForLeaderEpoch with an epoch that is over"
         assert epoch_end(-1, 999)[2:] == (-1, -1), "OffsetForLeaderEpoch of an epoch never had"
@@ -355,9 +403,11 @@ def test_reading(broker):
 
 def test_groups(broker):
     with Connection(broker.port) as c:
+
         def join(group, session, member="", protocol_type="consumer", protocols=("range",)):
-            body = (text(group) + i32(session) + text(member) + text(protocol_type)
-                    + array([text(p) + blob(b"") for p in protocols]))
+            body = (
+                text(group) + i32(session) + text(member) + text(protocol_type) + array([text(p) + blob(b"") for p in protocols])
+            )
             return c.once_loaded(lambda: c.request(JOIN_GROUP, 0, body).i16())
 
         assert join("g", 1) == 26, "JoinGroup, session timeout 1 ms"
@@ -369,7 +419,9 @@ def test_groups(broker):
         assert join("g", 10000, protocol_type="") == 23, "JoinGroup, no protocol type"
         assert c.once_loaded(lambda: c.find_coordinator("")) == 0, "FindCoordinator, empty group id"
         assert c.request(HEARTBEAT, 0, text("nobody") + i32(1) + text("m")).i16() == 25, "Heartbeat in an unknown group"
-        assert c.request(SYNC_GROUP, 0, text("nobody") + i32(1) + text("m") + array([])).i16() == 25, "SyncGroup in an unknown group"
+        assert c.request(SYNC_GROUP, 0, text("nobody") + i32(1) + text("m") + array([])).i16() == 25, (
+            "SyncGroup in an unknown group"
+        )
         assert c.commit_offset("g", TOPIC, 1, "m" * 5000) == 12, "OffsetCommit with 5,000 bytes of metadata"
         assert c.commit_offset("g", "no-such-topic", 1) == 3, "OffsetCommit for an unknown topic"
         assert c.commit_offset("g", TOPIC, 1, generation=9, member="m") in {22, 25}, "OffsetCommit of a generation nobody has"
@@ -396,6 +448,7 @@ def test_other_requests(broker):
 
         def sequence(number, count=1, of_epoch=0):
             return c.produce("sequences", batch([b"s"] * count, producer=(producer, of_epoch, number)))[:2]
+
         first = sequence(0)
         assert first[0] == 0, "the first sequence is taken"
         assert sequence(0) == first, "the same again: its first offset"
@@ -406,6 +459,7 @@ def test_other_requests(broker):
 
 
 # --- load ---
+
 
 def test_half_open(broker):
     frames = [b"", b"\0", i32(100 << 20)[:4] + i16(PRODUCE) + i16(7), i32(1 << 20) + b"\0\3\0\1" + b"x" * 500]
@@ -423,9 +477,11 @@ def test_half_open(broker):
                     raise RuntimeError(f"produce {i} failed")
             read = c.read_values("beside")
         seconds = time.monotonic() - began
-        assert len(read) == 200 and seconds < 10, f'1,000 half-open connections do not stop a client: {len(read)} records, {seconds:.1f} s'
+        assert len(read) == 200 and seconds < 10, (
+            f"1,000 half-open connections do not stop a client: {len(read)} records, {seconds:.1f} s"
+        )
         grown = broker.memory_mb() - memory
-        assert grown < 50, f'... nor take more than 50 KiB each, with frames of 100 MiB announced: {grown:.0f} MB'
+        assert grown < 50, f"... nor take more than 50 KiB each, with frames of 100 MiB announced: {grown:.0f} MB"
     finally:
         for s in idle:
             s.close()
@@ -463,11 +519,24 @@ def test_pipelined(broker):
                 if r.i16() == 0:
                     offsets.append(r.i64())
         sender.join()
-        assert got == sent, f'500 pipelined requests are answered in order: {got[:10]}'
-        assert offsets == list(range(kinds.count(PRODUCE))), f'... and appended in order: {offsets[:10]}'
+        assert got == sent, f"500 pipelined requests are answered in order: {got[:10]}"
+        assert offsets == list(range(kinds.count(PRODUCE))), f"... and appended in order: {offsets[:10]}"
 
 
 def test_memory_does_not_add_up(broker):
     """One broker gets all of the above before the fixture looks at its memory."""
-    for test in (test_wrong_protocol, test_bad_frames, test_bad_counts, test_bad_versions, test_refused_batches, test_topics, test_reading, test_groups, test_other_requests, test_half_open, test_pipelined, test_noise):
+    for test in (
+        test_wrong_protocol,
+        test_bad_frames,
+        test_bad_counts,
+        test_bad_versions,
+        test_refused_batches,
+        test_topics,
+        test_reading,
+        test_groups,
+        test_other_requests,
+        test_half_open,
+        test_pipelined,
+        test_noise,
+    ):
         test(broker)

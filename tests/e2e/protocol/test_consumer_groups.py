@@ -4,7 +4,6 @@ classic protocol, churn while coordinators are killed, and the cost of a very la
 The long form has 50 members under churn instead of 8, 900 partitions instead of 90, 10,000 members instead of 200.
 """
 
-
 import random
 import threading
 import time
@@ -61,7 +60,7 @@ class Group:
 
     def settles(self, what, kind="CONSUMER"):
         stable = eventually(lambda: self.balanced() and self.state() == (kind, "STABLE", len(self.members)), 70)
-        assert stable, f'{self.name}: {what}: {self.state()} {[len(m.owned) for m in self.members]}'
+        assert stable, f"{self.name}: {what}: {self.state()} {[len(m.owned) for m in self.members]}"
 
     def finish(self):
         self.remove(*self.members)
@@ -76,8 +75,16 @@ class Member(threading.Thread):
     def __init__(self, group, settings, subscription):
         super().__init__(daemon=True)
         self.group, self.owned, self.stopping = group, set(), False
-        self.consumer = Consumer({"bootstrap.servers": group.cluster.servers, "group.id": group.name, "enable.auto.commit": False,
-                                  "reconnect.backoff.max.ms": 200, "log_level": 0, **settings})
+        self.consumer = Consumer(
+            {
+                "bootstrap.servers": group.cluster.servers,
+                "group.id": group.name,
+                "enable.auto.commit": False,
+                "reconnect.backoff.max.ms": 200,
+                "log_level": 0,
+                **settings,
+            }
+        )
         self.consumer.subscribe([subscription], on_assign=self.assigned, on_revoke=self.revoked, on_lost=self.lost)
         self.start()
 
@@ -126,7 +133,10 @@ class Member(threading.Thread):
         self.consumer.close()
 
 
-@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])])
+@pytest.mark.parametrize(
+    "long",
+    [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])],
+)
 def test_joining(cluster, long):
     group = Group(cluster, "joining", 900 if long else 90, commits=False)
     group.add(subscription="^join.*")
@@ -158,13 +168,14 @@ def test_migration(cluster, assignor):
     group.finish()
 
 
-
-
 def coordinator_of(cluster, name):
     return eventually(lambda: cluster.nodes.get(cluster.nodes[1].coordinator(name)[1]))
 
 
-@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])])
+@pytest.mark.parametrize(
+    "long",
+    [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])],
+)
 def test_churn(cluster, long):
     size, kills = (50, 8) if long else (8, 1)
     dice = random.Random(1)
@@ -190,7 +201,9 @@ def test_churn(cluster, long):
         cluster.wait_full("__consumer_offsets")
     group.settles("after the faults")
     group.finish()
-    print(f"# {size} members, {kills} coordinators killed: {group.commit_count} commits, {group.handovers} checked by a new owner")
+    print(
+        f"# {size} members, {kills} coordinators killed: {group.commit_count} commits, {group.handovers} checked by a new owner"
+    )
 
 
 class RawMember:
@@ -203,8 +216,18 @@ class RawMember:
     def request(self):
         subscription = i32(300_000) + compact_array([compact(self.name)]) if self.epoch == 0 else i32(-1) + NULL
         owned = compact_array([topic + compact_array([i32(p) for p in numbers]) + NO_TAGS for topic, numbers in self.owned])
-        return (compact(self.name) + compact(self.id) + i32(self.epoch) + NULL + NULL + subscription + NULL + NULL
-                + (owned if self.report else NULL) + NO_TAGS)
+        return (
+            compact(self.name)
+            + compact(self.id)
+            + i32(self.epoch)
+            + NULL
+            + NULL
+            + subscription
+            + NULL
+            + NULL
+            + (owned if self.report else NULL)
+            + NO_TAGS
+        )
 
     def accept(self, r):
         """Whether the member's state is unchanged."""
@@ -235,32 +258,52 @@ def test_topic_ids(cluster):
         member.beat(c)
         known = member.owned[0][0]
         offsets = compact_array([i32(p) + i64(7) + i32(-1) + NULL + NO_TAGS for p in (0, 1)])
-        r = c.flexible(OFFSET_COMMIT, 10, compact("ids") + i32(member.epoch) + compact(member.id) + NULL
-                       + compact_array([topic + offsets + NO_TAGS for topic in (known, *unknown)]) + NO_TAGS)
+        r = c.flexible(
+            OFFSET_COMMIT,
+            10,
+            compact("ids")
+            + i32(member.epoch)
+            + compact(member.id)
+            + NULL
+            + compact_array([topic + offsets + NO_TAGS for topic in (known, *unknown)])
+            + NO_TAGS,
+        )
         r.i32()
-        assert dict(r.array(lambda: (r.take(16), dict(r.array(lambda: (r.i32(), r.i16())))))) == {known: {0: 0, 1: 3}, **{topic: {0: 100, 1: 100} for topic in unknown}}, "OffsetCommit 10"
+        assert dict(r.array(lambda: (r.take(16), dict(r.array(lambda: (r.i32(), r.i16())))))) == {
+            known: {0: 0, 1: 3},
+            **{topic: {0: 100, 1: 100} for topic in unknown},
+        }, "OffsetCommit 10"
 
         def fetch(topics):
-            r = c.flexible(OFFSET_FETCH, 10, compact_array([compact("ids") + NULL + i32(-1) + topics + NO_TAGS]) + i8(0) + NO_TAGS)
+            r = c.flexible(
+                OFFSET_FETCH, 10, compact_array([compact("ids") + NULL + i32(-1) + topics + NO_TAGS]) + i8(0) + NO_TAGS
+            )
             r.i32(), r.uvarint(), r.text()
             return dict(r.array(lambda: (r.take(16), r.array(lambda: (r.i32(), r.i64(), r.i32(), r.text(), r.i16())))))
+
         stored = {known: [(0, 7, -1, "", 0)]}
         assert fetch(NULL) == stored, "OffsetFetch 10 of all topics"
-        assert fetch(compact_array([topic + compact_array([i32(0)]) + NO_TAGS for topic in (known, *unknown)])) == {**stored, **{topic: [(0, -1, -1, "", 100)] for topic in unknown}}, "OffsetFetch 10"
+        assert fetch(compact_array([topic + compact_array([i32(0)]) + NO_TAGS for topic in (known, *unknown)])) == {
+            **stored,
+            **{topic: [(0, -1, -1, "", 100)] for topic in unknown},
+        }, "OffsetFetch 10"
 
 
 def beat_all(connection, members):
     """One heartbeat of each member, 50 at a time. Whether nothing changed."""
     same = True
     for at in range(0, len(members), 50):
-        for member in members[at:at + 50]:
+        for member in members[at : at + 50]:
             connection.send(CONSUMER_GROUP_HEARTBEAT, 1, NO_TAGS + member.request())
-        for member in members[at:at + 50]:
+        for member in members[at : at + 50]:
             same &= member.accept(FlexibleReader(connection.receive()[1].data[5:]))  # after the header
     return same
 
 
-@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])])
+@pytest.mark.parametrize(
+    "long",
+    [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_broker, pytest.mark.timeout(1800)])],
+)
 def test_large_group(cluster, long):
     size, partitions, interval = (10_000, 1_000, 5_000) if long else (200, 20, 2_000)
     cluster.create("large", partitions)
@@ -269,19 +312,23 @@ def test_large_group(cluster, long):
     time.sleep(3 if long else 0)  # the new replicas start
     with connection as c:
         memory, cpu = node.memory_mb(), node.cpu_seconds()
-        assert eventually(lambda: beat_all(c, members) and {m.epoch for m in members} == {size + 1}, 120, 0.2), "large: all members reach the last epoch"
-        assert sorted(p for m in members for _, numbers in m.owned for p in numbers) == list(range(partitions)), "large: each partition has one owner"
+        assert eventually(lambda: beat_all(c, members) and {m.epoch for m in members} == {size + 1}, 120, 0.2), (
+            "large: all members reach the last epoch"
+        )
+        assert sorted(p for m in members for _, numbers in m.owned for p in numbers) == list(range(partitions)), (
+            "large: each partition has one owner"
+        )
         assert list({m.interval for m in members}) == [interval], "large: the heartbeat interval"
         if not long:
             return
-        print(f"# {size} members join: {node.cpu_seconds() - cpu:.2f} s of CPU, {node.memory_mb() - memory:.1f} MB on the coordinator")
+        print(
+            f"# {size} members join: {node.cpu_seconds() - cpu:.2f} s of CPU, {node.memory_mb() - memory:.1f} MB on the coordinator"
+        )
         cpu, began = node.cpu_seconds(), time.monotonic()
         for number, member in enumerate(members * 2):
             time.sleep(max(0, began + number * interval / 1000 / size - time.monotonic()))
             member.beat(c)
         cpu, seconds = node.cpu_seconds() - cpu, time.monotonic() - began
-        print(f"# {2 * size / seconds:.0f} heartbeats a second: the coordinator's process uses {100 * cpu / seconds:.1f} % of a core")
-
-
-
-
+        print(
+            f"# {2 * size / seconds:.0f} heartbeats a second: the coordinator's process uses {100 * cpu / seconds:.1f} % of a core"
+        )

@@ -4,7 +4,6 @@ After acks=1: the end of the log, look-ups by time, DeleteRecords; on one broker
 for other replicas.
 """
 
-
 import time
 
 from lib.harness import array, batch, eventually, i32, i64, text
@@ -58,14 +57,15 @@ def test_one_broker(broker):
 
 def test_three_replicas(cluster):
     node = cluster.nodes[1]
-    assert (eventually(lambda: all(n.healthy() for n in cluster.nodes.values()) and len(
-        node.tries(lambda: node.metadata([])["brokers"]) or []) == 3, 30, 0.1)), "three brokers serve"
+    assert eventually(
+        lambda: (
+            all(n.healthy() for n in cluster.nodes.values()) and len(node.tries(lambda: node.metadata([])["brokers"]) or []) == 3
+        ),
+        30,
+        0.1,
+    ), "three brokers serve"
     assert node.create("ends", 1, 3) == 0, "a topic with three replicas"
     leader = eventually(lambda: cluster.nodes.get(node.leaders("ends").get(0)))
     with leader.connect() as c:
         for what, found in write_and_ask(c, "ends").items():
             assert found == [], f"three replicas, after acks=1: {what}"
-
-
-
-

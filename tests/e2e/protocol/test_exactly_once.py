@@ -5,7 +5,6 @@ Each transaction writes to all partitions of the output. Each fault hits while a
 In the long form each client copies 100,000 records under 14 faults, once with each group protocol; otherwise 9,000 under 2 faults.
 """
 
-
 import collections
 import random
 import re
@@ -23,16 +22,21 @@ from lib.harness import eventually
 
 PARTITIONS, TRANSACTION_RECORDS = 6, 750
 SESSION_SECONDS = 6  # the copiers use the same with the classic protocol
-SETTINGS = ["transaction.state.log.num.partitions=4", f"group.consumer.session.timeout.ms={SESSION_SECONDS * 1000}",
-            f"group.consumer.min.session.timeout.ms={SESSION_SECONDS * 1000}"]
+SETTINGS = [
+    "transaction.state.log.num.partitions=4",
+    f"group.consumer.session.timeout.ms={SESSION_SECONDS * 1000}",
+    f"group.consumer.min.session.timeout.ms={SESSION_SECONDS * 1000}",
+]
 # The only errors that may end a copier.
-EXPECTED_ERRORS = "|".join([
-    "CommitFailedException|UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION|REBALANCE_IN_PROGRESS",  # the group went on without it
-    "without a valid current position",  # an internal error of Java's KIP-848 consumer, rare after leader changes
-    "unable to dial",  # franz-go does not retry every refused connection
-    "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
-    "send_offsets_to_transaction hangs",  # see copier_confluent.py
-])
+EXPECTED_ERRORS = "|".join(
+    [
+        "CommitFailedException|UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION|REBALANCE_IN_PROGRESS",  # the group went on without it
+        "without a valid current position",  # an internal error of Java's KIP-848 consumer, rare after leader changes
+        "unable to dial",  # franz-go does not retry every refused connection
+        "Static consumer fenced",  # after its own session timeout, librdkafka sends heartbeats without a member id
+        "send_offsets_to_transaction hangs",  # see copier_confluent.py
+    ]
+)
 
 
 def output_partition(number):
@@ -76,8 +80,15 @@ class Faults:
     def plan(self, long):
         if not long:
             return [self.kill_before_commit, self.kill_transaction_coordinator]
-        return [self.kill_before_commit, self.kill_transaction_coordinator, self.pause_past_session, self.kill_during_commit,
-                self.kill_group_coordinator, self.kill_copier_and_coordinator, self.kill_all_brokers] * 2
+        return [
+            self.kill_before_commit,
+            self.kill_transaction_coordinator,
+            self.pause_past_session,
+            self.kill_during_commit,
+            self.kill_group_coordinator,
+            self.kill_copier_and_coordinator,
+            self.kill_all_brokers,
+        ] * 2
 
     def repair(self):
         """Ends the previous fault."""
@@ -90,8 +101,9 @@ class Faults:
     def in_sync(self):
         node = self.cluster.nodes[1]
         found = node.tries(node.metadata)
-        return found and all(len(isr) == len(replicas) for _, partitions in found["topics"].values()
-                             for _, _, _, replicas, isr, _ in partitions)
+        return found and all(
+            len(isr) == len(replicas) for _, partitions in found["topics"].values() for _, _, _, replicas, isr, _ in partitions
+        )
 
     def start_commit(self, copier):
         """Returns at a random moment of the commit, or shortly after it."""
@@ -138,8 +150,9 @@ class Copying:
         self.long, self.cluster = long, cluster
         self.dice, self.records = random.Random(seed), 100_000 if self.long else 9_000
         assert cluster.create("input", PARTITIONS) is None, "the input topic"
-        producer = Producer({"bootstrap.servers": cluster.servers, "queue.buffering.max.messages": self.records,
-                             "max.in.flight": 1})
+        producer = Producer(
+            {"bootstrap.servers": cluster.servers, "queue.buffering.max.messages": self.records, "max.in.flight": 1}
+        )
         for n in range(self.records):
             producer.produce("input", str(n), str(output_partition(n)), n % PARTITIONS)
         assert producer.flush(60) == 0, "the input is written"
@@ -149,8 +162,10 @@ class Copying:
             output = f"{client}-{protocol}"  # also the name of the group
             assert self.cluster.create(output, PARTITIONS) is None, f"{output}: a topic"
             errors = self.cluster.folder / f"{output}.stderr"
-            copiers = [Copier(name, [*program, self.cluster.servers, "input", output, name, protocol, str(TRANSACTION_RECORDS)], errors)
-                       for name in (f"{output}-1", f"{output}-2")]
+            copiers = [
+                Copier(name, [*program, self.cluster.servers, "input", output, name, protocol, str(TRANSACTION_RECORDS)], errors)
+                for name in (f"{output}-1", f"{output}-2")
+            ]
             faults = Faults(self.cluster, output, self.dice)
             try:
                 self.supervise(output, copiers, faults)
@@ -211,12 +226,21 @@ class Copying:
         print(f"# {output}: {len(got)} records committed, {aborted} aborted; expected errors: {dict(expected)}", flush=True)
 
 
-COPIERS = {"java-4": zoo.java_command("clients-4", "Copier"), "confluent": [sys.executable, zoo.SOURCES / "python/copier_confluent.py"],
-    "franz-go": [zoo.BUILD / "go/franz-copier"]}
+COPIERS = {
+    "java-4": zoo.java_command("clients-4", "Copier"),
+    "confluent": [sys.executable, zoo.SOURCES / "python/copier_confluent.py"],
+    "franz-go": [zoo.BUILD / "go/franz-copier"],
+}
 
 
 @pytest.mark.settings(*SETTINGS)
-@pytest.mark.parametrize("long", [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_cluster, pytest.mark.timeout(1800)])])
-@pytest.mark.parametrize("client", ["confluent", *(pytest.param(name, marks=[pytest.mark.zoo, pytest.mark.clients(name)]) for name in ("java-4", "franz-go"))])
+@pytest.mark.parametrize(
+    "long",
+    [pytest.param(False, id="short"), pytest.param(True, id="long", marks=[pytest.mark.long_cluster, pytest.mark.timeout(1800)])],
+)
+@pytest.mark.parametrize(
+    "client",
+    ["confluent", *(pytest.param(name, marks=[pytest.mark.zoo, pytest.mark.clients(name)]) for name in ("java-4", "franz-go"))],
+)
 def test_copying_under_faults(cluster, client, long, seed):
     Copying(cluster, long, seed).copy_with(client, COPIERS[client])

@@ -2,35 +2,21 @@
 with their topic, the group "", authorized operations, settings of groups, the producers of a partition.
 """
 
-
-
 import pytest
 
 from lib.flexible import OFFSETS, OFFSETS_PARTITIONS, Asker
 from lib.harness import batch, eventually
 
 TOPIC, GROUP = 2, 32
-NOT_ASKED = -2**31
+NOT_ASKED = -(2**31)
 
-pytestmark = pytest.mark.settings(f"offsets.topic.num.partitions={OFFSETS_PARTITIONS}", "offsets.topic.replication.factor=1", "min.insync.replicas=1", "group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false")
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
-
+pytestmark = pytest.mark.settings(
+    f"offsets.topic.num.partitions={OFFSETS_PARTITIONS}",
+    "offsets.topic.replication.factor=1",
+    "min.insync.replicas=1",
+    "group.initial.rebalance.delay.ms=0",
+    "auto.create.topics.enable=false",
+)
 
 
 @pytest.fixture
@@ -47,7 +33,9 @@ def test_offsets_go_with_their_topic(broker):
             assert c.create_topic(topic, 3) == 0, f"topic {topic}"
         for i, (version, retention) in enumerate(versions):
             for topic in ("t", "kept"):
-                assert c.commit(f"g{i}", topic, 100, version, retention, partitions=3) == 0, f"OffsetCommit {version}, kept for {retention} ms, {topic}"
+                assert c.commit(f"g{i}", topic, 100, version, retention, partitions=3) == 0, (
+                    f"OffsetCommit {version}, kept for {retention} ms, {topic}"
+                )
         groups = [f"g{i}" for i in range(len(versions))]
         assert [c.committed(g, "t") for g in groups] == [100] * len(groups), "all can be read"
         assert c.delete_topic("t") == 0, "deleted"
@@ -57,8 +45,11 @@ def test_offsets_go_with_their_topic(broker):
 
         def left():
             return [key for key, value in c.stored_offsets().items() if key[1] == "t" and value is not None]
-        assert eventually(lambda: not left(), 5, 0.1), f'exporters read tombstones: {left()}'
-        assert all(c.stored_offsets()[g, "kept", p] is not None for g in groups for p in range(3)), "and nothing of the other topic"
+
+        assert eventually(lambda: not left(), 5, 0.1), f"exporters read tombstones: {left()}"
+        assert all(c.stored_offsets()[g, "kept", p] is not None for g in groups for p in range(3)), (
+            "and nothing of the other topic"
+        )
         assert c.commit("g1", "t", 5, 2, 3_600_000) == 0, "a commit for the new one"
         assert c.committed("g1", "t") == 5, "is kept"
 
@@ -108,8 +99,13 @@ def test_group_settings(broker):
         assert c.configs(GROUP, "h")[1][session] == ("45000", 5), "of another group"
         assert c.config_resources([GROUP]) == (0, [("g", GROUP)]), "listed"
         assert ("g", GROUP) in c.config_resources([])[1], "listed among all"
-        for what, values in {"too small": {session: "10000"}, "too large": {session: "70000"}, "no number": {session: "x"},
-                             "another too small": {heartbeat: "1000"}, "no such key": {"nope": "1"}}.items():
+        for what, values in {
+            "too small": {session: "10000"},
+            "too large": {session: "70000"},
+            "no number": {session: "x"},
+            "another too small": {heartbeat: "1000"},
+            "no such key": {"nope": "1"},
+        }.items():
             assert c.alter_config("g", values, kind=GROUP) == 40, what
             assert c.replace_configs(GROUP, "g", values) == 40, f"{what}, AlterConfigs"
         assert c.alter_config("", {session: "50000"}, kind=GROUP) == 42, "no name"
@@ -160,7 +156,3 @@ def test_describe_producers(broker):
         broker.start()
     with Asker(broker.port) as c:
         assert c.producers("p", [0, 1, 7]) == expected, "after a restart"
-
-
-
-

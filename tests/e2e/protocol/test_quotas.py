@@ -4,7 +4,6 @@ The quotas are so small that a throttled client would wait for minutes: no check
 In test_rates, librdkafka produces and consumes under a quota, and its rates are measured.
 """
 
-
 import contextlib
 import select
 import time
@@ -24,9 +23,17 @@ BATCH = batch([b"x" * 20_000])
 
 def set_quota(c, entity, **values):
     """A name of None is the default; a value of None removes the quota."""
-    reply = ask(c, "AlterClientQuotas", 1, Entries=[{
-        "Entity": [{"EntityType": kind, "EntityName": name} for kind, name in entity.items()],
-        "Ops": [{"Key": key, "Value": value or 0, "Remove": value is None} for key, value in values.items()]}])
+    reply = ask(
+        c,
+        "AlterClientQuotas",
+        1,
+        Entries=[
+            {
+                "Entity": [{"EntityType": kind, "EntityName": name} for kind, name in entity.items()],
+                "Ops": [{"Key": key, "Value": value or 0, "Remove": value is None} for key, value in values.items()],
+            }
+        ],
+    )
     assert not errors(reply), reply
 
 
@@ -79,7 +86,9 @@ def consumers(broker, admin):
     for what, size in (("a fetch gets one batch", len(BATCH)), ("a new connection gets no more records", 0)):
         with broker.connect() as c:
             reply = ask(c, "Fetch", 12, Topics=[{"Topic": "t", "Partitions": [{"PartitionMaxBytes": 1 << 20}]}])
-            assert (sum(map(len, found(reply, "Records"))), reply["ThrottleTimeMs"] > 0, is_muted(c)) == (size, True, True), f"{what}, and is throttled"
+            assert (sum(map(len, found(reply, "Records"))), reply["ThrottleTimeMs"] > 0, is_muted(c)) == (size, True, True), (
+                f"{what}, and is throttled"
+            )
     with broker.connect() as c:
         reply = ask(c, "Fetch", 12, SessionId=1, SessionEpoch=1)
         assert (reply["ErrorCode"], reply["ThrottleTimeMs"] > 0) == (71, True), "a new connection cannot continue a session"
@@ -90,16 +99,27 @@ def consumers(broker, admin):
     def shared():
         ask(admin, "ShareGroupHeartbeat", 1, GroupId="g", MemberId="m", SubscribedTopicNames=["t"])
         with broker.connect() as c:
-            reply = ask(c, "ShareFetch", 1, client="sharer", GroupId="g", MemberId="m", MaxRecords=10, MaxWaitMs=100, MinBytes=1,
-                        Topics=[{"TopicId": topic, "Partitions": [{}]}])
+            reply = ask(
+                c,
+                "ShareFetch",
+                1,
+                client="sharer",
+                GroupId="g",
+                MemberId="m",
+                MaxRecords=10,
+                MaxWaitMs=100,
+                MinBytes=1,
+                Topics=[{"TopicId": topic, "Partitions": [{}]}],
+            )
             return any(found(reply, "AcquiredRecords")), reply["ThrottleTimeMs"] > 0 and is_muted(c)
+
     assert_becomes(shared, (True, True), "a share fetch is throttled")
     assert shared() == (False, True), "and gets no more records on a new connection"
 
     set_quota(admin, {"client-id": "busy"}, request_percentage=1e-6)
     with broker.connect() as c:
         times = [ask(c, "Metadata", 12, client="busy")["ThrottleTimeMs"] for _ in range(2)]
-        assert times[0] == 0 and 0 < times[1] <= 11_000, f'request time throttles the next request: {times}'
+        assert times[0] == 0 and 0 < times[1] <= 11_000, f"request time throttles the next request: {times}"
 
 
 def streams_groups(admin):
@@ -108,12 +128,18 @@ def streams_groups(admin):
 
     set_quota(admin, {"client-id": "streams"}, controller_mutation_rate=0.001)
     replies = [join(group) for group in ("first", "second")]
-    assert [(r["ErrorCode"], "controller_mutation_rate" in repr(r), r["ThrottleTimeMs"]) for r in replies] == [(0, False, 0), (0, True, 0)], "the topics of streams groups count as mutations, and heartbeats are not delayed"
-    assert_becomes(lambda: [admin.list_offset(f"{g}-store", -2)[0] for g in ("first", "second")], [0, 3], "only the first is created")
+    assert [(r["ErrorCode"], "controller_mutation_rate" in repr(r), r["ThrottleTimeMs"]) for r in replies] == [
+        (0, False, 0),
+        (0, True, 0),
+    ], "the topics of streams groups count as mutations, and heartbeats are not delayed"
+    assert_becomes(
+        lambda: [admin.list_offset(f"{g}-store", -2)[0] for g in ("first", "second")], [0, 3], "only the first is created"
+    )
 
 
 def test_limits_on_connections(folder):
     with Broker(folder, "limited", settings=["loops=3"]).start() as broker, broker.connect() as admin:
+
         def admitted(attempts=6):
             assert eventually(lambda: 'millrace_connections{listener="PLAINTEXT"} 1\n' in broker.get("/metrics")[1])
             with contextlib.ExitStack() as stack:
@@ -123,11 +149,14 @@ def test_limits_on_connections(folder):
                         count += c.request(API_VERSIONS, 0).i16() == 0
                 return count
 
-        for values, expected in (({"max.connections": "5"}, 4), ({"listener.name.plaintext.max.connections": "4"}, 3),
-                                 ({"max.connections.per.ip": "2", "max.connections.per.ip.overrides": "10.0.0.1:9"}, 1),
-                                 ({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:3"}, 2),
-                                 ({"max.connection.creation.rate": "0"}, 0),
-                                 ({"listener.name.plaintext.max.connection.creation.rate": "0"}, 0)):
+        for values, expected in (
+            ({"max.connections": "5"}, 4),
+            ({"listener.name.plaintext.max.connections": "4"}, 3),
+            ({"max.connections.per.ip": "2", "max.connections.per.ip.overrides": "10.0.0.1:9"}, 1),
+            ({"max.connections.per.ip": "0", "max.connections.per.ip.overrides": "127.0.0.1:3"}, 2),
+            ({"max.connection.creation.rate": "0"}, 0),
+            ({"listener.name.plaintext.max.connection.creation.rate": "0"}, 0),
+        ):
             assert (admin.alter_config("1", values, kind=BROKER), admitted()) == (0, expected), f"{values}, with one open"
             admin.alter_config("1", values, DELETE, BROKER)
         assert admitted() == 6, "without limits"
@@ -138,6 +167,7 @@ def test_limits_on_connections(folder):
 def test_quotas_in_a_cluster(folder):
     voters = dict(zip((1, 2), free_ports(2)))
     with Node(folder, 1, voters).spawn() as one, Node(folder, 2, voters).start() as two, one.connect(30) as admin:
+
         def mutate(node, api, version, *topics, **more):
             with node.connect(30) as c:
                 reply = ask(c, api, version, client="maker", Topics=topics, **more)
@@ -147,18 +177,36 @@ def test_quotas_in_a_cluster(folder):
             return {"Name": name, "NumPartitions": 2, "ReplicationFactor": 1}
 
         set_quota(admin, {"user": None, "client-id": "maker"}, controller_mutation_rate=0.01)
-        assert mutate(one, "CreateTopics", 7, new("a"), new("b")) == ([0, THROTTLING_QUOTA_EXCEEDED], True), "the topic that exceeds the mutation quota is created, the next is not"
+        assert mutate(one, "CreateTopics", 7, new("a"), new("b")) == ([0, THROTTLING_QUOTA_EXCEEDED], True), (
+            "the topic that exceeds the mutation quota is created, the next is not"
+        )
         refused = ([THROTTLING_QUOTA_EXCEEDED], True)
-        assert mutate(two, "CreatePartitions", 3, {"Name": "a", "Count": 3, "Assignments": None}) == refused, "nor are partitions, through another broker"
+        assert mutate(two, "CreatePartitions", 3, {"Name": "a", "Count": 3, "Assignments": None}) == refused, (
+            "nor are partitions, through another broker"
+        )
         assert mutate(two, "DeleteTopics", 6, {"Name": "a"}) == refused, "nor is a topic deleted"
         assert mutate(two, "CreateTopics", 5, new("b")) == ([0], True), "an old client is only muted"
 
         set_quota(admin, {"user": None}, consumer_byte_rate=1)
         admin.alter_config("1", {"max.connections": "0", "max.connection.creation.rate": "0"}, kind=BROKER)
         assert_becomes(one.answers, False, "a broker that admits no client")
-        ask(admin, "CreateTopics", 7, Topics=[{"Name": "t", "NumPartitions": -1, "ReplicationFactor": -1, "Assignments": [
-            {"BrokerIds": [1, 2]}], "Configs": [{"Name": "min.insync.replicas", "Value": "2"}]}])
-        assert_becomes(lambda: [admin.produce("t", BATCH)[0] for _ in range(3)], [0] * 3, "admits its follower and does not throttle it")
+        ask(
+            admin,
+            "CreateTopics",
+            7,
+            Topics=[
+                {
+                    "Name": "t",
+                    "NumPartitions": -1,
+                    "ReplicationFactor": -1,
+                    "Assignments": [{"BrokerIds": [1, 2]}],
+                    "Configs": [{"Name": "min.insync.replicas", "Value": "2"}],
+                }
+            ],
+        )
+        assert_becomes(
+            lambda: [admin.produce("t", BATCH)[0] for _ in range(3)], [0] * 3, "admits its follower and does not throttle it"
+        )
 
 
 @pytest.mark.speed
@@ -189,15 +237,19 @@ def test_rates(folder):
 def test_quotas_of_clients(folder):
     ca, port = Authority(folder), free_ports(1)[0]
     users = {name: ca.client(ca.issue(name)) for name in ("ann", "bob")}
-    broker = Broker(folder, settings=["loops=2", "ssl.client.auth=required", *ca.settings(ca.issue("broker")),
-                                      "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"])
+    broker = Broker(
+        folder,
+        settings=[
+            "loops=2",
+            "ssl.client.auth=required",
+            *ca.settings(ca.issue("broker")),
+            "offsets.topic.num.partitions=1",
+            "share.coordinator.state.topic.num.partitions=1",
+        ],
+    )
     broker.settings[0] += f",SSL://127.0.0.1:{port}"
     with broker.start(), broker.connect() as admin:
         admin.create_topic("t")
         producers(broker, admin, lambda user: Connection(port, tls=users[user]))
         consumers(broker, admin)
         streams_groups(admin)
-
-
-
-

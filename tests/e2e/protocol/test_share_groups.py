@@ -2,7 +2,6 @@
 brokers, while members and brokers are killed.
 """
 
-
 import pathlib
 import random
 import subprocess
@@ -21,17 +20,18 @@ from lib.share_member import DELETE_OFFSETS, DELETE_RECORDS, GROUP, Member, stru
 ACCEPT, RELEASE, REJECT, RENEW = 1, 2, 3, 4
 EARLIEST = {"share.auto.offset.reset": "earliest"}
 STATE = "__share_group_state"
-SETTINGS = ["group.share.min.record.lock.duration.ms=1000", "share.coordinator.state.topic.prune.interval.ms=500",
-            "errors.deadletterqueue.auto.create.topics.enable=true"]
+SETTINGS = [
+    "group.share.min.record.lock.duration.ms=1000",
+    "share.coordinator.state.topic.prune.interval.ms=500",
+    "errors.deadletterqueue.auto.create.topics.enable=true",
+]
 
-pytestmark = pytest.mark.settings(*SETTINGS, "share.coordinator.state.topic.num.partitions=1", "offsets.topic.num.partitions=1", "group.share.assignment.interval.ms=0")
-
-
-
-
-
-
-
+pytestmark = pytest.mark.settings(
+    *SETTINGS,
+    "share.coordinator.state.topic.num.partitions=1",
+    "offsets.topic.num.partitions=1",
+    "group.share.assignment.interval.ms=0",
+)
 
 
 def test_sessions(broker):
@@ -43,7 +43,9 @@ def test_sessions(broker):
     assert a.take(epoch=5) == 123, "a wrong session epoch"
     assert b.take(2, exact=True) == [(10, 11, 1)], "record_limit acquires a part of a batch"
     assert b.values == [b"10", b"11", b"12", b"13", b"14"], "only that batch is sent"
-    assert [a.acknowledge(ack) for ack in ((10, 10, ACCEPT), (0, 0, 9), (0, 0, RENEW))] == [121, 42, 42], "another member's record, a bad type, a renewal without its flag"
+    assert [a.acknowledge(ack) for ack in ((10, 10, ACCEPT), (0, 0, 9), (0, 0, RENEW))] == [121, 42, 42], (
+        "another member's record, a bad type, a renewal without its flag"
+    )
     assert a.take(1, acks=[(0, 2, ACCEPT, RELEASE, REJECT)]) == [(1, 1, 2)], "a released record comes again"
     assert a.progress() == [(1, 18)], "complete records are no lag"
     assert (a.acknowledge((1, 1, ACCEPT), epoch=-1), a.take(epoch=9)) == (0, 122), "the session is closed"
@@ -105,6 +107,7 @@ def test_administration(broker):
             m.acknowledge((got[0][0], 9, ACCEPT), epoch=-1)
             m.heartbeat(-1)
             return got
+
     stays.take()
     stays.acknowledge((0, 9, ACCEPT))
     assert (stays.reset(3), stays.delete_group()) == (68, 68), "a group with members is neither reset nor deleted"
@@ -136,7 +139,9 @@ def test_isolation(broker):
 
 
 def letters_of(servers, topic, count):
-    consumer = Consumer({"bootstrap.servers": servers, "group.id": "letters", "enable.auto.commit": False, "fetch.wait.max.ms": 10})
+    consumer = Consumer(
+        {"bootstrap.servers": servers, "group.id": "letters", "enable.auto.commit": False, "fetch.wait.max.ms": 10}
+    )
     consumer.assign([TopicPartition(topic, 0, 0)])
     letters = [(m.value(), *(value.decode() for _, value in m.headers())) for m in consumer.consume(count, 10)]
     consumer.close()
@@ -144,8 +149,11 @@ def letters_of(servers, topic, count):
 
 
 def test_dead_letters(broker):
-    a = Member(broker, "dead").prepare({**EARLIEST, "share.delivery.count.limit": "2",
-                                        "errors.deadletterqueue.topic.name": "dlq.closed"}, 1).join()
+    a = (
+        Member(broker, "dead")
+        .prepare({**EARLIEST, "share.delivery.count.limit": "2", "errors.deadletterqueue.topic.name": "dlq.closed"}, 1)
+        .join()
+    )
     a.create_topic("dlq.closed")
     a.take()
     assert a.take(acks=[(0, 0, REJECT)], wait=100) == [], "a rejected record does not come again"
@@ -155,13 +163,19 @@ def test_dead_letters(broker):
     a.alter_config("dead", {"errors.deadletterqueue.copy.record.enable": "true"}, kind=GROUP)
     a.take(acks=[(1, 1, RELEASE)])
     a.acknowledge((1, 1, RELEASE))
-    assert letters_of(f"127.0.0.1:{broker.port}", "dlq.new", 2) == ([(None, "dead", "0", "0", "dead", "1", "Offset rejected by client."),
-                  (b"1", "dead", "0", "1", "dead", "2", "Offset delivery count exceeded the threshold.")]), "the letters"
+    assert letters_of(f"127.0.0.1:{broker.port}", "dlq.new", 2) == (
+        [
+            (None, "dead", "0", "0", "dead", "1", "Offset rejected by client."),
+            (b"1", "dead", "0", "1", "dead", "2", "Offset delivery count exceeded the threshold."),
+        ]
+    ), "the letters"
 
 
 def test_added_partitions(broker):
     a = Member(broker, "growing").prepare({}, 1).join()
-    assert (a.take(wait=0), eventually(lambda: a.progress() == [(5, 0)] and a.take(wait=0) == [], 30)) == ([], True), "a new group begins at the end"
+    assert (a.take(wait=0), eventually(lambda: a.progress() == [(5, 0)] and a.take(wait=0) == [], 30)) == ([], True), (
+        "a new group begins at the end"
+    )
     a.heartbeat(-1)
     ask(a, "CreatePartitions", 3, TimeoutMs=9000, Topics=[dict(Name="growing", Count=3, Assignments=None)])
     for partition in 1, 2:
@@ -169,39 +183,74 @@ def test_added_partitions(broker):
     ask(a, "DeleteRecords", 2, TimeoutMs=9000, Topics=[dict(Name="growing", Partitions=[dict(PartitionIndex=2, Offset=2)])])
     broker.stop()
     a = Member(broker.start(), "growing").join()
-    assert_becomes(lambda: a.progress(), [(5, 0), (0, 3), (0, 3)], "added partitions begin at 0, and their records are lag", seconds=20)
+    assert_becomes(
+        lambda: a.progress(), [(5, 0), (0, 3), (0, 3)], "added partitions begin at 0, and their records are lag", seconds=20
+    )
     for partition, first in (1, 0), (2, 2):
-        r = ask(a, "ShareFetch", 1, GroupId="growing", MemberId="a", MaxWaitMs=20_000, MaxRecords=9, MaxBytes=9000,
-                Topics=[dict(TopicId=a.topic_id, Partitions=[dict(PartitionIndex=partition)])])
-        assert (found(r, "FirstOffset"), found(r, "LastOffset")) == ([first], [2]), f"all records of partition {partition} are delivered"
-
-
-
-
+        r = ask(
+            a,
+            "ShareFetch",
+            1,
+            GroupId="growing",
+            MemberId="a",
+            MaxWaitMs=20_000,
+            MaxRecords=9,
+            MaxBytes=9000,
+            Topics=[dict(TopicId=a.topic_id, Partitions=[dict(PartitionIndex=partition)])],
+        )
+        assert (found(r, "FirstOffset"), found(r, "LastOffset")) == ([first], [2]), (
+            f"all records of partition {partition} are delivered"
+        )
 
 
 @pytest.mark.parametrize("rounds", [1, pytest.param(10, marks=[pytest.mark.long_broker, pytest.mark.timeout(1200)])])
 def test_killed_members_and_brokers(folder, rounds):
-    cluster = Cluster(folder, Loopback(), settings=[
-        *SETTINGS, "share.coordinator.state.topic.num.partitions=6", "group.share.min.session.timeout.ms=3000",
-        "group.share.session.timeout.ms=3000", "group.share.min.heartbeat.interval.ms=500", "group.share.heartbeat.interval.ms=500"])
+    cluster = Cluster(
+        folder,
+        Loopback(),
+        settings=[
+            *SETTINGS,
+            "share.coordinator.state.topic.num.partitions=6",
+            "group.share.min.session.timeout.ms=3000",
+            "group.share.session.timeout.ms=3000",
+            "group.share.min.heartbeat.interval.ms=500",
+            "group.share.heartbeat.interval.ms=500",
+        ],
+    )
     output, members, dice = folder / "processed", [], random.Random(1)
 
     def spawn():
         with output.open("ab") as out:
-            members.append(subprocess.Popen([sys.executable, pathlib.Path(__file__).with_name("share_consumer.py"), cluster.servers], stdout=out))
+            members.append(
+                subprocess.Popen(
+                    [sys.executable, pathlib.Path(__file__).with_name("share_consumer.py"), cluster.servers], stdout=out
+                )
+            )
 
     def progress():
         error, node = cluster.nodes[1].coordinator("work")
         with Member(cluster.nodes[1 if error else node], "work") as m:
             return m.progress()
+
     cluster.start()
     assert cluster.ready() and cluster.nodes[1].create("work", 100) == 0
     with cluster.nodes[1].connect() as c:
-        assert c.alter_config("work", {**EARLIEST, "share.record.lock.duration.ms": "3000", "share.delivery.count.limit": "10",
-                                       "errors.deadletterqueue.topic.name": "dlq.work"}, kind=GROUP) == 0
-    producer = Producer({"bootstrap.servers": cluster.servers, "enable.idempotence": True, "log_level": 0,
-                         "reconnect.backoff.max.ms": 500})
+        assert (
+            c.alter_config(
+                "work",
+                {
+                    **EARLIEST,
+                    "share.record.lock.duration.ms": "3000",
+                    "share.delivery.count.limit": "10",
+                    "errors.deadletterqueue.topic.name": "dlq.work",
+                },
+                kind=GROUP,
+            )
+            == 0
+        )
+    producer = Producer(
+        {"bootstrap.servers": cluster.servers, "enable.idempotence": True, "log_level": 0, "reconnect.backoff.max.ms": 500}
+    )
     for _ in range(20):
         spawn()
     total = 0
@@ -221,13 +270,9 @@ def test_killed_members_and_brokers(folder, rounds):
         elif step % 5 == 4:
             node.start()
             assert cluster.wait_full("work")
-    assert eventually(lambda: progress() == [(total // 100, 0)] * 100, 90, 0.2), f'all start offsets reach the end: {progress()}'
+    assert eventually(lambda: progress() == [(total // 100, 0)] * 100, 90, 0.2), f"all start offsets reach the end: {progress()}"
     assert "dlq.work" not in cluster.nodes[1].metadata()["topics"], "every record was accepted: none became a dead letter"
     processed = output.read_bytes().split()
     assert len({b"%d" % n for n in range(total)} - set(processed)) == 0, "no record is lost"
     assert all(n.runs for n in cluster.nodes.values()), "the brokers run"
     print(f"# {total} records, {len(processed) - total} processed again; killed: {5 * rounds} members, {rounds} brokers")
-
-
-
-

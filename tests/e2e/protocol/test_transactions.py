@@ -2,7 +2,6 @@
 which Millrace differs on purpose (docs/transactions.md), and the loss of a coordinator among three brokers.
 """
 
-
 import os
 import select
 import struct
@@ -40,9 +39,6 @@ CONTROL = 0x20
 pytestmark = pytest.mark.settings("group.initial.rebalance.delay.ms=0")
 
 
-
-
-
 def structs(*items):
     return compact_array([item + NO_TAGS for item in items])
 
@@ -52,7 +48,9 @@ def first_partitions(*topics):
 
 
 def partition_errors(r):
-    return [error for _, partitions in r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i16())))) for _, error in partitions]
+    return [
+        error for _, partitions in r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i16())))) for _, error in partitions
+    ]
 
 
 class Client(Asker):
@@ -75,18 +73,30 @@ class Client(Asker):
     def offset(self, topic, timestamp=-1, committed=True, partition=0):
         one = structs(i32(partition) + i32(-1) + i64(timestamp))
         r = self.ask(LIST_OFFSETS, 11, i32(-1) + i8(committed) + structs(compact(topic) + one) + i32(1000))
-        _, error, _, offset, _ = r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i16(), r.i64(), r.i64(), r.i32()))))[0][1][0]
+        _, error, _, offset, _ = r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i16(), r.i64(), r.i64(), r.i32()))))[0][
+            1
+        ][0]
         return f"error {error}" if error else offset
 
     def committed(self, topic, partition=0):
         """What a read_committed consumer gets, as soon as no transaction is open."""
+
         def stable():
             end = self.offset(topic, partition=partition)
             return isinstance(end, int) and end == self.offset(topic, committed=False, partition=partition)
+
         if not eventually(stable, 20):
             return "a transaction stays open"
-        r = self.request(FETCH, 4, i32(-1) + i32(0) + i32(0) + i32(1 << 20) + i8(1)
-                         + array([text(topic) + array([i32(partition) + i64(0) + i32(1 << 20)])]))
+        r = self.request(
+            FETCH,
+            4,
+            i32(-1)
+            + i32(0)
+            + i32(0)
+            + i32(1 << 20)
+            + i8(1)
+            + array([text(topic) + array([i32(partition) + i64(0) + i32(1 << 20)])]),
+        )
         r.i32(), r.i32(), r.text(), r.i32(), r.i32(), r.i16(), r.i64(), r.i64()
         aborted, skipping, values = r.array(lambda: (r.i64(), r.i64())), set(), []
         for b in batches_of(r.blob()):
@@ -109,9 +119,19 @@ class Client(Asker):
 
     def listed(self, states=(), producers=(), duration=-1, pattern=None):
         """(error, unknown states, ids)"""
-        r = self.ask(LIST_TRANSACTIONS, 2, compact_array([compact(s) for s in states]) + compact_array([i64(p) for p in producers])
-                     + i64(duration) + compact(pattern))
-        return r.i16(), [r.text() for _ in range(r.uvarint() - 1)], sorted(t[0] for t in r.array(lambda: (r.text(), r.i64(), r.text())))
+        r = self.ask(
+            LIST_TRANSACTIONS,
+            2,
+            compact_array([compact(s) for s in states])
+            + compact_array([i64(p) for p in producers])
+            + i64(duration)
+            + compact(pattern),
+        )
+        return (
+            r.i16(),
+            [r.text() for _ in range(r.uvarint() - 1)],
+            sorted(t[0] for t in r.array(lambda: (r.text(), r.i64(), r.text()))),
+        )
 
 
 class Producer:
@@ -125,6 +145,7 @@ class Producer:
         def init():
             r = c.ask(INIT_PRODUCER_ID, 5, compact(name) + i32(timeout) + i64(-1) + i16(-1))
             return r.i16(), r.i64(), r.i16()
+
         self.error, self.id, self.epoch = c.once_loaded(init)
 
     def identity(self):
@@ -134,7 +155,13 @@ class Producer:
         sequence = self.sequences.get(partition, 0)
         self.sequences[partition] = sequence + len(letters)
         data = batch([v.encode() for v in letters], attributes=TRANSACTIONAL, producer=(self.id, self.epoch, sequence))
-        return compact(self.name) + i16(-1) + i32(10000) + structs(topic + structs(i32(partition) + uvarint(len(data) + 1) + data)) + NO_TAGS
+        return (
+            compact(self.name)
+            + i16(-1)
+            + i32(10000)
+            + structs(topic + structs(i32(partition) + uvarint(len(data) + 1) + data))
+            + NO_TAGS
+        )
 
     def send(self, letters, version=13, partition=0, leader=None):
         """One record for each letter."""
@@ -147,19 +174,29 @@ class Producer:
         return error
 
     def add(self, *more):
-        return partition_errors(self.c.ask(ADD_PARTITIONS, 3, compact(self.name) + self.identity() + first_partitions(self.name, *more)))
+        return partition_errors(
+            self.c.ask(ADD_PARTITIONS, 3, compact(self.name) + self.identity() + first_partitions(self.name, *more))
+        )
 
     def add_offsets(self):
         return self.c.ask(ADD_OFFSETS, 3, compact(self.name) + self.identity() + compact(self.name)).i16()
 
     def commit_offset(self, offset, version=5, generation=-1, member=""):
-        body = (compact(self.name) * 2 + self.identity() + i32(generation) + compact(member) + compact(None)
-                + structs(compact(self.name) + structs(i32(0) + i64(offset) + i32(-1) + compact(""))))
+        body = (
+            compact(self.name) * 2
+            + self.identity()
+            + i32(generation)
+            + compact(member)
+            + compact(None)
+            + structs(compact(self.name) + structs(i32(0) + i64(offset) + i32(-1) + compact("")))
+        )
         return self.c.once_loaded(lambda: partition_errors(self.c.ask(TXN_OFFSET_COMMIT, version, body))[0])
 
     def end(self, commit=True, version=5):
         if version < 3:
-            return struct.unpack(">ih", self.c.request(END_TXN, version, text(self.name) + self.identity() + i8(commit)).take(6))[1]
+            return struct.unpack(">ih", self.c.request(END_TXN, version, text(self.name) + self.identity() + i8(commit)).take(6))[
+                1
+            ]
         r = self.c.ask(END_TXN, version, compact(self.name) + self.identity() + i8(commit))
         error = r.i16()
         if version >= 5 and not error:
@@ -169,7 +206,9 @@ class Producer:
     def describe(self):
         """(state, whether it has a start time, partitions)"""
         r = self.c.ask(DESCRIBE_TRANSACTIONS, 0, compact_array([compact(self.name)]))
-        t = r.array(lambda: (r.i16(), r.text(), r.text(), r.i32(), r.i64(), r.i64(), r.i16(), r.array(lambda: (r.text(), r.numbers()))))[0]
+        t = r.array(
+            lambda: (r.i16(), r.text(), r.text(), r.i32(), r.i64(), r.i64(), r.i16(), r.array(lambda: (r.text(), r.numbers())))
+        )[0]
         return t[2], t[4] > 0, t[7]
 
     def marker(self, commit=False, leader=None):
@@ -214,9 +253,22 @@ def test_version_1(c):
     assert p.send("x", 10) == 48, "a late batch opens no transaction"
 
     def add(version, topic):
-        return errors(ask(c, "AddPartitionsToTxn", version, Transactions=[dict(
-            TransactionalId=p.name, ProducerId=p.id, ProducerEpoch=p.epoch, Topics=[dict(Name=topic, Partitions=[0])])]))
-    assert [(add(v, "one"), p.send("c", 9), p.end(v == 5, 4)) for v in (4, 5)] == [(set(), 0, 0)] * 2, "a client may use AddPartitionsToTxn 4 and 5"
+        return errors(
+            ask(
+                c,
+                "AddPartitionsToTxn",
+                version,
+                Transactions=[
+                    dict(
+                        TransactionalId=p.name, ProducerId=p.id, ProducerEpoch=p.epoch, Topics=[dict(Name=topic, Partitions=[0])]
+                    )
+                ],
+            )
+        )
+
+    assert [(add(v, "one"), p.send("c", 9), p.end(v == 5, 4)) for v in (4, 5)] == [(set(), 0, 0)] * 2, (
+        "a client may use AddPartitionsToTxn 4 and 5"
+    )
     assert c.committed("one") == "abc", "and its transactions count"
     for topic in "__transaction_state", "__share_group_state", "__consumer_offsets":
         assert (p.add(topic), add(5, topic)) == ([55, 29], {29}), f"{topic} cannot be added"
@@ -228,7 +280,14 @@ def test_fencing(c):
     old.send("a")
     new = eventually(lambda: (p := Producer(c, "fenced")).error == 0 and p)
     assert (new.id, new.epoch, c.epochs("fenced")) == (old.id, 2, [0, 1]), "the second producer"
-    assert (old.send("b"), old.commit_offset(1), old.add(), old.end(), old.end(False), old.end(version=1)) == (47, 47, [90], 90, 90, 47), "the first is fenced"
+    assert (old.send("b"), old.commit_offset(1), old.add(), old.end(), old.end(False), old.end(version=1)) == (
+        47,
+        47,
+        [90],
+        90,
+        90,
+        47,
+    ), "the first is fenced"
     p = Producer(c, "slow", 200)
     p.send("a")
     assert eventually(lambda: p.describe() == ("CompleteAbort", False, [])), "a timeout aborts"
@@ -240,10 +299,20 @@ def test_ends_and_lists(c):
     p = Producer(c, "ends")
     c.produce("ends", batch([b"x"] * 10, timestamp=1000))
     p.send("abcde")
-    assert [c.offset("ends", committed=False)] + [c.offset("ends", t) for t in (-1, -3, -4, -5, -6, -7)] == [15, 10, -1, 0, -1, -1, "error 35"], "ListOffsets with an open transaction"
+    assert [c.offset("ends", committed=False)] + [c.offset("ends", t) for t in (-1, -3, -4, -5, -6, -7)] == [
+        15,
+        10,
+        -1,
+        0,
+        -1,
+        -1,
+        "error 35",
+    ], "ListOffsets with an open transaction"
     assert p.describe() == ("Ongoing", True, [("ends", [0])]), "it is described"
     assert c.listed(["Ongoing", "Odd"]) == (0, ["Odd"], ["ends"]), "and listed by state"
-    assert (c.listed(producers=[p.id])[2], c.listed(pattern="one|tw.")[2]) == (["ends"], ["one", "two"]), "by producer, by pattern"
+    assert (c.listed(producers=[p.id])[2], c.listed(pattern="one|tw.")[2]) == (["ends"], ["one", "two"]), (
+        "by producer, by pattern"
+    )
     assert eventually(lambda: c.listed(duration=0)[2] == ["ends"]), "by duration, without finished ones"
     assert c.listed(pattern="[")[0] == 128, "a wrong pattern"
     assert (p.marker(), p.marker(True)) == (51, 31), "an operator can neither abort nor commit a part of it"
@@ -260,7 +329,11 @@ def test_offsets(c):
     assert [c.group_offset("offsets", "offsets", s) for s in (True, False)] == [(88, -1), (0, 1)], "pending offsets"
     r = c.request(11, 0, text("offsets") + i32(30000) + text("") + text("any") + array([text("p") + i32(0)]))  # JoinGroup
     _, generation, _, _, member = r.i16(), r.i32(), r.text(), r.text(), r.text()
-    assert [p.commit_offset(3), p.commit_offset(3, 5, generation - 1, member), p.commit_offset(3, 5, generation, "x")] == [0, 22, 25], "a live group takes them without a member, but checks one that is named"
+    assert [p.commit_offset(3), p.commit_offset(3, 5, generation - 1, member), p.commit_offset(3, 5, generation, "x")] == [
+        0,
+        22,
+        25,
+    ], "a live group takes them without a member, but checks one that is named"
     p.end(False)
     assert eventually(lambda: c.group_offset("offsets", "offsets") == (0, 1)), "an abort drops them"
 
@@ -270,7 +343,9 @@ def test_restart(broker, c):
     p.send("a"), p.commit_offset(1), p.end(), p.send("b"), p.commit_offset(2)
     broker.kill()
     c = p.c = Client(broker.start().port)
-    assert [c.once_loaded(lambda s=s: c.group_offset("restart", "restart", s)) for s in (True, False)] == [(88, -1), (0, 1)], "after a crash the offsets are still pending"
+    assert [c.once_loaded(lambda s=s: c.group_offset("restart", "restart", s)) for s in (True, False)] == [(88, -1), (0, 1)], (
+        "after a crash the offsets are still pending"
+    )
     assert (p.send("c"), c.once_loaded(p.end), c.committed("restart")) == (0, 0, "abc"), "and the transaction continues"
     assert eventually(lambda: c.group_offset("restart", "restart") == (0, 2)), "with its offsets"
     p.send("d")
@@ -313,11 +388,17 @@ def test_cut_off_reads(cluster):
     """A coordinator cannot tell followers that are paused from followers that have a new leader."""
     node = cluster.nodes[1]
     with Client(node.port) as c:
-        name = eventually(lambda: next((k for k in map(str, range(300)) if c.coordinator(k) == c.coordinator(k, 0) == (0, 1)), None), 30)
+        name = eventually(
+            lambda: next((k for k in map(str, range(300)) if c.coordinator(k) == c.coordinator(k, 0) == (0, 1)), None), 30
+        )
         Producer(c, name)
         assert c.commit_offset(name, name, 5) == 0
-    reads = [("OffsetFetch", 7, dict(GroupId=name, Topics=None)), ("OffsetDelete", 0, dict(GroupId=name)),
-             ("DescribeTransactions", 0, dict(TransactionalIds=[name])), ("ListTransactions", 0, {})]
+    reads = [
+        ("OffsetFetch", 7, dict(GroupId=name, Topics=None)),
+        ("OffsetDelete", 0, dict(GroupId=name)),
+        ("DescribeTransactions", 0, dict(TransactionalIds=[name])),
+        ("ListTransactions", 0, {}),
+    ]
     connections = [node.connect(30) for _ in reads]
     for other in 2, 3:
         cluster.nodes[other].pause()
@@ -329,8 +410,6 @@ def test_cut_off_reads(cluster):
     for other in 2, 3:
         cluster.nodes[other].resume()
     for c, (api, version, _) in zip(connections, reads):
-        assert receive(c, api, version) and c.socket not in early, f"{api} is answered only when the followers confirm the coordinator"
-
-
-
-
+        assert receive(c, api, version) and c.socket not in early, (
+            f"{api} is answered only when the followers confirm the coordinator"
+        )

@@ -2,7 +2,6 @@
 protoc is the judge: the text, the normalized text and the descriptor that the registry returns must mean what the file does.
 """
 
-
 import base64
 import pathlib
 import subprocess
@@ -14,7 +13,7 @@ from google.type import date_pb2
 
 ROOTS = [pathlib.Path("/usr/include"), pathlib.Path(date_pb2.__file__).parents[2]]
 # What the two packages do not use.
-RARE = r'''syntax = "proto2"; package rare.google; import public "google/api/field_behavior.proto";
+RARE = r"""syntax = "proto2"; package rare.google; import public "google/api/field_behavior.proto";
 import weak "google/type/date.proto"; import "google/protobuf/descriptor.proto";
 extend .google.protobuf.MessageOptions { repeated A.First mark = 5000; }
 message A { message First { optional string s = 1; repeated double d = 2; }
@@ -24,18 +23,23 @@ message A { message First { optional string s = 1; repeated double d = 2; }
   required string s = 4 [default = "ü\n", (.google.api.field_behavior) = REQUIRED, json_name = "S"];
   extend A { repeated group I = 100 {} } message Third {} }
 enum E { option allow_alias = true; Z = 0; Y = -1; X = -1; reserved 5 to max; reserved "W"; }
-service S { rpc R (stream A) returns (stream A); }'''
+service S { rpc R (stream A) returns (stream A); }"""
 
 
 def compile_files(folder, names, roots=()):
     """Descriptors by name; a file follows its imports."""
-    subprocess.run(["protoc", "--include_imports", "-o", folder / "set", *(f"-I{r}" for r in (folder, *roots)), *names],
-                   check=True, cwd=folder, stderr=subprocess.DEVNULL)
+    subprocess.run(
+        ["protoc", "--include_imports", "-o", folder / "set", *(f"-I{r}" for r in (folder, *roots)), *names],
+        check=True,
+        cwd=folder,
+        stderr=subprocess.DEVNULL,
+    )
     return {f.name: f for f in descriptor_pb2.FileDescriptorSet.FromString((folder / "set").read_bytes()).file}
 
 
 def meaning(file, pool):
     """The descriptor with its custom options decoded, and sorted wherever order has no effect."""
+
     def settle(node):
         if isinstance(node, list):
             return [settle(item) for item in node]
@@ -64,8 +68,11 @@ def round_trip(registry, folder, files, texts, pool, normalize=False):
     context = f":.{folder.name}:"
     for name, file in files.items():
         path = f"/subjects/{urllib.parse.quote(context + name, safe='')}"
-        body = {"schemaType": "PROTOBUF", "schema": texts[name],
-                "references": [{"name": d, "subject": context + d, "version": 1} for d in file.dependency]}
+        body = {
+            "schemaType": "PROTOBUF",
+            "schema": texts[name],
+            "references": [{"name": d, "subject": context + d, "version": 1} for d in file.dependency],
+        }
         status, answer = registry.post(f"{path}/versions?normalize={normalize}", body)
         if status != 200:
             raise RuntimeError(f"{name}: {answer}")
@@ -83,12 +90,18 @@ def built_in_imports(registry, files):
     """A schema that relies on the built-in google/type files is compatible with one that refers to the real files."""
     names = [n for n in files if n.startswith("google/type/")]
     types = [t.name for n in names for t in (*files[n].message_type, *files[n].enum_type)]
-    body = {"schemaType": "PROTOBUF", "schema": "syntax = 'proto3';" + "".join(f"import '{n}';" for n in names) + "message All {"
-            + "".join(f"google.type.{t} f{i} = {i};" for i, t in enumerate(types, 1)) + "}"}
+    body = {
+        "schemaType": "PROTOBUF",
+        "schema": "syntax = 'proto3';"
+        + "".join(f"import '{n}';" for n in names)
+        + "message All {"
+        + "".join(f"google.type.{t} f{i} = {i};" for i, t in enumerate(types, 1))
+        + "}",
+    }
     registry.put("/config/:.source:all", {"compatibility": "FULL"})
     for version, references in enumerate(([], [{"name": n, "subject": n, "version": 1} for n in names]), 1):
         answer = registry.post("/subjects/:.source:all/versions", {**body, "references": references})[1]
-        assert answer.get("version") == version, f'google/type with {len(references)} references: {answer}'
+        assert answer.get("version") == version, f"google/type with {len(references)} references: {answer}"
 
 
 @pytest.mark.roles("registry")
@@ -105,5 +118,3 @@ def test_every_file_means_the_same_afterwards(folder, node):
     for form, texts in (("source", sources), ("descriptor", descriptors), ("normalized", sources)):
         round_trip(node.registry, folder / form, files, texts, pool, form == "normalized")
     built_in_imports(node.registry, files)
-
-

@@ -1,6 +1,5 @@
 """The schema registry: every path and error code, the topics of other registries, and who may change subjects."""
 
-
 import base64
 import contextlib
 import hashlib
@@ -43,13 +42,12 @@ from lib.services import Http, Service
 pytestmark = pytest.mark.settings("offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
 
 
-
-
-
-
 def record(name="R", **fields):
-    return {"schema": json.dumps({"type": "record", "name": name, "fields": [{"name": n, "type": t} for n, t in fields.items()]},
-                                 separators=(",", ":"))}
+    return {
+        "schema": json.dumps(
+            {"type": "record", "name": name, "fields": [{"name": n, "type": t} for n, t in fields.items()]}, separators=(",", ":")
+        )
+    }
 
 
 INT, LONG, STRING = (record(amount=t) for t in ("int", "long", "string"))
@@ -70,14 +68,14 @@ class Api:
 
     def ok(self, request, expected, body=None):
         status, answer = self.http.call(*request.split(), body)
-        assert status in (200, 204) and matches(answer, expected), f'{request}: {status} {answer}, expected {expected}'
+        assert status in (200, 204) and matches(answer, expected), f"{request}: {status} {answer}, expected {expected}"
         self.succeeded.append(request.partition("?")[0])
         return answer
 
     def no(self, request, code, body=None, message=""):
         status, answer = self.http.call(*request.split(), body)
         expected = {"error_code": code, "message": re.compile(message)}
-        assert str(status) == str(code)[:3] and matches(answer, expected), f'{request}: {code}: {(status, answer)}'
+        assert str(status) == str(code)[:3] and matches(answer, expected), f"{request}: {code}: {(status, answer)}"
 
 
 def basics(ok, no):
@@ -118,8 +116,15 @@ def basics(ok, no):
     no(f"GET /schemas/guids/{uuid.uuid4()}", 40403)
     for version in ("0", "x", "-2", "2147483648"):
         no(f"GET /subjects/a/versions/{version}", 42202)
-    for body in ({}, {"schema": "{"}, {"schema": {}}, {**INT, "schemaType": "XML"}, {**INT, "references": [1]},
-                 {**INT, "metadata": []}, {**INT, "version": 5}):
+    for body in (
+        {},
+        {"schema": "{"},
+        {"schema": {}},
+        {**INT, "schemaType": "XML"},
+        {**INT, "references": [1]},
+        {**INT, "metadata": []},
+        {**INT, "version": 5},
+    ):
         no("POST /subjects/x/versions", 42201, body)
     no("POST /subjects/x/versions", 400, b"{")
     for subject in ("x%01", "__GLOBAL", ":.c:", ":*:x", ":.::.:x"):
@@ -143,8 +148,11 @@ def compatibility(ok, no):
     no("POST /compatibility/subjects/a/versions/9", 40402, INT)
     millis, micros = (record(at={"type": "long", "logicalType": f"timestamp-{unit}"}) for unit in ("millis", "micros"))
     ok("POST /subjects/time/versions", {}, millis)
-    ok("POST /compatibility/subjects/time/versions?verbose=true", {"is_compatible": True, "warnings": re.compile("micros")},
-       micros)
+    ok(
+        "POST /compatibility/subjects/time/versions?verbose=true",
+        {"is_compatible": True, "warnings": re.compile("micros")},
+        micros,
+    )
     ok("PUT /config", {"compatibility": "FULL"}, {"compatibility": "full"})
     no("PUT /config", 42203, {"compatibility": "SIDEWAYS"})
     no("GET /config/a", 40408)
@@ -160,10 +168,10 @@ def compatibility(ok, no):
 
 def references(ok, no):
     for kind, name, inner, outer in (
-            ("AVRO", "In", record("In")["schema"], record(f="In")["schema"]),
-            ("JSON", "in.json", '{"type":"string"}', '{"items":{"$ref":"in.json"}}'),
-            ("PROTOBUF", "d/in.proto", 'syntax="proto3"; message In {}',
-             'syntax="proto3"; import "d/in.proto"; message O {In f=1;}')):
+        ("AVRO", "In", record("In")["schema"], record(f="In")["schema"]),
+        ("JSON", "in.json", '{"type":"string"}', '{"items":{"$ref":"in.json"}}'),
+        ("PROTOBUF", "d/in.proto", 'syntax="proto3"; message In {}', 'syntax="proto3"; import "d/in.proto"; message O {In f=1;}'),
+    ):
         body = {"schemaType": kind, "schema": outer, "references": [{"name": name, "subject": "in", "version": -1}]}
         no("POST /subjects/out/versions", 42201, body, "'in'")
         ok("POST /subjects/in/versions", {"version": 1}, {"schemaType": kind, "schema": inner})
@@ -247,10 +255,13 @@ def contexts_and_modes(ok, no):
 
 
 def contracts(ok, no):
-    rules = {"domainRules": [{"name": "positive", "kind": "CONDITION", "mode": "WRITE", "type": "CEL",
-                              "expr": "message.amount > 0"}]}
+    rules = {
+        "domainRules": [{"name": "positive", "kind": "CONDITION", "mode": "WRITE", "type": "CEL", "expr": "message.amount > 0"}]
+    }
+
     def major(number):
         return {"metadata": {"properties": {"major": number}}}
+
     ok("PUT /config/c", {}, {"compatibilityGroup": "major", "defaultMetadata": {"properties": {"owner": "shop", "major": "0"}}})
     kept = {"ruleSet": rules, "metadata": {"properties": {"owner": "shop", "major": "1"}}}
     ok("POST /subjects/c/versions", kept, {**INT, **major("1"), "ruleSet": rules})
@@ -264,11 +275,17 @@ def contracts(ok, no):
     no("POST /subjects/c/versions", 42210, {**INT, "ruleSet": {"domainRules": [{"name": "n", "mode": "WRITE READ"}]}})
     ok("GET /schemas?ruleType=CEL&latestOnly=true", [{"subject": "c"}])
     tags = [{"schemaEntity": {"entityPath": "R.amount", "entityType": "sr_field"}, "tags": ["PII"]}]
-    ok("POST /subjects/c/versions/latest/tags", {"version": 5, "ruleSet": {"domainRules": None}},
-       {"tagsToAdd": tags, "rulesToRemove": ["positive"]})
+    ok(
+        "POST /subjects/c/versions/latest/tags",
+        {"version": 5, "ruleSet": {"domainRules": None}},
+        {"tagsToAdd": tags, "rulesToRemove": ["positive"]},
+    )
     ok("GET /subjects/c/versions/5?findTags=PII", {"schemaTags": tags})
-    ok("POST /subjects/c/versions/5/tags", {"metadata": {"tags": None, "properties": {"confluent:version": "6"}}},
-       {"tagsToRemove": tags, "newVersion": 6})
+    ok(
+        "POST /subjects/c/versions/5/tags",
+        {"metadata": {"tags": None, "properties": {"confluent:version": "6"}}},
+        {"tagsToRemove": tags, "newVersion": 6},
+    )
     ok("POST /subjects/c/versions", {"version": 6}, STRING)
     ok("PUT /config/nick", {"alias": "a"}, {"alias": "a"})
     ok("GET /subjects/nick/versions/latest", {"subject": "a", "version": 2})
@@ -296,44 +313,72 @@ def test_every_route(folder, either_broker):
         api.ok("GET /v1/history", {"loss": None})
         api.ok("GET /v1/history/schemas", [])
         api.ok("POST /v1/history/accept", {"loss": None})
-        routes = [f"{method.upper()} {path}" for path, methods in first.http.get("/openapi.json")[1]["paths"].items()
-                  for method in methods if not path.startswith(("/contexts/{context}/", "/v1/internal/", "/openapi", "/metrics", "/health"))]
-        assert ([r for r in routes if not any(
-            re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", r), request) for request in api.succeeded)]) == [], "every route has succeeded"
+        routes = [
+            f"{method.upper()} {path}"
+            for path, methods in first.http.get("/openapi.json")[1]["paths"].items()
+            for method in methods
+            if not path.startswith(("/contexts/{context}/", "/v1/internal/", "/openapi", "/metrics", "/health"))
+        ]
+        assert (
+            [r for r in routes if not any(re.fullmatch(re.sub(r"\{\w+\}", "[^/]+", r), request) for request in api.succeeded)]
+        ) == [], "every route has succeeded"
 
         other = Api(second.start().http)
-        assert first.http.get("/schemas?deleted=true") == second.http.get("/schemas?deleted=true"), "a new instance has the same schemas"
+        assert first.http.get("/schemas?deleted=true") == second.http.get("/schemas?deleted=true"), (
+            "a new instance has the same schemas"
+        )
         other.ok("PUT /config", {}, {"compatibility": "NONE"})
         other.ok("GET /config", {"compatibilityLevel": "NONE"})
         assert first.stop() == 0, "SIGTERM ends an instance"
         other.ok("POST /subjects/a/versions", {"version": 3}, STRING)
         with Connection(either_broker.port) as c:
             old = batches_of(c.fetch("_schemas", 0)["records"])[-1]
-            assert (c.produce("_schemas",
-                                   batch([b"{}"], [b"{}"], producer=(old["producer"], old["producer_epoch"] - 1, 0)))[0]) == 47, "the broker rejects a batch of the previous term"
+            assert (
+                (c.produce("_schemas", batch([b"{}"], [b"{}"], producer=(old["producer"], old["producer_epoch"] - 1, 0)))[0])
+                == 47
+            ), "the broker rejects a batch of the previous term"
 
 
 def test_topics_of_other_registries(folder, either_broker):
     def schema(subject, number, content, **more):
-        return ({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1, **more},
-                {"subject": subject, "version": 1, "id": number, **content, "deleted": False})
+        return (
+            {"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1, **more},
+            {"subject": subject, "version": 1, "id": number, **content, "deleted": False},
+        )
 
     def plain(kind, subject, value, **more):
         return {"keytype": kind, "subject": subject, "magic": 0, **more}, value
 
-    redpanda = [schema("panda", 1, INT, seq=0, node=0), schema("lost-race", 1, LONG, seq=0, node=1),
-                schema("gone", 1, INT, seq=2, node=0), (schema("gone", 1, INT, seq=2, node=0)[0], None),
-                schema("hidden", 1, INT, seq=4, node=0), plain("DELETE_SUBJECT", "hidden", {"subject": "hidden"}, seq=5, node=0)]
-    karapace = [({"subject": "kara", "version": 1, "magic": 1, "keytype": "SCHEMA"},
-                 schema("kara", 2, {"schema": json.dumps(json.loads(LONG["schema"]), sort_keys=True)})[1]),
-                ({"subject": None, "magic": 0, "keytype": "CONFIG"}, {"compatibilityLevel": "FULL"})]
-    confluent = [({"keytype": "NOOP", "magic": 0}, None), schema("old", 3, STRING, magic=0), schema("cleared", 3, STRING),
-                 plain("DELETE_SUBJECT", "cleared", {"subject": "cleared", "version": 1}),
-                 plain("CLEAR_SUBJECT", "cleared", {"subject": "cleared"}),
-                 plain("MODE", "old", {"subject": "old", "mode": "READONLY"}),
-                 schema("plug-in", 41, {"schemaType": "XML", "schema": "<a/>"}), plain("ASSOC", "old", {}), ("damaged", 1)]
-    keys, values = ([None if x is None else json.dumps(x, separators=(",", ":")).encode() for x in column]
-                    for column in zip(*redpanda, *karapace, *confluent))
+    redpanda = [
+        schema("panda", 1, INT, seq=0, node=0),
+        schema("lost-race", 1, LONG, seq=0, node=1),
+        schema("gone", 1, INT, seq=2, node=0),
+        (schema("gone", 1, INT, seq=2, node=0)[0], None),
+        schema("hidden", 1, INT, seq=4, node=0),
+        plain("DELETE_SUBJECT", "hidden", {"subject": "hidden"}, seq=5, node=0),
+    ]
+    karapace = [
+        (
+            {"subject": "kara", "version": 1, "magic": 1, "keytype": "SCHEMA"},
+            schema("kara", 2, {"schema": json.dumps(json.loads(LONG["schema"]), sort_keys=True)})[1],
+        ),
+        ({"subject": None, "magic": 0, "keytype": "CONFIG"}, {"compatibilityLevel": "FULL"}),
+    ]
+    confluent = [
+        ({"keytype": "NOOP", "magic": 0}, None),
+        schema("old", 3, STRING, magic=0),
+        schema("cleared", 3, STRING),
+        plain("DELETE_SUBJECT", "cleared", {"subject": "cleared", "version": 1}),
+        plain("CLEAR_SUBJECT", "cleared", {"subject": "cleared"}),
+        plain("MODE", "old", {"subject": "old", "mode": "READONLY"}),
+        schema("plug-in", 41, {"schemaType": "XML", "schema": "<a/>"}),
+        plain("ASSOC", "old", {}),
+        ("damaged", 1),
+    ]
+    keys, values = (
+        [None if x is None else json.dumps(x, separators=(",", ":")).encode() for x in column]
+        for column in zip(*redpanda, *karapace, *confluent)
+    )
     with Connection(either_broker.port, 30) as c, instance(folder, either_broker, "heir", "kafkastore.topic=theirs") as heir:
         c.create_topic("theirs")
         assert_becomes(lambda: c.produce("theirs", batch(values, keys))[0], 0, "the records of other registries")
@@ -348,12 +393,20 @@ def test_topics_of_other_registries(folder, either_broker):
 
         def join():
             c.find_coordinator("schema-registry")
-            r = c.request(JOIN_GROUP, 2, text("schema-registry") + i32(120_000) * 2 + text("") + text("sr") +
-                          array([text("v0") + blob(b"{}")]))
+            r = c.request(
+                JOIN_GROUP,
+                2,
+                text("schema-registry") + i32(120_000) * 2 + text("") + text("sr") + array([text("v0") + blob(b"{}")]),
+            )
             return r.take(10)[4:6] == b"\0\0" and [r.text() for _ in range(3)][2]
+
         member = eventually(join, 30)
         c.alter_config("theirs", {"cleanup.policy": "compact"})
-        assert_becomes(lambda: "stop it first" in str(heir.http.post("/subjects/new/versions", record("New"))), True, "no write while the old registry runs")
+        assert_becomes(
+            lambda: "stop it first" in str(heir.http.post("/subjects/new/versions", record("New"))),
+            True,
+            "no write while the old registry runs",
+        )
         c.request(LEAVE_GROUP, 0, text("schema-registry") + text(member))
         assert_becomes(lambda: heir.http.post("/subjects/new/versions", record("New"))[1].get("id"), 42, "ids continue")
         api.ok("PUT /mode/plug-in", {"mode": "IMPORT"}, {"mode": "IMPORT"})
@@ -366,6 +419,7 @@ def test_topics_of_other_registries(folder, either_broker):
 @pytest.mark.parametrize("loss", ["created_again", "emptied", "restored"])
 def test_losses(folder, loss):
     """No id gets a second meaning when the topic loses records."""
+
     def start(name, topic):
         return running.enter_context(instance(folder, broker, name, f"kafkastore.topic={topic}", "write.timeout.ms=5000")).start()
 
@@ -376,11 +430,15 @@ def test_losses(folder, loss):
 
     def refuses(what, registry, words="accept-loss"):
         answer = register(registry, "Refused")
-        assert words in str(answer), f'{what}: {answer}'
+        assert words in str(answer), f"{what}: {answer}"
 
     def command(registry, *words):
-        done = subprocess.run([BINARY, "schema", *words, "--schema-registry", registry.http.url], text=True,
-                              capture_output=True, env=OWN_ENVIRONMENT)
+        done = subprocess.run(
+            [BINARY, "schema", *words, "--schema-registry", registry.http.url],
+            text=True,
+            capture_output=True,
+            env=OWN_ENVIRONMENT,
+        )
         assert (done.returncode, done.stderr) == (0, ""), f"the operator runs {words[0]}"
 
     def accept(registry, *more):
@@ -393,13 +451,18 @@ def test_losses(folder, loss):
     def created_again():
         first = start("again", "again")
         assert [register(first, name) for name in "ZBG"] == [1, 2, 3], "three ids"
-        user = {"schema": json.dumps({"type": "array", "items": "Z"}), "references": [{"name": "Z", "subject": "Z", "version": 1}]}
+        user = {
+            "schema": json.dumps({"type": "array", "items": "Z"}),
+            "references": [{"name": "Z", "subject": "Z", "version": 1}],
+        }
         Api(first.http).ok("POST /subjects/A/versions", {"id": 4}, user)
         first.http.delete("/subjects/G")
         before = first.http.get("/schemas?deleted=true")[1]
         with broker.connect() as c:
             messages.ask(c, "DeleteTopics", 4, TopicNames=["again"], TimeoutMs=30000)
-        assert_becomes(lambda: recorded("again"), True, "the topic is created, and the loss recorded, without a request", seconds=20)
+        assert_becomes(
+            lambda: recorded("again"), True, "the topic is created, and the loss recorded, without a request", seconds=20
+        )
         refuses("no change in a new topic", first)
         Api(first.http).no("GET /schemas/ids/1", 50001)
         saved = pathlib.Path(folder, "saved.json")
@@ -429,20 +492,29 @@ def test_losses(folder, loss):
             refuses("no change while the topic can lose it", old, "cleanup.policy")
             for topic in ("emptied", "unknown"):
                 c.alter_config(topic, {"cleanup.policy": "delete"})
-                messages.ask(c, "DeleteRecords", 2, TimeoutMs=30000,
-                             Topics=[{"Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": -1}]}])
+                messages.ask(
+                    c,
+                    "DeleteRecords",
+                    2,
+                    TimeoutMs=30000,
+                    Topics=[{"Name": topic, "Partitions": [{"PartitionIndex": 0, "Offset": -1}]}],
+                )
                 c.alter_config(topic, {"cleanup.policy": "compact"})
         new = start("new", "emptied")
         refuses("no change in an emptied topic", new)
         assert "were deleted" in new.log(), "the log has the reason"
-        assert_becomes(lambda: new.http.get("/v1/history")[1].get("highestId"), 500, "a running instance adds its ids", seconds=20)
+        assert_becomes(
+            lambda: new.http.get("/v1/history")[1].get("highestId"), 500, "a running instance adds its ids", seconds=20
+        )
         accept(new)
         assert register(new, "B") == 501, "ids continue, although the broker knows a writer"
         assert_becomes(lambda: old.http.get("/subjects")[1], ["B"], "both instances agree", seconds=20)
         accept(gone.start())
         assert register(gone, "B") == 3, "ids that no instance knows are skipped"
         accept(gone, "--highest-id", "70")
-        assert gone.http.post("/contexts/.eu/subjects/s/versions", INT)[1].get("id") == 71, "and those that the operator names, in each context"
+        assert gone.http.post("/contexts/.eu/subjects/s/versions", INT)[1].get("id") == 71, (
+            "and those that the operator names, in each context"
+        )
 
     def restored():
         registry = start("restored", "restored")
@@ -467,9 +539,13 @@ def test_failures(folder):
     broker = Broker(folder).start()
     with instance(folder, broker, "first").start() as first:
         Api(first.http).ok("POST /subjects/a/versions", {"id": 1}, INT)
+
     class DyingWriter(http.server.BaseHTTPRequestHandler):
-        def do_GET(self): self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"dying"}')
-        def do_POST(self): pass
+        def do_GET(self):
+            self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"dying"}')
+
+        def do_POST(self):
+            pass
 
     with instance(folder, broker, "reader", "leader.eligibility=false", "mode.mutability=false").start() as reader:
         api = Api(reader.http)
@@ -485,10 +561,12 @@ def test_failures(folder):
         broker.kill()
         api = Api(alone.http)
         api.ok("GET /schemas/ids/1", INT)
-        for waiting in [pool.submit(api.ok, "POST /subjects/a/versions", {"id": 1}, INT),
-                        pool.submit(api.no, "GET /config/a", 40408),
-                        pool.submit(api.no, "POST /subjects/new/versions", 50002, INT),
-                        pool.submit(api.no, "GET /schemas/ids/999", 50001)]:
+        for waiting in [
+            pool.submit(api.ok, "POST /subjects/a/versions", {"id": 1}, INT),
+            pool.submit(api.no, "GET /config/a", 40408),
+            pool.submit(api.no, "POST /subjects/new/versions", 50002, INT),
+            pool.submit(api.no, "GET /schemas/ids/999", 50001),
+        ]:
             waiting.result()
         assert alone.stop() == 0, "it stops without brokers"
         alone.spawn()
@@ -501,60 +579,101 @@ def test_rights(folder):
         return ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=PLAIN", f"sasl.username={user}", "sasl.password=pw"]
 
     users = " ".join(f'user_{name}="pw"' for name in ("admin", "registry", "shop", "ci"))
-    broker = Broker(folder, "secure", settings=[
-        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
-        "authorizer.class.name=standard", "super.users=User:admin;User:ANONYMOUS", "sasl.plain.allow.cleartext=true",
-        "listener.name.plaintext.plain.sasl.jaas.config="
-        f"org.apache.kafka.common.security.plain.PlainLoginModule required {users};"])
+    broker = Broker(
+        folder,
+        "secure",
+        settings=[
+            "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+            "sasl.enabled.mechanisms=PLAIN",
+            "authorizer.class.name=standard",
+            "super.users=User:admin;User:ANONYMOUS",
+            "sasl.plain.allow.cleartext=true",
+            "listener.name.plaintext.plain.sasl.jaas.config="
+            f"org.apache.kafka.common.security.plain.PlainLoginModule required {users};",
+        ],
+    )
     broker.start()
     properties = pathlib.Path(folder) / "admin.properties"
     properties.write_text("\n".join([f"bootstrap.servers=127.0.0.1:{broker.port}", *login("admin")]))
-    for user, topic, operations in (("registry", "_schemas", "create,read,write,describe-configs"),
-                                    ("shop", "orders", "write,alter-configs")):
-        subprocess.run([BINARY, "acl", "add", "--user", user, "--topic", topic, "--operation", operations], check=True,
-                       capture_output=True, env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": str(properties)})
+    for user, topic, operations in (
+        ("registry", "_schemas", "create,read,write,describe-configs"),
+        ("shop", "orders", "write,alter-configs"),
+    ):
+        subprocess.run(
+            [BINARY, "acl", "add", "--user", user, "--topic", topic, "--operation", operations],
+            check=True,
+            capture_output=True,
+            env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": str(properties)},
+        )
     ca = Authority(folder)
 
     def secured(name):
-        made = instance(folder, broker, name, *("kafkastore." + key for key in login("registry")), *ca.settings(ca.issue(name)),
-                        "authentication.method=BASIC", "ssl.client.auth=requested",
-                        "subject.writers=User:ci=com.*;User:CN=job=job")
+        made = instance(
+            folder,
+            broker,
+            name,
+            *("kafkastore." + key for key in login("registry")),
+            *ca.settings(ca.issue(name)),
+            "authentication.method=BASIC",
+            "ssl.client.auth=requested",
+            "subject.writers=User:ci=com.*;User:CN=job=job",
+        )
         made.http = Http(made.http.url.replace("http", "https"), ("admin", "pw"), ca.client())
         made.settings[0] = f"listeners={made.http.url}"
         return made.start()
 
     def tool(*words, given=None):
-        return subprocess.run([BINARY, *words], input=given, text=True, check=True, capture_output=True,
-                              env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": str(properties)}).stdout
+        return subprocess.run(
+            [BINARY, *words],
+            input=given,
+            text=True,
+            check=True,
+            capture_output=True,
+            env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": str(properties)},
+        ).stdout
 
     def forge(writer, key):
         """The status of a forwarded change that is signed with the nonce in the topic, followed by `key`."""
         nonce = re.findall(r'"nonce":"([^"]*)"', tool("consume", "_schemas", "--from", "beginning", "--exit-at-end"))[-1]
         path, body, now = "/v1/internal/change", b"DELETE\n%2Fconfig\n\nUser%3Aadmin\n%2Fconfig\n\n\n", int(time.time() * 1000)
         code = base64.b64encode(hmac.digest(nonce.encode() + key, f"{now}\n{writer.http.url}{path}\n".encode() + body, "sha256"))
-        return Http(writer.http.url, None, ca.client()).post(path, body, headers={"millrace-signature": f"{now}:{code.decode()}"})[0]
+        return Http(writer.http.url, None, ca.client()).post(
+            path, body, headers={"millrace-signature": f"{now}:{code.decode()}"}
+        )[0]
 
     def false_writer():
         class Listener(http.server.BaseHTTPRequestHandler):
-            def do_GET(self): self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"false"}')
+            def do_GET(self):
+                self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"instance":"false"}')
 
             def do_POST(self):
                 seen.append(str(self.headers) + self.rfile.read(int(self.headers["content-length"])).decode())
                 self.wfile.write(b"HTTP/1.0 401 Unauthorized\r\n\r\n")
 
         seen = []
-        with instance(folder, broker, "plain", *("kafkastore." + key for key in login("registry")), "authentication.method=BASIC"
-                      ).start() as plain, http.server.HTTPServer(("127.0.0.1", 0), Listener) as listener:
+        with (
+            instance(
+                folder, broker, "plain", *("kafkastore." + key for key in login("registry")), "authentication.method=BASIC"
+            ).start() as plain,
+            http.server.HTTPServer(("127.0.0.1", 0), Listener) as listener,
+        ):
             threading.Thread(target=listener.serve_forever, args=(0.02,), daemon=True).start()
             claim = {"term": 99, "instance": "false", "nonce": "n", "url": f"http://127.0.0.1:{listener.server_port}"}
             tool("produce", "_schemas", "--key", '{"keytype":"NOOP","magic":0 }', given=json.dumps(claim))
-            Api(Http(plain.http.url, ("shop", "pw"))).ok("POST /subjects/orders-value/versions", {"version": 2}, record(amount="double"))
+            Api(Http(plain.http.url, ("shop", "pw"))).ok(
+                "POST /subjects/orders-value/versions", {"version": 2}, record(amount="double")
+            )
             listener.shutdown()
-        assert seen and not re.search("(?i)authorization|" + base64.b64encode(b"shop:pw").decode()[:8], str(seen)), "an address in the topic gets the change, but no password"
+        assert seen and not re.search("(?i)authorization|" + base64.b64encode(b"shop:pw").decode()[:8], str(seen)), (
+            "an address in the topic gets the change, but no password"
+        )
 
     with broker, secured("one") as one, secured("two") as two:
         Api(one.http).ok("POST /subjects/salaries-value/versions", {"id": 1}, INT)
-        assert [forge(one, key) for key in (b"", base64.b64encode(hashlib.pbkdf2_hmac("sha256", b"pw", b"_schemas", 4096)))] == [401, 200], "a change can be signed only with the registry's password"
+        assert [forge(one, key) for key in (b"", base64.b64encode(hashlib.pbkdf2_hmac("sha256", b"pw", b"_schemas", 4096)))] == [
+            401,
+            200,
+        ], "a change can be signed only with the registry's password"
         shop, ci, nobody = (Api(Http(two.http.url, (user, "pw"), ca.client())) for user in ("shop", "ci", "nobody"))
         nobody.no("GET /subjects", 401)
         shop.ok("POST /subjects/orders-value/versions", {"id": 2}, LONG)
@@ -574,9 +693,3 @@ def test_rights(folder):
         job.ok("POST /subjects/job/versions", {}, INT)
         job.no("DELETE /subjects/com.Order", 40301)
         false_writer()
-
-
-
-
-
-

@@ -1,7 +1,6 @@
 """Schemas of all three formats that are too deep, too large, cyclic or expensive, and malformed requests. The registry
 refuses or handles each with bounded CPU time and memory, and keeps what was registered."""
 
-
 import itertools
 import json
 import select
@@ -22,8 +21,6 @@ subjects = (f"subject-{n}" for n in itertools.count())
 pytestmark = pytest.mark.roles("registry")
 
 
-
-
 @pytest.fixture
 def node(node):
     """After each test the registry must serve, have stayed small, and find the same schemas after a restart."""
@@ -41,12 +38,18 @@ def node(node):
 def register(node, kind, schema, subject=None, references=(), **more):
     """(status, error code). `references` are subjects, whose version 1 is used under the same name."""
     before = node.cpu_seconds()
-    status, answer = node.registry.post(f"/subjects/{subject or next(subjects)}/versions", {
-        "schemaType": kind, "schema": schema if isinstance(schema, str) else json.dumps(schema),
-        "references": [{"name": name, "subject": name, "version": 1} for name in references], **more})
+    status, answer = node.registry.post(
+        f"/subjects/{subject or next(subjects)}/versions",
+        {
+            "schemaType": kind,
+            "schema": schema if isinstance(schema, str) else json.dumps(schema),
+            "references": [{"name": name, "subject": name, "version": 1} for name in references],
+            **more,
+        },
+    )
     used = node.cpu_seconds() - before
     if used > CPU_SECONDS_MAX or len(answer.get("message", "")) > 1 << 20:
-        pytest.fail(f'the work and the answer are bounded: {used:.1f} s, {len(str(answer))} bytes')
+        pytest.fail(f"the work and the answer are bounded: {used:.1f} s, {len(str(answer))} bytes")
     return status, answer.get("error_code")
 
 
@@ -65,18 +68,19 @@ def using(kind, name, others):
 def test_invalid_schemas(node):
     deep = 250
     for kind, what, schema in [
-            ("AVRO", "nested arrays", '{"type":"array","items":' * deep + '"int"' + "}" * deep),
-            ("AVRO", "too many attributes", {"type": "int", **{f"a{i}": 0 for i in range(10_001)}}),
-            ("AVRO", "a fixed of 2^40 bytes", {"type": "fixed", "name": "F", "size": 1 << 40}),
-            ("PROTOBUF", "nested messages", PROTO + "message M {" * deep + "}" * deep),
-            ("PROTOBUF", "nested options", PROTO + "option (o) = " + "{ a " * deep + "}" * deep + ";"),
-            ("PROTOBUF", "an import of a local file", PROTO + 'import "/etc/hostname"; message M {}'),
-            ("JSON", "nested subschemas", '{"not":' * deep + "{}" + "}" * deep),
-            ("JSON", "too many subschemas", {"anyOf": [{}] * 51_000}),
-            ("JSON", "a cycle of $ref", {"$ref": "#/a", "a": {"$ref": "#"}}),
-            ("JSON", "a growing base URI", ('{"$id":"' + "a" * 100 + '/","not":') * 30 + "{}" + "}" * 30),
-            ("JSON", "a pattern with a huge program", {"pattern": r"\p{L}{1000}"}),
-            ("JSON", "too many patterns", {"anyOf": [{"pattern": str(i)} for i in range(3000)]})]:
+        ("AVRO", "nested arrays", '{"type":"array","items":' * deep + '"int"' + "}" * deep),
+        ("AVRO", "too many attributes", {"type": "int", **{f"a{i}": 0 for i in range(10_001)}}),
+        ("AVRO", "a fixed of 2^40 bytes", {"type": "fixed", "name": "F", "size": 1 << 40}),
+        ("PROTOBUF", "nested messages", PROTO + "message M {" * deep + "}" * deep),
+        ("PROTOBUF", "nested options", PROTO + "option (o) = " + "{ a " * deep + "}" * deep + ";"),
+        ("PROTOBUF", "an import of a local file", PROTO + 'import "/etc/hostname"; message M {}'),
+        ("JSON", "nested subschemas", '{"not":' * deep + "{}" + "}" * deep),
+        ("JSON", "too many subschemas", {"anyOf": [{}] * 51_000}),
+        ("JSON", "a cycle of $ref", {"$ref": "#/a", "a": {"$ref": "#"}}),
+        ("JSON", "a growing base URI", ('{"$id":"' + "a" * 100 + '/","not":') * 30 + "{}" + "}" * 30),
+        ("JSON", "a pattern with a huge program", {"pattern": r"\p{L}{1000}"}),
+        ("JSON", "too many patterns", {"anyOf": [{"pattern": str(i)} for i in range(3000)]}),
+    ]:
         assert register(node, kind, schema) == INVALID, f"{kind}: {what}"
     for kind in "AVRO", "PROTOBUF", "JSON":
         for text in "{", "\0", '"é':
@@ -87,7 +91,7 @@ def test_huge_schemas(node):
     text = "x" * (9 << 20)
     for kind, schema in ("AVRO", {"type": "int", "doc": text}), ("JSON", {"title": text}), ("PROTOBUF", f"{PROTO}// {text}"):
         assert register(node, kind, schema)[0] in {413, 422}, f"{kind}: 9 MiB"
-    assert register(node, "JSON", {"title": text[:2 << 20]})[0] == 422, "larger than a record of _schemas"
+    assert register(node, "JSON", {"title": text[: 2 << 20]})[0] == 422, "larger than a record of _schemas"
 
 
 def test_shared_types(node):
@@ -100,24 +104,32 @@ def test_shared_types(node):
             avro = record(f"R{i + 1}", [avro, f"R{i}"])
         messages = "".join(f"message M{i} {{ M{i + 1} a = 1; M{i + 1} b = 2; }}" for i in range(levels))
         choices = {str(i): {"oneOf": [{"$ref": f"#/{i + 1}", "title": title} for title in "ab"]} for i in range(levels)}
-        return {"AVRO": avro, "PROTOBUF": f"{PROTO}{messages} message M{levels} {{ {leaf['PROTOBUF']} a = 1; }}",
-                "JSON": {"$ref": "#/0", **choices, str(levels): {"type": leaf["JSON"]}}}
+        return {
+            "AVRO": avro,
+            "PROTOBUF": f"{PROTO}{messages} message M{levels} {{ {leaf['PROTOBUF']} a = 1; }}",
+            "JSON": {"$ref": "#/0", **choices, str(levels): {"type": leaf["JSON"]}},
+        }
 
     first = versions({"AVRO": "int", "PROTOBUF": "int32", "JSON": "integer"})
     for kind, second in versions(dict.fromkeys(first, "string")).items():
-        assert [register(node, kind, schema, f"shared-{kind}")[0] for schema in (first[kind], second)] == [200, 409], f"{kind}: 2^{levels} paths to a change"
+        assert [register(node, kind, schema, f"shared-{kind}")[0] for schema in (first[kind], second)] == [200, 409], (
+            f"{kind}: 2^{levels} paths to a change"
+        )
     wide = [{"oneOf": [{"const": n} for n in numbers]} for numbers in (range(3000), range(3000, 0, -1))]
     assert [register(node, "JSON", schema, "wide")[0] for schema in wide] == [200, 409], "JSON: 3000 x 3000 alternatives"
 
 
 def test_references(node):
     for number, kind in enumerate(["AVRO", "PROTOBUF", "JSON"]):
+
         def add(name, others, kind=kind, **more):
             return register(node, kind, using(kind, name, others), name, others, **more)
 
         a, b, *ladder = [f"{kind}{i}" for i in range(32)]
         assert add(a, [a]) == INVALID, f"{kind}: a reference to itself"
-        assert all(add(name, ladder[:i][-2:])[0] == 200 for i, name in enumerate(ladder)), f"{kind}: references that share references"
+        assert all(add(name, ladder[:i][-2:])[0] == 200 for i, name in enumerate(ladder)), (
+            f"{kind}: references that share references"
+        )
         assert [add(a, [])[0], add(b, [a])[0]] == [200, 200], f"{kind}: a chain"
         assert node.registry.delete(f"/subjects/{a}")[0] == 422, f"{kind}: its end cannot be deleted"
         node.registry.put(f"/mode/{a}?force=true", {"mode": "IMPORT"})
@@ -130,21 +142,48 @@ def test_references(node):
 
 def test_malformed_requests(node):
     """Each member has each kind of value. Some are valid; none is an error of the server."""
-    odd = [None, True, -1, 1 << 31, 1 << 70, 1.5, "", "\0", [], [None], [{}], {"properties": 1, "tags": [1], "domainRules": [1]},
-           [{"name": 1, "subject": [], "version": "x"}]]
+    odd = [
+        None,
+        True,
+        -1,
+        1 << 31,
+        1 << 70,
+        1.5,
+        "",
+        "\0",
+        [],
+        [None],
+        [{}],
+        {"properties": 1, "tags": [1], "domainRules": [1]},
+        [{"name": 1, "subject": [], "version": "x"}],
+    ]
     broken = [b"", b"null", b"[]", b"{", b"\xff", b'{"schema":"\\ud800"}', b"[" * 300 + b"]" * 300]
     schema_keys = ["schema", "schemaType", "references", "id", "version", "metadata", "ruleSet"]
     config_keys = ["compatibility", "alias", "normalize", "compatibilityGroup", "defaultMetadata", "overrideRuleSet"]
-    for method, path, keys in [("POST", "/subjects/odd/versions", schema_keys), ("POST", "/subjects/odd", schema_keys),
-                               ("POST", "/compatibility/subjects/odd/versions", schema_keys),
-                               ("PUT", "/config/odd", config_keys), ("PUT", "/mode/odd", ["mode"])]:
+    for method, path, keys in [
+        ("POST", "/subjects/odd/versions", schema_keys),
+        ("POST", "/subjects/odd", schema_keys),
+        ("POST", "/compatibility/subjects/odd/versions", schema_keys),
+        ("PUT", "/config/odd", config_keys),
+        ("PUT", "/mode/odd", ["mode"]),
+    ]:
         bodies = broken + [{"schema": '"int"', key: value} for key in keys for value in odd]
         assert [body for body in bodies if node.registry.call(method, path, body)[0] >= 500] == [], f"{method} {path}"
     parts = ["0", "-2", "2147483648", "9" * 30, "%00", "%ff", "%", ":", ":.", ":.:", ":*:", ":.a", "a" * 3000]
-    paths = ["/schemas/ids/{}", "/schemas/guids/{}", "/schemas/ids/1?subject={}", "/subjects/{}/versions", "/config/{}",
-             "/subjects/kept/versions/{}", "/schemas?offset={0}&limit={0}", "/subjects?subjectPrefix={}", "/contexts/{}/subjects"]
-    assert ([(path, part) for path in paths for part in parts
-                               if node.registry.get(path.format(part))[0] >= 500]) == [], "odd paths"
+    paths = [
+        "/schemas/ids/{}",
+        "/schemas/guids/{}",
+        "/schemas/ids/1?subject={}",
+        "/subjects/{}/versions",
+        "/config/{}",
+        "/subjects/kept/versions/{}",
+        "/schemas?offset={0}&limit={0}",
+        "/subjects?subjectPrefix={}",
+        "/contexts/{}/subjects",
+    ]
+    assert ([(path, part) for path in paths for part in parts if node.registry.get(path.format(part))[0] >= 500]) == [], (
+        "odd paths"
+    )
     assert [part for part in parts if register(node, "AVRO", '"int"', part)[0] >= 500] == [], "odd subjects"
     for name, alias in ("ping", "pong"), ("pong", "ping"):
         node.registry.put(f"/config/{name}", {"alias": alias})
@@ -158,6 +197,7 @@ def test_anonymous_writer(node):
 
 def test_competing_writers(node):
     """Instances that advertise a wrong address cannot forward, so they fence each other all the time."""
+
     def work(service):
         ids, statuses = [], set()
         for n in range(25):
@@ -176,5 +216,13 @@ def test_competing_writers(node):
 @pytest.mark.long_platform
 def test_memory_does_not_add_up(node):
     """One registry gets all of the above before the fixture looks at its memory."""
-    for test in (test_competing_writers, test_invalid_schemas, test_huge_schemas, test_shared_types, test_references, test_malformed_requests, test_anonymous_writer):
+    for test in (
+        test_competing_writers,
+        test_invalid_schemas,
+        test_huge_schemas,
+        test_shared_types,
+        test_references,
+        test_malformed_requests,
+        test_anonymous_writer,
+    ):
         test(node)

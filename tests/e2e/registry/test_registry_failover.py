@@ -2,7 +2,6 @@
 Then the writer of two registries that run alone is paused under load.
 """
 
-
 import http.client
 import itertools
 import json
@@ -20,8 +19,6 @@ from lib.services import Service, await_services, with_services
 CLIENTS = 20
 
 LONG = [pytest.mark.long_platform, pytest.mark.timeout(1200)]
-
-
 
 
 class Load:
@@ -71,6 +68,7 @@ class Load:
     def writer(self):
         def writers():
             return [n for n, r in enumerate(self.registries) if r.get("/v1/metadata/instance")[1]["writer"]]
+
         return eventually(writers, 60)[0]
 
     def verify(self):
@@ -80,9 +78,11 @@ class Load:
         assert len({schema for _, schema in pairs}) == len(pairs), "no schema has two ids"
         assert self.unread == [], "clients read their writes"
         for registry in self.registries:
+
             def difference():
                 stored = registry.get(f"/schemas?subjectPrefix={self.name}")[1]
                 return sorted({(s["subject"], s["version"], s["id"], s["schema"]) for s in stored} ^ set(rows))[:5]
+
             assert_becomes(difference, [], "an instance has exactly the acknowledged versions")
 
 
@@ -131,7 +131,9 @@ def test_the_writer_is_killed(nodes, registrations, kills):
 
 @pytest.mark.parametrize("pauses", [1, pytest.param(2, marks=LONG)])
 def test_the_writer_is_paused(folder, nodes, pauses):
-    instances = [Service(folder, "registry", f"127.0.0.1:{nodes[0].port}", ["kafkastore.topic=alone"], name).start() for name in "ab"]
+    instances = [
+        Service(folder, "registry", f"127.0.0.1:{nodes[0].port}", ["kafkastore.topic=alone"], name).start() for name in "ab"
+    ]
     pause_writers(instances, [instance.http for instance in instances], pauses)
 
 

@@ -1,6 +1,5 @@
 """Topics that validate schemas (docs/schema-validation.md): on one node with a registry, and on three nodes without one."""
 
-
 import json
 import pathlib
 import uuid
@@ -20,14 +19,6 @@ PROTO = "syntax = 'proto3'; package shop; message A { int32 n = 1; } message B {
 pytestmark = pytest.mark.roles("registry")
 
 
-
-
-
-
-
-
-
-
 @pytest.fixture
 def c(node):
     with node.connect(60) as connection:
@@ -39,8 +30,15 @@ def register(node, subject, schema, kind="AVRO"):
 
 
 def send(c, topic, data, acks=-1):
-    messages.send(c, "Produce", 9, Acks=acks, TimeoutMs=30000, TransactionalId=None,
-                  TopicData=[{"Name": topic, "PartitionData": [{"Index": 0, "Records": data}]}])
+    messages.send(
+        c,
+        "Produce",
+        9,
+        Acks=acks,
+        TimeoutMs=30000,
+        TransactionalId=None,
+        TopicData=[{"Name": topic, "PartitionData": [{"Index": 0, "Records": data}]}],
+    )
 
 
 def receive(c):
@@ -51,7 +49,9 @@ def expect(c, what, topic, data, reason=None):
     """The first attempt must succeed, or be refused for `reason`."""
     send(c, topic, batch(data) if isinstance(data, list) else data)
     answer = receive(c)
-    assert answer["ErrorCode"] == (INVALID_RECORD if reason else 0) and (reason or "") in str(answer["ErrorMessage"]), f'{what}: {answer}'
+    assert answer["ErrorCode"] == (INVALID_RECORD if reason else 0) and (reason or "") in str(answer["ErrorMessage"]), (
+        f"{what}: {answer}"
+    )
     return answer
 
 
@@ -86,8 +86,11 @@ def test_ids(node, c):
 
 
 def test_strict(node, c):
-    for kind, schema, good, bad in (("AVRO", avro(), b"\2", b"\2\2"), ("PROTOBUF", PROTO, b"\2\2\x0a\1x", b"\0\x0a\1x"),
-                                    ("JSON", '{"required": ["n"]}', b'{"n": 1}', b"{}")):
+    for kind, schema, good, bad in (
+        ("AVRO", avro(), b"\2", b"\2\2"),
+        ("PROTOBUF", PROTO, b"\2\2\x0a\1x", b"\0\x0a\1x"),
+        ("JSON", '{"required": ["n"]}', b'{"n": 1}', b"{}"),
+    ):
         c.create_topic(kind, configs={VALUES: "strict"})
         prefix = register(node, f"{kind}-value", schema, kind)
         expect(c, f"valid {kind}", kind, [prefix + good])
@@ -97,8 +100,10 @@ def test_strict(node, c):
 
 def cpu_ns(node):
     """The CPU time of the node's event loops, and of all its threads."""
-    times = [((task / "comm").read_text(), int((task / "schedstat").read_text().split()[0]))
-             for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()]
+    times = [
+        ((task / "comm").read_text(), int((task / "schedstat").read_text().split()[0]))
+        for task in pathlib.Path(f"/proc/{node.process.pid}/task").iterdir()
+    ]
     return sum(ns for name, ns in times if name.startswith("loop-")), sum(ns for _, ns in times)
 
 
@@ -141,13 +146,25 @@ def test_transactions(node, c):
         known = {"TransactionalId": "txn", "ProducerId": producer, "ProducerEpoch": epoch}
         key, value = stored_schema("txn-value", schema_id)
         data = batch([value.encode()], [key.encode()], attributes=TRANSACTIONAL, producer=(producer, epoch, 0))
-        messages.send(c, "Produce", 12, Acks=-1, TimeoutMs=30000, TransactionalId="txn",
-                      TopicData=[{"Name": "_schemas", "PartitionData": [{"Index": 0, "Records": data}]}])
+        messages.send(
+            c,
+            "Produce",
+            12,
+            Acks=-1,
+            TimeoutMs=30000,
+            TransactionalId="txn",
+            TopicData=[{"Name": "_schemas", "PartitionData": [{"Index": 0, "Records": data}]}],
+        )
         assert messages.found(messages.receive(c, "Produce", 12), "ErrorCode") == [0], "a schema in a transaction"
         if not commit:
             assert c.produce("txn", batch([tag(schema_id)]))[0] == NOT_ENOUGH_REPLICAS, "it does not count while that is open"
         assert messages.ask(c, "EndTxn", 5, Committed=commit, **known)["ErrorCode"] == 0, "the transaction ends"
-        assert_becomes(lambda: c.produce("txn", batch([tag(schema_id)]))[0], 0 if commit else INVALID_RECORD, "a committed schema counts, an aborted one does not", seconds=20)
+        assert_becomes(
+            lambda: c.produce("txn", batch([tag(schema_id)]))[0],
+            0 if commit else INVALID_RECORD,
+            "a committed schema counts, an aborted one does not",
+            seconds=20,
+        )
 
 
 def test_order(node, c):
@@ -175,8 +192,13 @@ def test_a_cluster_without_a_registry(folder):
     c = nodes[0].connect(60)
 
     def create(name, broker, configs=()):
-        topic = {"Name": name, "NumPartitions": -1, "ReplicationFactor": -1, "Configs": configs,
-                 "Assignments": [{"PartitionIndex": 0, "BrokerIds": [broker]}]}
+        topic = {
+            "Name": name,
+            "NumPartitions": -1,
+            "ReplicationFactor": -1,
+            "Configs": configs,
+            "Assignments": [{"PartitionIndex": 0, "BrokerIds": [broker]}],
+        }
         messages.ask(c, "CreateTopics", 5, Topics=[topic], TimeoutMs=30000)
         eventually(lambda: all(node.leaders(name) == {0: broker} for node in nodes), 30)
 
@@ -204,7 +226,3 @@ def test_a_cluster_without_a_registry(folder):
     create("schemas", 2)
     store(7)
     assert_becomes(lambda: (error(6), error(7)), (INVALID_RECORD, 0), "a new topic replaces the table")
-
-
-
-

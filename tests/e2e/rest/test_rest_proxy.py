@@ -1,6 +1,5 @@
 """Every route of the REST proxy, compared with what librdkafka sees; logins, limits, and a broker that fails."""
 
-
 import re
 import select
 import signal
@@ -37,18 +36,19 @@ def test_api(rest, check):
     check(rest)
 
 
-
-
-
-
 def test_the_checks_use_every_route(node):
     succeeded.clear()
     rest = Rest(node.rest.url, f"127.0.0.1:{node.port}")
     for check in API:
         check(rest)
     routes = [(m.upper(), path) for path, methods in rest.ok("GET", "/openapi.json")["paths"].items() for m in methods]
-    assert ([(method, path) for method, path in routes if not any(
-        m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)]) == [], f"each of {len(routes)} routes was used"
+    assert (
+        [
+            (method, path)
+            for method, path in routes
+            if not any(m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)
+        ]
+    ) == [], f"each of {len(routes)} routes was used"
     assert node.stop() == 0, "the node stops"
 
 
@@ -59,8 +59,10 @@ def test_with_apache_kafka(folder):
         kafka.properties.write_text(kafka.properties.read_text() + "\n".join(OPEN_CLUSTER))
         kafka.format()
         address = f"127.0.0.1:{kafka.spawn().wait().port}"
-        with (Service(folder, "registry", address).start() as registry,
-              Service(folder, "rest", address, [*QUICK, f"schema.registry.url={registry.http.url}"]).start() as proxy):
+        with (
+            Service(folder, "registry", address).start() as registry,
+            Service(folder, "rest", address, [*QUICK, f"schema.registry.url={registry.http.url}"]).start() as proxy,
+        ):
             rest = Rest(proxy.http.url, address)
             for check in API:
                 check(rest)
@@ -72,18 +74,18 @@ def flood(stream, record):
     while count * len(record) < 200e6 and select.select([], [stream.socket], [], 0.5 if count * len(record) > 1.5e6 else 20)[1]:
         if not pending:
             count, pending = count + 20, chunk(record * 20)
-        pending = pending[stream.socket.send(pending):]
+        pending = pending[stream.socket.send(pending) :]
     assert count * len(record) < 200e6, f"the proxy stops reading ({count * len(record) >> 20} MiB)"
 
     def finish(expected):
         threading.Thread(target=stream.socket.sendall, args=[pending + chunk(b"")], daemon=True).start()
         assert [r["error_code"] for r in stream.rest()] == [expected] * count, "and continues later"
+
     return finish
 
 
 def test_limits(folder, node, rest):
-    settings = ["consumer.instances.max=1", "producer.buffer.memory=1048576",
-                "schema.registry.url=http://127.0.0.1:1", *QUICK]
+    settings = ["consumer.instances.max=1", "producer.buffer.memory=1048576", "schema.registry.url=http://127.0.0.1:1", *QUICK]
     with Service(folder, "rest", rest.bootstrap, settings, "limited").start() as proxy:
         rest = Rest(proxy.http.url)
         rest.fill("flood", [0])
@@ -125,7 +127,9 @@ def expiry(folder, other, timeout_ms=1000):
                 raise
             return expiry(folder, other, 4 * timeout_ms)  # on a busy machine the instance expired between two requests
 
-        def state(): return other.ok("GET", f"{rest.cluster}/consumer-groups/{name}")["state"]
+        def state():
+            return other.ok("GET", f"{rest.cluster}/consumer-groups/{name}")["state"]
+
         assert_becomes(state, "EMPTY", "an idle instance leaves its group")
         assert (code(rest.get(uri + "/records")), rest.committed(name)) == (40403, [1]), "its last response is not committed"
         assert_becomes(lambda: code(rest.post(f"/consumers/{name}")), 200, "its place is free")
@@ -138,32 +142,62 @@ def test_an_idle_instance_expires(folder, rest):
 def test_logins(folder):
     issuer = Issuer(folder, algorithm="ES256")
     (folder / "users").write_text("".join(f"{user}={user}-password\n" for user in ("admin", "ann", "bob")))
-    sasl = ["security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512", "sasl.username=admin",
-            "sasl.password=admin-password"]
-    settings = [AUTHORIZER, "super.users=User:admin", "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
-                "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER", "sasl.plain.allow.cleartext=true", *issuer.settings(),
-                f"bootstrap.users.file={folder / 'users'}", "rest.authentication.method=BASIC,BEARER", "rest.client.logins.max=3",
-                *("rest.client." + s for s in sasl)]
+    sasl = [
+        "security.protocol=SASL_PLAINTEXT",
+        "sasl.mechanism=SCRAM-SHA-512",
+        "sasl.username=admin",
+        "sasl.password=admin-password",
+    ]
+    settings = [
+        AUTHORIZER,
+        "super.users=User:admin",
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER",
+        "sasl.plain.allow.cleartext=true",
+        *issuer.settings(),
+        f"bootstrap.users.file={folder / 'users'}",
+        "rest.authentication.method=BASIC,BEARER",
+        "rest.client.logins.max=3",
+        *("rest.client." + s for s in sasl),
+    ]
     with start_platform(folder, ["rest"], settings, "secure") as node:
         admin, ann, bob = (Rest(node.rest.url, login=(user, user + "-password")) for user in ("admin", "ann", "bob"))
         assert node.rest.get("/topics")[0] == 401, "no login"
         path = admin.create("private")
-        admin.ok("POST", admin.cluster + "/acls:batch",
-                 {"data": [acl("private", "WRITE"), acl("private", "READ"), acl("g", "READ", kind="GROUP")]})
+        admin.ok(
+            "POST",
+            admin.cluster + "/acls:batch",
+            {"data": [acl("private", "WRITE"), acl("private", "READ"), acl("g", "READ", kind="GROUP")]},
+        )
         assert_becomes(lambda: code(ann.fill("private", [1])), 200, "a user with ACLs produces")
         uri = ann.instance("g", ["private"])
         assert ann.values(uri) == [1], "and consumes"
-        assert ([code(answer) for answer in (
-            bob.fill("private", [2]), bob.post(path + "/records", {}), bob.delete(path),
-            bob.post(bob.cluster + "/acls", acl("private", "ALL", "bob")),
-            bob.get(bob.instance("g", ["private"]) + "/records?timeout=30000"))]) == [40301] * 5, "another has neither her rights nor the proxy's"
-        assert (bob.ok("GET", "/topics"), code(bob.get(uri + "/records")), code(bob.delete(uri))) == ([], 40403, 40403), "nor sees her topic and instance"
-        assert ([code(Rest(node.rest.url, token=issuer.token(user)).fill("private", [3]))
-                                       for user in ("ann", "bob")]) == [200, 40301], "bearer tokens"
+        assert (
+            [
+                code(answer)
+                for answer in (
+                    bob.fill("private", [2]),
+                    bob.post(path + "/records", {}),
+                    bob.delete(path),
+                    bob.post(bob.cluster + "/acls", acl("private", "ALL", "bob")),
+                    bob.get(bob.instance("g", ["private"]) + "/records?timeout=30000"),
+                )
+            ]
+        ) == [40301] * 5, "another has neither her rights nor the proxy's"
+        assert (bob.ok("GET", "/topics"), code(bob.get(uri + "/records")), code(bob.delete(uri))) == ([], 40403, 40403), (
+            "nor sees her topic and instance"
+        )
+        assert ([code(Rest(node.rest.url, token=issuer.token(user)).fill("private", [3])) for user in ("ann", "bob")]) == [
+            200,
+            40301,
+        ], "bearer tokens"
         assert Rest(node.rest.url, token=issuer.token("ann")).values(uri) == [3], "her instance with her token"
-        with Service(folder, "rest", f"127.0.0.1:{node.port}", ["authentication.method=BASIC", "client." + sasl[0]],
-                     "alone").start() as proxy:
-            assert [code(Rest(proxy.http.url, login=user.login).fill("private", [4])) for user in (ann, bob)] == [200, 40301], "a proxy in its own process"
+        with Service(
+            folder, "rest", f"127.0.0.1:{node.port}", ["authentication.method=BASIC", "client." + sasl[0]], "alone"
+        ).start() as proxy:
+            assert [code(Rest(proxy.http.url, login=user.login).fill("private", [4])) for user in (ann, bob)] == [200, 40301], (
+                "a proxy in its own process"
+            )
 
 
 def test_failover(folder):
@@ -186,14 +220,19 @@ def test_failover(folder):
         assert [r.get("offset", r) for r in results] == list(range(300)), "a stream outlives its leader"
         assert rest.values(uri, 300) == list(range(300)), "and a consumer reads each record once"
         with one.connect(30) as connection:
-            ask(connection, "AlterPartitionReassignments", 0,
-                Topics=[{"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [3]}]}])
+            ask(
+                connection,
+                "AlterPartitionReassignments",
+                0,
+                Topics=[{"Name": "moved", "Partitions": [{"PartitionIndex": 0, "Replicas": [3]}]}],
+            )
         assert_becomes(lambda: code(rest.get(moved + "/partitions/0/reassignment")), 200, "a reassignment")
-        assert ([[pick(r, "adding_replicas", "removing_replicas")
-                                       for r in rest.ok("GET",
-                                                        f"{rest.cluster}/topics/{topic}/partitions/-/reassignment")["data"]]
-                                      for topic in ("-", "moved", "safe")]) == [[([3], [1])], [([3], [1])], []], "in the lists"
-
-
-
-
+        assert (
+            [
+                [
+                    pick(r, "adding_replicas", "removing_replicas")
+                    for r in rest.ok("GET", f"{rest.cluster}/topics/{topic}/partitions/-/reassignment")["data"]
+                ]
+                for topic in ("-", "moved", "safe")
+            ]
+        ) == [[([3], [1])], [([3], [1])], []], "in the lists"

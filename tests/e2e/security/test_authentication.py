@@ -1,6 +1,5 @@
 """SASL against real brokers: passwords, delegation tokens, JWTs, Kafka's JAAS settings, and nodes that log in to one another."""
 
-
 import base64
 import concurrent.futures
 import hmac
@@ -25,18 +24,24 @@ SCRAM = "SCRAM-SHA-512"
 WITH_PASSWORD = ("PLAIN", "SCRAM-SHA-256", SCRAM)
 FAILED, TOPIC_ALREADY_EXISTS = 58, 36
 
+
 @pytest.fixture
 def ca(folder):
     return Authority(folder)
 
 
-
-
 def secured(folder, ca, name, settings):
     (folder / "users").write_text(f"ann={PASSWORD}\n", encoding="utf-8")
-    broker = Broker(folder, name, settings=[
-        "listener.security.protocol.map=PLAINTEXT:SASL_SSL", f"bootstrap.users.file={folder / 'users'}",
-        *ca.settings(ca.issue(name)), *settings])
+    broker = Broker(
+        folder,
+        name,
+        settings=[
+            "listener.security.protocol.map=PLAINTEXT:SASL_SSL",
+            f"bootstrap.users.file={folder / 'users'}",
+            *ca.settings(ca.issue(name)),
+            *settings,
+        ],
+    )
     broker.tls = ca.client()
     return broker
 
@@ -64,8 +69,10 @@ def test_passwords(folder, ca):
     with secured(folder, ca, "passwords", settings).start() as broker:
         for mechanism in WITH_PASSWORD:
             for version, refusal in enumerate(("closed", FAILED)):
-                found = [attempt(broker, mechanism, *who, version=version)
-                         for who in (("ann", PASSWORD), ("ann", PASSWORD + "x"), ("bob", PASSWORD))]
+                found = [
+                    attempt(broker, mechanism, *who, version=version)
+                    for who in (("ann", PASSWORD), ("ann", PASSWORD + "x"), ("bob", PASSWORD))
+                ]
                 assert found == [0, refusal, refusal], f"{mechanism}, handshake v{version}: right, wrong, unknown"
         assert attempt(broker, "OAUTHBEARER", "", "") == 33, "a mechanism that is not enabled"
         assert total(broker, 'millrace_sasl_logins_total{listener="PLAINTEXT",result="failed"') == 13, "failures are counted"
@@ -75,7 +82,9 @@ def test_passwords(folder, ca):
         early = {name: broker.connect() for name, api in APIS.items() if api.key in served.keys() - {17, 18, 36}}
         for name, c in early.items():
             send(c, name, served[APIS[name].key])
-        assert list({c.end() for c in early.values()}) == [b""], f"each of {len(early)} APIs closes the connection before the login"
+        assert list({c.end() for c in early.values()}) == [b""], (
+            f"each of {len(early)} APIs closes the connection before the login"
+        )
 
         with broker.connect() as owner, broker.connect() as holder:
             assert log_in(owner, SCRAM, "ann", PASSWORD) == 0, "a password's session has no end"
@@ -96,18 +105,31 @@ def test_bearer_tokens(folder, ca):
     others = [Issuer(folder, name, name) for name in ("ES256", "ES384", "ES512", "EdDSA")]
     restricted = [{**rsa.jwk, "kid": "enc", "use": "enc"}, {**rsa.jwk, "kid": "pss", "alg": "PS256"}]
     rsa.jwks_path.write_text(json.dumps({"keys": [7, *restricted, *(i.jwk for i in (rsa, weak, *others))]}))
-    settings = ["sasl.enabled.mechanisms=OAUTHBEARER", "connection.failed.authentication.delay.ms=0",
-                "sasl.oauthbearer.clock.skew.seconds=300", *rsa.settings()]
+    settings = [
+        "sasl.enabled.mechanisms=OAUTHBEARER",
+        "connection.failed.authentication.delay.ms=0",
+        "sasl.oauthbearer.clock.skew.seconds=300",
+        *rsa.settings(),
+    ]
     signed = {i.algorithm: i.token("ann") for i in others}
     signed |= {kind + size: rsa.token("ann", algorithm=kind + size) for kind in ("RS", "PS") for size in ("256", "384", "512")}
-    good = {**signed, "one of two audiences": rsa.token("ann", aud=["x", rsa.audience]), "within the skew": rsa.token("ann", -5),
-            "no key id": others[0].token("ann", header={"kid": ""})}
+    good = {
+        **signed,
+        "one of two audiences": rsa.token("ann", aud=["x", rsa.audience]),
+        "within the skew": rsa.token("ann", -5),
+        "no key id": others[0].token("ann", header={"kid": ""}),
+    }
     bob = rsa.token("bob").split(".")[1]
     with_hmac = url64({"alg": "HS256", "kid": "issuer"}) + "." + bob
     bad = {f"{name} with changed claims": token.replace(token.split(".")[1], bob) for name, token in signed.items()}
-    bad |= {"expired": rsa.token("ann", -301), "not valid yet": rsa.token("ann", nbf=time.time() + 1000),
-            "unsigned": url64({"alg": "none"}) + f".{bob}.", "no signature": signed["RS256"].rpartition(".")[0] + ".",
-            "HMAC": with_hmac + "." + url64(hmac.digest(b"key", with_hmac.encode(), "sha256")), "short key": weak.token("ann")}
+    bad |= {
+        "expired": rsa.token("ann", -301),
+        "not valid yet": rsa.token("ann", nbf=time.time() + 1000),
+        "unsigned": url64({"alg": "none"}) + f".{bob}.",
+        "no signature": signed["RS256"].rpartition(".")[0] + ".",
+        "HMAC": with_hmac + "." + url64(hmac.digest(b"key", with_hmac.encode(), "sha256")),
+        "short key": weak.token("ann"),
+    }
     bad |= {str(h): rsa.token("ann", header=h) for h in ({"kid": "x"}, {"kid": "enc"}, {"kid": "pss"}, {"crit": ["x"]})}
     bad |= {f"{claim}={v!r}": rsa.token("ann", **{claim: v}) for claim in ("iss", "aud", "exp", "sub") for v in (None, "x\n", [])}
     with secured(folder, ca, "bearer", settings).start() as broker:
@@ -116,7 +138,7 @@ def test_bearer_tokens(folder, ca):
             assert wrong == [], f"{len(tokens)} tokens get code {code}"
         with broker.connect() as c:
             first, second = (log_in(c, "OAUTHBEARER", "", rsa.token("ann", seconds)) for seconds in (100, 1000))
-            assert 0 < first <= 400_000 < second <= 1_300_000, f'a newer token extends the session: {(first, second)}'
+            assert 0 < first <= 400_000 < second <= 1_300_000, f"a newer token extends the session: {(first, second)}"
         assert "has another audience" in broker.log() and "eyJ" not in broker.log(), "the log has reasons and no token"
 
 
@@ -143,9 +165,17 @@ def test_keys_by_https(folder, ca):
     server.socket = context.wrap_socket(server.socket, server_side=True)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     key, direct = "sasl.oauthbearer.jwks.endpoint.", {"no_proxy": "*"}
-    broker = secured(folder, ca, "https", ["sasl.enabled.mechanisms=OAUTHBEARER", *old.settings(),
-                                           key + "retry.backoff.max.ms=50",
-                                           f"{key}url=https://127.0.0.1:{server.server_port}/keys"])
+    broker = secured(
+        folder,
+        ca,
+        "https",
+        [
+            "sasl.enabled.mechanisms=OAUTHBEARER",
+            *old.settings(),
+            key + "retry.backoff.max.ms=50",
+            f"{key}url=https://127.0.0.1:{server.server_port}/keys",
+        ],
+    )
 
     def state():
         return [*(attempt(broker, "OAUTHBEARER", "", i.token("ann")) for i in (old, new)), total(broker, "millrace_jwks_refresh")]
@@ -165,16 +195,21 @@ def test_keys_by_https(folder, ca):
 
 
 def test_configuration(folder):
-    broker = Broker(folder, "jaas", settings=["listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
-                                              "sasl.enabled.mechanisms=PLAIN"])
+    broker = Broker(
+        folder, "jaas", settings=["listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT", "sasl.enabled.mechanisms=PLAIN"]
+    )
     forced, bearer = "sasl.plain.allow.cleartext=true", ["sasl.enabled.mechanisms=OAUTHBEARER"]
     url = "sasl.oauthbearer.jwks.endpoint.url="
-    for more, hint in (([], forced), (["sasl.enabled.mechanisms=GSSAPI"], "GSSAPI is not supported"),
-                       ([forced, 'sasl.jaas.config=M required user_a="planted'], "JAAS configuration"),
-                       ([*bearer, url + "http://localhost/"], "https: or file:"), ([*bearer, url + "file:/x"], "expected.issuer"),
-                       ([*bearer, *Issuer(folder, "gone", "EdDSA").settings(), url + "file:/no/keys"], "/no/keys")):
+    for more, hint in (
+        ([], forced),
+        (["sasl.enabled.mechanisms=GSSAPI"], "GSSAPI is not supported"),
+        ([forced, 'sasl.jaas.config=M required user_a="planted'], "JAAS configuration"),
+        ([*bearer, url + "http://localhost/"], "https: or file:"),
+        ([*bearer, url + "file:/x"], "expected.issuer"),
+        ([*bearer, *Issuer(folder, "gone", "EdDSA").settings(), url + "file:/no/keys"], "/no/keys"),
+    ):
         code, said = broker.run_to_end(more=more)
-        assert code in range(1, 100) and hint in said and "planted" not in said, f'no start: {hint}: {(code, said)}'
+        assert code in range(1, 100) and hint in said and "planted" not in said, f"no start: {hint}: {(code, said)}"
 
     def admitted():
         return [user for user in ("ann", "bob") if attempt(broker, "PLAIN", user, "secret") == 0]
@@ -193,10 +228,20 @@ def test_configuration(folder):
 
 def test_nodes_log_in_to_each_other(folder, ca):
     (folder / "users").write_text("ann=secret\n")
-    cluster = Cluster(folder, Loopback(), settings=[
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL", *ca.settings(ca.issue("node")),
-        "sasl.username=node", f"sasl.password={PASSWORD}", "connections.max.reauth.ms=1500", "authorizer.class.name=standard",
-        "super.users=User:node;User:ANONYMOUS", f"bootstrap.users.file={folder / 'users'}"])
+    cluster = Cluster(
+        folder,
+        Loopback(),
+        settings=[
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL",
+            *ca.settings(ca.issue("node")),
+            "sasl.username=node",
+            f"sasl.password={PASSWORD}",
+            "connections.max.reauth.ms=1500",
+            "authorizer.class.name=standard",
+            "super.users=User:node;User:ANONYMOUS",
+            f"bootstrap.users.file={folder / 'users'}",
+        ],
+    )
     one, two, three = cluster.nodes.values()
 
     def formed():
@@ -236,15 +281,37 @@ def test_own_client(folder, ca):
     issuer = Issuer(folder, "signer", "ES256")
     settings = [f"sasl.enabled.mechanisms={SCRAM},PLAIN,OAUTHBEARER", *issuer.settings()]
     with secured(folder, ca, "cli", settings).start() as broker:
-        for mechanism, password, expected in ((SCRAM, PASSWORD, ""), ("PLAIN", PASSWORD, ""), ("OAUTHBEARER", "", ""),
-                                              (SCRAM, "x", "invalid credentials"), ("SCRAM-SHA-256", "x", "is not enabled")):
-            (folder / "client").write_text("\n".join([
-                f"bootstrap.servers=127.0.0.1:{broker.port}", "security.protocol=SASL_SSL", *ca.settings(),
-                f"sasl.mechanism={mechanism}", "sasl.username=ann", f"sasl.password={password}",
-                f"sasl.oauthbearer.token={issuer.token('ann')}"]), encoding="utf-8")
-            done = subprocess.run([BINARY, "topic", "list", "--command-config", folder / "client"], capture_output=True,
-                                  text=True, timeout=60, env=OWN_ENVIRONMENT)
-            assert bool(done.returncode) == bool(expected) and expected in done.stderr, f"millrace with {mechanism}: {expected or 'logs in'}: {done.stderr}"
+        for mechanism, password, expected in (
+            (SCRAM, PASSWORD, ""),
+            ("PLAIN", PASSWORD, ""),
+            ("OAUTHBEARER", "", ""),
+            (SCRAM, "x", "invalid credentials"),
+            ("SCRAM-SHA-256", "x", "is not enabled"),
+        ):
+            (folder / "client").write_text(
+                "\n".join(
+                    [
+                        f"bootstrap.servers=127.0.0.1:{broker.port}",
+                        "security.protocol=SASL_SSL",
+                        *ca.settings(),
+                        f"sasl.mechanism={mechanism}",
+                        "sasl.username=ann",
+                        f"sasl.password={password}",
+                        f"sasl.oauthbearer.token={issuer.token('ann')}",
+                    ]
+                ),
+                encoding="utf-8",
+            )
+            done = subprocess.run(
+                [BINARY, "topic", "list", "--command-config", folder / "client"],
+                capture_output=True,
+                text=True,
+                timeout=60,
+                env=OWN_ENVIRONMENT,
+            )
+            assert bool(done.returncode) == bool(expected) and expected in done.stderr, (
+                f"millrace with {mechanism}: {expected or 'logs in'}: {done.stderr}"
+            )
 
 
 @pytest.mark.speed
@@ -259,7 +326,9 @@ def test_cost_of_logins(folder, ca):
             with concurrent.futures.ThreadPoolExecutor(clients) as pool:
                 codes = list(pool.map(lambda m: attempt(broker, m, "ann", PASSWORD), [mechanism] * count))
             rate = count / (broker.cpu_seconds() - before)
-            assert not any(codes) and rate >= least, f"full TLS 1.3 handshake and {mechanism}, {clients} at a time: {rate:.0f} logins per CPU second"
+            assert not any(codes) and rate >= least, (
+                f"full TLS 1.3 handshake and {mechanism}, {clients} at a time: {rate:.0f} logins per CPU second"
+            )
 
         def refusal_seconds(connection):
             began = time.monotonic()
@@ -272,8 +341,6 @@ def test_cost_of_logins(folder, ca):
         refusal_seconds(broker.connect())  # derives the client's key
         with concurrent.futures.ThreadPoolExecutor(200) as pool:
             times = sorted(pool.map(refusal_seconds, [broker.connect() for _ in range(200)]))
-        assert 0.1 <= times[0] and times[-1] < 2, f"200 wrong passwords at once on one loop: refused after {times[0]:.3f} to {times[-1]:.3f} s"
-
-
-
-
+        assert 0.1 <= times[0] and times[-1] < 2, (
+            f"200 wrong passwords at once on one loop: refused after {times[0]:.3f} to {times[-1]:.3f} s"
+        )

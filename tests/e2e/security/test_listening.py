@@ -1,6 +1,5 @@
 """Where a broker listens, what it does when ports are taken, and how much of what arrives it holds in memory."""
 
-
 import contextlib
 import pathlib
 import re
@@ -60,6 +59,7 @@ def metric(broker, name):
 
 # --- addresses and ports ---
 
+
 def test_both_loopback_addresses(folder):
     with Broker(folder, "both") as broker:
         broker.settings[0] = f"listeners=PLAINTEXT://localhost:{broker.port}"
@@ -76,8 +76,6 @@ def test_both_loopback_addresses(folder):
                 s.sendall(b"GET /health HTTP/1.1\r\n\r\n")
                 assert s.recv(100).startswith(b"HTTP/1.1 200"), "so do metrics and health"
         assert broker.stop() == 0, "SIGTERM ends it"
-
-
 
 
 def test_without_ipv6(folder, own_network):
@@ -107,11 +105,13 @@ def test_taken_ports(folder):
             broker.admin_port = at[-1]
             assert broker.get("/health")[0] == 200, f"{broker.log_path.stem}: metrics are where it says"
             with broker.connect(5) as c:
-                assert value(c, BROKER, "1", "admin.listener") == f"localhost:{at[-1]}", f"{broker.log_path.stem}: so do its settings"
-        assert at[0] != at[1], f'a second broker of this machine takes another port for them: {at}'
+                assert value(c, BROKER, "1", "admin.listener") == f"localhost:{at[-1]}", (
+                    f"{broker.log_path.stem}: so do its settings"
+                )
+        assert at[0] != at[1], f"a second broker of this machine takes another port for them: {at}"
         assert f"is taken: metrics and health are at localhost:{at[1]}" in second.log(), "and says so"
         code, said = Broker(folder, "third", settings=[f"admin.listener=127.0.0.1:{at[0]}"]).run_to_end()
-        assert code == 4 and "admin.listener" in said, f'a port that was configured is not replaced: {(code, said)}'
+        assert code == 4 and "admin.listener" in said, f"a port that was configured is not replaced: {(code, said)}"
 
     with Broker(folder, "patient") as broker, socket.create_server(("127.0.0.1", 0)) as other:
         outgoing = socket.create_connection(other.getsockname(), source_address=("127.0.0.1", broker.port))
@@ -131,13 +131,16 @@ def test_dev_says_where(folder):
             told.append(line)
             if line.startswith("stop"):
                 break
-        assert any(f"http://127.0.0.1:{admin}/metrics" in line for line in told), f'millrace dev names the address that was set for metrics: {told}'
+        assert any(f"http://127.0.0.1:{admin}/metrics" in line for line in told), (
+            f"millrace dev names the address that was set for metrics: {told}"
+        )
     finally:
         dev.send_signal(signal.SIGTERM)
         assert dev.wait(30) == 0, "it ends"
 
 
 # --- memory ---
+
 
 def upload(correlation):
     """A produce request that is refused for its size once it is here."""
@@ -172,7 +175,7 @@ def test_many_uploads(folder):
         # A buffer grows by copying, to a power of two: for a moment one upload is there twice.
         most = LIMIT_MB + 5 * UPLOAD_MB
         grown = broker.memory_mb("VmHWM") - before
-        assert grown < most, f'{UPLOADS} uploads of {UPLOAD_MB} MB that do not end take up {grown:.0f} MB: more than {most}'
+        assert grown < most, f"{UPLOADS} uploads of {UPLOAD_MB} MB that do not end take up {grown:.0f} MB: more than {most}"
         held = metric(broker, "millrace_request_memory_bytes")
         assert held is not None and held >= LIMIT_MB * 7 / 8 * 2**20, "the metrics say how much"
         assert (metric(broker, "millrace_request_memory_stops_total") or 0) > 0, "and that connections were stopped"
@@ -186,11 +189,9 @@ def test_many_uploads(folder):
             t.join(60)
         assert codes == [(5, [10])] * UPLOADS, "then all of them arrive and are answered"
         assert eventually(lambda: metric(broker, "millrace_request_memory_bytes") == 0, 5), "nothing is held any more"
-        turns = dict(re.findall(r'^millrace_loop_longest_turn_seconds{loop="([^"]+)"} (\S+)$', broker.get("/metrics")[1], re.MULTILINE))
+        turns = dict(
+            re.findall(r'^millrace_loop_longest_turn_seconds{loop="([^"]+)"} (\S+)$', broker.get("/metrics")[1], re.MULTILINE)
+        )
         assert sorted(turns) == ["control", "loop-0", "loop-1"], "the longest turn of each loop is known"
-        assert all(0 < float(v) < 60 for v in turns.values()), f'and is a time: {turns}'
+        assert all(0 < float(v) < 60 for v in turns.values()), f"and is a time: {turns}"
         assert broker.stop() == 0, "SIGTERM ends it"
-
-
-
-

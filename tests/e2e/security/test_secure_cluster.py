@@ -1,7 +1,6 @@
 """Runs the commands of docs/secure-cluster.md word by word, and checks secure-init, user, acl, quota and the logins of the
 command line on the resulting cluster. The page has fixed ports, so the test runs in a network namespace of its own."""
 
-
 import contextlib
 import json
 import os
@@ -27,8 +26,15 @@ def read(path):
 
 def millrace(words, login=ADMIN, given=""):
     """(exit code, output)"""
-    done = subprocess.run([BINARY, *words.split()], input=given, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          timeout=120, env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": login, "PASSWORD": "two words"})
+    done = subprocess.run(
+        [BINARY, *words.split()],
+        input=given,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=120,
+        env={**OWN_ENVIRONMENT, "MILLRACE_COMMAND_CONFIG": login, "PASSWORD": "two words"},
+    )
     return done.returncode, done.stdout
 
 
@@ -39,7 +45,8 @@ def expect(words, code=0, pattern="", poll=False, **how):
     def as_expected():
         seen.append(millrace(words, **how))
         return seen[-1][0] == code and re.search(pattern, seen[-1][1], re.M)
-    assert eventually(as_expected, 20, 0.1) if poll else as_expected(), f'{words}: {code} {pattern}: {seen[-1]}'
+
+    assert eventually(as_expected, 20, 0.1) if poll else as_expected(), f"{words}: {code} {pattern}: {seen[-1]}"
 
 
 def rows(words, *fields):
@@ -68,13 +75,24 @@ def files(first_output):
         return {str(p): p.read_bytes() for p in pathlib.Path("far").glob("*/*")}
 
     password = re.search(r"not shown again\): (\w+)", first_output)[1]
-    assert subprocess.run(["grep", "-rlf-", "."], input=password, capture_output=True, text=True).stdout.count("\n") == 3, "only the clients' files have the password; no log and no data directory"
+    assert subprocess.run(["grep", "-rlf-", "."], input=password, capture_output=True, text=True).stdout.count("\n") == 3, (
+        "only the clients' files have the password; no log and no data directory"
+    )
     first = "secure-init far --node-dir /etc/millrace --node 7@a.example,192.0.2.1 --node [2001:db8::1]:9000"
     expect(first)
     before = contents()
     assert all(os.stat(p).st_mode & 0o777 == 0o600 for p in before), "files are private"
-    assert (openssl("verify", "-x509_strict", "-CAfile", "far/ca/ca.pem",
-                "-verify_hostname", "a.example", "-verify_ip", "192.0.2.1", "far/node-7/node.pem")), "the certificate passes strict checks"
+    assert openssl(
+        "verify",
+        "-x509_strict",
+        "-CAfile",
+        "far/ca/ca.pem",
+        "-verify_hostname",
+        "a.example",
+        "-verify_ip",
+        "192.0.2.1",
+        "far/node-7/node.pem",
+    ), "the certificate passes strict checks"
     expect(first, 0, "^Nothing to do")
     expect("secure-init far --node c.example --node 7@b.example", 2, "node 7 already exists")
     expect("secure-init far --node a.example:9093", 2, "node 7 already exists")
@@ -83,9 +101,13 @@ def files(first_output):
     assert contents() == before, "these runs changed nothing"
     os.chmod("far/node-7/node.pem", 0o640)
     expect("secure-init far --node c.example --node a.example,other.example")
-    assert sorted(p for p in before if before[p] != contents()[p]) == ["far/ca/cluster.properties", "far/node-7/node.pem"], "another name changes one certificate"
+    assert sorted(p for p in before if before[p] != contents()[p]) == ["far/ca/cluster.properties", "far/node-7/node.pem"], (
+        "another name changes one certificate"
+    )
     assert os.stat("far/node-7/node.pem").st_mode & 0o777 == 0o640, "which keeps its mode"
-    assert "=7@a.example:9093,8@[2001:db8::1]:9001\nlog.dirs=/var/lib/millrace\n" in read("far/node-9/millrace.properties"), "a later node gets the settings of the first run"
+    assert "=7@a.example:9093,8@[2001:db8::1]:9001\nlog.dirs=/var/lib/millrace\n" in read("far/node-9/millrace.properties"), (
+        "a later node gets the settings of the first run"
+    )
     os.remove("far/ca/cluster.properties")
     expect("secure-init far --node d.example", 2, "far/ca is not empty")
 
@@ -100,11 +122,26 @@ def nodes():
         return False
 
     for n, port in enumerate(PORTS, 1):
-        assert_becomes(lambda: ssl.get_server_certificate(("localhost", port)) in read(f"demo/node-{n}/node.pem"), True, f"node {n} has the renewed certificate")
-        assert_becomes(lambda: millrace(f"quota unset --user x request_percentage -b localhost:{port}"), (0, ""), f"node {n} forwards as admin")
-        expect(f"acl add --user shop --cluster --operation all -b localhost:{port}", 5, "CLUSTER_AUTHORIZATION_FAILED",
-               login="shop/millrace.properties", poll=True)
-    assert [admitted(k) for k in ("demo/node-2/node.pem", "far/node-7/node.pem", None)] == [True, False, False], "the port for nodes admits only this cluster's nodes"
+        assert_becomes(
+            lambda: ssl.get_server_certificate(("localhost", port)) in read(f"demo/node-{n}/node.pem"),
+            True,
+            f"node {n} has the renewed certificate",
+        )
+        assert_becomes(
+            lambda: millrace(f"quota unset --user x request_percentage -b localhost:{port}"),
+            (0, ""),
+            f"node {n} forwards as admin",
+        )
+        expect(
+            f"acl add --user shop --cluster --operation all -b localhost:{port}",
+            5,
+            "CLUSTER_AUTHORIZATION_FAILED",
+            login="shop/millrace.properties",
+            poll=True,
+        )
+    assert [admitted(k) for k in ("demo/node-2/node.pem", "far/node-7/node.pem", None)] == [True, False, False], (
+        "the port for nodes admits only this cluster's nodes"
+    )
     assert_becomes(lambda: millrace("partition list --under-replicated --json"), (0, "[]\n"), "all replicas are in sync")
 
 
@@ -120,8 +157,11 @@ def logins():
     expect(f"topic list -b 127.0.0.1:{PORTS[0]}", 1, "mismatch")
     with Broker(os.getcwd()).start() as plain:
         expect(f"topic list -b 127.0.0.1:{plain.port}", 3, "use TLS")
-    for load in ("both --topic shop-orders --requests 6 --records 500 --value-size 1000 --verify",
-                 "consume --topic shop-orders --from-beginning --until-end", "connections --count 2 --seconds 0"):
+    for load in (
+        "both --topic shop-orders --requests 6 --records 500 --value-size 1000 --verify",
+        "consume --topic shop-orders --from-beginning --until-end",
+        "connections --count 2 --seconds 0",
+    ):
         assert_becomes(lambda: millrace(f"perf {load}")[0], 0, f"perf {load}")
 
 

@@ -1,6 +1,4 @@
-"""After an accident a query has the right result, or fails and says why; and no record or user of SQL ends or starves the server.
-"""
-
+"""After an accident a query has the right result, or fails and says why; and no record or user of SQL ends or starves the server."""
 
 import contextlib
 import json
@@ -30,17 +28,11 @@ def sql(folder, broker):
         yield deployment
 
 
-
-
-
-
 def counting(sql, *settings, select=COUNT, more=""):
     server = sql.add(*QUICK, *settings)
     sql.source("STREAM", "e", "k STRING KEY, v BIGINT", 1, more)
     sql.derive("TABLE", "n", select, EXACTLY_ONCE if "GROUP BY k" in select and "WINDOW" not in select else None)
     return server
-
-
 
 
 def committed(sql, rows):
@@ -52,7 +44,7 @@ def fails(what, sql, server, text, query="n"):
 
 
 def internal(sql, ending):
-    topic, = (word for word in sql.cli("topic", "list").split() if word.endswith(ending))
+    (topic,) = (word for word in sql.cli("topic", "list").split() if word.endswith(ending))
     return topic
 
 
@@ -63,9 +55,16 @@ def offsets(sql, topic):
 def commit(broker, group, **fields):
     def accepted():
         with broker.connect() as connection:
-            answer = ask(connection, "OffsetCommit", 8, GroupId=group, GenerationIdOrMemberEpoch=-1,
-                         Topics=[dict(Name="e", Partitions=[dict(PartitionIndex=0, **fields)])])
+            answer = ask(
+                connection,
+                "OffsetCommit",
+                8,
+                GroupId=group,
+                GenerationIdOrMemberEpoch=-1,
+                Topics=[dict(Name="e", Partitions=[dict(PartitionIndex=0, **fields)])],
+            )
         return answer["Topics"][0]["Partitions"][0]["ErrorCode"] == 0
+
     assert eventually(accepted, PATIENCE)
 
 
@@ -100,7 +99,7 @@ def test_wrong_offsets(sql, broker):
     fails("also when the input has grown past it", sql, server, "e-0 ended before offset 20")
     assert sql.counts("n") == {"a": 11}, "and nothing is counted again"
     answer = server.sql.post("/query", {"ksql": "SELECT * FROM n;", "streamsProperties": {"ksql.query.pull.wait.ms": "0"}})
-    assert "e-0 ended before" in str(answer), f'a pull query names the reason: {answer}'
+    assert "e-0 ended before" in str(answer), f"a pull query names the reason: {answer}"
     sql.cli("group", "reset-offsets", group, "--topic", "e", "--to-offset", "13", "--execute")
     has_rows("the query continues at the offset that the operator chooses", server, [["a", 21]])
 
@@ -131,7 +130,9 @@ def test_short_changelog(sql, broker):
     committed(sql, {"a": 15})
     server.stop(60)
     with broker.connect() as connection:
-        later, = ask(connection, "OffsetFetch", 5, GroupId=group, Topics=[dict(Name="e", PartitionIndexes=[0])])["Topics"][0]["Partitions"]
+        (later,) = ask(connection, "OffsetFetch", 5, GroupId=group, Topics=[dict(Name="e", PartitionIndexes=[0])])["Topics"][0][
+            "Partitions"
+        ]
     broker.stop()
     shutil.rmtree(broker.directory)
     shutil.move(copy, broker.directory)
@@ -153,7 +154,12 @@ def test_earlier_changelog(sql):
     server.stop(60)
     sql.cli("topic", "alter", log, "--set", "retention.ms=90000000")
     server.start()
-    assert_becomes(lambda: "90000000" in sql.cli("topic", "describe", log), False, "the retention that an earlier release gave its changelog is removed", seconds=PATIENCE)
+    assert_becomes(
+        lambda: "90000000" in sql.cli("topic", "describe", log),
+        False,
+        "the retention that an earlier release gave its changelog is removed",
+        seconds=PATIENCE,
+    )
 
 
 def test_lost_history(sql, broker):
@@ -214,8 +220,12 @@ def test_replaced_changelog(sql):
 
 def test_old_events(sql):
     hour, start = 3_600_000, (int(time.time()) // 3600 - 30 * 24) * 3_600_000
-    server = counting(sql, "repartition.purge.interval.ms=100", more=", timestamp='v'",
-                      select="SELECT k, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 0 SECONDS) GROUP BY k")
+    server = counting(
+        sql,
+        "repartition.purge.interval.ms=100",
+        more=", timestamp='v'",
+        select="SELECT k, COUNT(*) AS c FROM e WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 0 SECONDS) GROUP BY k",
+    )
     changelog = internal(sql, "changelog")
 
     def commits():
@@ -238,7 +248,9 @@ def test_old_events(sql):
         sql.write("e", [f"a:{start + 3 * n * hour}"] * n)
         has_rows(f"window {n}", server, [["a", n]])
         eventually(lambda: commits() > before, PATIENCE)
-    assert_becomes(lambda: offsets(sql, changelog)[0] > 0, True, "the query deletes the records of expired windows", seconds=PATIENCE)
+    assert_becomes(
+        lambda: offsets(sql, changelog)[0] > 0, True, "the query deletes the records of expired windows", seconds=PATIENCE
+    )
     restore()
     has_rows("and is restored from the rest", server, [["a", 4]])
     server.stop(60)
@@ -261,7 +273,9 @@ def test_woken_server(sql, broker):
     sql.write("e", ["a:1"] * 10)
     committed(sql, {"a": 20})
     answers = []
-    askers = [threading.Thread(target=lambda: answers.append(owner.sql.table("SELECT c FROM n WHERE k = 'a';"))) for _ in range(8)]
+    askers = [
+        threading.Thread(target=lambda: answers.append(owner.sql.table("SELECT c FROM n WHERE k = 'a';"))) for _ in range(8)
+    ]
     for asker in askers:
         asker.start()
     time.sleep(0.3)  # the requests wait in the socket
@@ -280,10 +294,14 @@ def test_different_files(sql):
     servers = []
     for name, column in ("one", "v"), ("two", "v * 100 AS v"):
         file = pathlib.Path(sql.folder, name)
-        file.write_text(f"SET 'auto.offset.reset'='earliest'; {source} CREATE STREAM f WITH (kafka_topic='f') AS SELECT k, {column} FROM e;")
+        file.write_text(
+            f"SET 'auto.offset.reset'='earliest'; {source} CREATE STREAM f WITH (kafka_topic='f') AS SELECT k, {column} FROM e;"
+        )
         servers.append(sql.add(*QUICK, more=[f"ksql.queries.file={file}"]))
         eventually(lambda: "generation" in servers[0].log(), PATIENCE)
-    assert_becomes(lambda: "give all servers the same file" in servers[1].log(), True, "a headless server with another query is refused")
+    assert_becomes(
+        lambda: "give all servers the same file" in servers[1].log(), True, "a headless server with another query is refused"
+    )
     sql.write("e", [f"k{n}:1" for n in range(8)])
     assert_becomes(lambda: sorted(sql.read("f")), [f"k{n}:1" for n in range(8)], "results are not mixed", seconds=PATIENCE)
 
@@ -301,9 +319,15 @@ def test_large_result(sql):
 
 
 def test_budgets(sql):
-    server = sql.add(*QUICK, more=["ksql.query.transient.max.bytes.state=1000000", "ksql.max.concurrent.requests=3",
-                                   "ksql.query.transient.max.bytes.buffering.total=40000000",
-                                   "ksql.query.persistent.max.bytes.buffering.total=20000000"])
+    server = sql.add(
+        *QUICK,
+        more=[
+            "ksql.query.transient.max.bytes.state=1000000",
+            "ksql.max.concurrent.requests=3",
+            "ksql.query.transient.max.bytes.buffering.total=40000000",
+            "ksql.query.persistent.max.bytes.buffering.total=20000000",
+        ],
+    )
     sql.source("STREAM", "j", "k STRING KEY, s STRING", 1)
     sql.write("j", [f"{n}:" + "x" * 20_000 for n in range(12)])
 
@@ -333,7 +357,7 @@ def test_budgets(sql):
 
 
 def test_full_disk(sql):
-    server = sql.add(*QUICK, "metadata.max.age.ms=100", more=[f"ksql.state.free.bytes.min={2 ** 60}"])
+    server = sql.add(*QUICK, "metadata.max.age.ms=100", more=[f"ksql.state.free.bytes.min={2**60}"])
     sql.source("STREAM", "e", "k STRING KEY, v BIGINT", 1)
     sql.derive("TABLE", "n", COUNT, EXACTLY_ONCE)
     sql.write("e", ["a:1"])
@@ -358,7 +382,12 @@ def test_interrupted_drop(sql):
     sql.cli("produce", commands, given=json.dumps({**stored, "sequence": stored["sequence"] + 1}) + "\n")
     sql.cli("topic", "create", "one")
     server.start()
-    assert_becomes(lambda: sorted({"one", "two", "three"} & set(sql.cli("topic", "list").split())), ["one", "three"], "the next server deletes that topic, and no later one of the same name", seconds=PATIENCE)
+    assert_becomes(
+        lambda: sorted({"one", "two", "three"} & set(sql.cli("topic", "list").split())),
+        ["one", "three"],
+        "the next server deletes that topic, and no later one of the same name",
+        seconds=PATIENCE,
+    )
 
 
 def test_refused_drop(sql, broker):
@@ -390,8 +419,6 @@ def test_default_guarantee(sql):
     for name in sql.queries:
         eventually(lambda: offsets(sql, name), PATIENCE)
     transactional = sql.cli("transaction", "list")
-    assert [name for name, query in sql.queries.items() if query in transactional] == ["n"], "only the query that a replay would make wrong has transactions without being asked"
-
-
-
-
+    assert [name for name, query in sql.queries.items() if query in transactional] == ["n"], (
+        "only the query that a replay would make wrong has transactions without being asked"
+    )

@@ -1,6 +1,5 @@
 """`millrace sql` in scripts and on a terminal (docs/sql-cli.md), and the example of docs/sql-user-functions.md."""
 
-
 import json
 import os
 import pathlib
@@ -27,8 +26,6 @@ CREATE TABLE totals AS SELECT item, COUNT(*) AS n FROM orders GROUP BY item"""
 pytestmark = pytest.mark.roles("registry", "sql")
 
 
-
-
 @pytest.fixture
 def settings(in_folder):
     """The server loads the example's functions."""
@@ -45,7 +42,7 @@ def orders(node):
 
 def expect(node, words, code, pattern, given=""):
     found = millrace(node, "sql", *words, given=given)
-    assert found[0] == code and re.search(pattern, found[1], re.S), f'{words[1:]} {given!r}: {code} {pattern!r}: {found}'
+    assert found[0] == code and re.search(pattern, found[1], re.S), f"{words[1:]} {given!r}: {code} {pattern!r}: {found}"
 
 
 def test_scripts(node):
@@ -56,16 +53,24 @@ def test_scripts(node):
     run("", "Stream created.*CTAS_TOTALS", more=["-f", "setup.sql", "-d", "topic=shop"])
     run("SELECT * FROM orders", re.escape('| 12345678901234567890.50 | {a=[x;\\x0a",], null]}') + ".*Query terminated")
     run("SELECT price FROM orders", '^{"PRICE":12345678901234567890.50}\n$', more=["-o", "JSON", "--query-row-limit", 1])
-    run("SET 'auto.offset.reset'='earliest'; SET 'cache.max.bytes.buffering'='0'; OUTPUT JSON\n"
-        "SELECT item, COUNT(*) n FROM orders GROUP BY item HAVING n < 2 EMIT CHANGES LIMIT 2", '"N":1}\n.*"N":null,"@tombstone":true}\n$')
+    run(
+        "SET 'auto.offset.reset'='earliest'; SET 'cache.max.bytes.buffering'='0'; OUTPUT JSON\n"
+        "SELECT item, COUNT(*) n FROM orders GROUP BY item HAVING n < 2 EMIT CHANGES LIMIT 2",
+        '"N":1}\n.*"N":null,"@tombstone":true}\n$',
+    )
     run("SET CLI COLUMN-WIDTH 6; SET CLI WRAP OFF\nSELECT price FROM orders", r"\| 123\.\.\. \|\n\| 1\.00   \|")
     run("PRINT shop FROM BEGINNING LIMIT 1", "tea.*Topic printing ceased")
     run("PRINT shop", "^Topic printing ceased", more=["--query-timeout", 1500])
     run("DEFINE v='w'; SET 'ksql.variable.substitution.enable'='false'; SELECT '${v}' FROM orders LIMIT 1", r"\| \$\{v\} ")
-    run("SET 'ksql.streams.auto.offset.reset'='latest'; SET 'auto.offset.reset'='earliest'; SHOW PROPERTIES", r"reset +\| KSQL +\| earliest")
+    run(
+        "SET 'ksql.streams.auto.offset.reset'='latest'; SET 'auto.offset.reset'='earliest'; SHOW PROPERTIES",
+        r"reset +\| KSQL +\| earliest",
+    )
     run("DESCRIBE FUNCTION concat", r"TEXT\.\.\.\)")
-    run("SHOW TOPICS; SHOW STREAMS; SHOW TABLES; SHOW QUERIES; SHOW TYPES; DEFINE v='w'; SHOW VARIABLES; ASSERT TOPIC shop",
-        r"shop +\| 1 +\| 1 .*ORDERS +\| shop +\| JSON.*TOTALS.*PERSISTENT.*POINT +\| STRUCT<.*v +\| w .*Topic shop exists")
+    run(
+        "SHOW TOPICS; SHOW STREAMS; SHOW TABLES; SHOW QUERIES; SHOW TYPES; DEFINE v='w'; SHOW VARIABLES; ASSERT TOPIC shop",
+        r"shop +\| 1 +\| 1 .*ORDERS +\| shop +\| JSON.*TOTALS.*PERSISTENT.*POINT +\| STRUCT<.*v +\| w .*Topic shop exists",
+    )
     run("DESCRIBE totals EXTENDED; EXPLAIN CTAS_TOTALS_0", r"ITEM +\| STRING \(primary key\).*Queries that write.*Execution plan")
     run("REQUEST PIPELINING ON\nREQUEST PIPELINING\nHELP\nEXIT\nnonsense;", "is ON.*RUN SCRIPT")
     listed = millrace(node, "sql", node.sql.url, "-o", "json", "-e", "SET 'auto.offset.reset'='latest'; SHOW TABLES")[1]
@@ -73,7 +78,7 @@ def test_scripts(node):
 
     run("SPOOL 'a b.txt'\nSHOW TYPES;\nSPOOL OFF\nSHOW TABLES;", "TOTALS")
     spooled = pathlib.Path("a b.txt").read_text()
-    assert re.fullmatch("sql> SHOW TYPES;.*POINT.*SPOOL OFF\n", spooled, re.S), f'SPOOL copies input and output: {spooled}'
+    assert re.fullmatch("sql> SHOW TYPES;.*POINT.*SPOOL OFF\n", spooled, re.S), f"SPOOL copies input and output: {spooled}"
 
     pathlib.Path("wrong.sql").write_text("\nSELECT item,\n  cost FROM orders;\nSHOW TYPES;")
     pathlib.Path("loop.sql").write_text("RUN SCRIPT loop.sql")
@@ -91,7 +96,9 @@ def test_terminal(node, orders):
         shown = shell.enter("REPEAT('茶', 40) + CHR(27) + CHR(155) wide FROM orders LIMIT 1;")
         table = re.findall(r"^[|+].*[|+]", shown, re.M)
         widths = {len(line) + line.count("茶") for line in table}
-        assert len(widths) == 1 and max(widths) <= COLUMNS and "".join(table).count("茶") == 40, f'a table is aligned and fits: {shown}'
+        assert len(widths) == 1 and max(widths) <= COLUMNS and "".join(table).count("茶") == 40, (
+            f"a table is aligned and fits: {shown}"
+        )
         assert "\\x1b?" in shown, "control characters of a record are replaced"
         assert "WIDE" in shell.enter("\x1b[A"), "Up repeats all lines of a statement"
 
@@ -124,12 +131,34 @@ def test_user_functions(node, orders):
     tests = ["test", EXAMPLES / "sql_functions.sql"]
     expect(node, [*tests, "--extension-dir", "ext"], 0, "3 passed")
     expect(node, tests, 1, "REPEAT")
-    expect(node, [node.sql.url], 0, r"AGGREGATE.*WEIGHTED_AVG\(value DOUBLE, weight DOUBLE\) \| DOUBLE", "DESCRIBE FUNCTION weighted_avg")
-    expect(node, [node.sql.url, "-o", "json"], 0, '{"A":null,"B":null,"C":"teatea"}',
-           "SELECT REPEAT(item, -1) a, REPEAT(item, 2000000000) b, REPEAT(item, 2) c FROM orders LIMIT 1")
+    expect(
+        node,
+        [node.sql.url],
+        0,
+        r"AGGREGATE.*WEIGHTED_AVG\(value DOUBLE, weight DOUBLE\) \| DOUBLE",
+        "DESCRIBE FUNCTION weighted_avg",
+    )
+    expect(
+        node,
+        [node.sql.url, "-o", "json"],
+        0,
+        '{"A":null,"B":null,"C":"teatea"}',
+        "SELECT REPEAT(item, -1) a, REPEAT(item, 2000000000) b, REPEAT(item, 2) c FROM orders LIMIT 1",
+    )
     pathlib.Path("ext/empty.so").touch()
-    expect(node, ["--set", "ksql.extension.dir=ext", "--set", f"listeners=http://127.0.0.1:{free_ports(1)[0]}",
-                  "--set", "ksql.streams.state.dir=state"], 2, "user functions in ext/empty.so")
+    expect(
+        node,
+        [
+            "--set",
+            "ksql.extension.dir=ext",
+            "--set",
+            f"listeners=http://127.0.0.1:{free_ports(1)[0]}",
+            "--set",
+            "ksql.streams.state.dir=state",
+        ],
+        2,
+        "user functions in ext/empty.so",
+    )
 
 
 def test_cut_results(node, orders):
@@ -137,17 +166,19 @@ def test_cut_results(node, orders):
     eventually(lambda: node.sql.rows("SELECT n FROM many LIMIT 1;"), 60)
 
     def shell(*words):
-        return subprocess.Popen([BINARY, "sql", node.sql.url, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=OWN_ENVIRONMENT)
+        return subprocess.Popen(
+            [BINARY, "sql", node.sql.url, *words], stdout=subprocess.PIPE, stderr=subprocess.PIPE, env=OWN_ENVIRONMENT
+        )
 
     with shell("--query-timeout", "500", "-e", "SELECT RPAD('', 100000, RPAD('', 1000, 'x')) FROM many") as pull:
         pull.stdout.readline()
         time.sleep(0.6)  # the full pipe holds the query up
-        assert b"--query-timeout" in pull.communicate(timeout=60)[1] and pull.returncode, "the timeout of a pull query is an error"
+        assert b"--query-timeout" in pull.communicate(timeout=60)[1] and pull.returncode, (
+            "the timeout of a pull query is an error"
+        )
     with shell("-e", "PRINT shop FROM BEGINNING") as printing:
         printing.stdout.readline()
         node.stop()
-        assert b"Error: " in printing.communicate(timeout=60)[1] and printing.returncode, "so is the end of the server during PRINT"
-
-
-
-
+        assert b"Error: " in printing.communicate(timeout=60)[1] and printing.returncode, (
+            "so is the end of the server during PRINT"
+        )

@@ -1,6 +1,5 @@
 """SQL servers are added, killed and stopped while counts and a windowed join run; the results must equal a batch computation."""
 
-
 import array
 import collections
 import concurrent.futures
@@ -25,12 +24,6 @@ def brokers(request, folder):
         yield nodes
 
 
-
-
-
-
-
-
 class Shop:
     """Orders, payments for some of them, three exactly-once queries, and what those must compute. Order n is at millisecond n."""
 
@@ -43,8 +36,13 @@ class Shop:
         sql.derive("TABLE", "by_key", "SELECT k, COUNT(*) AS c FROM orders GROUP BY k", EXACTLY_ONCE)
         sql.derive("TABLE", "by_region", "SELECT region, COUNT(*) AS c FROM orders GROUP BY region", EXACTLY_ONCE)
         # With this grace period, a backlog loses pairs unless the inputs are merged by timestamp.
-        sql.derive("STREAM", "paid", f"SELECT o.k, o.n AS a, p.n AS b FROM orders o JOIN payments p WITHIN {chunk} MILLISECONDS "
-                   f"GRACE PERIOD {2 * chunk} MILLISECONDS ON o.k = p.k", EXACTLY_ONCE)
+        sql.derive(
+            "STREAM",
+            "paid",
+            f"SELECT o.k, o.n AS a, p.n AS b FROM orders o JOIN payments p WITHIN {chunk} MILLISECONDS "
+            f"GRACE PERIOD {2 * chunk} MILLISECONDS ON o.k = p.k",
+            EXACTLY_ONCE,
+        )
 
     def feed(self):
         numbers = range(len(self.orders), len(self.orders) + self.chunk)
@@ -63,21 +61,34 @@ class Shop:
             def differences():
                 found = read()
                 return [] if found == expected else sorted(found.items() ^ expected.items())[:6]
+
             assert_becomes(differences, [], f"{when}: {what}, {len(expected)} rows", seconds=PATIENCE)
 
-        pairs = {f"k{key}:{n},{p}": 1 for n, key in enumerate(self.orders) for p in self.payments.get(key, ())
-                 if abs(n - p) <= self.chunk}
+        pairs = {
+            f"k{key}:{n},{p}": 1
+            for n, key in enumerate(self.orders)
+            for p in self.payments.get(key, ())
+            if abs(n - p) <= self.chunk
+        }
         compare("the join", lambda: collections.Counter(self.sql.read("paid")), pairs)
         compare("the count by key", lambda: self.sql.counts("by_key"), self.by_key())
-        compare("the repartitioned count", lambda: self.sql.counts("by_region"),
-                {f"r{r}": len(range(r, len(self.orders), 101)) for r in range(101)})
+        compare(
+            "the repartitioned count",
+            lambda: self.sql.counts("by_region"),
+            {f"r{r}": len(range(r, len(self.orders), 101)) for r in range(101)},
+        )
         compare("a pull query", lambda: dict(server.sql.table("SELECT * FROM by_key;") or []), self.by_key())
 
 
 @pytest.mark.parametrize("brokers", [3], indirect=True)
 def test_scaling(folder, brokers):
     def verify_at_least_once():
-        assert_becomes(lambda: collections.Counter(shop.by_key()) - collections.Counter(sql.counts("at_least")), {}, "at-least-once has lost nothing", seconds=PATIENCE)
+        assert_becomes(
+            lambda: collections.Counter(shop.by_key()) - collections.Counter(sql.counts("at_least")),
+            {},
+            "at-least-once has lost nothing",
+            seconds=PATIENCE,
+        )
 
     with Deployment(folder, brokers, "scaling", len(brokers)) as sql:
         settings = [*QUICK, "num.standby.replicas=1"]
@@ -90,8 +101,15 @@ def test_scaling(folder, brokers):
         b, c = sql.add(*settings), sql.add(*settings, "num.stream.threads=2")
         shop.feed()
         for query, share in ("by_key", 1), ("by_region", 2), ("paid", 1), ("at_least", 1):
-            assert_becomes(lambda: sql.shares([a, b, c], query), [share] * 3, f"tasks of {query} move to new servers", seconds=PATIENCE)
-        assert_becomes(lambda: [task["lag"] for s in (a, b, c) for task in sql.tasks(s, "by_key", "standby")], [0] * 3, "each task has a standby that is up to date", seconds=PATIENCE)
+            assert_becomes(
+                lambda: sql.shares([a, b, c], query), [share] * 3, f"tasks of {query} move to new servers", seconds=PATIENCE
+            )
+        assert_becomes(
+            lambda: [task["lag"] for s in (a, b, c) for task in sql.tasks(s, "by_key", "standby")],
+            [0] * 3,
+            "each task has a standby that is up to date",
+            seconds=PATIENCE,
+        )
         shop.verify("three servers", c)
         verify_at_least_once()
 
@@ -114,8 +132,13 @@ def test_scaling(folder, brokers):
 
 def test_the_life_of_one_server(folder, brokers):
     with Deployment(folder, brokers, "alone") as sql:
-        server = sql.add("group.instance.id=one", "session.timeout.ms=600000", "commit.interval.ms=50",
-                         "metadata.max.age.ms=200", "repartition.purge.interval.ms=100")
+        server = sql.add(
+            "group.instance.id=one",
+            "session.timeout.ms=600000",
+            "commit.interval.ms=50",
+            "metadata.max.age.ms=200",
+            "repartition.purge.interval.ms=100",
+        )
 
         def expect(what, probe, expected):
             assert_becomes(probe, expected, what, seconds=PATIENCE)
@@ -137,8 +160,9 @@ def test_the_life_of_one_server(folder, brokers):
         topics = internal_topics()
         expect("the repartition topic is purged", lambda: [sql.read(t) for t in topics if t.endswith("repartition")], [[]])
 
-        rows = server.sql.rows("SELECT page, COUNT(*) FROM clicks GROUP BY page EMIT CHANGES LIMIT 3;",
-                               {"cache.max.bytes.buffering": "0"})
+        rows = server.sql.rows(
+            "SELECT page, COUNT(*) FROM clicks GROUP BY page EMIT CHANGES LIMIT 3;", {"cache.max.bytes.buffering": "0"}
+        )
         assert rows == [["home", 1], ["home", 2], ["cart", 1]], "a push query repartitions"
         assert (internal_topics(), "transient" in sql.cli("group", "list")) == (topics, False), "without topics or a group"
         expect("and leaves no files", lambda: [name for name in os.listdir(server.state) if "transient" in name], [])
@@ -170,8 +194,11 @@ def test_the_life_of_one_server(folder, brokers):
 
         sql.cli("topic", "add-partitions", "clicks", "-p", "2")
         expect("a new partition gets a task", lambda: len(sql.tasks(server, "recent")), 2)
-        expect("a query with state refuses it",
-               lambda: any("create it again" in e["errorMessage"] for e in sql.explain(server, "pages")["queryErrors"]), True)
+        expect(
+            "a query with state refuses it",
+            lambda: any("create it again" in e["errorMessage"] for e in sql.explain(server, "pages")["queryErrors"]),
+            True,
+        )
 
         sql.cli("topic", "delete", "recent")
         expect("a missing sink is an error", lambda: sql.explain(server, "recent")["state"], "ERROR")
@@ -181,8 +208,11 @@ def test_the_life_of_one_server(folder, brokers):
         expect("and runs", lambda: sql.explain(server, "recent")["state"], "RUNNING")
 
         server.sql.run(f"TERMINATE {sql.queries['pages']};")
-        expect("a terminated query leaves no topics, group or files", lambda: sql.queries["pages"] in
-               sql.cli("topic", "list") + sql.cli("group", "list") + str(os.listdir(server.state)), False)
+        expect(
+            "a terminated query leaves no topics, group or files",
+            lambda: sql.queries["pages"] in sql.cli("topic", "list") + sql.cli("group", "list") + str(os.listdir(server.state)),
+            False,
+        )
 
 
 def test_broken_topics(folder, brokers):
@@ -197,8 +227,10 @@ def test_broken_topics(folder, brokers):
         sql.derive("TABLE", "totals", "SELECT k, COUNT(*) AS c FROM votes GROUP BY k")
         sql.write("votes", ["a:1"])
         expect_error("a sink refuses the results", "totals", "cannot be written")
-        changelog, = (word for word in sql.cli("topic", "list").split() if word.endswith("changelog"))
-        assert sql.cli("consume", changelog, "--from", "beginning", "--exit-at-end", "-f", "%o") == "", "the state does not get ahead of them"
+        (changelog,) = (word for word in sql.cli("topic", "list").split() if word.endswith("changelog"))
+        assert sql.cli("consume", changelog, "--from", "beginning", "--exit-at-end", "-f", "%o") == "", (
+            "the state does not get ahead of them"
+        )
         sql.cli("topic", "delete", "totals")
         sql.cli("topic", "create", "totals")
         assert_becomes(lambda: sql.counts("totals"), {"a": 1}, "so failed attempts do not count", seconds=PATIENCE)
@@ -220,7 +252,9 @@ def test_broken_topics(folder, brokers):
         server.process.send_signal(signal.SIGSTOP)
         replace_input(lines[:4])
         server.process.send_signal(signal.SIGCONT)
-        assert_becomes(lambda: sql.read("copy"), lines[:4], "an input that was created again is read from its beginning", seconds=PATIENCE)
+        assert_becomes(
+            lambda: sql.read("copy"), lines[:4], "an input that was created again is read from its beginning", seconds=PATIENCE
+        )
         server.stop(60)
         replace_input(lines[4:])
         server.start()
@@ -244,20 +278,38 @@ def test_lost_offsets(folder, brokers):
         sql.cli("group", "delete", *groups.values())
         server.start()
         for query, group in groups.items():
-            for topic in ["votes", *(t for t in sql.cli("topic", "list").split() if t.startswith(group) and t.endswith("repartition"))]:
+            for topic in [
+                "votes",
+                *(t for t in sql.cli("topic", "list").split() if t.startswith(group) and t.endswith("repartition")),
+            ]:
                 way_out = f"group reset-offsets {group} --topic {topic}"
-                assert_becomes(lambda: way_out in str(sql.explain(server, query)["queryErrors"]), True, f"{query} does not run without offsets", seconds=PATIENCE)
+                assert_becomes(
+                    lambda: way_out in str(sql.explain(server, query)["queryErrors"]),
+                    True,
+                    f"{query} does not run without offsets",
+                    seconds=PATIENCE,
+                )
                 sql.cli(*way_out.split(), "--to-latest", "--execute")
         vote("after a reset nothing is counted twice", 2)
 
 
 def test_replay(folder, brokers):
     with Deployment(folder, brokers, "replay") as sql:
-        server = sql.add("group.instance.id=one", "session.timeout.ms=600000", "commit.interval.ms=600000",
-                         "transaction.timeout.ms=700000", "metadata.max.age.ms=600000", "cache.max.bytes.buffering=0")
+        server = sql.add(
+            "group.instance.id=one",
+            "session.timeout.ms=600000",
+            "commit.interval.ms=600000",
+            "transaction.timeout.ms=700000",
+            "metadata.max.age.ms=600000",
+            "cache.max.bytes.buffering=0",
+        )
         sql.source("STREAM", "votes", "k STRING KEY, ts BIGINT", 1, ", timestamp='ts'")
         sql.derive("TABLE", "totals", "SELECT k, COUNT(*) AS c FROM votes GROUP BY k", EXACTLY_ONCE)
-        sql.derive("TABLE", "minutes", "SELECT k, COUNT(*) AS c FROM votes WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS) GROUP BY k")
+        sql.derive(
+            "TABLE",
+            "minutes",
+            "SELECT k, COUNT(*) AS c FROM votes WINDOW TUMBLING (SIZE 1 MINUTE, GRACE PERIOD 0 SECONDS) GROUP BY k",
+        )
         start_ms = (int(time.time()) // 60 - 10) * 60_000
 
         def written(topic, what="%s"):
@@ -268,22 +320,38 @@ def test_replay(folder, brokers):
             sql.write("votes", [f"a:{start_ms + 1000 * s}" for s in seconds])
 
         vote(0)  # a task commits its start offsets, and then its first records
-        assert_becomes(lambda: [sql.explain(server, query)["counters"]["commits"] for query in sql.queries], [2, 2], "the first results do not wait for the commit interval", seconds=PATIENCE)
+        assert_becomes(
+            lambda: [sql.explain(server, query)["counters"]["commits"] for query in sql.queries],
+            [2, 2],
+            "the first results do not wait for the commit interval",
+            seconds=PATIENCE,
+        )
         changelogs = [topic for topic in sql.cli("topic", "list").split() if topic.endswith("changelog")]
         vote(1, 2, 60)
-        assert_becomes(lambda: [len(written(topic, "%o")) for topic in changelogs], [4, 4], "the next ones are written", seconds=PATIENCE)
+        assert_becomes(
+            lambda: [len(written(topic, "%o")) for topic in changelogs], [4, 4], "the next ones are written", seconds=PATIENCE
+        )
         assert (written("totals"), sql.counts("totals")) == (list("1234"), {"a": 1}), "but not committed"
         server.kill()
         server.start()
-        assert_becomes(lambda: sql.read("totals"), ["a:1", "a:2", "a:3", "a:4"], "exactly-once counts them once", seconds=PATIENCE)
-        assert_becomes(lambda: written("minutes"), ["1", "2", "3", "1", "2"], "at-least-once counts them again, and keeps the result of a window that has expired", seconds=PATIENCE)
+        assert_becomes(
+            lambda: sql.read("totals"), ["a:1", "a:2", "a:3", "a:4"], "exactly-once counts them once", seconds=PATIENCE
+        )
+        assert_becomes(
+            lambda: written("minutes"),
+            ["1", "2", "3", "1", "2"],
+            "at-least-once counts them again, and keeps the result of a window that has expired",
+            seconds=PATIENCE,
+        )
 
 
 @pytest.mark.long_platform
 @pytest.mark.parametrize("brokers", [3], indirect=True)
 def test_stuck_sink(folder, brokers):
     with Deployment(folder, brokers, "stuck", 3) as sql:
-        server = sql.add("commit.interval.ms=600000", "cache.max.bytes.buffering=0", "num.stream.threads=6", "session.timeout.ms=600000")
+        server = sql.add(
+            "commit.interval.ms=600000", "cache.max.bytes.buffering=0", "num.stream.threads=6", "session.timeout.ms=600000"
+        )
         sql.source("STREAM", "notes", "k STRING KEY, text STRING", 1)
         sql.derive("TABLE", "last", "SELECT k, RPAD(LATEST_BY_OFFSET(text), 10000, 'x') AS text FROM notes GROUP BY k")
         sql.write("notes", ["a:a"])
@@ -291,7 +359,12 @@ def test_stuck_sink(folder, brokers):
         sql.cli("config", "set", "--topic", "last", "min.insync.replicas=3")
         brokers[1].stop()
         sql.write("notes", ["a:a"] * 1000)
-        assert_becomes(lambda: server.sql.table("SELECT k FROM last;"), None, "while its sink takes no records, a pull query fails and does not hang", seconds=PATIENCE)
+        assert_becomes(
+            lambda: server.sql.table("SELECT k FROM last;"),
+            None,
+            "while its sink takes no records, a pull query fails and does not hang",
+            seconds=PATIENCE,
+        )
         brokers[0].process.send_signal(signal.SIGSTOP)
         assert server.stop(15) == 0, "many threads stop as fast as one"
 
@@ -304,7 +377,9 @@ def test_awaited_table(folder, brokers):
         keys = [f"[{n}]" for n in range(600)]
         sql.source("TABLE", "ages", "k ARRAY<INT> PRIMARY KEY, age INT", 6, ", key_format='JSON'")
         sql.source("STREAM", "calls", "k ARRAY<INT> KEY, text STRING", 6, ", key_format='JSON'")
-        sql.derive("STREAM", "joined", "SELECT calls.k, age, LEN(text) FROM calls LEFT JOIN ages ON calls.k = ages.k", EXACTLY_ONCE)
+        sql.derive(
+            "STREAM", "joined", "SELECT calls.k, age, LEN(text) FROM calls LEFT JOIN ages ON calls.k = ages.k", EXACTLY_ONCE
+        )
         a.sql.run("PAUSE ALL;")
         a.stop(60)
         sql.write("ages", (f"{key}:7" for key in keys))
@@ -317,7 +392,12 @@ def test_awaited_table(folder, brokers):
         eventually(lambda: sql.explain(b, "joined")["counters"]["consumed"], PATIENCE)
         b.kill()
         b.start()
-        assert_becomes(lambda: collections.Counter(line.split(":")[1] for line in sql.read("joined")), {"7,10000": len(keys)}, "the join waits for the rows of killed servers, and then continues", seconds=PATIENCE)
+        assert_becomes(
+            lambda: collections.Counter(line.split(":")[1] for line in sql.read("joined")),
+            {"7,10000": len(keys)},
+            "the join waits for the rows of killed servers, and then continues",
+            seconds=PATIENCE,
+        )
 
 
 @pytest.mark.speed
@@ -329,7 +409,9 @@ def test_health(folder, brokers):
         brokers[0].process.send_signal(signal.SIGSTOP)
         os.waitpid(brokers[0].process.pid, os.WUNTRACED)
         began = time.monotonic()
-        assert list(pool.map(lambda _: server.sql.get("/healthcheck")[0], range(20))) == [503] * 20, "while the broker hangs, health checks do not use up the requests"
+        assert list(pool.map(lambda _: server.sql.get("/healthcheck")[0], range(20))) == [503] * 20, (
+            "while the broker hangs, health checks do not use up the requests"
+        )
         took = time.monotonic() - began
         assert took < 5, f"and are answered after {took:.1f} s"
         brokers[0].process.send_signal(signal.SIGCONT)
@@ -351,7 +433,9 @@ def test_expiry_of_offsets(folder):
         assert_becomes(lambda: "witness" in sql.cli("group", "list"), False, "younger offsets expire", seconds=PATIENCE)
         server.stop(60)
         server.start().sql.run("RESUME ALL; INSERT INTO votes VALUES ('a', 1);")
-        assert_becomes(lambda: [sql.counts(q) for q in sql.queries], [{"a": 2}] * 2, "idle and paused queries keep theirs", seconds=PATIENCE)
+        assert_becomes(
+            lambda: [sql.counts(q) for q in sql.queries], [{"a": 2}] * 2, "idle and paused queries keep theirs", seconds=PATIENCE
+        )
 
 
 @pytest.mark.soak
@@ -438,8 +522,6 @@ def test_limits(folder, brokers):
         assert server.stop(20) == 0, "the server stops although the broker hangs"
 
 
-
-
 @pytest.mark.kafka
 @pytest.mark.clients("java-tools")
 def test_with_apache_kafka(folder):
@@ -450,7 +532,3 @@ def test_with_apache_kafka(folder):
         broker.spawn().wait()
         test_scaling(folder, [broker])
         test_the_life_of_one_server(folder, [broker])
-
-
-
-

@@ -1,6 +1,5 @@
 """RocksDB meets a full disk at each of the files that it writes: the query fails, the server runs on, and the query recovers."""
 
-
 import os
 import pathlib
 import shutil
@@ -30,7 +29,9 @@ def test_a_query_outlives_a_full_disk(folder, loop_devices):
 
         def outcome():
             errors.update(e["errorMessage"] for e in sql.explain(server, "n")["queryErrors"])
-            return sql.explain(server, "n")["state"] == "ERROR" and "failed" or list(pathlib.Path(disk).rglob("*.sst")) and "saved"
+            return (
+                sql.explain(server, "n")["state"] == "ERROR" and "failed" or list(pathlib.Path(disk).rglob("*.sst")) and "saved"
+            )
 
         # One more page each time, until the first checkpoint fits.
         for pages in range(1, 40):
@@ -42,7 +43,9 @@ def test_a_query_outlives_a_full_disk(folder, loop_devices):
             if eventually(outcome, PATIENCE) != "failed":
                 break
         files = {error.split(": ")[-2].rpartition("/")[2].rstrip("0123456789") for error in errors if "No space left" in error}
-        assert len(files) >= 3 and outcome() == "saved", f'RocksDB has failed at several files, and then saved the state: {errors}'
+        assert len(files) >= 3 and outcome() == "saved", (
+            f"RocksDB has failed at several files, and then saved the state: {errors}"
+        )
         used = os.statvfs(disk)
         resize(disk, used.f_blocks - used.f_bfree)
         sql.write("e", ["a:1"])
@@ -50,5 +53,3 @@ def test_a_query_outlives_a_full_disk(folder, loop_devices):
         resize(disk, 1000)
         sql.write("e", ["a:1"])
         has_rows("with room the query recovers by itself", server, [["a", 3]])
-
-

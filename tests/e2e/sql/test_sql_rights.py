@@ -2,7 +2,6 @@
 docs/sql-server.md. A kind of statement that has no case here is a failure.
 """
 
-
 import contextlib
 import pathlib
 import re
@@ -18,8 +17,14 @@ PAGE = ROOT / "docs/sql-server.md"
 TABLE = re.compile(r"(?<=sql_rights.py -->\n\n)(\|.*\n)*")
 REFUSED = 40301
 # Their operations on all topics of the statements. The administrator owns every stream and type.
-USERS = {"no ACL": "", "Describe": "describe", "Read": "read", "Write": "write", "Read, Write, Create": "read write create",
-         "and Delete": "read write create delete"}
+USERS = {
+    "no ACL": "",
+    "Describe": "describe",
+    "Read": "read",
+    "Write": "write",
+    "Read, Write, Create": "read write create",
+    "and Delete": "read write create delete",
+}
 
 SOURCE = "CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='t-s', VALUE_FORMAT='JSON', PARTITIONS=1);"
 QUERY = "INSERT INTO s WITH (QUERY_ID='q') SELECT * FROM input;"
@@ -28,8 +33,11 @@ CASES = {
     "query": [("SELECT", "SELECT * FROM input;", "")],
     "print": [("PRINT", "PRINT 't-input' FROM BEGINNING LIMIT 1;", "")],
     "insert_values": [("INSERT VALUES", "INSERT INTO s VALUES (1);", SOURCE)],
-    "create_source": [("CREATE on an existing topic", SOURCE.replace("t-s", "t-input"), ""), ("CREATE on a new topic", SOURCE, ""),
-                      ("CREATE OR REPLACE", SOURCE.replace("CREATE", "CREATE OR REPLACE").replace("INT", "INT, m INT"), SOURCE)],
+    "create_source": [
+        ("CREATE on an existing topic", SOURCE.replace("t-s", "t-input"), ""),
+        ("CREATE on a new topic", SOURCE, ""),
+        ("CREATE OR REPLACE", SOURCE.replace("CREATE", "CREATE OR REPLACE").replace("INT", "INT, m INT"), SOURCE),
+    ],
     "create_as": [("CREATE AS SELECT", "CREATE STREAM s WITH (KAFKA_TOPIC='t-s') AS SELECT * FROM input;", "")],
     "insert_select": [("INSERT SELECT", QUERY, SOURCE)],
     "alter_source": [("ALTER", "ALTER STREAM s ADD COLUMN m INT;", SOURCE)],
@@ -42,17 +50,35 @@ CASES = {
 }
 # These store nothing, whoever sends them.
 OTHERS = {
-    "explain": "EXPLAIN " + QUERY, "show_streams": "SHOW STREAMS;", "show_tables": "SHOW TABLES;", "show_topics": "SHOW TOPICS;",
-    "show_queries": "SHOW QUERIES;", "show_types": "SHOW TYPES;", "show_functions": "SHOW FUNCTIONS;",
-    "show_properties": "SHOW PROPERTIES;", "show_variables": "SHOW VARIABLES;", "describe_source": "DESCRIBE input;",
-    "describe_streams": "DESCRIBE STREAMS;", "describe_tables": "DESCRIBE TABLES;", "describe_function": "DESCRIBE FUNCTION abs;",
-    "create_connector": "CREATE SOURCE CONNECTOR c WITH ('connector.class'='x');", "drop_connector": "DROP CONNECTOR c;",
-    "show_connectors": "SHOW CONNECTORS;", "show_connector_plugins": "SHOW CONNECTOR PLUGINS;",
-    "describe_connector": "DESCRIBE CONNECTOR c;", "set": "SET 'auto.offset.reset'='latest';", "unset": "UNSET 'auto.offset.reset';",
-    "alter_system": "ALTER SYSTEM 'auto.offset.reset'='latest';", "define": "DEFINE v = '1';", "undefine": "UNDEFINE v;",
-    "run_script": "RUN SCRIPT 'none.sql';", "assert_topic": "ASSERT TOPIC 't-input';",
-    "assert_schema": "ASSERT NOT EXISTS SCHEMA SUBJECT 'x';", "assert_values": "ASSERT VALUES input (n) VALUES (1);",
-    "assert_tombstone": "ASSERT NULL VALUES input (n) KEY (1);", "assert_source": "ASSERT STREAM input (n INT);",
+    "explain": "EXPLAIN " + QUERY,
+    "show_streams": "SHOW STREAMS;",
+    "show_tables": "SHOW TABLES;",
+    "show_topics": "SHOW TOPICS;",
+    "show_queries": "SHOW QUERIES;",
+    "show_types": "SHOW TYPES;",
+    "show_functions": "SHOW FUNCTIONS;",
+    "show_properties": "SHOW PROPERTIES;",
+    "show_variables": "SHOW VARIABLES;",
+    "describe_source": "DESCRIBE input;",
+    "describe_streams": "DESCRIBE STREAMS;",
+    "describe_tables": "DESCRIBE TABLES;",
+    "describe_function": "DESCRIBE FUNCTION abs;",
+    "create_connector": "CREATE SOURCE CONNECTOR c WITH ('connector.class'='x');",
+    "drop_connector": "DROP CONNECTOR c;",
+    "show_connectors": "SHOW CONNECTORS;",
+    "show_connector_plugins": "SHOW CONNECTOR PLUGINS;",
+    "describe_connector": "DESCRIBE CONNECTOR c;",
+    "set": "SET 'auto.offset.reset'='latest';",
+    "unset": "UNSET 'auto.offset.reset';",
+    "alter_system": "ALTER SYSTEM 'auto.offset.reset'='latest';",
+    "define": "DEFINE v = '1';",
+    "undefine": "UNDEFINE v;",
+    "run_script": "RUN SCRIPT 'none.sql';",
+    "assert_topic": "ASSERT TOPIC 't-input';",
+    "assert_schema": "ASSERT NOT EXISTS SCHEMA SUBJECT 'x';",
+    "assert_values": "ASSERT VALUES input (n) VALUES (1);",
+    "assert_tombstone": "ASSERT NULL VALUES input (n) KEY (1);",
+    "assert_source": "ASSERT STREAM input (n INT);",
 }
 
 
@@ -66,12 +92,24 @@ def secure_server(folder):
 
     def client(user, directory):
         password = re.search("sasl.password=(.*)", pathlib.Path(directory, "millrace.properties").read_text())[1]
-        return Sql(f"https://127.0.0.1:{cli.port + SQL_OFFSET}", (user, password), ssl.create_default_context(cafile="s/client/ca.pem"))
+        return Sql(
+            f"https://127.0.0.1:{cli.port + SQL_OFFSET}", (user, password), ssl.create_default_context(cafile="s/client/ca.pem")
+        )
 
     millrace(cli, "secure-init", "s", "--services", "--node", f"127.0.0.1:{cli.port}")
     with Broker(folder) as node, Service(folder, "sql", "") as server, Service(folder, "registry", "") as registry:
-        node.spawn(["--config", "s/node-1/millrace.properties", "--set", "admin.listener=", "--set", "group.initial.rebalance.delay.ms=0",
-                    "--set", "offsets.topic.num.partitions=1"])
+        node.spawn(
+            [
+                "--config",
+                "s/node-1/millrace.properties",
+                "--set",
+                "admin.listener=",
+                "--set",
+                "group.initial.rebalance.delay.ms=0",
+                "--set",
+                "offsets.topic.num.partitions=1",
+            ]
+        )
         for service in (server, registry):
             service.spawn(["--config", f"s/node-1/{service.command}.properties"])
         admin, users = client("admin", "s/client"), {}
@@ -89,6 +127,7 @@ def test_rights_of_every_statement(request, in_folder):
     assert sorted(re.findall(r"^  (\w+),", kinds, re.M)) == sorted({**CASES, **OTHERS}), "every kind of statement has a case"
     rows = [["statement", "stored", *USERS, "administrator"], ["---"] * (len(USERS) + 3)]
     with secure_server(in_folder) as (admin, users, command):
+
         def stored():
             return admin.run("DROP TYPE IF EXISTS none;")[0]["commandSequenceNumber"]
 
@@ -107,7 +146,9 @@ def test_rights_of_every_statement(request, in_folder):
                 if stored() != count:
                     appends.add(user)
                 fresh = code == REFUSED
-            assert all(allowed[user] == "yes" for user in appends) and not appends & {"no ACL", "Describe"}, f'{title}: nothing is stored after a refusal, nor without Read or Write: {(allowed, appends)}'
+            assert all(allowed[user] == "yes" for user in appends) and not appends & {"no ACL", "Describe"}, (
+                f"{title}: nothing is stored after a refusal, nor without Read or Write: {(allowed, appends)}"
+            )
             rows.append([title, "yes" if appends else "no", *allowed.values()])
         count = stored()
         for text in OTHERS.values():
@@ -117,6 +158,6 @@ def test_rights_of_every_statement(request, in_folder):
     table = "".join(f"| {' | '.join(row)} |\n" for row in rows)
     if request.config.option.update:
         PAGE.write_text(TABLE.sub(table, PAGE.read_text()))
-    assert table == TABLE.search(PAGE.read_text())[0], f"the table of {PAGE.name}; `scripts/test.sh sql_rights -- --update` renews it"
-
-
+    assert table == TABLE.search(PAGE.read_text())[0], (
+        f"the table of {PAGE.name}; `scripts/test.sh sql_rights -- --update` renews it"
+    )

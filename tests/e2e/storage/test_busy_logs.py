@@ -7,7 +7,6 @@ To try another file system, set MILLRACE_FILE_SYSTEM (ext4, xfs, btrfs) and MILL
 if the broker must do without a tail buffer there.
 """
 
-
 import contextlib
 import os
 import pathlib
@@ -52,8 +51,6 @@ def batch_at(partition, offset):
     return BATCHES[(offset * (partition + 1) + offset // len(BATCHES) + partition) % len(BATCHES)]
 
 
-
-
 class Topic:
     """Each batch has one record, so a batch's number is its offset."""
 
@@ -68,9 +65,11 @@ class Topic:
 
     def ends(self):
         with self.broker.connect() as c:
+
             def end(p):
                 error, _, offset = c.list_offset(self.name, -1, p)
                 return None if error else [offset]
+
             return [eventually(lambda: end(p))[0] for p in range(PARTITIONS)]
 
     def write(self, partition, offset, stop):
@@ -103,7 +102,10 @@ class Topic:
         data, at, before = answer["records"], 0, self.read[partition]
         while at < len(data):
             offset, expected = self.read[partition], batch_at(partition, self.read[partition])
-            if struct.unpack_from(">q", data, at)[0] != offset or data[at + CHECKED_FROM:at + len(expected)] != expected[CHECKED_FROM:]:
+            if (
+                struct.unpack_from(">q", data, at)[0] != offset
+                or data[at + CHECKED_FROM : at + len(expected)] != expected[CHECKED_FROM:]
+            ):
                 raise RuntimeError(f"{self.name}-{partition} has other bytes at offset {offset}")
             at += len(expected)
             self.read[partition] += 1
@@ -117,24 +119,30 @@ class Topic:
             for p in range(PARTITIONS):
                 while self.compare(c, p):
                     pass
-        assert self.read == ends and all(end >= acked > 0 for end, acked in zip(ends, self.acked)), f'{what}: all {sum(self.acked)} acknowledged batches are there: {(self.read, ends, self.acked)}'
+        assert self.read == ends and all(end >= acked > 0 for end, acked in zip(ends, self.acked)), (
+            f"{what}: all {sum(self.acked)} acknowledged batches are there: {(self.read, ends, self.acked)}"
+        )
 
 
 @contextlib.contextmanager
 def busy(topic):
     """Inside the block direct writes have begun or, without a buffer, as much is written as they would need."""
+
     def progress():
         return sum(topic.acked) // 300 if NO_BUFFER else metric(topic.broker, DIRECT_BYTES)
+
     before = progress()
     with topic.written():
         if not eventually(lambda: progress() > before, 20):
-            raise RuntimeError(f"nothing is written directly; errors of the writers: {topic.errors}\n{topic.broker.log()[-1500:]}")
+            raise RuntimeError(
+                f"nothing is written directly; errors of the writers: {topic.errors}\n{topic.broker.log()[-1500:]}"
+            )
         yield
 
 
 def verify(what, directory):
     done = subprocess.run([BINARY, "verify", "disk", directory], capture_output=True, text=True, timeout=120)
-    assert done.returncode == 0, f'{what}: verify disk finds no damage: {done.stdout[-1500:] + done.stderr}'
+    assert done.returncode == 0, f"{what}: verify disk finds no damage: {done.stdout[-1500:] + done.stderr}"
     return done.stdout
 
 
@@ -279,6 +287,7 @@ def test_full_disk(folder, image):
             with topic.written():
                 time.sleep(0.2)
             return sum(topic.acked) > acked
+
         assert eventually(writes_again, 20), "... and takes them again when there is room"
         assert "is offline" not in broker.log(), "... the directory stayed online"
         stop_cleanly("full disk", broker)
@@ -300,14 +309,12 @@ def test_failing_disk(folder, image):
             broker.process.send_signal(signal.SIGCONT)
             assert eventually(lambda: "failing is offline" in broker.log()), "a failing disk takes its directory offline"
             acked = sum(topic.acked)
-            assert eventually(lambda: sum(topic.acked) > acked + 100), f'... and the other directory goes on: {broker.process.poll()}'
+            assert eventually(lambda: sum(topic.acked) > acked + 100), (
+                f"... and the other directory goes on: {broker.process.poll()}"
+            )
         broker.kill()
         image.unmount()
         image.mount()
         broker.start()
         topic.acked = synced
         topic.check("before the disk failed")
-
-
-
-

@@ -4,7 +4,6 @@ The rules: the last value of every key is there; a key whose last record is a to
 change; what a reader sees while segments are exchanged is in order; group offsets survive the compaction of __consumer_offsets.
 """
 
-
 import random
 import re
 import threading
@@ -15,9 +14,15 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from lib.harness import Connection, eventually
 
-SETTINGS = ["log.cleaner.backoff.ms=100", "log.cleaner.min.cleanable.ratio=0.01", "group.initial.rebalance.delay.ms=0",
-            "offsets.topic.num.partitions=1", "offsets.topic.segment.bytes=1048576", "log.retention.check.interval.ms=500",
-            "log.segment.delete.delay.ms=100"]
+SETTINGS = [
+    "log.cleaner.backoff.ms=100",
+    "log.cleaner.min.cleanable.ratio=0.01",
+    "group.initial.rebalance.delay.ms=0",
+    "offsets.topic.num.partitions=1",
+    "offsets.topic.segment.bytes=1048576",
+    "log.retention.check.interval.ms=500",
+    "log.segment.delete.delay.ms=100",
+]
 SEGMENT = 1 << 20
 KEYS = 200
 VALUE = 2000
@@ -25,14 +30,11 @@ RANDOM = random.Random(7)
 
 pytestmark = pytest.mark.settings(*SETTINGS)
 
+
 @pytest.fixture
 def broker(broker):
     yield broker
     assert "corrupt" not in broker.log(), "nothing was reported as damaged"
-
-
-
-
 
 
 def create(broker, topic, **configs):
@@ -44,8 +46,16 @@ def create(broker, topic, **configs):
 
 def write(broker, topic, megabytes, last, codec="none", tombstones=()):
     """Rounds over all keys until so much is written; `last` keeps key -> (offset, value)."""
-    producer = Producer({"bootstrap.servers": f"127.0.0.1:{broker.port}", "compression.type": codec, "linger.ms": 5,
-                         "enable.idempotence": True, "message.timeout.ms": 60000, "log_level": 0})
+    producer = Producer(
+        {
+            "bootstrap.servers": f"127.0.0.1:{broker.port}",
+            "compression.type": codec,
+            "linger.ms": 5,
+            "enable.idempotence": True,
+            "message.timeout.ms": 60000,
+            "log_level": 0,
+        }
+    )
     failed = []
 
     def told(error, message):
@@ -75,9 +85,17 @@ def write(broker, topic, megabytes, last, codec="none", tombstones=()):
 
 def read_all(broker, topic, group="reader"):
     """Every record from the beginning to the end of now: [(offset, key, value)]."""
-    consumer = Consumer({"bootstrap.servers": f"127.0.0.1:{broker.port}", "group.id": group, "log_level": 0,
-                         "enable.auto.commit": False, "enable.partition.eof": False, "check.crcs": True,
-                         "fetch.wait.max.ms": 50})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": f"127.0.0.1:{broker.port}",
+            "group.id": group,
+            "log_level": 0,
+            "enable.auto.commit": False,
+            "enable.partition.eof": False,
+            "check.crcs": True,
+            "fetch.wait.max.ms": 50,
+        }
+    )
     low, end = consumer.get_watermark_offsets(TopicPartition(topic, 0), timeout=10)
     consumer.assign([TopicPartition(topic, 0, low)])
     out, deadline = [], time.monotonic() + 30

@@ -1,6 +1,5 @@
 """Damages stored files and looks at what finds it: `verify disk`, the background scrub, `disk repair`."""
 
-
 import json
 import os
 import pathlib
@@ -42,8 +41,6 @@ def segments(broker, topic):
     return sorted((broker.directory / f"{topic}-0").glob("*.log"))
 
 
-
-
 def offsets_read(broker, topic, start, end):
     """Offsets of whole, sound batches that can be fetched; a refused one is stepped over."""
     out, at = [], start
@@ -67,30 +64,34 @@ def test_scrub(folder):
         assert eventually(lambda: metric(broker, "millrace_scrubbed_bytes_total") > 4_000_000), "it has read them"
         assert metric(broker, "millrace_scrub_damaged_ranges_total") == 0, "and found nothing"
         code, _, err = tool("verify", "disk", broker.directory)
-        assert code == EXIT_FAILED and "a broker uses" in err, f'verify disk refuses while a broker runs: {(code, err)}'
+        assert code == EXIT_FAILED and "a broker uses" in err, f"verify disk refuses while a broker runs: {(code, err)}"
         with tempfile.NamedTemporaryFile("w") as config:
             print(f"log.dirs = \\\n  {broker.directory} ,\nlog.dir=/no/such/directory", file=config, flush=True)
             code, out, err = tool("verify", "disk", "--force", "--config", config.name)
-        assert code == 0, f'unless told to look anyway: {(code, out[-300:], err)}'
+        assert code == 0, f"unless told to look anyway: {(code, out[-300:], err)}"
 
         closed = segments(broker, "hurt")[:-1]
         assert len(closed) >= 4, "there are closed segments"
         for i, path in enumerate(closed):
-            flip(path, 100_000 + 7777 * i, i % 8)   # in the first or second batch
+            flip(path, 100_000 + 7777 * i, i % 8)  # in the first or second batch
         found = eventually(lambda: metric(broker, "millrace_scrub_damaged_ranges_total") >= len(closed))
-        assert found, f"the scrub finds each of {len(closed)} flipped bits: {metric(broker, 'millrace_scrub_damaged_ranges_total')}"
+        assert found, (
+            f"the scrub finds each of {len(closed)} flipped bits: {metric(broker, 'millrace_scrub_damaged_ranges_total')}"
+        )
         assert metric(broker, "millrace_damaged_ranges") == len(closed), "and counts them by partition"
         log = broker.log()
-        assert all(f"{p}: " in log for p in closed), f'the log names every file: {log[-800:]}'
+        assert all(f"{p}: " in log for p in closed), f"the log names every file: {log[-800:]}"
         got = set(offsets_read(broker, "hurt", 0, 60))
-        assert len(got) == 60 - len(closed), f'what is sound is served: {sorted(set(range(60)) - got)}'
+        assert len(got) == 60 - len(closed), f"what is sound is served: {sorted(set(range(60)) - got)}"
 
         fill(broker, "index", 40)
         index = segments(broker, "index")[0].with_suffix(".index")
         before = eventually(lambda: index.exists() and index.read_bytes())
         assert before, "a closed segment has its index"
         flip(index, 7)
-        assert eventually(lambda: metric(broker, "millrace_scrub_rebuilt_indexes_total") >= 1), "the scrub makes a damaged index anew"
+        assert eventually(lambda: metric(broker, "millrace_scrub_rebuilt_indexes_total") >= 1), (
+            "the scrub makes a damaged index anew"
+        )
         assert eventually(lambda: index.read_bytes() == before), "as it was"
         assert broker.stop() == 0, "it stops cleanly"
 
@@ -114,25 +115,25 @@ def test_repair(folder):
             flip(segments(broker, topic)[1], 100_200, 2)
         second = int(segments(broker, "skip")[1].stem)
         code, out, _ = tool("verify", "disk", broker.directory)
-        assert code == EXIT_DAMAGED and out.count("DAMAGE") == 2, f'two damages are found: {out[-600:]}'
+        assert code == EXIT_DAMAGED and out.count("DAMAGE") == 2, f"two damages are found: {out[-600:]}"
         partition = broker.directory / "skip-0"
         code, out, err = tool("disk", "repair", partition)
         assert code == 2, "a repair wants to know what to give up"
         code, out, _ = tool("disk", "repair", partition, "--skip-damaged", "--dry-run")
-        assert code == 0 and f"offsets {second + 1} to {second + 1} (1 offsets)" in out, f'a dry run says which offsets: {out}'
+        assert code == 0 and f"offsets {second + 1} to {second + 1} (1 offsets)" in out, f"a dry run says which offsets: {out}"
         assert list(partition.glob("*.lost")) == [], "and changes nothing"
         code, out, err = tool("disk", "repair", partition, "--skip-damaged", "--yes")
-        assert code == 0 and f"offsets {second + 1} to {second + 1}" in out, f'the damaged bytes are given up: {out + err}'
+        assert code == 0 and f"offsets {second + 1} to {second + 1}" in out, f"the damaged bytes are given up: {out + err}"
         assert [f.stat().st_size > 100_000 for f in partition.glob("*.lost")] == [True], "and kept aside"
         code, out, err = tool("disk", "repair", broker.directory / "drop-0", "--drop-from-damage", "--yes")
-        assert code == 0 and f"ends at offset {second + 1}" in out, f'a log can end before the damage: {out + err}'
+        assert code == 0 and f"ends at offset {second + 1}" in out, f"a log can end before the damage: {out + err}"
         code, out, err = tool("disk", "repair", broker.directory / "keep-0", "--skip-damaged", "--yes")
-        assert code == 0 and "nothing was changed" in out, f'a sound partition is left alone: {out + err}'
+        assert code == 0 and "nothing was changed" in out, f"a sound partition is left alone: {out + err}"
         code, out, _ = tool("verify", "disk", broker.directory)
-        assert code == 0, f'then verify disk finds no damage: {out[-800:]}'
+        assert code == 0, f"then verify disk finds no damage: {out[-800:]}"
         broker.start()
         code, _, err = tool("disk", "repair", partition, "--skip-damaged", "--yes")
-        assert code == EXIT_FAILED and "a broker uses" in err, f'no repair while a broker runs: {err}'
+        assert code == EXIT_FAILED and "a broker uses" in err, f"no repair while a broker runs: {err}"
         assert offsets_read(broker, "skip", 0, 30) == [o for o in range(30) if o != second + 1], "the broker serves the rest"
         with Connection(broker.port) as c:
             assert c.produce("drop", batch([b"more"]))[:2] == (0, second + 1), "the shortened log goes on where it ends"
@@ -145,10 +146,7 @@ def test_repair(folder):
         flip(broker.directory / "keep-0" / "partition.metadata", 14)
         (broker.directory / "meta.properties").write_text("version=9\n")
         code, out, _ = tool("verify", "disk", broker.directory)
-        assert (code == EXIT_DAMAGED and "meta.properties" in out
-                    and "partition.metadata" in out), f'small files are checked too: {out[-600:]}'
+        assert code == EXIT_DAMAGED and "meta.properties" in out and "partition.metadata" in out, (
+            f"small files are checked too: {out[-600:]}"
+        )
         assert tool("verify", "disk", pathlib.Path(folder) / "none")[0] == 4, "a directory that is not there"
-
-
-
-

@@ -13,7 +13,6 @@ And: ENOSPC and short writes fence nothing, a slow disk does not stop what does 
 fails ends with exit code 5, one that cannot read a directory at its start serves the others and makes no partition anew.
 """
 
-
 import random
 import select
 import shutil
@@ -27,10 +26,6 @@ from lib.shimmed import EIO, ENOSPC, EROFS, Shimmed
 
 PARTITIONS = 4
 FENCE_SECONDS = 1.0
-
-
-
-
 
 
 def partitions_in(directory, topic):
@@ -54,7 +49,9 @@ def await_refusal(acked, topic, victims, others, broker, seconds):
     return refused, codes, late
 
 
-@pytest.mark.parametrize(("number", "kind"), list(enumerate(["sync", "write", "directory-sync", "rename", "read-only", "sync"] * 2)))
+@pytest.mark.parametrize(
+    ("number", "kind"), list(enumerate(["sync", "write", "directory-sync", "rename", "read-only", "sync"] * 2))
+)
 def test_a_failing_directory_is_fenced(folder, shim, seed, number, kind):
     """One broker, one failure in its second directory."""
     random.seed(seed + number)
@@ -67,27 +64,34 @@ def test_a_failing_directory_is_fenced(folder, shim, seed, number, kind):
         for p in range(PARTITIONS):
             eventually(lambda p=p: acked.produce("t", p)[0] == 0)
     victims, others = partitions_in(second, "t"), partitions_in(first, "t")
-    assert victims and others, f'{name}: partitions lie in both directories: {(victims, others)}'
+    assert victims and others, f"{name}: partitions lie in both directories: {(victims, others)}"
     n = random.randrange(1, 40)
-    part = {"sync": f"{second}/t-", "write": f"{second}/t-", "directory-sync": f"{second}", "rename": f"{second}/",
-            "read-only": f"{second}/t-"}[kind]
+    part = {
+        "sync": f"{second}/t-",
+        "write": f"{second}/t-",
+        "directory-sync": f"{second}",
+        "rename": f"{second}/",
+        "read-only": f"{second}/t-",
+    }[kind]
     operation = {"directory-sync": "sync", "read-only": "write"}.get(kind, kind)
     n = {"rename": random.randrange(1, 3)}.get(kind, n)
     broker.rule(f"{operation} {part} {n} 1 error {EROFS if kind == 'read-only' else EIO}")
     refused, codes, late = await_refusal(acked, "t", victims, others, broker, 20)
     hit = broker.hit_at()
-    assert hit and len(refused) == len(victims), f'{name}: the {n}. operation failed and every partition there is refused: hit {hit}, refused {refused}, codes {codes}'
+    assert hit and len(refused) == len(victims), (
+        f"{name}: the {n}. operation failed and every partition there is refused: hit {hit}, refused {refused}, codes {codes}"
+    )
     took = max(refused.values()) - hit
     assert took <= FENCE_SECONDS, f"{name}: fenced {took * 1000:.0f} ms after the failure"
     assert late == 0, f"{name}: no acknowledgement after the failure"
     assert codes <= {0, STORAGE_ERROR, 7}, f"{name}: only codes that are true"
     with Connection(broker.port) as c:
         status, body = broker.get("/health")
-        assert status == 503 and str(second) in body, f'{name}: /health says it: {status} {body}'
+        assert status == 503 and str(second) in body, f"{name}: /health says it: {status} {body}"
         assert log_dirs(c) == {str(first): 0, str(second): STORAGE_ERROR}, f"{name}: DescribeLogDirs says it"
         for error, index, leader, offline in metadata(c, "t"):
             good = (error, leader, offline) == ((5, -1, [1]) if index in victims else (0, 1, []))
-            assert good, f'{name}: metadata of partition {index}: {(error, leader, offline)}'
+            assert good, f"{name}: metadata of partition {index}: {(error, leader, offline)}"
         for p in sorted(victims):
             assert c.fetch("t", 0, p)["error"] == STORAGE_ERROR, f"{name}: fetch of partition {p} is refused"
         for p in sorted(others):
@@ -115,9 +119,12 @@ def test_passing_faults_fence_nothing(folder, shim):
         create_topic(c, "t", 2)
         eventually(lambda: acked.produce("t", 0)[0] == 0 and acked.produce("t", 1)[0] == 0)
         segment = f"{folder}/a/t-0/{0:020}.log"  # not the directory: a checkpoint may write the indexes at any time
-        for name, rule in (("no space", f"write {segment} 3 5 error {ENOSPC}"), ("short write", f"write {segment} 2 1 short 37"),
-                           ("no space for any file", f"write {folder}/a/ 1 20 error {ENOSPC}"),
-                           ("no space for new files", f"open {folder}/a/t-0 1 6 error {ENOSPC}")):
+        for name, rule in (
+            ("no space", f"write {segment} 3 5 error {ENOSPC}"),
+            ("short write", f"write {segment} 2 1 short 37"),
+            ("no space for any file", f"write {folder}/a/ 1 20 error {ENOSPC}"),
+            ("no space for new files", f"open {folder}/a/t-0 1 6 error {ENOSPC}"),
+        ):
             # No refusal of the rule before: the broker looks at the room once a second.
             eventually(lambda: all(acked.produce("t", 0)[0] == 0 for _ in range(5)), 10)
             broker.rule(rule)
@@ -126,7 +133,9 @@ def test_passing_faults_fence_nothing(folder, shim):
             # further batches are refused without being written (56).
             refusals = [code for code in codes if code != 0]
             first = REQUEST_TIMED_OUT if name == "short write" else STORAGE_ERROR
-            assert set(refusals[:1]) <= {first} and set(refusals[1:]) <= {STORAGE_ERROR}, f'{name}: refused or taken, nothing else: {refusals}'
+            assert set(refusals[:1]) <= {first} and set(refusals[1:]) <= {STORAGE_ERROR}, (
+                f"{name}: refused or taken, nothing else: {refusals}"
+            )
             if not name.endswith("files"):
                 assert refusals, f"{name}: some were refused"
             broker.rule()
@@ -139,11 +148,15 @@ def test_passing_faults_fence_nothing(folder, shim):
         assert acked.produce("t", 1)[0] == 0, "metadata log without room: records are taken"
         with Connection(broker.port) as d:
             error, why = create_topic(d, "refused")
-            assert error == STORAGE_ERROR and "full" in (why or ""), f'metadata log without room: changes are refused with the reason: {error} {why}'
+            assert error == STORAGE_ERROR and "full" in (why or ""), (
+                f"metadata log without room: changes are refused with the reason: {error} {why}"
+            )
         broker.rule()
         _, r = c.receive()
         r.i32()
-        assert r.array(lambda: (r.text(), r.i16(), r.text()))[0][1] == 0, "metadata log without room: what waited is done when there is some"
+        assert r.array(lambda: (r.text(), r.i16(), r.text()))[0][1] == 0, (
+            "metadata log without room: what waited is done when there is some"
+        )
         assert eventually(lambda: create_topic(c, "more")[0] in (0, 36), 5) is True, "and more"
         # Slow: what does not wait for the disk does not wait.
         broker.rule(f"sync {folder}/a/ 1 1000000 slow 1500")
@@ -261,8 +274,6 @@ def test_unreadable_at_start(folder, shim):
     broker.stop()
     broker.rule(f"open {first}/meta.properties 1 1000 error {EIO}")
     code, said = broker.run_to_end(environment=broker.preload)
-    assert code not in (0, "still running") and "holds the metadata log" in said, f"the metadata log's directory cannot be read: the start fails and says why: {code} {said[-500:]}"
-
-
-
-
+    assert code not in (0, "still running") and "holds the metadata log" in said, (
+        f"the metadata log's directory cannot be read: the start fails and says why: {code} {said[-500:]}"
+    )

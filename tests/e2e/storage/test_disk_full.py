@@ -8,7 +8,6 @@ nothing acknowledged is lost, also after a kill.
 The disk is an ext4 file system on a loop device (root).
 """
 
-
 import contextlib
 import os
 import pathlib
@@ -79,8 +78,9 @@ def share_of_good(count, attempt):
 def meanwhile(name, port, first_value):
     """What must work while producers are refused."""
     with Connection(port) as c:
-        assert (share_of_good(100, lambda i: c.fetch("kept", 0, size=4096)["records"] or
-                                                          first_value is None) >= 0.99), f"{name}: fetch works"
+        assert share_of_good(100, lambda i: c.fetch("kept", 0, size=4096)["records"] or first_value is None) >= 0.99, (
+            f"{name}: fetch works"
+        )
         assert share_of_good(100, lambda i: metadata(c, "kept")[0][2] == 1) >= 0.99, f"{name}: metadata works"
 
 
@@ -105,7 +105,9 @@ def refused(name, acked, begin, topic="kept", seconds=1.0, hard=False):
         if time.monotonic() - begin > 20:
             break
     took = time.monotonic() - begin
-    assert error in refusals(hard) and took <= seconds, f'{name}: refused {took:.2f} s after the disk was full: error {error}, {message}'
+    assert error in refusals(hard) and took <= seconds, (
+        f"{name}: refused {took:.2f} s after the disk was full: error {error}, {message}"
+    )
     return message
 
 
@@ -114,8 +116,12 @@ def refused(name, acked, begin, topic="kept", seconds=1.0, hard=False):
 @pytest.mark.parametrize(("name", "floor"), [("floor", -1), ("no-floor", 0)])
 def test_a_full_disk(folder, loop_devices, name, floor):
     image = loop_image.Image(folder, name, 96)
-    settings = [f"log.dirs.free.bytes.min={floor}", "log.segment.bytes=4194304", "offsets.topic.num.partitions=4",
-                "group.initial.rebalance.delay.ms=0"]
+    settings = [
+        f"log.dirs.free.bytes.min={floor}",
+        "log.segment.bytes=4194304",
+        "offsets.topic.num.partitions=4",
+        "group.initial.rebalance.delay.ms=0",
+    ]
     broker = Broker(folder, name, image.path / "data", settings).start()
     acked = Acked(broker.port)
     hard = floor == 0
@@ -131,7 +137,7 @@ def test_a_full_disk(folder, loop_devices, name, floor):
         while acked.send("bulk", 0, chunk)[0] == 0:
             pass
         error, message, _ = acked.send("bulk", 0, chunk)
-        assert error in refusals(hard), f'{name}, by producing: refused: error {error}, {message}'
+        assert error in refusals(hard), f"{name}, by producing: refused: error {error}, {message}"
         if not hard:
             assert "bytes free" in message and str(image.path) in message, f"{name}: the message says why"
             assert image.free_bytes() > 0, f"{name}: the floor is kept"
@@ -139,13 +145,17 @@ def test_a_full_disk(folder, loop_devices, name, floor):
         if not hard:
             assert share_of_good(100, lambda i: c.commit_offset("g", "kept", i) == 0) >= 0.99, f"{name}: offsets are committed"
             error, why = create_topic(c, "more")
-            assert error == STORAGE_ERROR and why and "free" in why, f'{name}: a new topic is refused with the reason: error {error}, {why}'
+            assert error == STORAGE_ERROR and why and "free" in why, (
+                f"{name}: a new topic is refused with the reason: error {error}, {why}"
+            )
         began = time.monotonic()
         assert delete_topic(c, "bulk") == 0, f"{name}: a topic is deleted on the full disk"
         write_again(f"{name}, topic deleted", acked, began)
 
         # Filled from outside.
-        assert eventually(lambda: not any(broker.directory.glob("bulk-*")) and not holds_deleted_files(broker), 30, 0.1), f"{name}: the deleted topic's space is free"
+        assert eventually(lambda: not any(broker.directory.glob("bulk-*")) and not holds_deleted_files(broker), 30, 0.1), (
+            f"{name}: the deleted topic's space is free"
+        )
         os.sync()  # the file system frees blocks when it commits its journal
         outside = image.path / "outside"
         full_at = fill(outside, 0 if hard else 1 << 20)
@@ -157,16 +167,25 @@ def test_a_full_disk(folder, loop_devices, name, floor):
                 codes = {once.commit_offset("g", "kept", 2) for _ in range(20)}
             assert codes <= {0, 14, 15, 16}, f"{name}: a coordinator without room answers what clients try again"
         else:
-            assert share_of_good(100, lambda i: c.commit_offset("g", "kept", i) == 0) >= 0.99, f"{name}, from outside: offsets are committed"
+            assert share_of_good(100, lambda i: c.commit_offset("g", "kept", i) == 0) >= 0.99, (
+                f"{name}, from outside: offsets are committed"
+            )
         assert broker.get("/health")[0] == 200, f"{name}: health is good on a full disk"
         if not hard:
-            assert eventually(lambda: "kept: " in broker.get("/health")[1], 3), f"{name}: and names what refuses writes: {broker.get('/health')[1]}"
+            assert eventually(lambda: "kept: " in broker.get("/health")[1], 3), (
+                f"{name}: and names what refuses writes: {broker.get('/health')[1]}"
+            )
             line = "topic kept: 1 of its partitions refuse writes"
             assert eventually(lambda: line in broker.log()), f"{name}: so does the log"
             for command in ("topic describe kept", "cluster status"):
-                said = subprocess.run([BINARY, *command.split(), "-b", f"127.0.0.1:{broker.port}"], env=OWN_ENVIRONMENT,
-                                      capture_output=True, text=True, timeout=60)
-                assert "nearly full" in said.stdout, f'{name}: and `{command}`: {said.stdout + said.stderr}'
+                said = subprocess.run(
+                    [BINARY, *command.split(), "-b", f"127.0.0.1:{broker.port}"],
+                    env=OWN_ENVIRONMENT,
+                    capture_output=True,
+                    text=True,
+                    timeout=60,
+                )
+                assert "nearly full" in said.stdout, f"{name}: and `{command}`: {said.stdout + said.stderr}"
         outside.unlink(missing_ok=True)
         began = time.monotonic()
         write_again(f"{name}, file removed", acked, began)
@@ -186,12 +205,10 @@ def test_a_full_disk(folder, loop_devices, name, floor):
     broker.spawn()
     time.sleep(1)
     (image.path / "outside").unlink(missing_ok=True)
-    assert eventually(lambda: broker.process.poll() is None and broker.answers(), 20), f"{name}: a broker started on a full disk serves when there is room"
+    assert eventually(lambda: broker.process.poll() is None and broker.answers(), 20), (
+        f"{name}: a broker started on a full disk serves when there is room"
+    )
     acked.connection = None
     write_again(f"{name}, started full", acked, time.monotonic())
     broker.stop()
     image.remove()
-
-
-
-

@@ -4,7 +4,6 @@ Bit flips, shortened and missing files above and below the recorded durable ends
 readers; what describe, the log and the metrics say.
 """
 
-
 import json
 import os
 import re
@@ -20,8 +19,6 @@ STORAGE_ERROR, LEADER_NOT_AVAILABLE = 56, 5
 NEVER = "log.flush.offset.checkpoint.interval.ms=3600000"  # what is synced is synced by group commit alone
 
 pytestmark = pytest.mark.settings(NEVER, "log.journal.bytes=0")  # the journal would mend the damage
-
-
 
 
 def log_of(broker, topic):
@@ -54,8 +51,12 @@ def values(broker, topic):
 
 
 def describe(broker, topic):
-    out = subprocess.run([BINARY, "topic", "describe", topic, "-b", f"127.0.0.1:{broker.port}", "--output", "json"],
-                         capture_output=True, text=True, timeout=60)
+    out = subprocess.run(
+        [BINARY, "topic", "describe", topic, "-b", f"127.0.0.1:{broker.port}", "--output", "json"],
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     return json.loads(out.stdout)[0] if out.stdout else {"stderr": out.stderr}
 
 
@@ -70,22 +71,23 @@ def metadata(broker, topic):
         r = c.request(METADATA, 1, array([text(topic)]))
         r.array(lambda: (r.i32(), r.text(), r.i32(), r.text()))
         r.i32()
-        topics = r.array(lambda: (r.i16(), r.text(), r.i8(), r.array(
-            lambda: (r.i16(), r.i32(), r.i32(), r.array(r.i32), r.array(r.i32)))))
+        topics = r.array(
+            lambda: (r.i16(), r.text(), r.i8(), r.array(lambda: (r.i16(), r.i32(), r.i32(), r.array(r.i32), r.array(r.i32))))
+        )
         return topics[0][3][0][0], topics[0][3][0][2]
 
 
 def is_offline(broker, topic, what, *named):
     said = broker.log()
     line = next((x for x in reversed(said.splitlines()) if f"{topic}-0" in x and "offline" in x), "")
-    assert all(n in line for n in named), f'{what}: the log says which file: {line or said[-800:]}'
+    assert all(n in line for n in named), f"{what}: the log says which file: {line or said[-800:]}"
     assert produce(broker, topic, 1)[0][0] == STORAGE_ERROR, "... produce answers KAFKA_STORAGE_ERROR"
     with Connection(broker.port) as c:
         assert c.fetch(topic, 0)["error"] == STORAGE_ERROR, "... and fetch"
     assert metadata(broker, topic) == (LEADER_NOT_AVAILABLE, -1), "... Metadata: no leader"
     assert metric(broker, "millrace_offline_partitions") >= 1, "... the metric counts it"
     partition = describe(broker, topic)["partitions"][0]
-    assert "offline" in (partition["error"] or ""), f'... describe shows it: {partition}'
+    assert "offline" in (partition["error"] or ""), f"... describe shows it: {partition}"
 
 
 @pytest.mark.parametrize("mode", ["fsync", "replicated"])
@@ -163,7 +165,9 @@ def test_flush_messages(broker):
     time.sleep(0.3)
     assert metric(broker, "millrace_sync_seconds_count") == syncs, "replicated: no sync for a reply"
     produce(broker, "flush", 20, acks=1)
-    assert metric(broker, "millrace_sync_seconds_count") >= syncs + 20, "flush.messages=1: every acks=1 append was synced before its reply"
+    assert metric(broker, "millrace_sync_seconds_count") >= syncs + 20, (
+        "flush.messages=1: every acks=1 append was synced before its reply"
+    )
     create(broker, "aged", durability="replicated", **{"flush.ms": "100"})
     syncs = metric(broker, "millrace_sync_seconds_count")
     produce(broker, "aged", 5)
@@ -191,8 +195,10 @@ def test_what_is_shown(broker):
     first, second = describe(broker, "shown"), describe(broker, "shown-too")
     assert (first.get("durability"), second.get("durability")) == ("fsync", "replicated"), "describe shows the mode"
     took = first["partitions"][0].get("fsync_us")
-    assert isinstance(took, int) and 0 < took < 10_000_000, f'... and how long a sync takes: {took}'
-    assert re.search(rf"{re.escape(str(broker.directory))}.*fdatasync.*\d+ us", broker.log()), "the start-up log says it for the directory"
+    assert isinstance(took, int) and 0 < took < 10_000_000, f"... and how long a sync takes: {took}"
+    assert re.search(rf"{re.escape(str(broker.directory))}.*fdatasync.*\d+ us", broker.log()), (
+        "the start-up log says it for the directory"
+    )
     assert metric(broker, "millrace_synced_records_total") >= 5, "metrics: records per sync"
     assert not list(broker.directory.glob("*probe*")), "nothing is left of the probe"
 
@@ -225,7 +231,3 @@ def test_cold_damage(broker):
     with Connection(broker.port) as c:
         assert c.fetch("cold", seen + 1)["error"] == 0, "... what lies behind it is readable"
     assert [e for e, _ in produce(broker, "cold", 1)] == [0], "... and appends go on"
-
-
-
-

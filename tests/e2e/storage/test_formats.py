@@ -7,7 +7,6 @@ journal has.
 `scripts/test.sh formats -- --update` adds the archive for the level of the program ($MILLRACE_BIN). An archive is never written again.
 """
 
-
 import shutil
 import subprocess
 import tarfile
@@ -20,9 +19,14 @@ ARCHIVES = ROOT / "tests/formats"
 FEATURE = "millrace.version"
 # Nothing that is checked may expire, however old an archive is.
 CENTURY_MS = 100 * 365 * 86_400_000
-SETTINGS = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "log.retention.ms=-1",
-            f"offsets.retention.minutes={CENTURY_MS // 60_000}", f"delegation.token.max.lifetime.ms={CENTURY_MS}",
-            f"delegation.token.expiry.time.ms={CENTURY_MS}"]
+SETTINGS = [
+    "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+    "log.retention.ms=-1",
+    f"offsets.retention.minutes={CENTURY_MS // 60_000}",
+    f"delegation.token.max.lifetime.ms={CENTURY_MS}",
+    f"delegation.token.expiry.time.ms={CENTURY_MS}",
+]
 FIRST_SEGMENT = f"{0:020}.log"
 WIDE = [[f"wide {n}/{i}".encode() for i in range(4)] for n in range(20)]  # so many partitions are synced through the journal
 
@@ -30,12 +34,16 @@ WIDE = [[f"wide {n}/{i}".encode() for i in range(4)] for n in range(20)]  # so m
 def levels(c):
     """The level of millrace.version that is in force, and the highest that the broker supports."""
     answer = ask(c, "ApiVersions", 4, ClientSoftwareName="e2e", ClientSoftwareVersion="1")
-    return tuple(next((f[field] for f in answer[kind] if f["Name"] == FEATURE), 0)
-                 for kind, field in (("FinalizedFeatures", "MaxVersionLevel"), ("SupportedFeatures", "MaxVersion")))
+    return tuple(
+        next((f[field] for f in answer[kind] if f["Name"] == FEATURE), 0)
+        for kind, field in (("FinalizedFeatures", "MaxVersionLevel"), ("SupportedFeatures", "MaxVersion"))
+    )
 
 
 def tool(*arguments):
-    done = subprocess.run([BINARY, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True, timeout=60)
+    done = subprocess.run(
+        [BINARY, *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True, timeout=60
+    )
     return done.returncode, done.stdout
 
 
@@ -51,17 +59,35 @@ def transaction(c, value, commit):
     succeeds(c, "FindCoordinator", 1, Key="billing", KeyType=1)
     producer = succeeds(c, "InitProducerId", 1, TransactionalId="billing", TransactionTimeoutMs=900_000)
     ids = {"TransactionalId": "billing", "ProducerId": producer["ProducerId"], "ProducerEpoch": producer["ProducerEpoch"]}
-    succeeds(c, "AddPartitionsToTxn", 1, V3AndBelowTopics=[{"Name": "orders", "Partitions": [0]}], **{f"V3AndBelow{k}": v for k, v in ids.items()})
+    succeeds(
+        c,
+        "AddPartitionsToTxn",
+        1,
+        V3AndBelowTopics=[{"Name": "orders", "Partitions": [0]}],
+        **{f"V3AndBelow{k}": v for k, v in ids.items()},
+    )
     records = batch([value], attributes=TRANSACTIONAL, producer=(ids["ProducerId"], ids["ProducerEpoch"], 0))
-    succeeds(c, "Produce", 7, TransactionalId="billing", Acks=-1, TimeoutMs=10_000, TopicData=[{"Name": "orders", "PartitionData": [{"Records": records}]}])
+    succeeds(
+        c,
+        "Produce",
+        7,
+        TransactionalId="billing",
+        Acks=-1,
+        TimeoutMs=10_000,
+        TopicData=[{"Name": "orders", "PartitionData": [{"Records": records}]}],
+    )
     if commit is not None:
         succeeds(c, "EndTxn", 1, Committed=commit, **ids)
 
 
 def add_security(broker):
     admin = users.session(broker, "admin")
-    return [users.set_password(admin, "ann"), users.set_quota(admin, {"user": "ann"}, 1000),
-            ask(admin, "CreateAcls", 3, Creations=[users.READ_ORDERS]), ask(admin, "CreateDelegationToken", 3)]
+    return [
+        users.set_password(admin, "ann"),
+        users.set_quota(admin, {"user": "ann"}, 1000),
+        ask(admin, "CreateAcls", 3, Creations=[users.READ_ORDERS]),
+        ask(admin, "CreateDelegationToken", 3),
+    ]
 
 
 def write(folder):
@@ -86,8 +112,14 @@ def write(folder):
     transaction(c, b"open", None)
     c.create_topic("wide", len(WIDE))
     for values in zip(*WIDE):
-        succeeds(c, "Produce", 7, Acks=-1, TimeoutMs=10_000,
-                 TopicData=[{"Name": "wide", "PartitionData": [{"Index": n, "Records": batch([v])} for n, v in enumerate(values)]}])
+        succeeds(
+            c,
+            "Produce",
+            7,
+            Acks=-1,
+            TimeoutMs=10_000,
+            TopicData=[{"Name": "wide", "PartitionData": [{"Index": n, "Records": batch([v])} for n, v in enumerate(values)]}],
+        )
     broker.kill()
     journal = (broker.directory / "record-journal-0").read_bytes()
     partition, last = next((n, values[-1]) for n, values in enumerate(WIDE) if values[-1] in journal)
@@ -102,36 +134,53 @@ def check_directory(directory, level):
     """Returns the highest level of the broker."""
     print(f"# level {level}, {directory.name}", flush=True)
     code, said = tool("verify", "disk", directory)
-    assert code == 0, f'verify disk finds no damage: {said}'
+    assert code == 0, f"verify disk finds no damage: {said}"
     with Broker(directory.parent, directory.name, directory, SETTINGS).start() as broker:
         c, server = broker.connect(), f"127.0.0.1:{broker.port}"
         in_force, highest = levels(c)
         assert in_force == level, "the start keeps the level"
         assert c.committed_offset("readers", "orders") == (0, 1, "note"), "a committed offset"
-        setting = ask(c, "DescribeConfigs", 4, Resources=[{"ResourceType": 2, "ResourceName": "orders", "ConfigurationKeys": ["max.message.bytes"]}])
+        setting = ask(
+            c,
+            "DescribeConfigs",
+            4,
+            Resources=[{"ResourceType": 2, "ResourceName": "orders", "ConfigurationKeys": ["max.message.bytes"]}],
+        )
         assert found(setting, "Value") == ["12345"], "a setting"
         if directory.name == "killed":
-            assert_becomes(lambda: [[v for _, v in c.read_values("wide", 0, n)] for n in range(len(WIDE))], WIDE, "records from the journal")
+            assert_becomes(
+                lambda: [[v for _, v in c.read_values("wide", 0, n)] for n in range(len(WIDE))], WIDE, "records from the journal"
+            )
         transaction(c, b"new", True)
-        assert_becomes(lambda: tool("consume", "orders", "-b", server, "--from", "beginning", "--read-committed",
-                                                             "--exit-at-end"), (0, "plain\ncommitted\nnew\n"), "the committed records")
+        assert_becomes(
+            lambda: tool("consume", "orders", "-b", server, "--from", "beginning", "--read-committed", "--exit-at-end"),
+            (0, "plain\ncommitted\nnew\n"),
+            "the committed records",
+        )
         broker.stop()
         admin = users.session(broker.start(more=users.secured(directory.parent)), "admin")
         if level == 0:
             refusals = add_security(broker)
             assert found(refusals, "ErrorCode") == [users.UNSUPPORTED_VERSION] * 4, "changes of a higher level are refused"
-            assert all("millrace cluster finalize" in text for text in found(refusals, "ErrorMessage")), f'with advice: {refusals}'
+            assert all("millrace cluster finalize" in text for text in found(refusals, "ErrorMessage")), (
+                f"with advice: {refusals}"
+            )
             login = directory.parent / "client.properties"
-            login.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={users.SHA256}\nsasl.username=admin\nsasl.password=admin-password\n")
+            login.write_text(
+                f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism={users.SHA256}\nsasl.username=admin\nsasl.password=admin-password\n"
+            )
             for option, expected in (("--dry-run", level), ("--yes", highest)):
                 code, said = tool("cluster", "finalize", option, "-b", server, "--command-config", login)
-                assert (code, levels(admin)[0]) == (0, expected), f'cluster finalize {option}: {said}'
+                assert (code, levels(admin)[0]) == (0, expected), f"cluster finalize {option}: {said}"
             said = tool("cluster", "features", "-b", server, "--command-config", login)[1]
-            assert f"{FEATURE} {highest} {highest} -" in " ".join(said.split()), f'cluster features: {said}'
+            assert f"{FEATURE} {highest} {highest} -" in " ".join(said.split()), f"cluster features: {said}"
             assert found(add_security(broker), "ErrorCode") == [0] * 4, "then they are accepted"
         assert (users.acls(admin), users.quotas(admin)) == ([("orders", 1)], [1000]), "ACLs and quotas"
-        assert (users.session(broker, "admin") and users.session(broker, "ann")
-                    and users.token_session(broker, users.tokens(admin)[0])), "users and tokens log in"
+        assert (
+            users.session(broker, "admin")
+            and users.session(broker, "ann")
+            and users.token_session(broker, users.tokens(admin)[0])
+        ), "users and tokens log in"
         broker.stop()
     return highest
 
@@ -144,13 +193,20 @@ def check_newer_release(directory, highest):
     at = data.index(name) + len(name)
     data[at] = highest + 1
     start = 0
-    while (end := start + 12 + int.from_bytes(data[start + 8:start + 12], "big")) <= at:
+    while (end := start + 12 + int.from_bytes(data[start + 8 : start + 12], "big")) <= at:
         start = end
-    data[start + 17:start + 21] = crc32c(data[start + 21:end]).to_bytes(4, "big")
+    data[start + 17 : start + 21] = crc32c(data[start + 21 : end]).to_bytes(4, "big")
     segment.write_bytes(data)
-    for what, (code, said) in (("the start", Broker(directory.parent, "old", directory).run_to_end(30)), ("verify disk", tool("verify", "disk", directory))):
-        assert (code not in (0, "still running") and "install the newer release" in said
-                    and "damage" not in said and "corrupt" not in said.lower()), f'on files of a newer release, {what} says so: {(code, said)}'
+    for what, (code, said) in (
+        ("the start", Broker(directory.parent, "old", directory).run_to_end(30)),
+        ("verify disk", tool("verify", "disk", directory)),
+    ):
+        assert (
+            code not in (0, "still running")
+            and "install the newer release" in said
+            and "damage" not in said
+            and "corrupt" not in said.lower()
+        ), f"on files of a newer release, {what} says so: {(code, said)}"
     assert segment.read_bytes().startswith(data), "and every entry is kept"
 
 

@@ -6,7 +6,6 @@ producer, transactions (committed, aborted), a compacted topic. Both are stopped
 appended. Then both are killed and the same directories move back.
 """
 
-
 import base64
 import hashlib
 import shutil
@@ -27,10 +26,8 @@ CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
 NOT_YET = (KafkaError.UNKNOWN_TOPIC_OR_PART, KafkaError.LEADER_NOT_AVAILABLE, KafkaError.NOT_LEADER_FOR_PARTITION)
 
 
-
-
-
 # --- clients ---
+
 
 def admin(broker):
     return AdminClient({"bootstrap.servers": f"127.0.0.1:{broker.port}"})
@@ -64,13 +61,21 @@ def produce(broker, topic, partitions, count, tag, size=200, key=None, **setting
             raise RuntimeError(f"{topic}-{message.partition()}: {error}")
         acked[message.partition()].append((message.offset(), message.key(), message.value()))
 
-    producer = Producer({"bootstrap.servers": f"127.0.0.1:{broker.port}", "enable.idempotence": True, "linger.ms": 5,
-                         "batch.size": 16384, **settings})
+    producer = Producer(
+        {
+            "bootstrap.servers": f"127.0.0.1:{broker.port}",
+            "enable.idempotence": True,
+            "linger.ms": 5,
+            "batch.size": 16384,
+            **settings,
+        }
+    )
     for i in range(count):
         for p in range(partitions):
             filling = hashlib.shake_128(b"%s %d" % (tag.encode(), i)).hexdigest(size // 2)
-            producer.produce(topic, value=f"{tag} {p} {i} {filling[:size]}", partition=p,
-                             key=key(i) if key else None, on_delivery=done)
+            producer.produce(
+                topic, value=f"{tag} {p} {i} {filling[:size]}", partition=p, key=key(i) if key else None, on_delivery=done
+            )
         producer.poll(0)
     left = producer.flush(60)
     if left:
@@ -88,9 +93,12 @@ def transactions(broker, topic, partitions, rounds):
         producer.begin_transaction()
         for p in range(partitions):
             for i in range(5):
-                producer.produce(topic, value=f"txn {r} {p} {i}", partition=p,
-                                 on_delivery=lambda e, m, keep=keep: keep and shown[m.partition()].append(
-                                     (m.offset(), m.key(), m.value())))
+                producer.produce(
+                    topic,
+                    value=f"txn {r} {p} {i}",
+                    partition=p,
+                    on_delivery=lambda e, m, keep=keep: keep and shown[m.partition()].append((m.offset(), m.key(), m.value())),
+                )
         producer.flush(30)
         producer.commit_transaction(60) if keep else producer.abort_transaction(60)
     return shown
@@ -99,9 +107,17 @@ def transactions(broker, topic, partitions, rounds):
 def read(broker, topic, partitions, isolation="read_committed"):
     """Everything: {partition: [(offset, key, value)]}."""
     out = {p: [] for p in range(partitions)}
-    consumer = Consumer({"bootstrap.servers": f"127.0.0.1:{broker.port}", "group.id": f"reader-{topic}",
-                         "enable.auto.commit": False, "enable.partition.eof": True, "isolation.level": isolation,
-                         "auto.offset.reset": "error", "check.crcs": True})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": f"127.0.0.1:{broker.port}",
+            "group.id": f"reader-{topic}",
+            "enable.auto.commit": False,
+            "enable.partition.eof": True,
+            "isolation.level": isolation,
+            "auto.offset.reset": "error",
+            "check.crcs": True,
+        }
+    )
 
     def start(p):
         try:
@@ -110,6 +126,7 @@ def read(broker, topic, partitions, isolation="read_committed"):
             if e.args[0].code() not in NOT_YET:
                 raise
             print(f"# {topic}-{p}: {e}")
+
     starts = {p: (eventually(lambda p=p: start(p), 30) or [None])[0] for p in range(partitions)}
     if None in starts.values():
         raise RuntimeError(f"{topic}: not served within 30 s")
@@ -139,7 +156,9 @@ def joined(first, second):
 
 def same(what, found, expected):
     for p in expected:
-        assert found[p] == expected[p], f"{what}, partition {p}: {len(expected[p])} records: {len(found[p])} found, first difference {next((x for x in zip(found[p], expected[p]) if x[0] != x[1]), 'none')}"
+        assert found[p] == expected[p], (
+            f"{what}, partition {p}: {len(expected[p])} records: {len(found[p])} found, first difference {next((x for x in zip(found[p], expected[p]) if x[0] != x[1]), 'none')}"
+        )
 
 
 def newest(rows):
@@ -149,40 +168,59 @@ def newest(rows):
 
 # --- Kafka's tools on our files ---
 
+
 def dump_log(*arguments):
-    done = subprocess.run([*JAVA, "org.apache.kafka.tools.DumpLogSegments", *map(str, arguments)], capture_output=True,
-                          text=True, timeout=120)
+    done = subprocess.run(
+        [*JAVA, "org.apache.kafka.tools.DumpLogSegments", *map(str, arguments)], capture_output=True, text=True, timeout=120
+    )
     return done.returncode, done.stdout, done.stderr
 
 
 def tools_read(directories, what):
     """kafka-dump-log over every file of these directories."""
-    files = sorted(f for d in directories for f in d.iterdir() if f.suffix in (".log", ".index", ".timeindex", ".txnindex",
-                                                                               ".snapshot"))
+    files = sorted(
+        f for d in directories for f in d.iterdir() if f.suffix in (".log", ".index", ".timeindex", ".txnindex", ".snapshot")
+    )
     kinds = {f.suffix for f in files}
     assert {".log", ".index", ".timeindex", ".snapshot"} <= kinds, f"{what}: there are segments, indexes and snapshots"
     code, out, err = dump_log("--deep-iteration", "--print-data-log", "--files", ",".join(map(str, files)))
     lines = [line for line in (out + err).splitlines()]
     # The tool says of every segment that does not begin at 0 that its first offset follows -1: of Kafka's own files, too.
-    harmless = {i for i, line in enumerate(lines[:-1]) if line.startswith("Non-consecutive") and
-                lines[i + 1].strip().startswith("-1 is followed by") and
-                not (i + 2 < len(lines) and " is followed by " in lines[i + 2])}
-    complaints = [line for i, line in enumerate(lines) if i not in harmless
-                  if any(w in line for w in ("Exception", "isvalid: false", "Mismatches", "Found ", "Non-", "non-consecutive",
-                                          "corrupt", "Could not"))]
+    harmless = {
+        i
+        for i, line in enumerate(lines[:-1])
+        if line.startswith("Non-consecutive")
+        and lines[i + 1].strip().startswith("-1 is followed by")
+        and not (i + 2 < len(lines) and " is followed by " in lines[i + 2])
+    }
+    complaints = [
+        line
+        for i, line in enumerate(lines)
+        if i not in harmless
+        if any(
+            w in line
+            for w in ("Exception", "isvalid: false", "Mismatches", "Found ", "Non-", "non-consecutive", "corrupt", "Could not")
+        )
+    ]
     assert code == 0, f"{what}: kafka-dump-log --deep-iteration of {len(files)} files ends well"
     assert not complaints, (f"{what}: kafka-dump-log finds nothing wrong", "\n".join(complaints[:8]))
-    assert "baseOffset:" in out and "position:" in out and "timestamp:" in out and "producerId:" in out, f'{what}: it saw batches, and index and snapshot entries: {out[:400]}'
+    assert "baseOffset:" in out and "position:" in out and "timestamp:" in out and "producerId:" in out, (
+        f"{what}: it saw batches, and index and snapshot entries: {out[:400]}"
+    )
     indexes = [f for f in files if f.suffix in (".index", ".timeindex")]
     code, out, err = dump_log("--index-sanity-check", "--files", ",".join(map(str, indexes)))
     passed = out.count("passed sanity check")
-    assert code == 0 and passed == len(indexes), f'{what}: {len(indexes)} indexes pass its sanity check: {passed}; {(out + err)[-600:]}'
+    assert code == 0 and passed == len(indexes), (
+        f"{what}: {len(indexes)} indexes pass its sanity check: {passed}; {(out + err)[-600:]}"
+    )
     code, out, err = dump_log("--verify-index-only", "--files", ",".join(map(str, indexes)))
-    assert (code == 0 and "Mismatches" not in out + err
-                and "Exception" not in out + err), f'{what}: its verification of the indexes says nothing: {(out + err)[-600:]}'
+    assert code == 0 and "Mismatches" not in out + err and "Exception" not in out + err, (
+        f"{what}: its verification of the indexes says nothing: {(out + err)[-600:]}"
+    )
 
 
 # --- moving ---
+
 
 def move(source, target, topic, partitions, topic_id):
     """Directories change hands; what the target's broker had of that topic goes."""
@@ -195,24 +233,44 @@ def move(source, target, topic, partitions, topic_id):
 
 
 def adopt(directory, topic_id):
-    done = subprocess.run([BINARY, "disk", "adopt", str(directory), "--topic-id", topic_id, "--yes"], capture_output=True,
-                          text=True, env=OWN_ENVIRONMENT, timeout=60)
+    done = subprocess.run(
+        [BINARY, "disk", "adopt", str(directory), "--topic-id", topic_id, "--yes"],
+        capture_output=True,
+        text=True,
+        env=OWN_ENVIRONMENT,
+        timeout=60,
+    )
     if done.returncode != 0:
         raise RuntimeError(f"adopt {directory}: {done.returncode} {done.stderr}")
 
 
 def verify_clean(what, *directories):
-    done = subprocess.run([BINARY, "verify", "disk", "--records", *map(str, directories)], capture_output=True, text=True,
-                          env=OWN_ENVIRONMENT, timeout=120)
-    assert done.returncode == 0, f'{what}: millrace verify disk finds no damage: {(done.stdout + done.stderr)[-1500:]}'
+    done = subprocess.run(
+        [BINARY, "verify", "disk", "--records", *map(str, directories)],
+        capture_output=True,
+        text=True,
+        env=OWN_ENVIRONMENT,
+        timeout=120,
+    )
+    assert done.returncode == 0, f"{what}: millrace verify disk finds no damage: {(done.stdout + done.stderr)[-1500:]}"
 
 
-OURS = {"ours": (3, {"segment.bytes": "1048576"}), "ours-compact": (1, {"cleanup.policy": "compact"}),
-        "ours-empty": (2, {})}
-THEIRS = {"theirs": (3, {"segment.bytes": "1048576"}), "theirs-txn": (2, {}),
-          "theirs-compact": (1, {"cleanup.policy": "compact", "segment.bytes": "1048576", "min.cleanable.dirty.ratio": "0.01",
-                                 "max.compaction.lag.ms": "500", "delete.retention.ms": "100"}),
-          "theirs-empty": (1, {})}
+OURS = {"ours": (3, {"segment.bytes": "1048576"}), "ours-compact": (1, {"cleanup.policy": "compact"}), "ours-empty": (2, {})}
+THEIRS = {
+    "theirs": (3, {"segment.bytes": "1048576"}),
+    "theirs-txn": (2, {}),
+    "theirs-compact": (
+        1,
+        {
+            "cleanup.policy": "compact",
+            "segment.bytes": "1048576",
+            "min.cleanable.dirty.ratio": "0.01",
+            "max.compaction.lag.ms": "500",
+            "delete.retention.ms": "100",
+        },
+    ),
+    "theirs-empty": (1, {}),
+}
 
 
 # For what is appended to a directory from elsewhere: producer ids are a cluster's own, and those in its files may be given
@@ -229,9 +287,11 @@ def fill_codecs(broker, topic, partitions, count):
 
 def compacted_by_kafka(kafka):
     """Waits for a round of the cleaner: offsets are missing in front of the active segment."""
+
     def cleaned():
         rows = read(kafka, "theirs-compact", 1)[0]
         return rows if len(rows) < 9000 else None
+
     return eventually(cleaned, 20, 0.5)
 
 
@@ -241,8 +301,10 @@ def compacted_by_kafka(kafka):
 def test_partitions_move_to_kafka_and_back(folder):
     ours = {}
     theirs = {}
-    with Kafka(folder) as kafka, Broker(folder, "millrace", settings=[
-            "offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]) as millrace:
+    with (
+        Kafka(folder) as kafka,
+        Broker(folder, "millrace", settings=["offsets.topic.num.partitions=4", "group.initial.rebalance.delay.ms=0"]) as millrace,
+    ):
         kafka.format()
         kafka.spawn()
         millrace.start()
@@ -258,8 +320,9 @@ def test_partitions_move_to_kafka_and_back(folder):
         create(kafka, {**OURS, **THEIRS})
         theirs["theirs"] = fill_codecs(kafka, "theirs", 3, 800)
         theirs["theirs-txn"] = transactions(kafka, "theirs-txn", 2, 12)
-        theirs["theirs-compact"] = produce(kafka, "theirs-compact", 1, 10000, "k", size=500, key=lambda i: f"k{i % 50}",
-                                           **{"compression.type": "lz4"})
+        theirs["theirs-compact"] = produce(
+            kafka, "theirs-compact", 1, 10000, "k", size=500, key=lambda i: f"k{i % 50}", **{"compression.type": "lz4"}
+        )
         theirs["theirs-empty"] = {0: []}
         assert compacted_by_kafka(kafka), "Kafka's cleaner has removed records"
         theirs_txn_all = read(kafka, "theirs-txn", 2, "read_uncommitted")
@@ -276,23 +339,26 @@ def test_partitions_move_to_kafka_and_back(folder):
         tools_read(dirs, "Millrace's files")
         offsets = [f for p in range(4) for f in (millrace.directory / f"__consumer_offsets-{p}").glob("*.log")]
         code, out, err = dump_log("--offsets-decoder", "--files", ",".join(map(str, offsets)))
-        assert (code == 0 and "committers" in out
-                    and '"offset":12' in out), f'kafka-dump-log --offsets-decoder reads the commits: {(out + err)[-800:]}'
+        assert code == 0 and "committers" in out and '"offset":12' in out, (
+            f"kafka-dump-log --offsets-decoder reads the commits: {(out + err)[-800:]}"
+        )
         verify_clean("before the move", millrace.directory)
         for topic, (count, _) in OURS.items():
             if (millrace.directory / f"{topic}-0").exists():
                 move(millrace, kafka, topic, count, ids_there[topic])
         for topic, (count, _) in THEIRS.items():
             move(kafka, millrace, topic, count, ids_here[topic])
-        verify_clean("Kafka's directories", *[millrace.directory / f"{t}-{p}" for t, (n, _) in THEIRS.items()
-                                              for p in range(n)])
+        verify_clean("Kafka's directories", *[millrace.directory / f"{t}-{p}" for t, (n, _) in THEIRS.items() for p in range(n)])
         kafka.spawn()
 
         # Kafka's partitions in Millrace.
         millrace.start()
         same("Millrace serves Kafka's codecs and segments", sorted_rows(read(millrace, "theirs", 3)), theirs["theirs"])
-        same("Millrace serves Kafka's transactions", sorted_rows(read(millrace, "theirs-txn", 2)),
-             sorted_rows(theirs["theirs-txn"]))
+        same(
+            "Millrace serves Kafka's transactions",
+            sorted_rows(read(millrace, "theirs-txn", 2)),
+            sorted_rows(theirs["theirs-txn"]),
+        )
         same("with the aborted ones for read_uncommitted", read(millrace, "theirs-txn", 2, "read_uncommitted"), theirs_txn_all)
         rows = read(millrace, "theirs-compact", 1)
         same("Millrace serves a log that Kafka compacted", rows, compact_rows)
@@ -344,7 +410,3 @@ def test_partitions_move_to_kafka_and_back(folder):
             produce(kafka, topic, n, 5, "again", key=lambda i: f"k{i}", **PLAIN)
         millrace.stop()
         verify_clean("after the way back", millrace.directory)
-
-
-
-

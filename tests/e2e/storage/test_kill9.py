@@ -9,15 +9,15 @@ what the last two rounds wrote. At the end everything is read once more. The rul
 - what a reader has once seen at an offset stays there.
 """
 
-
-
 import pytest
 
 from lib.harness import BINARY
 from lib.kill_rounds import KilledBroker, Plan, Rounds
 
-COMMAND = (f"{BINARY} server --set listeners=PLAINTEXT://127.0.0.1:{{port}} --set log.dirs={{dir}} "
-           "--set admin.listener=127.0.0.1:{admin} --set group.initial.rebalance.delay.ms=100")
+COMMAND = (
+    f"{BINARY} server --set listeners=PLAINTEXT://127.0.0.1:{{port}} --set log.dirs={{dir}} "
+    "--set admin.listener=127.0.0.1:{admin} --set group.initial.rebalance.delay.ms=100"
+)
 
 
 @pytest.mark.parametrize("kills", [20, pytest.param(100, marks=[pytest.mark.long_broker, pytest.mark.timeout(1200)])])

@@ -2,7 +2,6 @@
 has Kafka's own tools do it.
 """
 
-
 import json
 import pathlib
 import subprocess
@@ -37,12 +36,14 @@ def replicas(broker, topic, partition=0):
             path = r.text()
             found = r.array(lambda: (r.text(), r.array(lambda: (r.i32(), r.i64(), r.i64(), r.i8() != 0))))
             return path, [p[1:] for t, ps in found if t == topic for p in ps if p[0] == partition]
+
         return {path: ps[0] for path, ps in r.array(directory) if ps}
 
 
 def lies_in(broker, directory, topic, seconds=20):
     def found():
         return [(d, r[2]) for d, r in replicas(broker, topic).items()]
+
     return eventually(lambda: found() == [(str(directory), False)], seconds, 0.05) or found()
 
 
@@ -72,8 +73,12 @@ class Writer(threading.Thread):
 
 
 def kafka_tool(name, *arguments):
-    done = subprocess.run(["java", "-Xmx256m", "-cp", f"{JARS}/*", f"org.apache.kafka.tools.{name}", *map(str, arguments)],
-                          capture_output=True, text=True, timeout=60)
+    done = subprocess.run(
+        ["java", "-Xmx256m", "-cp", f"{JARS}/*", f"org.apache.kafka.tools.{name}", *map(str, arguments)],
+        capture_output=True,
+        text=True,
+        timeout=60,
+    )
     return done.returncode, done.stdout + done.stderr
 
 
@@ -99,7 +104,7 @@ def test_moves_on_one_broker(folder):
         assert eventually(lambda: not list(first.glob("t-0*")), 5), f"nothing is left where it was: {list(first.glob('t-0*'))}"
         with broker.connect() as c:
             values = [v for _, v in c.read_values("t", 40)]
-        assert values == writer.acknowledged, f'every record is read, in order: {(len(values), len(writer.acknowledged))}'
+        assert values == writer.acknowledged, f"every record is read, in order: {(len(values), len(writer.acknowledged))}"
 
         assert move(broker, folder, "t") == 57, "a directory that is not in log.dirs"
         assert move(broker, b, "later") == 9, "a partition that is not here"
@@ -111,8 +116,10 @@ def test_moves_on_one_broker(folder):
         with broker.connect() as c:
             assert c.alter_config("1", {RATE: "4000000"}, kind=4) == 0, "a rate"
         move(broker, first, "t")
-        assert eventually(lambda: any(r[2] and r[0] > 0 and r[1] > 0 for r in replicas(broker, "t").values()), 5, 0.02), f"it is shown as a future replica, with what it lacks: {replicas(broker, 't')}"
-        assert list(first.glob("t-0.*-future")), f'in a directory as Kafka names it: {list(first.iterdir())}'
+        assert eventually(lambda: any(r[2] and r[0] > 0 and r[1] > 0 for r in replicas(broker, "t").values()), 5, 0.02), (
+            f"it is shown as a future replica, with what it lacks: {replicas(broker, 't')}"
+        )
+        assert list(first.glob("t-0.*-future")), f"in a directory as Kafka names it: {list(first.iterdir())}"
         writer = Writer(broker, "t")
         writer.start()
         eventually(lambda: len(writer.acknowledged) > 20, 5)
@@ -121,18 +128,21 @@ def test_moves_on_one_broker(folder):
         broker.start()
         with broker.connect() as c:
             found = [v for _, v in c.read_values("t", 40 + len(values))]
-            assert found[:len(writer.acknowledged)] == writer.acknowledged, f'what was acknowledged is there: {len(found)}'
+            assert found[: len(writer.acknowledged)] == writer.acknowledged, f"what was acknowledged is there: {len(found)}"
             assert c.alter_config("1", {RATE: None}, operation=1, kind=4) == 0, "the rate goes"
         assert lies_in(broker, first, "t") is True, "the move goes on by itself"
         with broker.connect() as c:
             assert [v for _, v in c.read_values("t", 40 + len(values))] == found, "with everything"
 
         with broker.connect() as c:
-            c.create_topic("compacted", configs={"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"})
+            c.create_topic(
+                "compacted", configs={"cleanup.policy": "compact", "segment.ms": "1", "min.cleanable.dirty.ratio": "0"}
+            )
 
             def first_offset():
                 c.produce("compacted", batch([b"v"], [b"k"]))
                 return batches_of(c.fetch("compacted", 0)["records"])[0]["base"]
+
             assert eventually(first_offset, 60, 0.1), "compaction removes the first batch of a topic"
             other = b if next(iter(replicas(broker, "compacted"))) == str(a) else a
             move(broker, other, "compacted")
@@ -164,13 +174,15 @@ def test_moves_in_a_cluster(folder):
         before = len(writer.acknowledged)
         assert move(node, there, "r") == 0, f"{'the leader' if node is leader else 'a follower'} moves"
         assert lies_in(node, there, "r") is True, "it gets there"
-        assert eventually(lambda: len(writer.acknowledged) > before + 5, 10), f'and producers go on: {len(writer.acknowledged)}'
+        assert eventually(lambda: len(writer.acknowledged) > before + 5, 10), f"and producers go on: {len(writer.acknowledged)}"
     writer.finish()
     assert writer.errors == [], "no producer met an error"
-    assert [(p[1], sorted(p[4])) for p in leader.metadata(["r"])["topics"]["r"][1]] == [(leader.number, [1, 2, 3])], "the leader is the same, with all in sync"
+    assert [(p[1], sorted(p[4])) for p in leader.metadata(["r"])["topics"]["r"][1]] == [(leader.number, [1, 2, 3])], (
+        "the leader is the same, with all in sync"
+    )
     with leader.connect() as c:
         found = [v for _, v in c.read_values("r") if len(v) < 10 and v != b"first"]
-    assert found == writer.acknowledged, f'every record is there, in order: {(len(found), len(writer.acknowledged))}'
+    assert found == writer.acknowledged, f"every record is there, in order: {(len(found), len(writer.acknowledged))}"
 
 
 @pytest.mark.kafka
@@ -183,15 +195,17 @@ def test_kafkas_tools(folder):
         first, second = (a, b) if next(iter(replicas(broker, "t"))) == str(a) else (b, a)
         server = ["--bootstrap-server", f"127.0.0.1:{broker.port}"]
         plan = folder / "plan.json"
-        plan.write_text(json.dumps({"version": 1, "partitions": [
-            {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [str(second)]}]}))
+        plan.write_text(
+            json.dumps({"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1], "log_dirs": [str(second)]}]})
+        )
         code, said = kafka_tool("reassign.ReassignPartitionsCommand", *server, "--reassignment-json-file", plan, "--execute")
-        assert code == 0 and "Successfully started" in said, f'kafka-reassign-partitions starts a move: {said}'
+        assert code == 0 and "Successfully started" in said, f"kafka-reassign-partitions starts a move: {said}"
         assert lies_in(broker, second, "t") is True, "it gets there"
         code, said = kafka_tool("reassign.ReassignPartitionsCommand", *server, "--reassignment-json-file", plan, "--verify")
-        assert code == 0 and "completed successfully" in said, f'and knows that it is done: {said}'
+        assert code == 0 and "completed successfully" in said, f"and knows that it is done: {said}"
         code, said = kafka_tool("LogDirsCommand", *server, "--describe", "--topic-list", "t")
         described = next((json.loads(line) for line in said.splitlines() if line.startswith("{")), {})
         dirs = {d["logDir"]: d["partitions"] for one in described.get("brokers", []) for d in one["logDirs"]}
-        assert ([p["partition"] for p in dirs.get(str(second), [])] == ["t-0"]
-                    and not dirs.get(str(first))), f'kafka-log-dirs shows it there: {said}'
+        assert [p["partition"] for p in dirs.get(str(second), [])] == ["t-0"] and not dirs.get(str(first)), (
+            f"kafka-log-dirs shows it there: {said}"
+        )

@@ -2,7 +2,6 @@
 no file.
 """
 
-
 import contextlib
 import hashlib
 import shutil
@@ -41,6 +40,7 @@ def write_and_kill(broker, durability, deleted=0):
                 if error := c.produce("t", RECORD)[0]:
                     raise RuntimeError(f"produce: error {error}")
                 count += 1
+
         write(20)
         if deleted:
             c.request(DELETE_RECORDS, 1, array([text("t") + array([i32(0) + i64(deleted)])]) + i32(10_000))
@@ -56,7 +56,12 @@ def place_of(folder):
 
 
 def check_served(what, broker, first, end):
-    assert_becomes(lambda: (offset(broker, EARLIEST), offset(broker, LATEST)), ((0, first), (0, end)), f"{what}: the log has all it had", seconds=5)
+    assert_becomes(
+        lambda: (offset(broker, EARLIEST), offset(broker, LATEST)),
+        ((0, first), (0, end)),
+        f"{what}: the log has all it had",
+        seconds=5,
+    )
     with broker.connect() as c:
         answer = c.fetch("t", end - 1)
     assert (answer["error"], answer["records"][16:] == RECORD[16:]) == (0, True), f"{what}: the last record is read"
@@ -75,7 +80,7 @@ def test_moved_to_another_data_directory(folder, durability):
         assert broker.stop() == 0, "a clean stop"
         here.rename(there)
         segment = max(there.glob("*.log"))
-        segment.write_bytes(segment.read_bytes()[:-len(RECORD)])
+        segment.write_bytes(segment.read_bytes()[: -len(RECORD)])
         broker.start()
         assert offset(broker, LATEST)[0] != 0 and "was synced" in broker.log(), "a copy that lacks synced records is not served"
 
@@ -108,8 +113,12 @@ def test_removed_for_good(folder):
 
 
 def tree(folder):
-    return {str(p.relative_to(folder)): p.is_dir() or hashlib.sha256(p.read_bytes()).hexdigest()
-            for top in folder.iterdir() if top.is_dir() for p in [top, *top.rglob("*")]}
+    return {
+        str(p.relative_to(folder)): p.is_dir() or hashlib.sha256(p.read_bytes()).hexdigest()
+        for top in folder.iterdir()
+        if top.is_dir()
+        for p in [top, *top.rglob("*")]
+    }
 
 
 @contextlib.contextmanager
@@ -124,7 +133,7 @@ def refusals(what, folder, broker):
     def refused(why, says, directories="a,new,b"):
         before = tree(folder)
         code, said = broker.run_to_end(more=["log.dirs=" + ",".join(str(folder / d) for d in directories.split(","))])
-        assert code not in (0, "still running") and says in said, f'{what}, {why}: refused: {(code, said[-500:])}'
+        assert code not in (0, "still running") and says in said, f"{what}, {why}: refused: {(code, said[-500:])}"
         assert sorted({name for name, _ in before.items() ^ tree(folder).items()}) == [], f"{what}, {why}: no file has changed"
 
     here = place_of(folder)[0]
@@ -146,7 +155,3 @@ def test_refused_starts(folder):
         check_served("afterwards", broker.start(), 0, count)
         broker.stop()
         refusals("after a clean stop", folder, broker)
-
-
-
-

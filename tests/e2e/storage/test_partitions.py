@@ -4,7 +4,6 @@ What was never written has nothing on disk; a clean start opens nothing; a kill 
 limit throughout. No times are judged here: bench/partitions prints them.
 """
 
-
 import os
 import pathlib
 
@@ -20,8 +19,9 @@ LIMITED = ["prlimit", f"--nofile={DESCRIPTORS * 2}"]
 
 
 def partitions(broker):
-    return sorted(p.name for p in broker.directory.iterdir()
-                  if p.is_dir() and p.name.startswith("many") and not p.name.endswith("-delete"))
+    return sorted(
+        p.name for p in broker.directory.iterdir() if p.is_dir() and p.name.startswith("many") and not p.name.endswith("-delete")
+    )
 
 
 def descriptors(broker):
@@ -44,8 +44,6 @@ def spread(count):
     return [(f"many{i * 7 % (COUNT // EACH)}", i * 7 // (COUNT // EACH) % EACH) for i in range(count)]
 
 
-
-
 def read_all(broker, expected, what):
     wrong = []
     with Connection(broker.port) as c:
@@ -53,7 +51,7 @@ def read_all(broker, expected, what):
             got = [v for _, v in c.read_values(topic, 0, partition)]
             if got != values:
                 wrong.append((topic, partition, got, values))
-    assert not wrong, f'{what}: every record is there: {wrong[:3]}'
+    assert not wrong, f"{what}: every record is there: {wrong[:3]}"
 
 
 def write(broker, expected, names, what):
@@ -63,7 +61,7 @@ def write(broker, expected, names, what):
             error, offset = c.produce(topic, batch([value]), partition)[:2]
             row = expected.setdefault((topic, partition), [])
             if (error, offset) != (0, len(row)):
-                pytest.fail(f'produce {what!r} to {topic}-{partition}: {(error, offset, len(row))}')
+                pytest.fail(f"produce {what!r} to {topic}-{partition}: {(error, offset, len(row))}")
                 return
             row.append(value)
 
@@ -81,7 +79,9 @@ def test_many_partitions_in_few_descriptors(folder):
     names = list(dict.fromkeys(spread(WRITTEN)))
     write(broker, expected, names, b"first")
     assert partitions(broker) == sorted(f"{t}-{p}" for t, p in names), "only those written to are on disk"
-    assert all((broker.directory / n / "partition.metadata").exists() for n in partitions(broker)), "every one of them says whose it is"
+    assert all((broker.directory / n / "partition.metadata").exists() for n in partitions(broker)), (
+        "every one of them says whose it is"
+    )
     assert descriptors(broker) < DESCRIPTORS * 2, f"descriptors stay below {DESCRIPTORS * 2}"
     read_all(broker, expected, "while it runs")
 
@@ -89,11 +89,13 @@ def test_many_partitions_in_few_descriptors(folder):
     mark = len(broker.log())
     broker.start(prefix=LIMITED)
     assert open_logs(broker) == 0, "a clean start opens no log"
-    assert "scanned" not in broker.log()[mark:], f'... and scans none: {broker.log()[mark:][:500]}'
+    assert "scanned" not in broker.log()[mark:], f"... and scans none: {broker.log()[mark:][:500]}"
     with Connection(broker.port) as c:
         ends = {n: c.list_offset(n[0], -1, n[1])[2] for n in names}
         starts = {n: c.list_offset(n[0], -2, n[1])[2] for n in names}
-        assert set(ends.values()) == {1} and set(starts.values()) == {0} and open_logs(broker) == 0, "the ends are known without opening one"
+        assert set(ends.values()) == {1} and set(starts.values()) == {0} and open_logs(broker) == 0, (
+            "the ends are known without opening one"
+        )
     read_all(broker, expected, "after a clean restart")
     write(broker, expected, names[: len(names) // 2], b"second")
 
@@ -133,5 +135,3 @@ def test_many_partitions_in_few_descriptors(folder):
         error = c.produce(victim[0], batch([b"lost"]), victim[1])[0]
         assert error != 0, "a written partition whose directory is gone is not taken for an empty one"
     broker.stop(60)
-
-

@@ -7,7 +7,6 @@ rules are those of test_kill9.py; as the topic is `durability=fsync`, a reader a
 the acks of the writer.
 """
 
-
 import random
 import signal
 import time
@@ -18,9 +17,11 @@ from lib import loop_image
 from lib.harness import BINARY
 from lib.kill_rounds import KilledBroker, Plan, Rounds
 
-COMMAND = (f"{BINARY} server "
-           "--set listeners=PLAINTEXT://127.0.0.1:{port} --set log.dirs={dirs} --set admin.listener=127.0.0.1:{admin} "
-           "--set log.segment.bytes=1048576 --set log.dirs.free.bytes.min=0 --set log.journal.bytes=262144")
+COMMAND = (
+    f"{BINARY} server "
+    "--set listeners=PLAINTEXT://127.0.0.1:{port} --set log.dirs={dirs} --set admin.listener=127.0.0.1:{admin} "
+    "--set log.segment.bytes=1048576 --set log.dirs.free.bytes.min=0 --set log.journal.bytes=262144"
+)
 
 
 class CutBroker(KilledBroker):

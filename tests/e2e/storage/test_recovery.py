@@ -4,7 +4,6 @@ Clean stops, kills, torn tails, lost indexes; directories and ports that belong 
 files and environments; settings changed at run time; what must survive a restart beside the records.
 """
 
-
 import base64
 import contextlib
 import gzip
@@ -38,13 +37,12 @@ from lib.harness import (
 
 EXIT_CONFIG, EXIT_DIRECTORY, EXIT_PORT = 2, 3, 4
 
+
 @pytest.fixture
 def broker(broker):
     yield broker
     assert broker.stop() == 0, "SIGTERM: exit code 0"
     assert [line for line in broker.log().splitlines() if re.match(r"\S+ \S+ error ", line)] == [], "no error in its log"
-
-
 
 
 def produce(broker, topic, values, acks=-1, **how):
@@ -89,6 +87,7 @@ def size_of(broker, topic):
 
 
 # --- ends and starts ---
+
 
 def test_clean_stop(broker):
     """Everything is there, and nothing had to be scanned."""
@@ -147,8 +146,14 @@ def test_torn_tail(broker):
     sent = numbered(b"whole", 20)
     produce(broker, "torn", sent)
     whole = batch([b"half a batch"], base_offset=20)
-    tails = {"garbage": os.urandom(700), "zeros": bytes(5000), "half a batch": whole[:-4], "half a header": whole[:30],
-             "a batch with a wrong CRC": batch([b"x"], base_offset=20, crc=1), "one byte": b"\0"}
+    tails = {
+        "garbage": os.urandom(700),
+        "zeros": bytes(5000),
+        "half a batch": whole[:-4],
+        "half a header": whole[:30],
+        "a batch with a wrong CRC": batch([b"x"], base_offset=20, crc=1),
+        "one byte": b"\0",
+    }
     for what, tail in tails.items():
         broker.kill()
         active = segments(broker, "torn")[-1]
@@ -188,7 +193,7 @@ def test_lost_indexes(broker):
                     error, _, offset = c.list_offset("indexed", asked)
                     if (error, offset) != (0, expected):
                         wrong.append((asked - start, error, offset, expected))
-            assert not wrong, f'look-ups by time, {what}: {wrong[:3]}'
+            assert not wrong, f"look-ups by time, {what}: {wrong[:3]}"
             found = batches_of(c.fetch("indexed", 7)["records"])
             assert found and found[0]["base"] <= 7 <= found[0]["last"], f"a read from the middle, {what}"
 
@@ -216,6 +221,7 @@ def test_lost_indexes(broker):
 
 # --- refused starts ---
 
+
 def test_refused_starts(broker, folder):
     other = Broker(folder, "second", directory=broker.directory)
     code, said = other.run_to_end()
@@ -234,7 +240,7 @@ def test_refused_starts(broker, folder):
     broker.start()
     fresh = Broker(folder, "fresh")
     code, said = fresh.run_to_end(more=["cluster.id=too-short"])
-    assert code == EXIT_CONFIG and "too-short" in said, f'a cluster id that is none: exit code 2, and it is named: {(code, said)}'
+    assert code == EXIT_CONFIG and "too-short" in said, f"a cluster id that is none: exit code 2, and it is named: {(code, said)}"
     with fresh:
         fresh.start()
         assert fresh.answers(), "... and the directory is not marked with it"
@@ -246,14 +252,21 @@ def test_refused_starts(broker, folder):
         assert str(taken) in said, "... and it is named"
 
     wrong = Broker(folder, "wrong")
-    for setting, needle in (("log.retention.mss=1", "log.retention.ms"), ("lisetners=PLAINTEXT://127.0.0.1:1", "listeners"),
-                            ("num.partitons=3", "num.partitions"), ("retention.ms=5", "log.retention.ms"),
-                            ("num.partitions=many", "num.partitions"), ("log.segment.bytes=3", "log.segment.bytes"),
-                            ("nonsense", "key=value")):
+    for setting, needle in (
+        ("log.retention.mss=1", "log.retention.ms"),
+        ("lisetners=PLAINTEXT://127.0.0.1:1", "listeners"),
+        ("num.partitons=3", "num.partitions"),
+        ("retention.ms=5", "log.retention.ms"),
+        ("num.partitions=many", "num.partitions"),
+        ("log.segment.bytes=3", "log.segment.bytes"),
+        ("nonsense", "key=value"),
+    ):
         code, said = wrong.run_to_end(more=[setting])
-        assert code == EXIT_CONFIG and needle in said, f'{setting}: exit code 2, and {needle} is named: {(code, said)}'
+        assert code == EXIT_CONFIG and needle in said, f"{setting}: exit code 2, and {needle} is named: {(code, said)}"
     code, said = wrong.run_to_end(arguments=["--config", f"{folder}/no-such-file"])
-    assert code == EXIT_CONFIG and "no-such-file" in said, f'a configuration file that is not there: exit code 2, named: {(code, said)}'
+    assert code == EXIT_CONFIG and "no-such-file" in said, (
+        f"a configuration file that is not there: exit code 2, named: {(code, said)}"
+    )
 
 
 # --- configuration as Kafka's users have it ---
@@ -313,21 +326,35 @@ def test_kafka_file(folder):
 
 def test_kafka_environment(folder):
     with Broker(folder, "kafka-environment") as b:
-        environment = {"KAFKA_LOG_DIRS": str(b.directory), "KAFKA_LISTENERS": f"PLAINTEXT://127.0.0.1:{b.port}",
-                       "KAFKA_NODE_ID": "5", "KAFKA_NUM_PARTITIONS": "4", "KAFKA_AUTO_CREATE_TOPICS_ENABLE": "true",
-                       "MILLRACE_ADMIN_LISTENER": f"127.0.0.1:{b.admin_port}", "KAFKA_HEAP_OPTS": "-Xmx1g",
-                       "KAFKA_OPTS": "-Dx=y", "KAFKA_JMX_PORT": "9999"}
+        environment = {
+            "KAFKA_LOG_DIRS": str(b.directory),
+            "KAFKA_LISTENERS": f"PLAINTEXT://127.0.0.1:{b.port}",
+            "KAFKA_NODE_ID": "5",
+            "KAFKA_NUM_PARTITIONS": "4",
+            "KAFKA_AUTO_CREATE_TOPICS_ENABLE": "true",
+            "MILLRACE_ADMIN_LISTENER": f"127.0.0.1:{b.admin_port}",
+            "KAFKA_HEAP_OPTS": "-Xmx1g",
+            "KAFKA_OPTS": "-Dx=y",
+            "KAFKA_JMX_PORT": "9999",
+        }
         b.start(arguments=[], environment=environment)
-        assert (b.directory / "meta.properties").exists(), f'KAFKA_LOG_DIRS is the data directory: {b.log()}'
+        assert (b.directory / "meta.properties").exists(), f"KAFKA_LOG_DIRS is the data directory: {b.log()}"
 
         def partitions():
             with Connection(b.port) as c:
                 r = c.request(METADATA, 1, array([text("made-by-asking")]))
                 r.array(lambda: (r.i32(), r.text(), r.i32(), r.text()))
                 r.i32()
-                _, _, _, found = r.array(lambda: (r.i16(), r.text(), r.i8(), r.array(
-                    lambda: (r.i16(), r.i32(), r.i32(), r.array(r.i32), r.array(r.i32)))))[0]
+                _, _, _, found = r.array(
+                    lambda: (
+                        r.i16(),
+                        r.text(),
+                        r.i8(),
+                        r.array(lambda: (r.i16(), r.i32(), r.i32(), r.array(r.i32), r.array(r.i32))),
+                    )
+                )[0]
                 return len(found)
+
         eventually(partitions)
         assert partitions() == 4, "KAFKA_NUM_PARTITIONS counts for topics made by asking"
         assert b.get("/health")[0] == 200, "MILLRACE_ADMIN_LISTENER counts"
@@ -339,6 +366,7 @@ def test_kafka_environment(folder):
 
 
 # --- settings while running ---
+
 
 def test_retention(folder):
     with Broker(folder, "retention", settings=["log.retention.check.interval.ms=100"]) as b:
@@ -358,22 +386,25 @@ def test_retention(folder):
             assert c.alter_config("rolled", {"segment.bytes": str(1 << 20)}) == 0, "segment.bytes is set to 1 MiB while running"
             append(9)
             many = segments(b, "rolled")
-            assert len(many) >= 4, f'... then 2.7 MB more roll three segments: {[p.name for p in many]}'
+            assert len(many) >= 4, f"... then 2.7 MB more roll three segments: {[p.name for p in many]}"
             assert c.list_offset("rolled", -2)[2] == 0, "log start before"
             assert c.alter_config("rolled", {"retention.bytes": str(1 << 20)}) == 0, "retention.bytes is set to 1 MiB"
             start = eventually(lambda: c.list_offset("rolled", -2)[2])
             # The log starts later at once; the files go behind it, on the disk's own time.
             eventually(lambda: size_of(b, "rolled") < 2 << 20)
             size = size_of(b, "rolled")
-            assert 0 < start < 15 and 1 << 20 <= size < 2 << 20, f'... old segments go, never below the limit: {(start, size)}'
+            assert 0 < start < 15 and 1 << 20 <= size < 2 << 20, f"... old segments go, never below the limit: {(start, size)}"
             assert c.fetch("rolled", 0)["error"] == 1, "a fetch below the log start"
             got = batches_of(c.fetch("rolled", start)["records"])
             assert got and got[0]["base"] == start, "a fetch at the log start"
             time.sleep(0.01)
             assert c.alter_config("rolled", {"retention.ms": "1"}) == 0, "retention.ms is set to 1"
-            assert eventually(lambda: c.list_offset("rolled", -2)[2] == 15), f"... everything goes, the active segment too: {c.list_offset('rolled', -2)}"
-            assert (eventually(
-                lambda: [p.name for p in (b.directory / "rolled-0").iterdir() if ".log" in p.name] == [f"{15:020d}.log"])), f"... also from the disk: {sorted(p.name for p in (b.directory / 'rolled-0').iterdir())}"
+            assert eventually(lambda: c.list_offset("rolled", -2)[2] == 15), (
+                f"... everything goes, the active segment too: {c.list_offset('rolled', -2)}"
+            )
+            assert eventually(
+                lambda: [p.name for p in (b.directory / "rolled-0").iterdir() if ".log" in p.name] == [f"{15:020d}.log"]
+            ), f"... also from the disk: {sorted(p.name for p in (b.directory / 'rolled-0').iterdir())}"
             assert c.produce("rolled", piece)[1] == 15, "the next offset is as if nothing had happened"
             assert c.alter_config("rolled", {"retention.ms": None}, operation=1) == 0, "retention.ms is taken back"
             eventually(lambda: False, 0.3)
@@ -393,9 +424,12 @@ def test_retention(folder):
 
 def test_conversions(broker):
     create(broker, "clean")
-    for name, configs in (("stamped", {"message.timestamp.type": "LogAppendTime"}), ("packed", {"compression.type": "gzip"}),
-                          ("unpacked", {"compression.type": "uncompressed"}), ("both", {
-                              "compression.type": "gzip", "message.timestamp.type": "LogAppendTime"})):
+    for name, configs in (
+        ("stamped", {"message.timestamp.type": "LogAppendTime"}),
+        ("packed", {"compression.type": "gzip"}),
+        ("unpacked", {"compression.type": "uncompressed"}),
+        ("both", {"compression.type": "gzip", "message.timestamp.type": "LogAppendTime"}),
+    ):
         create(broker, name, configs=configs)
     section = b"".join(record(b"value %d" % i, offset_delta=i) for i in range(50))
     sent = numbered(b"value", 50)
@@ -404,25 +438,30 @@ def test_conversions(broker):
     with Connection(broker.port) as c:
         error, _, stamp, _ = c.produce("stamped", batch(sent, timestamp=old))
         b = batches_of(c.fetch("stamped", 0)["records"])[0]
-        assert (error == 0 and abs(stamp - now) < 60_000
-                    and b["max_timestamp"] == stamp and b["attributes"] & 8 and b["crc_ok"]), f"LogAppendTime: the answer and the batch have the broker's time: {(error, stamp, b['attributes'])}"
+        assert error == 0 and abs(stamp - now) < 60_000 and b["max_timestamp"] == stamp and b["attributes"] & 8 and b["crc_ok"], (
+            f"LogAppendTime: the answer and the batch have the broker's time: {(error, stamp, b['attributes'])}"
+        )
         assert c.produce("packed", batch(sent, timestamp=old))[2] == -1, "CreateTime: the answer has no time"
         b = batches_of(c.fetch("packed", 0)["records"])[0]
-        assert (b["attributes"] & 7 == 1 and b["crc_ok"]
-                    and gzip.decompress(b["records"]) == section and b["max_timestamp"] == old), "compression.type=gzip: a plain batch is compressed"
+        assert (
+            b["attributes"] & 7 == 1 and b["crc_ok"] and gzip.decompress(b["records"]) == section and b["max_timestamp"] == old
+        ), "compression.type=gzip: a plain batch is compressed"
         c.produce("unpacked", batch(sent, attributes=1, records=gzip.compress(section), timestamp=old))
         b = batches_of(c.fetch("unpacked", 0)["records"])[0]
-        assert (b["attributes"] & 7 == 0 and b["crc_ok"]
-                    and b["records"] == section), "compression.type=uncompressed: a compressed batch is opened"
+        assert b["attributes"] & 7 == 0 and b["crc_ok"] and b["records"] == section, (
+            "compression.type=uncompressed: a compressed batch is opened"
+        )
         c.produce("both", batch(sent, timestamp=old))
         b = batches_of(c.fetch("both", 0)["records"])[0]
-        assert (b["attributes"] & 15 == 9 and b["crc_ok"] and gzip.decompress(b["records"]) == section
-                    and b["max_timestamp"] > old), "both at once"
+        assert (
+            b["attributes"] & 15 == 9 and b["crc_ok"] and gzip.decompress(b["records"]) == section and b["max_timestamp"] > old
+        ), "both at once"
         kept = batch(sent, attributes=1, records=gzip.compress(section), timestamp=old)
         c.produce("clean", kept)
         b = batches_of(c.fetch("clean", c.list_offset("clean", -1)[2] - 50)["records"])[-1]
-        assert (b["records"] == batches_of(kept)[0]["records"]
-                    and b["attributes"] == 1), "compression.type=producer: a batch stays as it came"
+        assert b["records"] == batches_of(kept)[0]["records"] and b["attributes"] == 1, (
+            "compression.type=producer: a batch stays as it came"
+        )
 
 
 # --- metrics ---
@@ -457,12 +496,20 @@ def test_metrics(broker):
             if (m[1], m[2]) in samples:
                 bad.append(f"twice: {line}")
             samples[(m[1], m[2])] = value
-    assert page.endswith("\n") and samples and not bad, f'/metrics is Prometheus text: {bad[:5]}'
+    assert page.endswith("\n") and samples and not bad, f"/metrics is Prometheus text: {bad[:5]}"
     names = {name for name, _ in samples}
-    for name in ("millrace_info", "millrace_produced_bytes_total", "millrace_produced_records_total",
-                 "millrace_fetched_bytes_total", "millrace_requests_total", "millrace_request_seconds_bucket",
-                 "millrace_requests_refused_total", "millrace_open_files", "process_resident_memory_bytes",
-                 "process_cpu_seconds_total"):
+    for name in (
+        "millrace_info",
+        "millrace_produced_bytes_total",
+        "millrace_produced_records_total",
+        "millrace_fetched_bytes_total",
+        "millrace_requests_total",
+        "millrace_request_seconds_bucket",
+        "millrace_requests_refused_total",
+        "millrace_open_files",
+        "process_resident_memory_bytes",
+        "process_cpu_seconds_total",
+    ):
         assert name in names, f"metric {name}"
     assert samples.get(("millrace_produced_records_total", None), 0) > 0, "counters count"
     last, wrong = {}, []
@@ -472,13 +519,14 @@ def test_metrics(broker):
             if value < last.get(series, 0):
                 wrong.append(labels)
             last[series] = value
-    assert last and not wrong, f'histogram buckets never fall: {wrong[:3]}'
+    assert last and not wrong, f"histogram buckets never fall: {wrong[:3]}"
     status, health = broker.get("/health")
-    assert status == 200 and "ok" in health, f'/health answers: {(status, health)}'
+    assert status == 200 and "ok" in health, f"/health answers: {(status, health)}"
     assert broker.get("/nothing")[0] == 404, "another path: 404"
 
 
 # --- what survives beside records ---
+
 
 def test_memory_of_producers_and_groups(broker):
     create(broker, "sequences")
@@ -497,13 +545,19 @@ def test_memory_of_producers_and_groups(broker):
         ending()
         broker.start()
         with Connection(broker.port) as c:
-            assert c.produce("sequences", batch([b"c"], producer=(producer, 0, 2)))[:2] == second, f"a duplicate gets its first offset, {how}"
+            assert c.produce("sequences", batch([b"c"], producer=(producer, 0, 2)))[:2] == second, (
+                f"a duplicate gets its first offset, {how}"
+            )
             # A snapshot of producers keeps the last batch of each, as Kafka's does: an older one may be unknown.
-            assert c.produce("sequences", batch([b"a", b"b"], producer=(producer, 0, 0)))[:2] in {first, (45, -1)}, f"... an older one gets its own or is refused, {how}"
-            assert c.produce("sequences", batch([b"x"], producer=(producer, 0, 9)))[0] == 45, f"a gap in the sequence is refused, {how}"
+            assert c.produce("sequences", batch([b"a", b"b"], producer=(producer, 0, 0)))[:2] in {first, (45, -1)}, (
+                f"... an older one gets its own or is refused, {how}"
+            )
+            assert c.produce("sequences", batch([b"x"], producer=(producer, 0, 9)))[0] == 45, (
+                f"a gap in the sequence is refused, {how}"
+            )
             assert c.list_offset("sequences", -1)[2] == 3, f"nothing was appended twice, {how}"
             error, another, _ = c.init_producer()
-            assert error == 0 and another not in ids, f'producer ids are never given twice, {how}: {(another, ids)}'
+            assert error == 0 and another not in ids, f"producer ids are never given twice, {how}: {(another, ids)}"
             ids.add(another)
             assert c.committed_offset("readers", "sequences") == (0, 2, "note"), f"a group's offsets are there, {how}"
             assert c.fetch("gone", 0)["error"] == 3, f"a deleted topic stays deleted, {how}"
@@ -528,7 +582,9 @@ def test_several_directories(folder):
             ending()
             b.start()
             with Connection(b.port) as c:
-                assert [c.read_values("spread", 0, p) for p in range(6)] == expected, f"... and found again after {ending.__name__}"
+                assert [c.read_values("spread", 0, p) for p in range(6)] == expected, (
+                    f"... and found again after {ending.__name__}"
+                )
         with Connection(b.port) as c:
             c.create_topic("again")
             c.produce("again", batch([b"old"] * 5))
@@ -559,7 +615,7 @@ def test_many_partitions(folder):
             assert c.produce("many", batch([b"last"]), partition=499)[:2] == (0, 0), "... and served"
         began = time.monotonic()
         assert b.stop(30) == 0, "... and stopped"
-        assert time.monotonic() - began < 20, f'... quickly: {time.monotonic() - began:.1f} s'
+        assert time.monotonic() - began < 20, f"... quickly: {time.monotonic() - began:.1f} s"
         for _ in range(5):  # killed before it is ready
             b.spawn()
             time.sleep(0.03)
@@ -568,7 +624,3 @@ def test_many_partitions(folder):
         with Connection(b.port) as c:
             assert c.read_values("many", 0, 499) == [(0, b"last")], "... and is there after kills during the start"
         assert b.stop(30) == 0, "SIGTERM: exit code 0"
-
-
-
-

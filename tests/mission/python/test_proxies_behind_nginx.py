@@ -1,6 +1,5 @@
 """S3-03: Two REST proxies behind nginx; only consumer instances are sticky"""
 
-
 import contextlib
 import subprocess
 
@@ -33,12 +32,19 @@ def test_proxies_behind_nginx(node):
         return len({line.split()[-1] for line in (node.folder / "routes.log").read_text().splitlines() if line.startswith(path)})
 
     with contextlib.ExitStack() as stack:
-        proxies = [stack.enter_context(Service(node.folder, "rest", f"127.0.0.1:{node.port}",
-                                               [f"schema.registry.url={node.registry.url}"], f"proxy{n}")).start() for n in (1, 2)]
-        port, = free_ports(1)
-        (node.folder / "nginx.conf").write_text(NGINX % {"port": port, "servers": " ".join(f"server 127.0.0.1:{p.port};" for p in proxies)})
-        nginx = stack.enter_context(subprocess.Popen([unpacked("nginx", "usr/sbin") / "nginx", "-p", node.folder, "-c", "nginx.conf",
-                                                      "-e", "nginx.log"]))
+        proxies = [
+            stack.enter_context(
+                Service(node.folder, "rest", f"127.0.0.1:{node.port}", [f"schema.registry.url={node.registry.url}"], f"proxy{n}")
+            ).start()
+            for n in (1, 2)
+        ]
+        (port,) = free_ports(1)
+        (node.folder / "nginx.conf").write_text(
+            NGINX % {"port": port, "servers": " ".join(f"server 127.0.0.1:{p.port};" for p in proxies)}
+        )
+        nginx = stack.enter_context(
+            subprocess.Popen([unpacked("nginx", "usr/sbin") / "nginx", "-p", node.folder, "-c", "nginx.conf", "-e", "nginx.log"])
+        )
         stack.callback(nginx.kill)
         balancer = Proxy(Http(f"http://127.0.0.1:{port}"))
         assert eventually(lambda: balancer.http.serves("rest"), 30), "nginx answers"
@@ -53,6 +59,8 @@ def test_proxies_behind_nginx(node):
         assert round_trip("balanced") == payments, "records pass in both directions"
         assert [upstreams("/topics/balanced"), upstreams("/consumers/")] == [2, 1], "both proxies produced, and one consumed"
         created = balancer.call("POST", "/consumers/other", {"name": "x"})
-        assert created["base_uri"] == f"{balancer.http.url}/consumers/other/instances/x", "the address of an instance is the balancer's"
+        assert created["base_uri"] == f"{balancer.http.url}/consumers/other/instances/x", (
+            "the address of an instance is the balancer's"
+        )
         proxies[0].kill()
         assert round_trip("halved") == payments, "the same after one proxy has died"

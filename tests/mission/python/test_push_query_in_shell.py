@@ -3,7 +3,6 @@
 Erratum E4: the slide has a semicolon before EMIT CHANGES, as the error says
 """
 
-
 from lib.sql_terminal import Terminal
 from transcript import follow
 

@@ -5,7 +5,6 @@ tests/zoo/run covers the native clients of Java, Go, C, Python and JavaScript.
 Open: .NET
 """
 
-
 import json
 import subprocess
 
@@ -29,8 +28,13 @@ def test_rest_and_native_client(node):
     curl(f"{node.rest.url}/topics/greetings", "-H", f"Content-Type: {JSON}", "-d", '{"records":[{"value":{"from":"curl"}}]}')
     assert output(*kcat, "-C", "-c1") == '{"from":"curl"}\n', "kcat reads what curl wrote"
     output(*kcat, "-P", given='{"from":"kcat"}\n')
-    instance = curl(f"{node.rest.url}/consumers/greeters", "-H", f"Content-Type: {V2}",
-                    "-d", '{"format":"json","auto.offset.reset":"earliest"}')["base_uri"]
+    instance = curl(
+        f"{node.rest.url}/consumers/greeters",
+        "-H",
+        f"Content-Type: {V2}",
+        "-d",
+        '{"format":"json","auto.offset.reset":"earliest"}',
+    )["base_uri"]
     curl(f"{instance}/subscription", "-H", f"Content-Type: {V2}", "-d", '{"topics":["greetings"]}')
     records = []
     eventually(lambda: records.extend(curl(f"{instance}/records", "-H", f"Accept: {JSON}")) or len(records) >= 2, 60)

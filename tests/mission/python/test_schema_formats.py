@@ -16,7 +16,7 @@ def test_schema_formats(node):
         text, versions = (SOURCE / f"payment.{form}").read_text(), f"/subjects/formats-{form}/versions"
         number = node.registry.post(versions, {"schemaType": kind, "schema": text})[1]["id"]
         stored = node.registry.get(f"/schemas/ids/{number}")[1]
-        assert stored.get("schemaType", "AVRO") == kind and "amount" in stored["schema"], f'{kind} is returned: {stored}'
+        assert stored.get("schemaType", "AVRO") == kind and "amount" in stored["schema"], f"{kind} is returned: {stored}"
         for change, expected in ((bad, (False, 409)), (good, (True, 200))):
             body = {"schemaType": kind, "schema": text.replace(*change)}
             verdict = node.registry.post(f"/compatibility{versions}/latest", body)[1]["is_compatible"]

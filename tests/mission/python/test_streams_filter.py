@@ -3,7 +3,6 @@
 Erratum E5: the talk's sample event has no colour; ours has one
 """
 
-
 import pathlib
 
 import pytest
@@ -13,7 +12,14 @@ from lib.services import millrace
 from lib.zoo import BUILD
 from transcript import HERE
 
-JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", BUILD / "java/platform/*", pathlib.Path(__file__).with_name("RedWidgets.java")]
+JAVA = [
+    "java",
+    "-XX:TieredStopAtLevel=1",
+    "-XX:+UseSerialGC",
+    "-cp",
+    BUILD / "java/platform/*",
+    pathlib.Path(__file__).with_name("RedWidgets.java"),
+]
 
 
 @pytest.mark.kafka

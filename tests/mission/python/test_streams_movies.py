@@ -5,7 +5,6 @@ Erratum E9: one aggregate replaces count, reduce and join, whose intermediate av
 Open: Confluent's SpecificAvroSerde, which is not on Maven Central; the values are JSON
 """
 
-
 import pytest
 
 from applications import Movies

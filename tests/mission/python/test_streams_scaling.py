@@ -3,7 +3,6 @@
 tests/e2e/ecosystem/test_kafka_streams.py shows the same for Java.
 """
 
-
 import pytest
 
 from applications import Movies
@@ -22,7 +21,9 @@ def test_streams_scaling(node):
     with movies.instance() as first:
         movies.rate("one instance", range(3))
         with movies.instance() as second, movies.instance() as third:
-            assert_becomes(lambda: [*map(tasks, (first, second, third))], [3] * 3, "each has a third of the tasks", seconds=PATIENCE)
+            assert_becomes(
+                lambda: [*map(tasks, (first, second, third))], [3] * 3, "each has a third of the tasks", seconds=PATIENCE
+            )
             movies.rate("three instances", range(3, 5))
             first.stdin.close()
             assert first.wait(PATIENCE) == 0, "the first one stops"

@@ -3,7 +3,6 @@
 Open: the web interface
 """
 
-
 from lib.harness import assert_becomes
 from lib.services import millrace
 from lib.sql_client import SqlServer

@@ -1,13 +1,19 @@
 """S3-08: Each of two SQL servers answers for every key; after kill -9 the other rebuilds the state, and counts exactly once"""
 
-
 from lib.harness import assert_becomes
 from lib.services import millrace
 from transcript import PATIENCE, sql_server
 
 PAGES = "abcdefgh"
-SETTINGS = [f"ksql.streams.{setting}" for setting in ("processing.guarantee=exactly_once_v2", "session.timeout.ms=1500",
-                                                      "heartbeat.interval.ms=100", "transaction.timeout.ms=2000")]
+SETTINGS = [
+    f"ksql.streams.{setting}"
+    for setting in (
+        "processing.guarantee=exactly_once_v2",
+        "session.timeout.ms=1500",
+        "heartbeat.interval.ms=100",
+        "transaction.timeout.ms=2000",
+    )
+]
 
 
 def test_two_sql_servers(node):
@@ -15,7 +21,12 @@ def test_two_sql_servers(node):
         millrace(node, "produce", "clicks", "--key-separator", ":", given="".join(f"{page}:1\n" for page in PAGES * 100))
 
     def counted(what, server, count):
-        assert_becomes(lambda: [server.sql.table(f"SELECT n FROM views WHERE page='{page}';") for page in PAGES], [[[count]]] * len(PAGES), what, seconds=PATIENCE)
+        assert_becomes(
+            lambda: [server.sql.table(f"SELECT n FROM views WHERE page='{page}';") for page in PAGES],
+            [[[count]]] * len(PAGES),
+            what,
+            seconds=PATIENCE,
+        )
 
     def tasks(server):
         return [task["role"] for task in server.sql.run(f"EXPLAIN {query};")[0]["queryDescription"]["tasksMetadata"]]

@@ -15,11 +15,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "python"
 from confluent_kafka import ConsumerGroupTopicPartitions, Producer  # noqa: E402
 from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 
-from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, Report, expect, expect_equal, payloads,  # noqa: E402
-                        wait_until)
+from zoo_report import GROUP_PARTITIONS, GROUP_RECORDS, Report, expect, expect_equal, payloads, wait_until  # noqa: E402
 
-VERSION = re.search(r"Version (\S+) .*librdkafka (\S+)", subprocess.run(["kcat", "-V"], capture_output=True,
-                                                                          text=True).stdout)
+VERSION = re.search(r"Version (\S+) .*librdkafka (\S+)", subprocess.run(["kcat", "-V"], capture_output=True, text=True).stdout)
 report = Report("kcat", f"{VERSION[1]} (librdkafka {VERSION[2]})")
 BOOTSTRAP = report.args.bootstrap
 admin = AdminClient({"bootstrap.servers": BOOTSTRAP})
@@ -73,8 +71,8 @@ def produce(codec):
     got, found = read(topic, len(values), form="%R%s"), []
     while got:
         size = struct.unpack(">i", got[:4])[0]
-        found.append(got[4:4 + size])
-        got = got[4 + size:]
+        found.append(got[4 : 4 + size])
+        got = got[4 + size :]
     expect_equal(found, values, "values")
 
 
@@ -95,8 +93,22 @@ def null_value():
 
 def idempotent(in_flight):
     topic = create(f"idempotent-{in_flight}")
-    kcat("-P", "-t", topic, "-p", "0", "-X", "enable.idempotence=true", "-X", f"max.in.flight={in_flight}",
-         "-X", "batch.num.messages=20", "-X", "linger.ms=0", data=lines(0, 5000))
+    kcat(
+        "-P",
+        "-t",
+        topic,
+        "-p",
+        "0",
+        "-X",
+        "enable.idempotence=true",
+        "-X",
+        f"max.in.flight={in_flight}",
+        "-X",
+        "batch.num.messages=20",
+        "-X",
+        "linger.ms=0",
+        data=lines(0, 5000),
+    )
     expect_equal(read(topic, 5000), lines(0, 5000), "values in order")
     expect_equal(offset(topic, -1), 5000, "end offset")
 
@@ -125,9 +137,30 @@ class Member:
     def __init__(self, topic, group, *arguments):
         self.records, self.held, self.rebalances = [], None, 0
         self.process = subprocess.Popen(
-            ["kcat", "-b", BOOTSTRAP, "-u", "-f", "%p %o %s\n", "-X", "session.timeout.ms=6000", "-X",
-             "heartbeat.interval.ms=500", "-X", "auto.commit.interval.ms=100", "-X", "auto.offset.reset=earliest",
-             *arguments, "-G", group, topic], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+            [
+                "kcat",
+                "-b",
+                BOOTSTRAP,
+                "-u",
+                "-f",
+                "%p %o %s\n",
+                "-X",
+                "session.timeout.ms=6000",
+                "-X",
+                "heartbeat.interval.ms=500",
+                "-X",
+                "auto.commit.interval.ms=100",
+                "-X",
+                "auto.offset.reset=earliest",
+                *arguments,
+                "-G",
+                group,
+                topic,
+            ],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         self.threads = [threading.Thread(target=self.read_records), threading.Thread(target=self.read_events)]
         for thread in self.threads:
             thread.start()
@@ -166,8 +199,10 @@ def group(count):
     topic, name = create(f"group-{count}", GROUP_PARTITIONS), report.name(f"group-{count}")
     members = [Member(topic, name) for _ in range(count)]
     try:
-        wait_until(lambda: all(m.held for m in members) and sum(len(m.held) for m in members) == GROUP_PARTITIONS,
-                   "every member holds partitions")
+        wait_until(
+            lambda: all(m.held for m in members) and sum(len(m.held) for m in members) == GROUP_PARTITIONS,
+            "every member holds partitions",
+        )
         half = GROUP_RECORDS // 2
         send_numbers(topic, 0, half)
         wait_until(lambda: len(members[0].records) >= half // GROUP_PARTITIONS * len(members[0].held), "the first half seen")
@@ -242,8 +277,12 @@ def error_bad_topic_name():
 
 def open_transaction(topic):
     """A kcat with records in an open transaction. It commits when its input ends, and aborts after a signal."""
-    process = subprocess.Popen(["kcat", "-b", BOOTSTRAP, "-P", "-t", topic, "-X", f"transactional.id={topic}"],
-                               stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+    process = subprocess.Popen(
+        ["kcat", "-b", BOOTSTRAP, "-P", "-t", topic, "-X", f"transactional.id={topic}"],
+        stdin=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        bufsize=0,
+    )
     process.stdin.write(b"open\n" * 1024)  # kcat reads its input in blocks
     wait_until(lambda: b"open" in read_to_end(topic, "read_uncommitted"), "records of the open transaction")
     return process
@@ -273,20 +312,43 @@ def transaction_fencing():
     first = open_transaction(topic)
     commit(topic, lines(0, 10))
     errors = first.communicate(timeout=20)[1]
-    expect(first.returncode != 0 and re.search(b"fenced|old epoch", errors), f"the first producer was not fenced: {errors[-400:]}")
+    expect(
+        first.returncode != 0 and re.search(b"fenced|old epoch", errors), f"the first producer was not fenced: {errors[-400:]}"
+    )
     expect_equal(read(topic, 10), lines(0, 10), "committed values")
 
 
 for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
     report.run(f"produce_{codec}", lambda: produce(codec))
-for function in (record_fields, null_value, consume_start, consume_offset, consume_timestamp, commit_resume, list_offsets,
-                 error_too_large, error_unknown_topic, error_bad_topic_name):
+for function in (
+    record_fields,
+    null_value,
+    consume_start,
+    consume_offset,
+    consume_timestamp,
+    commit_resume,
+    list_offsets,
+    error_too_large,
+    error_unknown_topic,
+    error_bad_topic_name,
+):
     report.run(function.__name__, function)
-report.not_offered("kcat produces, consumes and lists metadata; it has no administration", "create_topic", "describe_configs",
-                   "alter_configs", "list_groups", "describe_group", "delete_records", "delete_topic", "describe_transaction")
+report.not_offered(
+    "kcat produces, consumes and lists metadata; it has no administration",
+    "create_topic",
+    "describe_configs",
+    "alter_configs",
+    "list_groups",
+    "describe_group",
+    "delete_records",
+    "delete_topic",
+    "describe_transaction",
+)
 report.not_offered("kcat cannot commit offsets in a transaction", "exactly_once")
 report.not_offered("Debian 12's librdkafka has only the classic group protocol", "consumer_protocol", "share_consumer")
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
-report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing)])
+report.run_together(
+    [(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
+    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing)]
+)

@@ -18,8 +18,16 @@ def copy(bootstrap, source, output, name, protocol, size):
     producer.list_topics(output)  # else the first transaction waits a second for the metadata
     producer.init_transactions()
     classic = {"group.instance.id": name, "session.timeout.ms": 6000, "heartbeat.interval.ms": 500}
-    consumer = Consumer({**base, "group.id": output, "group.protocol": protocol, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False, **(classic if protocol == "classic" else {})})
+    consumer = Consumer(
+        {
+            **base,
+            "group.id": output,
+            "group.protocol": protocol,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+            **(classic if protocol == "classic" else {}),
+        }
+    )
     polled = []
 
     def on_revoke(_, revoked):

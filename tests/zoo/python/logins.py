@@ -54,8 +54,13 @@ def kafka_python(file, topic):
         def token(self):
             return token_of(file)
 
-    names = {"ssl.ca.location": "ssl_cafile", "ssl.certificate.location": "ssl_certfile", "ssl.key.location": "ssl_keyfile",
-             "sasl.username": "sasl_plain_username", "sasl.password": "sasl_plain_password"}
+    names = {
+        "ssl.ca.location": "ssl_cafile",
+        "ssl.certificate.location": "ssl_certfile",
+        "ssl.key.location": "ssl_keyfile",
+        "sasl.username": "sasl_plain_username",
+        "sasl.password": "sasl_plain_password",
+    }
     settings = {names.get(key, key.replace(".", "_")): value for key, value in settings_of(file).items()}
     settings["sasl_oauth_token_provider"] = Token()
     logging.getLogger("kafka").addHandler(FirstError(logging.ERROR))

@@ -45,25 +45,40 @@ class Steady:
                 self.acknowledged += 1
                 self.longest_pause = max(self.longest_pause, now - self.acknowledged_at.get(partition, now))
                 self.acknowledged_at[partition] = now
-        self.write(op="send", result="info" if error else "ok", client=f"p.{partition}", to=now, idempotent=True,
-                   items=[[f"{self.topic}-{partition}", None if error else offset, value]], **{"from": began})
+        self.write(
+            op="send",
+            result="info" if error else "ok",
+            client=f"p.{partition}",
+            to=now,
+            idempotent=True,
+            items=[[f"{self.topic}-{partition}", None if error else offset, value]],
+            **{"from": began},
+        )
 
     def read(self, member, began, fresh, partition, records):
         """[(offset, payload)] of one poll; `fresh`: the first since the partition was assigned."""
-        self.write(op="poll", result="ok", client=f"m{member}.{partition}", to=clock(), items=[
-            [f"{self.topic}-{partition}", offset, int(value.split(b":")[0])] for offset, value in records],
-            **{"from": began}, **({"reset": True} if fresh else {}))
+        self.write(
+            op="poll",
+            result="ok",
+            client=f"m{member}.{partition}",
+            to=clock(),
+            items=[[f"{self.topic}-{partition}", offset, int(value.split(b":")[0])] for offset, value in records],
+            **{"from": began},
+            **({"reset": True} if fresh else {}),
+        )
         with self.lock:
             self.consumed += len(records)
             self.read_to[partition] = max(self.read_to.get(partition, 0), records[-1][0] + 1)
 
     def run(self, produce, member, ends):
         """`produce()` until `sending` is false, `member(number)` until `reading` is; `ends()`: {partition: offset}."""
+
         def guarded(where, body, *arguments):
             try:
                 body(*arguments)
             except Exception as e:  # whatever reaches the application
                 self.error(where, e)
+
         producer = threading.Thread(target=guarded, args=("producer", produce))
         members = [threading.Thread(target=guarded, args=(f"member {i}", member, i)) for i in range(MEMBERS)]
         for one in [producer, *members]:
@@ -88,7 +103,18 @@ class Steady:
         for one in members:
             one.join()
         self.history.close()
-        print(json.dumps({"client": self.client, "version": self.version, "acknowledged": self.acknowledged,
-                          "consumed": self.consumed, "longest_pause_ms": self.longest_pause // 1000,
-                          "errors": self.errors[:20], "error_count": len(self.errors)}), flush=True)
+        print(
+            json.dumps(
+                {
+                    "client": self.client,
+                    "version": self.version,
+                    "acknowledged": self.acknowledged,
+                    "consumed": self.consumed,
+                    "longest_pause_ms": self.longest_pause // 1000,
+                    "errors": self.errors[:20],
+                    "error_count": len(self.errors),
+                }
+            ),
+            flush=True,
+        )
         sys.exit(1 if self.errors else 0)

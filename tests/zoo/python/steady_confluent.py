@@ -30,6 +30,7 @@ def produce():
 
             def delivered(error, message, value=value, p=p, began=clock()):
                 steady.sent(p, value, began, message.offset(), RuntimeError(str(error)) if error else None)
+
             producer.produce(steady.topic, payload(value), partition=p, on_delivery=delivered)
         producer.poll(0)
         time.sleep(PAUSE_SECONDS)
@@ -40,8 +41,11 @@ def produce():
 def member(number):
     fresh = set()
     consumer = Consumer({**COMMON, "group.id": steady.group, "auto.offset.reset": "earliest", "enable.auto.commit": False})
-    consumer.subscribe([steady.topic], on_assign=lambda _, partitions: fresh.update(p.partition for p in partitions),
-                       on_lost=lambda _, partitions: steady.error(f"member {number}", RuntimeError(f"partitions lost: {partitions}")))
+    consumer.subscribe(
+        [steady.topic],
+        on_assign=lambda _, partitions: fresh.update(p.partition for p in partitions),
+        on_lost=lambda _, partitions: steady.error(f"member {number}", RuntimeError(f"partitions lost: {partitions}")),
+    )
     while steady.reading:
         began, by = clock(), {}
         for m in consumer.consume(1000, timeout=0.2):

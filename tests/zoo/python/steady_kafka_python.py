@@ -39,14 +39,21 @@ def produce():
 
 def member(number):
     fresh = Fresh()
-    consumer = KafkaConsumer(bootstrap_servers=SERVERS, group_id=steady.group, enable_auto_commit=False, auto_offset_reset="earliest")
+    consumer = KafkaConsumer(
+        bootstrap_servers=SERVERS, group_id=steady.group, enable_auto_commit=False, auto_offset_reset="earliest"
+    )
     consumer.subscribe([steady.topic], listener=fresh)
     while steady.reading:
         began = clock()
         found = consumer.poll(200)
         for partition, records in found.items():
-            steady.read(number, began, partition.partition in fresh.partitions, partition.partition,
-                        [(r.offset, r.value) for r in records])
+            steady.read(
+                number,
+                began,
+                partition.partition in fresh.partitions,
+                partition.partition,
+                [(r.offset, r.value) for r in records],
+            )
             fresh.partitions.discard(partition.partition)
         if found:
             consumer.commit()

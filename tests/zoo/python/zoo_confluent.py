@@ -5,11 +5,25 @@ import time
 
 import confluent_kafka as ck
 from confluent_kafka import AcknowledgeType, Consumer, KafkaException, Producer, ShareConsumer, TopicPartition
-from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic,
-                                   OffsetSpec)
+from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, OffsetSpec
 
-from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, VICTIM_RECORDS, Report, Seen, expect, expect_equal,
-                        expect_error, judge_group, numbers, payloads, victim, victim_dies, victim_says, wait_until)
+from zoo_report import (
+    GROUP_PARTITIONS,
+    GROUP_RECORDS,
+    VICTIM_RECORDS,
+    Report,
+    Seen,
+    expect,
+    expect_equal,
+    expect_error,
+    judge_group,
+    numbers,
+    payloads,
+    victim,
+    victim_dies,
+    victim_says,
+    wait_until,
+)
 
 report = Report("confluent-kafka", f"{ck.__version__} (librdkafka {ck.libversion()[0]})")
 BOOTSTRAP = report.args.bootstrap
@@ -126,8 +140,14 @@ def null_value():
 def idempotent(in_flight):
     topic = create(f"idempotent-{in_flight}")
     values = [b"%d" % i for i in range(5000)]
-    send_all(topic, values, enable_idempotence=True, batch_num_messages=20, linger_ms=0,
-             max_in_flight_requests_per_connection=in_flight)
+    send_all(
+        topic,
+        values,
+        enable_idempotence=True,
+        batch_num_messages=20,
+        linger_ms=0,
+        max_in_flight_requests_per_connection=in_flight,
+    )
     expect_equal([m.value() for m in read(topic, len(values))], values, "values in order")
     expect_equal(end_offset(topic), len(values), "end offset")
 
@@ -174,9 +194,17 @@ def consume_timestamp():
 
 
 def group_consumer(group, **config):
-    return Consumer({**BASE, "group.id": group, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                     "session.timeout.ms": 6000, "heartbeat.interval.ms": 500,
-                     **{k.replace("_", "."): v for k, v in config.items()}})
+    return Consumer(
+        {
+            **BASE,
+            "group.id": group,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+            "session.timeout.ms": 6000,
+            "heartbeat.interval.ms": 500,
+            **{k.replace("_", "."): v for k, v in config.items()},
+        }
+    )
 
 
 def member(topic, group, name, seen, stop):
@@ -210,8 +238,10 @@ def run_victim(topic, group):
 def group(members):
     topic, name = create(f"group-{members}", GROUP_PARTITIONS), report.name(f"group-{members}")
     seen, stop = Seen(), threading.Event()
-    survivors = [threading.Thread(target=member, args=(topic, name, f"m{i}", seen, stop))
-                 for i in range(members if members == 1 else members - 1)]
+    survivors = [
+        threading.Thread(target=member, args=(topic, name, f"m{i}", seen, stop))
+        for i in range(members if members == 1 else members - 1)
+    ]
     with victim(BOOTSTRAP, report.args.run_id, topic, name, seen) if members > 1 else threading.Lock():
         for thread in survivors:
             thread.start()
@@ -229,8 +259,11 @@ def group(members):
     expect_equal(seen.errors, [], "errors of members")
     parts = [TopicPartition(topic, p) for p in range(GROUP_PARTITIONS)]
     committed = group_consumer(name)
-    expect_equal([tp.offset for tp in committed.committed(parts, timeout=10)],
-                 [GROUP_RECORDS // GROUP_PARTITIONS] * GROUP_PARTITIONS, "committed offsets")
+    expect_equal(
+        [tp.offset for tp in committed.committed(parts, timeout=10)],
+        [GROUP_RECORDS // GROUP_PARTITIONS] * GROUP_PARTITIONS,
+        "committed offsets",
+    )
     committed.close()
     return judge_group(seen, members)
 
@@ -242,6 +275,7 @@ def static_member():
     def start(instance):
         def on_assign(consumer, parts):
             rebalances[instance] += 1
+
         consumer = group_consumer(name, group_instance_id=instance, session_timeout_ms=20000)
         consumer.subscribe([topic], on_assign=on_assign)
         return consumer
@@ -251,6 +285,7 @@ def static_member():
             for consumer in (a, b):
                 consumer.poll(0.05)
             return condition()
+
         wait_until(step, what)
 
     a, b = start("a"), start("b")
@@ -430,8 +465,18 @@ def exactly_once():
 
 def consumer_protocol():
     topic = create("kip-848", 2)
-    a, b = members = [Consumer({**BASE, "group.id": topic, "group.protocol": "consumer", "auto.offset.reset": "earliest",
-                                "enable.auto.commit": False}) for _ in range(2)]
+    a, b = members = [
+        Consumer(
+            {
+                **BASE,
+                "group.id": topic,
+                "group.protocol": "consumer",
+                "auto.offset.reset": "earliest",
+                "enable.auto.commit": False,
+            }
+        )
+        for _ in range(2)
+    ]
     for consumer in members:
         consumer.subscribe([topic])
     wait_until(lambda: [(c.poll(0), len(c.assignment())) for c in members] == [(None, 1)] * 2, "one partition each")
@@ -476,13 +521,33 @@ if report.args.victim:
     run_victim(*report.args.victim)
 for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
     report.run(f"produce_{codec}", lambda: produce(codec))
-for function in (create_topic, record_fields, null_value, consume_start, consume_offset, consume_timestamp,
-                 commit_resume, describe_configs, alter_configs, list_groups, describe_group, list_offsets,
-                 delete_records, delete_topic, error_too_large, error_unknown_topic, error_bad_topic_name):
+for function in (
+    create_topic,
+    record_fields,
+    null_value,
+    consume_start,
+    consume_offset,
+    consume_timestamp,
+    commit_resume,
+    describe_configs,
+    alter_configs,
+    list_groups,
+    describe_group,
+    list_offsets,
+    delete_records,
+    delete_topic,
+    error_too_large,
+    error_unknown_topic,
+    error_bad_topic_name,
+):
     report.run(function.__name__, function)
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
-report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [(f.__name__, f) for f in (static_member, transactions, transaction_fencing, exactly_once,
-                                                 consumer_protocol, share_consumer)])
+report.run_together(
+    [(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
+    + [
+        (f.__name__, f)
+        for f in (static_member, transactions, transaction_fencing, exactly_once, consumer_protocol, share_consumer)
+    ]
+)
 report.not_offered("librdkafka cannot list or describe transactions", "describe_transaction")

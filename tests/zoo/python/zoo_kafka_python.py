@@ -10,8 +10,23 @@ from kafka import ConsumerRebalanceListener, KafkaAdminClient, KafkaConsumer, Ka
 from kafka.admin import AlterConfigOp, ConfigResource, ConfigResourceType, OffsetSpec
 from kafka.structs import OffsetAndMetadata
 
-from zoo_report import (GROUP_PARTITIONS, GROUP_RECORDS, VICTIM_RECORDS, Report, Seen, expect, expect_equal,
-                        expect_error, judge_group, numbers, payloads, victim, victim_dies, victim_says, wait_until)
+from zoo_report import (
+    GROUP_PARTITIONS,
+    GROUP_RECORDS,
+    VICTIM_RECORDS,
+    Report,
+    Seen,
+    expect,
+    expect_equal,
+    expect_error,
+    judge_group,
+    numbers,
+    payloads,
+    victim,
+    victim_dies,
+    victim_says,
+    wait_until,
+)
 
 logging.getLogger("kafka").setLevel(logging.CRITICAL)
 report = Report("kafka-python", kafka.__version__)
@@ -47,8 +62,7 @@ def send_all(topic, records, **config):
 
 
 def new_consumer(**config):
-    return KafkaConsumer(bootstrap_servers=BOOTSTRAP,
-                         **{"enable_auto_commit": False, "auto_offset_reset": "earliest", **config})
+    return KafkaConsumer(bootstrap_servers=BOOTSTRAP, **{"enable_auto_commit": False, "auto_offset_reset": "earliest", **config})
 
 
 def group_consumer(group, **config):
@@ -87,8 +101,14 @@ def produce(codec):
 def record_fields():
     topic = create("fields")
     headers = [("a", b"1"), ("b", b"\x00\xff"), ("a", b"2"), ("empty", b"")]
-    send_all(topic, [{"value": b"v%d" % i, "key": b"k\x00%d" % i, "headers": headers,
-                      "timestamp_ms": 1_600_000_000_000 + i} for i in range(5)] + [b"no key"])
+    send_all(
+        topic,
+        [
+            {"value": b"v%d" % i, "key": b"k\x00%d" % i, "headers": headers, "timestamp_ms": 1_600_000_000_000 + i}
+            for i in range(5)
+        ]
+        + [b"no key"],
+    )
     records = read(topic, 6)
     for i, record in enumerate(records[:5]):
         expect_equal(record.key, b"k\x00%d" % i, "key")
@@ -105,8 +125,7 @@ def null_value():
 
 def idempotent(in_flight):
     topic, values = create(f"idempotent-{in_flight}"), [b"%d" % i for i in range(2000)]
-    send_all(topic, values, enable_idempotence=True, batch_size=500, linger_ms=0,
-             max_in_flight_requests_per_connection=in_flight)
+    send_all(topic, values, enable_idempotence=True, batch_size=500, linger_ms=0, max_in_flight_requests_per_connection=in_flight)
     expect_equal([r.value for r in read(topic, len(values))], values, "values in order")
     expect_equal(end_offset(topic), len(values), "end offset")
 
@@ -190,23 +209,27 @@ def run_victim(topic, group):
 def group(members):
     topic, name = create(f"group-{members}", GROUP_PARTITIONS), report.name(f"group-{members}")
     seen, stop = Seen(), threading.Event()
-    survivors = [threading.Thread(target=member, args=(topic, name, f"m{i}", seen, stop))
-                 for i in range(members if members == 1 else members - 1)]
+    survivors = [
+        threading.Thread(target=member, args=(topic, name, f"m{i}", seen, stop))
+        for i in range(members if members == 1 else members - 1)
+    ]
     with victim(BOOTSTRAP, report.args.run_id, topic, name, seen) if members > 1 else threading.Lock():
         for thread in survivors:
             thread.start()
         try:
             wait_until(lambda: seen.balanced(members), "every member holds partitions")
-            send_all(topic, [{"value": b"%d" % i, "partition": i % GROUP_PARTITIONS}
-                             for i in range(GROUP_RECORDS)])
+            send_all(topic, [{"value": b"%d" % i, "partition": i % GROUP_PARTITIONS} for i in range(GROUP_RECORDS)])
             wait_until(lambda: seen.count() == GROUP_RECORDS, "all records seen", 40)
         finally:
             stop.set()
             for thread in survivors:
                 thread.join(10)
     expect_equal(seen.errors, [], "errors of members")
-    expect_equal([o.offset for o in admin.list_group_offsets(name)[name].values()],
-                 [GROUP_RECORDS // GROUP_PARTITIONS] * GROUP_PARTITIONS, "committed offsets")
+    expect_equal(
+        [o.offset for o in admin.list_group_offsets(name)[name].values()],
+        [GROUP_RECORDS // GROUP_PARTITIONS] * GROUP_PARTITIONS,
+        "committed offsets",
+    )
     return judge_group(seen, members)
 
 
@@ -428,8 +451,9 @@ def exactly_once():
             for commit in commits:
                 records = poll_records(consumer, 10)
                 begin(producer, output, [r.value for r in records])
-                producer.send_offsets_to_transaction({TopicPartition(source, 0): OffsetAndMetadata(records[9].offset + 1, "", -1)},
-                                                     consumer.group_metadata())
+                producer.send_offsets_to_transaction(
+                    {TopicPartition(source, 0): OffsetAndMetadata(records[9].offset + 1, "", -1)}, consumer.group_metadata()
+                )
                 (producer.commit_transaction if commit else producer.abort_transaction)()
             consumer.close()
     expect_values(output, numbers(0, 40))
@@ -439,14 +463,29 @@ if report.args.victim:
     run_victim(*report.args.victim)
 for codec in ("none", "gzip", "snappy", "lz4", "zstd"):
     report.run(f"produce_{codec}", lambda: produce(codec))
-for function in (create_topic, record_fields, null_value, consume_start, consume_offset, consume_timestamp,
-                 commit_resume, describe_configs, alter_configs, list_groups, describe_group, list_offsets,
-                 delete_records, delete_topic, error_too_large, error_unknown_topic, error_bad_topic_name):
+for function in (
+    create_topic,
+    record_fields,
+    null_value,
+    consume_start,
+    consume_offset,
+    consume_timestamp,
+    commit_resume,
+    describe_configs,
+    alter_configs,
+    list_groups,
+    describe_group,
+    list_offsets,
+    delete_records,
+    delete_topic,
+    error_too_large,
+    error_unknown_topic,
+    error_bad_topic_name,
+):
     report.run(function.__name__, function)
 report.run("idempotent", lambda: idempotent(1))
 report.run("idempotent_in_flight", lambda: idempotent(5))
-report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)]
-                    + [("static_member", static_member)])
+report.run_together([(f"group_{n}", lambda n=n: group(n)) for n in (1, 2, 3, 4)] + [("static_member", static_member)])
 # The checks share one admin client, which fails with more than five requests in flight.
 report.run_together([(f.__name__, f) for f in (transactions, transaction_fencing, describe_transaction, exactly_once)])
 report.not_offered("kafka-python has only the classic group protocol", "consumer_protocol", "share_consumer")

@@ -48,14 +48,21 @@ class Report:
         except Exception as error:
             where = traceback.extract_tb(error.__traceback__)[-1]
             result, detail = "fail", f"{type(error).__name__}: {error} (line {where.lineno})"
-        line = {"client": self.client, "version": self.version, "check": check, "result": result,
-                "detail": detail[:1000], "ms": int((time.monotonic() - start) * 1000)}
+        line = {
+            "client": self.client,
+            "version": self.version,
+            "check": check,
+            "result": result,
+            "detail": detail[:1000],
+            "ms": int((time.monotonic() - start) * 1000),
+        }
         with self.lock:
             print(json.dumps(line), flush=True)
 
     def not_offered(self, why, *checks):
         def refuse():
             raise NotOffered(why)
+
         for check in checks:
             self.run(check, refuse)
 
@@ -140,8 +147,11 @@ class Seen:
         with self.lock:
             if self.errors:
                 raise AssertionError(self.errors[0])
-            return (len(self.assigned) == members and min(self.assigned.values()) > 0
-                    and sum(self.assigned.values()) == GROUP_PARTITIONS)
+            return (
+                len(self.assigned) == members
+                and min(self.assigned.values()) > 0
+                and sum(self.assigned.values()) == GROUP_PARTITIONS
+            )
 
     def count(self):
         with self.lock:
@@ -156,8 +166,11 @@ def victim(bootstrap, run_id, topic, group, seen):
 
     It says on its standard output: "assigned N", "seen VALUE", "dying".
     """
-    process = subprocess.Popen([sys.executable, sys.argv[0], "--bootstrap", bootstrap, "--run-id", run_id,
-                                "--victim", topic, group], stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        [sys.executable, sys.argv[0], "--bootstrap", bootstrap, "--run-id", run_id, "--victim", topic, group],
+        stdout=subprocess.PIPE,
+        text=True,
+    )
 
     def listen():
         for line in process.stdout:

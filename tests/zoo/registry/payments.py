@@ -14,11 +14,16 @@ place, bootstrap, url = sys.argv[1:]
 # Writers and readers have their own clients, so that no schema comes from a cache.
 writing, reading = (schema_registry.SchemaRegistryClient({"url": url}) for _ in range(2))
 conf = {"schema.id.serializer": getattr(schema_registry, f"{place}_schema_id_serializer")}
-SERIALIZERS = {"avsc": AvroSerializer(writing, pathlib.Path("payment.avsc").read_text(), conf=conf),
-               "json": JSONSerializer(pathlib.Path("payment.json").read_text(), writing, conf=conf),
-               "proto": ProtobufSerializer(Payment, writing, conf)}
-DESERIALIZERS = {"avsc": AvroDeserializer(reading), "json": JSONDeserializer(None, schema_registry_client=reading),
-                 "proto": ProtobufDeserializer(Payment, schema_registry_client=reading)}
+SERIALIZERS = {
+    "avsc": AvroSerializer(writing, pathlib.Path("payment.avsc").read_text(), conf=conf),
+    "json": JSONSerializer(pathlib.Path("payment.json").read_text(), writing, conf=conf),
+    "proto": ProtobufSerializer(Payment, writing, conf),
+}
+DESERIALIZERS = {
+    "avsc": AvroDeserializer(reading),
+    "json": JSONDeserializer(None, schema_registry_client=reading),
+    "proto": ProtobufDeserializer(Payment, schema_registry_client=reading),
+}
 
 
 def write(topic, form, key, amount):
@@ -30,7 +35,9 @@ def write(topic, form, key, amount):
 
 
 def read(topic, form, count):
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10})
+    consumer = Consumer(
+        {"bootstrap.servers": bootstrap, "group.id": "unused", "enable.auto.commit": False, "fetch.wait.max.ms": 10}
+    )
     consumer.assign([TopicPartition(topic, 0, 0)])
     for message in consumer.consume(int(count)):
         try:

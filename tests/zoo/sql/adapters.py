@@ -36,6 +36,7 @@ class KsqlPythonNg(PythonClient):
 
     def __init__(self, server, _):
         from ksql import KSQLAPI
+
         self.client = KSQLAPI(server.url, timeout=60)
         self.run = self.client.ksql
 
@@ -53,10 +54,12 @@ class Ksqldb(PythonClient):
 
     def __init__(self, server, _):
         from ksqldb import KSQLdbClient
+
         self.client = KSQLdbClient(server.url)
 
     def run(self, statement):
         from requests import HTTPError
+
         try:
             return self.client.ksql(statement)
         except HTTPError as error:
@@ -76,6 +79,7 @@ class Jetblack(PythonClient):
 
     def __init__(self, server, _):
         from jetblack_ksql_dbapi import AsyncKsqlDbClient
+
         self.client = AsyncKsqlDbClient(server.url)
 
     def run(self, statement):
@@ -89,8 +93,9 @@ class Jetblack(PythonClient):
 
     def push(self, query):
         """The client hides the header, which has the id and shows that the query reads."""
+
         def close():
-            found, = (q["id"] for q in self.run("SHOW QUERIES;")[0]["queries"] if q["queryString"] == query)
+            (found,) = (q["id"] for q in self.run("SHOW QUERIES;")[0]["queries"] if q["queryString"] == query)
             assert wait(self.client.close_query(found))
 
         rows = self.client.query_stream(query, timeout=60, properties={"auto.offset.reset": "earliest"})
@@ -102,15 +107,16 @@ class KsqldbClient:
 
     def __init__(self, server, home):
         self.home, self.received = home, collections.defaultdict(list)
-        self.process = subprocess.Popen(["node", home / "calls.js", str(server.port)], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, encoding="utf-8")
+        self.process = subprocess.Popen(
+            ["node", home / "calls.js", str(server.port)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, encoding="utf-8"
+        )
 
     def version(self):
         return json.loads((self.home / "package.json").read_text())["dependencies"][self.name]
 
     def receive(self, kind):
         while not self.received[kind]:
-            (found, content), = json.loads(self.process.stdout.readline()).items()
+            ((found, content),) = json.loads(self.process.stdout.readline()).items()
             self.received[found].append(content)
         return self.received[kind].pop(0)
 
@@ -136,8 +142,10 @@ class KsqldbClient:
 
     def push(self, query):
         header = self.call("streamQuery", query, answer="pushed")["metadata"]
-        return (lambda: self.call("terminatePushQuery", header["queryId"]),
-                (list(message["rows"][0].values()) for message in iter(lambda: self.receive("pushed"), None)))
+        return (
+            lambda: self.call("terminatePushQuery", header["queryId"]),
+            (list(message["rows"][0].values()) for message in iter(lambda: self.receive("pushed"), None)),
+        )
 
 
 CLIENTS = [KsqlPythonNg, Ksqldb, Jetblack, KsqldbClient]
