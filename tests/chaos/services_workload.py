@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The workload of the chaos harness on the command line and the services. It starts a registry, a REST proxy and a SQL server, each
-a process of its own. Four clients write numbers and read all of them:
+"""The workload of the chaos harness on the command line and the services. It starts a registry, a REST proxy and a SQL server,
+each a process of its own. Four clients write numbers and read all of them:
 
   cli       `millrace produce` and `millrace consume`
   rest      the proxy's API v2, with a consumer instance

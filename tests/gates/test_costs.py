@@ -4,11 +4,12 @@
   allocations, copied bytes, system calls   for one request, by counting_shim.c
   memory         live bytes of the heap for an idle partition and for an idle connection, by the same
 Each is the difference of a long and a short run on one connection with one request under way, so that starting, connecting and
-asking for metadata cancel out. What a busy machine adds (timers that come due in a long run) goes away when it is counted again: a
-figure more than 3 % (or the entry's own `tolerance`) above the file's in three countings fails; one that is as much below is worth
-an update: `scripts/test.sh test_requests_cost_no_more -- --update`. Figures hold for the release build by the compiler they name. Instructions count those of the
-C and C++ libraries, too, which choose among versions of memcpy and its like by the processor: on a machine with others than
-those that the file names, instructions are shown and not compared; what is counted otherwise is.
+asking for metadata cancel out. What a busy machine adds (timers that come due in a long run) goes away when it is counted again:
+a figure more than 3 % (or the entry's own `tolerance`) above the file's in three countings fails; one that is as much below is
+worth an update: `scripts/test.sh test_requests_cost_no_more -- --update`. Figures hold for the release build by the compiler they
+name. Instructions count those of the C and C++ libraries, too, which choose among versions of memcpy and its like by the
+processor: on a machine with others than those that the file names, instructions are shown and not compared; what is counted
+otherwise is.
 """
 
 import json

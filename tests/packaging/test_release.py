@@ -1,4 +1,5 @@
-"""The files of scripts/dev/release, without installing them. test_services.py and test_containers.py are the long runs that do."""
+"""The files of scripts/dev/release, without installing them. test_services.py and test_containers.py are the long runs that
+do."""
 
 import json
 

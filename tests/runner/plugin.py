@@ -52,10 +52,10 @@ def pytest_report_header(config):
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
-    """Most tests wait for brokers and clients, so each core carries two. One named test needs no worker."""
+    """Most tests wait for brokers and clients, so each core carries two, and one more runs the simulations. One named test needs no worker."""
     if len(config.option.only) == 1 and (" " in config.option.only[0] or "::" in config.option.only[0]):
         return 0
-    return min(2 * len(os.sched_getaffinity(0)), PORT_RANGES)
+    return min(2 * len(os.sched_getaffinity(0)) + 1, PORT_RANGES)
 
 
 @pytest.hookimpl(trylast=True)
@@ -116,7 +116,7 @@ class Tally:
     def pytest_runtest_logreport(self, report):
         if report.failed:
             self.failed.add(report.nodeid)
-        elif report.skipped and OUT_OF_TIME not in str(report.longrepr):
+        elif report.skipped and not hasattr(report, "wasxfail") and OUT_OF_TIME not in str(report.longrepr):
             self.could_not_run.add(report.nodeid)
         elif report.passed and report.when == "call":
             self.passed.add(report.nodeid)

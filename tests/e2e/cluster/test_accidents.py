@@ -1,4 +1,5 @@
-"""The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its own."""
+"""The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its
+own."""
 
 import json
 import pathlib

@@ -1,6 +1,6 @@
-"""Broker 1 of `millrace dev --brokers 3` is cut off from the other brokers, or paused. It led a partition of the topic and that of the
-schemas, and it is the first address of every client. When the others have new leaders, the command line, the services and kcat
-must work without it.
+"""Broker 1 of `millrace dev --brokers 3` is cut off from the other brokers, or paused. It led a partition of the topic and that
+of the schemas, and it is the first address of every client. When the others have new leaders, the command line, the services and
+kcat must work without it.
 
   isolate   clients still reach it
   alone     the same, and it has the only replica of another topic, so it goes on serving

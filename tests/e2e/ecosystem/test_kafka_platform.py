@@ -1,7 +1,8 @@
-"""What runs on Apache Kafka runs on Millrace: Connect with file connectors and an exactly-once source, MirrorMaker 2 to Kafka and back.
+"""What runs on Apache Kafka runs on Millrace: Connect with file connectors and an exactly-once source, MirrorMaker 2 to Kafka and
+back.
 
-All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals. In the long form, the broker and the
-Connect worker are killed during transactions.
+All of it is Kafka's own, from its published jars, with its defaults but for shorter intervals. In the long form, the broker and
+the Connect worker are killed during transactions.
 """
 
 import contextlib

@@ -1,5 +1,5 @@
-"""What test_monitoring.py and test_alerts.py share: Debian's Prometheus with the files of config/, a broker with security, and groups
-that are behind for different reasons."""
+"""What test_monitoring.py and test_alerts.py share: Debian's Prometheus with the files of config/, a broker with security, and
+groups that are behind for different reasons."""
 
 import atexit
 import contextlib

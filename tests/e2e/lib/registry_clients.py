@@ -1,4 +1,5 @@
-"""Writers and readers of payments with a schema, behind one interface: the zoo's registry programs, `millrace` and the REST proxy.
+"""Writers and readers of payments with a schema, behind one interface: the zoo's registry programs, `millrace` and the REST
+proxy.
 
 A format is the extension of a schema file. A payment is (id, amount); read() gives a text for a record that it cannot decode.
 """

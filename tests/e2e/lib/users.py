@@ -97,3 +97,7 @@ def quotas(c, *components, strict=False):
 
 def acls(c):
     return sorted((r["ResourceName"], len(r["Acls"])) for r in ask(c, "DescribeAcls", 3, **ALL_ACLS)["Resources"])
+
+
+def tokens(c, owners=None):
+    return ask(c, "DescribeDelegationToken", 3, Owners=owners)["Tokens"]

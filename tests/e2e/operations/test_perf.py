@@ -1,4 +1,5 @@
-"""`millrace perf` against a broker: every load runs, counts what the broker has, and says what it cannot do. No figure is judged."""
+"""`millrace perf` against a broker: every load runs, counts what the broker has, and says what it cannot do. No figure is
+judged."""
 
 import json
 import subprocess

@@ -1,6 +1,6 @@
 """Every version of every API that a listener advertises is sent to that listener, by a client that may do everything. It must get
-a response that is no refusal. The requests are those of lib/authorization_rows.py. All kinds of listeners are tried, with and without
-an authorizer: the four security protocols, and the controller listeners of a broker, a controller and a combined node.
+a response that is no refusal. The requests are those of lib/authorization_rows.py. All kinds of listeners are tried, with and
+without an authorizer: the four security protocols, and the controller listeners of a broker, a controller and a combined node.
 """
 
 import collections

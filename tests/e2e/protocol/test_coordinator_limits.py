@@ -1,5 +1,5 @@
-"""One user fills each table of the coordinators and of the sessions, as far as the broker lets it, and a second user must still be
-served. The limits have their defaults, except for the number of share sessions and of metric series.
+"""One user fills each table of the coordinators and of the sessions, as far as the broker lets it, and a second user must still
+be served. The limits have their defaults, except for the number of share sessions and of metric series.
 """
 
 import pathlib

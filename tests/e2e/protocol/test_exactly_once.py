@@ -1,8 +1,8 @@
 """Two instances of an application copy a topic in transactions of 750 records (tests/zoo, "Copiers"), while they and the brokers
 are killed. A read_committed consumer must find every record exactly once and in order, and no transaction may stay open.
 
-Each transaction writes to all partitions of the output. Each fault hits while a transaction is open or being committed.
-In the long form each client copies 100,000 records under 14 faults, once with each group protocol; otherwise 9,000 under 2 faults.
+Each transaction writes to all partitions of the output. Each fault hits while a transaction is open or being committed. In the
+long form each client copies 100,000 records under 14 faults, once with each group protocol; otherwise 9,000 under 2 faults.
 """
 
 import collections

@@ -125,7 +125,15 @@ def test_expensive(node, c):
     assert_becomes(lambda: len(c.read_values("large", offset=50_000)), 3, "acks=0 from a client that has left")
 
 
+@pytest.mark.xfail(strict=True, reason="the broker forgets the parsed schema, and the first attempt gets NOT_ENOUGH_REPLICAS")
+def test_a_schema_in_use_gets_another_subject(node, c):
+    for topic in ("b", "a"):
+        c.create_topic(topic, configs={VALUES: "strict"})
+        expect(c, "the id just after its registration", topic, [register(node, f"{topic}-value", avro()) + b"\2"])
+
+
 def test_subjects(node, c):
+    register(node, "PROTOBUF-value", PROTO, "PROTOBUF")
     for topic, subject in (("RecordNameStrategy", "shop.B"), ("TopicRecordNameStrategy", "TopicRecordNameStrategy-shop.B")):
         c.create_topic(topic, configs={VALUES: "true", STRATEGY: "io.confluent.kafka.serializers.subject." + topic})
         prefix = register(node, subject, PROTO, "PROTOBUF")

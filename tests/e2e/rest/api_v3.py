@@ -225,6 +225,7 @@ def records(rest):
     schema = {"type": "AVRO", "schema": SCHEMAS["avro"][0]}
     first = rest.ok("POST", path, {"value": {**schema, "data": {"n": 3}}})["value"]
     assert pick(first, "type", "subject", "schema_version", "size") == ("AVRO", "events-value", 1, 6), "a schema is registered"
+    rest.produce("avro", [{"key": {"n": 3}}], "avro", key_schema=SCHEMAS["avro"][0])  # registers avro-key
     choices = {
         "latest": {},
         "id": {"schema_id": first["schema_id"]},

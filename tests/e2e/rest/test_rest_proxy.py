@@ -36,19 +36,18 @@ def test_api(rest, check):
     check(rest)
 
 
-def test_the_checks_use_every_route(node):
+def test_the_tests_use_every_route(folder, node):
     succeeded.clear()
+    test_failover(folder)  # only there is a reassignment
     rest = Rest(node.rest.url, f"127.0.0.1:{node.port}")
     for check in API:
         check(rest)
     routes = [(m.upper(), path) for path, methods in rest.ok("GET", "/openapi.json")["paths"].items() for m in methods]
-    assert (
-        [
-            (method, path)
-            for method, path in routes
-            if not any(m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)
-        ]
-    ) == [], f"each of {len(routes)} routes was used"
+
+    def was_used(method, path):
+        return any(m == method and re.fullmatch(re.sub(r"{\w+}", "(?!-/)[^/]+", path), p) for m, p in succeeded)
+
+    assert [route for route in routes if not was_used(*route)] == []
     assert node.stop() == 0, "the node stops"
 
 

@@ -201,7 +201,7 @@ def test_client_certificates(pki):
             ("foreign", pki.stranger, None),
             ("expired", pki.expired, None),
         ):
-            assert [broker.seen("strict", make(identity)) for make in (pki.ca.client, only_1_2)] == [name] * 2, (
+            assert [broker.seen("strict", tls) for tls in (pki.ca.client(identity), only_1_2(pki, identity))] == [name] * 2, (
                 f"required: a {what} certificate"
             )
         assert broker.seen("optional", pki.ca.client(pki.stranger)) is None, "requested: a foreign certificate"

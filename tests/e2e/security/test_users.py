@@ -21,13 +21,10 @@ from lib.users import (
     set_password,
     set_quota,
     token_session,
+    tokens,
 )
 
 TOKEN_NOT_FOUND, OWNER_MISMATCH, REQUEST_NOT_ALLOWED, TOKEN_AUTHORIZATION_FAILED, INVALID_PRINCIPAL_TYPE = 62, 63, 64, 65, 67
-
-
-def tokens(c, owners=None):
-    return ask(c, "DescribeDelegationToken", 3, Owners=owners)["Tokens"]
 
 
 def principal(name, kind="User"):

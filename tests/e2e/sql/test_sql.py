@@ -278,6 +278,7 @@ def test_connectors(node, sums):
 
 
 def test_dropping(node, sums):
+    node.sql.run(CREATE.format("live", "live"))
     for _ in range(2):
         node.sql.run("DROP TABLE sums DELETE TOPIC;")
         assert_becomes(

@@ -1,4 +1,5 @@
-"""After an accident a query has the right result, or fails and says why; and no record or user of SQL ends or starves the server."""
+"""After an accident a query has the right result, or fails and says why; and no record or user of SQL ends or starves the
+server."""
 
 import contextlib
 import json

@@ -1,4 +1,5 @@
-"""Follows docs/sql.md and the SQL section of README.md word by word, in a shell and on a terminal, and compares what they show."""
+"""Follows docs/sql.md and the SQL section of README.md word by word, in a shell and on a terminal, and compares what they
+show."""
 
 import contextlib
 import pathlib

@@ -1,7 +1,7 @@
 """Logs that are busy enough for the tail buffer and for zeros written ahead, under kills, power cuts, and full and failing disks.
 
-Each partition has one writer, which sends batches from a fixed list in a fixed order. So the log must be a prefix of that sequence,
-byte for byte, and at least as long as what was acknowledged. Needs root for its loop devices.
+Each partition has one writer, which sends batches from a fixed list in a fixed order. So the log must be a prefix of that
+sequence, byte for byte, and at least as long as what was acknowledged. Needs root for its loop devices.
 
 To try another file system, set MILLRACE_FILE_SYSTEM (ext4, xfs, btrfs) and MILLRACE_MOUNT_OPTIONS, and MILLRACE_NO_BUFFER=1
 if the broker must do without a tail buffer there.

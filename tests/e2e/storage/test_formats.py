@@ -4,7 +4,8 @@ tests/formats/level-N.tar.xz was written by the first program with level N of mi
 after a clean stop, and one after SIGKILL, which also has a metadata snapshot, an open transaction, and records that only the
 journal has.
 
-`scripts/test.sh formats -- --update` adds the archive for the level of the program ($MILLRACE_BIN). An archive is never written again.
+`scripts/test.sh formats -- --update` adds the archive for the level of the program ($MILLRACE_BIN). An archive is never written
+again.
 """
 
 import shutil

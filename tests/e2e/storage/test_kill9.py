@@ -1,8 +1,8 @@
 """Kills a broker with SIGKILL, again and again, while clients work, and counts what is left.
 
-Idempotent producers (acks=all) and one reader live through all rounds; so does the data directory. A round is: the broker
-starts, everybody makes progress, the broker is killed at a random moment, one time in five again while it restarts. After each restart a new consumer reads again
-what the last two rounds wrote. At the end everything is read once more. The rules:
+Idempotent producers (acks=all) and one reader live through all rounds; so does the data directory. A round is: the broker starts,
+everybody makes progress, the broker is killed at a random moment, one time in five again while it restarts. After each restart a
+new consumer reads again what the last two rounds wrote. At the end everything is read once more. The rules:
 
 - each acknowledged record is there, at the offset that the acknowledgement named;
 - a partition's records of one producer are there in the order of sending, none missing, none twice;

@@ -1,10 +1,10 @@
 """Cuts the power of a broker's disks, again and again, while clients work, and counts what is left.
 
 As test_kill9.py, but each data directory lies on an ext4 file system of its own, and a round ends with a power cut: at a random
-moment the file systems are shut down without flushing their journals, so that everything that was not synced is gone; the
-broker is killed, the file systems are mounted again (which replays the journals) and the broker starts on what is left. The
-rules are those of test_kill9.py; as the topic is `durability=fsync`, a reader also never sees what a cut could take back, whatever
-the acks of the writer.
+moment the file systems are shut down without flushing their journals, so that everything that was not synced is gone; the broker
+is killed, the file systems are mounted again (which replays the journals) and the broker starts on what is left. The rules are
+those of test_kill9.py; as the topic is `durability=fsync`, a reader also never sees what a cut could take back, whatever the acks
+of the writer.
 """
 
 import random

@@ -1,4 +1,5 @@
-"""What applications that produce and consume until their standard input ends share; see "Steady clients" in tests/zoo/README.md."""
+"""What applications that produce and consume until their standard input ends share; see "Steady clients" in
+tests/zoo/README.md."""
 
 import json
 import sys

@@ -1,4 +1,5 @@
-"""Public clients of ksqlDB behind one interface, for tests/e2e/ecosystem/test_zoo_sql.py. A row is a list, except that insert() takes dicts.
+"""Public clients of ksqlDB behind one interface, for tests/e2e/ecosystem/test_zoo_sql.py. A row is a list, except that insert()
+takes dicts.
 
 run() raises an exception with the server's message. push() returns a function that closes the query, and its rows.
 """
