@@ -12,7 +12,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-choice=() prepare=(--prepare)
+workers=$(mktemp)
+trap 'rm -f "$workers"' EXIT
+choice=() prepare=("--prepare=$workers")
 while [ $# -gt 0 ]; do
   case $1 in
     --all | --groups) choice+=("$1") ;;
@@ -26,11 +28,11 @@ while [ $# -gt 0 ]; do
 done
 
 installed() { scripts/dev/install_packages build test || [ $? -eq 3 ]; }  # 3: not Debian, which may work all the same
-export PYTHONPYCACHEPREFIX=$PWD/build/pycache
+unset PYTHONDONTWRITEBYTECODE  # pytest caches the files whose assertions it has rewritten
 pytest=(build/venv/bin/python -m pytest "${choice[@]}")
 if ! { installed && scripts/dev/python_env && "${pytest[@]}" "$@" -q "${prepare[@]}"; }; then
   echo "0 passed, 1 failed"
   exit 1
 fi
 [[ " ${choice[*]} " == *" --groups "* ]] && exit 0
-exec "${pytest[@]}" --numprocesses="${WORKERS:-auto}" --maxschedchunk=1 --durations=10 --junitxml=build/test-results.xml "$@"
+"${pytest[@]}" --numprocesses="${WORKERS:-$(< "$workers")}" --maxschedchunk=1 --durations=10 --junitxml=build/test-results.xml "$@"

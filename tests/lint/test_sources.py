@@ -6,8 +6,8 @@ import sys
 
 import pytest
 
-from lib.apache_kafka import JARS
 from lib.programs import RELEASE, ROOT, passes
+from lib.zoo import BUILD
 
 RUFF = pathlib.Path(sys.executable).with_name("ruff")
 
@@ -53,11 +53,11 @@ def test_shellcheck():
 
 
 @pytest.mark.kafka
-@pytest.mark.clients("java-tools")
+@pytest.mark.clients("java-4")
 @pytest.mark.builds("msgc")
 @pytest.mark.parametrize("more", [[], ["--self-test"]], ids=["schemas", "self_test"])
 def test_messages_are_kafkas(more):
-    (jar,) = JARS.glob("kafka-clients-*.jar")
+    (jar,) = BUILD.glob("java/clients-4/kafka-clients-*.jar")
     passes("scripts/check/messages", "--msgc", RELEASE / "msgc", "--jar", jar, *more)
 
 

@@ -8,8 +8,9 @@ from runner.groups import GROUPS, commit_number, rotated
 
 
 def group_of(item):
-    """The slow group of a test, or "" for the default level. A test's own marker overrides that of its file."""
-    return next((marker.name for marker in item.iter_markers() if marker.name in GROUPS), "")
+    """The slow group of a test, or "" for the default level. Of several markers, the last in tests/groups.toml counts."""
+    markers = {marker.name for marker in item.iter_markers()}
+    return next((name for name in reversed(GROUPS) if name in markers), "")
 
 
 def names_of(item):
@@ -27,6 +28,13 @@ def matches(item, name):
     if name in GROUPS:
         return group_of(item) == name
     return name in names_of(item) or item.nodeid == name or item.nodeid.startswith((f"{name}/", f"{name}::", f"{name}["))
+
+
+def may_have(path, names):
+    """False if the file surely has no test of these names. Not to import such files saves most of the time for one test."""
+    text = f"{path}\n{path.read_text()}"
+    words = [name.partition("::")[0].partition("[")[0].removeprefix("test_") for name in names]
+    return not names or any(word in text for word in words)
 
 
 def first_level(items):

@@ -22,7 +22,7 @@ def pytest_addoption(parser):
     add("--only", action="append", default=[], metavar="NAME", help="a folder, file, test, C++ test or slow group")
     add("--all", action="store_true", help="do not leave out the slow groups")
     add("--groups", action="store_true", help="list the slow groups")
-    add("--prepare", action="store_true", help="install and build what the chosen tests need, and run none")
+    add("--prepare", metavar="FILE", help="run no test: install and build for them, and write the number of workers to FILE")
     add("--no-build", action="store_true", help="with --prepare: only install")
     add("--start-before", type=float, metavar="TIME", help="start no test after this time (seconds since 1970)")
     add("--seed", type=int, help="the first seed, instead of that of the commit")
@@ -50,12 +50,15 @@ def pytest_report_header(config):
     return f"seeds: from {config.option.seed} on"
 
 
-@pytest.hookimpl(optionalhook=True)
-def pytest_xdist_auto_num_workers(config):
-    """Most tests wait for brokers and clients, so each core carries two, and one more runs the simulations. One named test needs no worker."""
-    if len(config.option.only) == 1 and (" " in config.option.only[0] or "::" in config.option.only[0]):
-        return 0
-    return min(2 * len(os.sched_getaffinity(0)) + 1, PORT_RANGES)
+def pytest_ignore_collect(collection_path, config):
+    """Outside of tests/e2e the names of tests are computed, so those files are always read."""
+    is_e2e = collection_path.match("tests/e2e/*/test_*.py")
+    return True if is_e2e and not choice.may_have(collection_path, config.option.only) else None
+
+
+def workers_for(items):
+    """Most tests wait for brokers and clients, so each core carries two, and one more runs the simulations. 0: no worker."""
+    return min(2 * len(os.sched_getaffinity(0)) + 1, PORT_RANGES, len(items)) if len(items) > 1 else 0
 
 
 @pytest.hookimpl(trylast=True)
@@ -69,6 +72,7 @@ def pytest_collection_modifyitems(config, items):
 def pytest_runtestloop(session):
     if session.config.option.prepare and not session.testsfailed:
         needs.prepare(session.items, build=not session.config.option.no_build)
+        pathlib.Path(session.config.option.prepare).write_text(f"{workers_for(session.items)}\n")
         session.config.option.no_summary = True
         session.config.option.verbose = -2
         return True

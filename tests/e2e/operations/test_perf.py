@@ -21,7 +21,6 @@ def perf(broker, *arguments, bootstrap=None):
 def test_loads(broker):
     pid = str(broker.process.pid)
 
-    # Produce.
     code, r, err = perf(
         broker,
         "produce",
@@ -51,7 +50,6 @@ def test_loads(broker):
     )
     assert r["broker_processes"][0]["cpu_s"] > 0, f"the broker's CPU is told: {r['broker_processes']}"
 
-    # Consume.
     code, r, err = perf(broker, "consume", "--topic", "p", "--from-beginning", "--until-end", "--verify", "--fetchers", "2")
     assert (code, err) == (0, ""), "consume ends well"
     read = r["fetch"]["records"]
@@ -85,7 +83,6 @@ def test_loads(broker):
     code, r, err = perf(broker, "consume", "--topic", "p", "--from-beginning", "--until-end", "--verify")
     assert (code, err) == (0, ""), "what they wrote is sound"
 
-    # Both.
     code, r, err = perf(
         broker, "both", "--topic", "b", "--create-partitions", "2", *SECONDS, "--rate", "200", "--consumers", "2", "-k", "2"
     )
@@ -109,7 +106,6 @@ def test_transactions(broker):
         code, r, err = perf(broker, "consume", "--topic", topic, "--from-beginning", "--until-end", "--verify", *isolation)
         return err if code else r["fetch"]["records"]
 
-    # Transactions.
     code, r, err = perf(
         broker,
         "transactions",
@@ -158,7 +154,6 @@ def test_transactions(broker):
 
 
 def test_share_groups(broker):
-    # Share.
     perf(
         broker,
         "produce",
@@ -185,7 +180,6 @@ def test_share_groups(broker):
 def test_refusals(broker):
     with broker.connect() as c:
         c.create_topic("p", 4)
-    # Refusals.
     code, _, err = perf(broker, "produce", "--topic", "nowhere", "--timeout", "1")
     assert code == 4 and "nowhere" in err, f"a topic that is not there: {(code, err)}"
     code, _, err = perf(broker, "produce", "--topic", "p", "--idempotent", "--acks", "1")

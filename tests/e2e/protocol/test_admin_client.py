@@ -3,6 +3,7 @@ reassigned, a move listed and cancelled, preferred and unclean leaders elected, 
 broker unregistered.
 """
 
+import os
 import pathlib
 import signal
 import subprocess
@@ -89,6 +90,7 @@ def operate(admin, nodes):
     )
     # Only an observer of the metadata log: it is no controller, which everything here goes to.
     nodes[4].process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, nodes[4].process.pid, os.WSTOPPED)  # else it may still catch up
     assert admin("reassign t 0 2,3,4") == "done", "begun"
     assert_becomes(lambda: admin("reassigning"), "t-0 adding [4] removing [1]", "under way")
     assert admin("cancel t 0") == "done", "cancelled"

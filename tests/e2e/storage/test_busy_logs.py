@@ -175,6 +175,7 @@ def test_kills(folder, image):
 
 
 @pytest.mark.skipif(NO_BUFFER, reason="there is no tail buffer")
+@pytest.mark.alone
 def test_readers(folder, image):
     with Broker(folder, "readers", image.path / "readers", ["log.tail.buffer.bytes=33554432"]).start() as broker:
         topic = Topic(broker, "readers", 1, durability="replicated")
