@@ -35,4 +35,6 @@ if ! { installed && scripts/dev/python_env && "${pytest[@]}" "$@" -q "${prepare[
   exit 1
 fi
 [[ " ${choice[*]} " == *" --groups "* ]] && exit 0
-"${pytest[@]}" --numprocesses="${WORKERS:-$(< "$workers")}" --maxschedchunk=1 --durations=10 --junitxml=build/test-results.xml "$@"
+count=${WORKERS:-$(< "$workers")}
+rm "$workers"
+exec "${pytest[@]}" --numprocesses="$count" --maxschedchunk=1 --durations=10 --junitxml=build/test-results.xml "$@"

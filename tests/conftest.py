@@ -36,6 +36,10 @@ def pytest_runtest_makereport(item):
     return report
 
 
+def pytest_collection_finish():
+    gc.freeze()  # else the collection after each test visits all that pytest has loaded
+
+
 def kill_children(spared=()):
     for process in set(psutil.Process().children(recursive=True)) - set(spared):
         with contextlib.suppress(psutil.NoSuchProcess):

@@ -41,15 +41,15 @@ def in_turn(groups, changed, number):
 
 def plan(groups, changed, number):
     """(the groups to run, the minutes after which no test starts). The time may end within the last group."""
-    groups = [group for group in groups if not group.not_in_ci]
+    groups = [group for group in groups if not group.not_in_ci for _ in range(group.turns)]
     number, kind = divmod(number, LONG_TURN_EVERY)
     if kind == 0:
         # Every other long turn ignores the changes, so that a group which nothing touches gets its turn, too.
         long = [group for group in groups if group.least_minutes > BUDGET_MINUTES]
         return in_turn(long, changed if number % 2 else [], number // 2)[:1], LONG_TURN_MINUTES
     chosen, left = [], BUDGET_MINUTES
-    for group in in_turn(groups, changed if kind > 1 else [], number):
-        if group.least_minutes <= left:
+    for group in in_turn([group for group in groups if group.least_minutes <= left], changed if kind > 1 else [], number):
+        if group.least_minutes <= left and group not in chosen:
             chosen.append(group)
             left -= group.minutes
     return chosen, BUDGET_MINUTES
@@ -60,29 +60,25 @@ def run_tests(arguments, deadline):
     command = [ROOT / "scripts/test.sh", *arguments]
     how = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True, "errors": "replace", "start_new_session": True}
     passed = failed = 0
-    with subprocess.Popen(command, env={**os.environ, "PYTHONUNBUFFERED": "1"}, **how) as process:
+    with subprocess.Popen(command, env={**os.environ, "PYTHONUNBUFFERED": "1"}, **how) as process, contextlib.ExitStack() as end:
 
-        def send(number):
+        def kill():
             with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, number)
+                os.killpg(process.pid, signal.SIGKILL)
 
-        def watch():
-            with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(deadline - time.time())
-                return
-            send(signal.SIGINT)
-            time.sleep(30)
-            send(signal.SIGKILL)
-
-        threading.Thread(target=watch, daemon=True).start()
-        for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, lambda *_: (send(signal.SIGINT), sys.exit(1)))
+        # SIGINT goes to pytest alone. Brokers that got it, too, would make their tests fail.
+        for delay, action in ((0, lambda: process.send_signal(signal.SIGINT)), (30, kill)):
+            timer = threading.Timer(deadline + delay - time.time(), action)
+            timer.start()
+            end.callback(timer.cancel)
+        end.callback(lambda: process.poll() is None and kill())
         started = False
         for line in process.stdout:
             print(line, end="", flush=True)
             started |= "test session starts" in line
             if counts := re.fullmatch(r"(\d+) passed, (\d+) failed\n", line):
                 passed, failed = map(int, counts.groups())
+        process.wait()
     if time.time() > deadline:
         return passed, failed if started else 0, True  # an interrupted build is no failure
     return passed, max(failed, int(process.returncode != 0)), False
@@ -93,6 +89,8 @@ def main():
     parser.add_argument("--plan", action="store_true", help="print the slow groups of this commit, and run nothing")
     parser.add_argument("--no-build", action="store_const", const=["--no-build"], default=[], help="as in scripts/test.sh")
     options = parser.parse_args()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: sys.exit(1))  # run_tests() then kills the tests
     deadline = time.time() + 60 * LIMIT_MINUTES
     groups, minutes = plan(GROUPS.values(), changed_files(), commit_number())
     names = [group.name for group in groups]

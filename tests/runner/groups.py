@@ -17,6 +17,7 @@ class Group:
     about: str
     minutes: float
     least_minutes: float = 0
+    turns: int = 1
     watches: tuple[str, ...] = ()
     not_in_ci: str = ""
 

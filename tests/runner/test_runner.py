@@ -1,0 +1,50 @@
+"""The plan of CI, and the last line and the exit code of a run."""
+
+import collections
+import subprocess
+import sys
+
+import pytest
+
+from runner import ci
+from runner.groups import GROUPS, ROOT
+
+COMMITS = range(3000)
+
+pytestmark = pytest.mark.builds()
+
+
+def turns(changed):
+    return collections.Counter(group.name for number in COMMITS for group in ci.plan(GROUPS.values(), changed, number)[0])
+
+
+@pytest.mark.parametrize("changed", [[], ["src/platform/sql/x.cc"], ["src/broker/x.cc", "src/sim/x.cc"]])
+def test_every_group_of_ci_gets_its_turn(changed):
+    assert set(turns(changed)) == {group.name for group in GROUPS.values() if not group.not_in_ci}
+
+
+def test_a_change_brings_its_groups_forward():
+    assert turns(["tests/differential/x"])["differential"] > len(COMMITS) / 2 > turns([])["differential"]
+
+
+def test_the_groups_watch_paths_that_exist():
+    assert [path for group in GROUPS.values() for path in group.watches if not any(ROOT.glob(f"{path.rstrip('/')}*"))] == []
+
+
+@pytest.mark.parametrize(
+    ("source", "last_line", "succeeds"),
+    [
+        ("def test_a(): pass", "1 passed, 0 failed", True),
+        ("def test_a(): pass\ndef test_b(): assert False", "1 passed, 1 failed", False),
+        ("@pytest.fixture\ndef f(): yield; assert False\ndef test_a(f): pass", "0 passed, 1 failed", False),
+        ("def test_a(): t = threading.Thread(target=lambda: 1 / 0); t.start(); t.join()", "0 passed, 1 failed", False),
+        ("def test_a(): pytest.skip('no')", "0 passed, 0 failed", False),
+        ("import absent", "0 passed, 1 failed", False),
+    ],
+    ids=["passed", "failed", "teardown", "thread", "all_skipped", "broken_file"],
+)
+def test_the_last_line_and_the_exit_code(folder, source, last_line, succeeds):
+    (folder / "test_it.py").write_text(f"import pytest, threading\n{source}\n")
+    command = [sys.executable, "-m", "pytest", "-c", ROOT / "pyproject.toml", f"--basetemp={folder}/tests", folder / "test_it.py"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert (done.stdout.splitlines()[-1], done.returncode == 0) == (last_line, succeeds), done.stdout
