@@ -30,7 +30,7 @@ done
 installed() { scripts/dev/install_packages build test || [ $? -eq 3 ]; }  # 3: not Debian, which may work all the same
 unset PYTHONDONTWRITEBYTECODE  # pytest caches the files whose assertions it has rewritten
 pytest=(build/venv/bin/python -m pytest "${choice[@]}")
-if ! { installed && scripts/dev/python_env && "${pytest[@]}" "$@" -q "${prepare[@]}"; }; then
+if ! { installed && scripts/dev/python_env && "${pytest[@]}" "$@" -q -n0 "${prepare[@]}"; }; then
   echo "0 passed, 1 failed"
   exit 1
 fi

@@ -130,8 +130,9 @@ class Tally:
             self.failed.add(report.nodeid)
 
     def pytest_sessionfinish(self, session):
-        if session.exitstatus == pytest.ExitCode.OK and self.could_not_run and not self.passed:
-            session.exitstatus = pytest.ExitCode.OK if session.config.option.start_before else pytest.ExitCode.NO_TESTS_COLLECTED
+        only_skipped = self.could_not_run and not self.passed and not session.config.option.start_before
+        if session.exitstatus == pytest.ExitCode.OK and only_skipped:
+            session.exitstatus = pytest.ExitCode.NO_TESTS_COLLECTED
 
     @pytest.hookimpl(trylast=True)
     def pytest_unconfigure(self):

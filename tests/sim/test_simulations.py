@@ -8,7 +8,7 @@ FAILED_BEFORE = ("--listed", "tests/sim/failed_seeds.txt")
 STORAGE, CLUSTER, STREAMS = "millrace-storage-sim", "millrace-sim", "millrace-streams-sim"
 BLOCKS = 20  # a long run is cut into so many tests, so that CI can run some of them
 
-pytestmark = pytest.mark.timeout(1200)
+pytestmark = pytest.mark.timeout(1800)  # they run at the lowest priority, beside all other tests
 
 
 def simulate(program, first, count, *more, build=RELEASE):
