@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""The workload of the chaos harness on the command line and the services. It starts a registry, a REST proxy and a SQL server, each
-a process of its own. Four clients write numbers and read all of them:
+"""The workload of the chaos harness on the command line and the services. It starts a registry, a REST proxy and a SQL server,
+each a process of its own. Four clients write numbers and read all of them:
 
   cli       `millrace produce` and `millrace consume`
   rest      the proxy's API v2, with a consumer instance
@@ -22,12 +22,11 @@ import threading
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "e2e"))
-from workload import Book  # noqa: E402
-
-from harness import BINARY, OWN_ENVIRONMENT, eventually  # noqa: E402
-from recorded_clients import clock  # noqa: E402
-from services import Service  # noqa: E402
-from sql_client import SqlError, SqlServer  # noqa: E402
+from lib.harness import BINARY, OWN_ENVIRONMENT, eventually
+from lib.recorded_clients import clock
+from lib.services import Service
+from lib.sql_client import SqlError, SqlServer
+from workload import Book
 
 PAUSE_SECONDS = 0.3
 KEYS = ("k2", "k3", "k0")  # of the topic's three partitions, in their order
@@ -66,8 +65,14 @@ class Client(threading.Thread):
             self.book.error(f"{self.label} write", str(e)[:80])
         if offset is not None:
             self.ends[partition] = offset + 1
-        self.book.add(op="send", result=result, client=self.label, idempotent=True, **{"from": began, "to": clock()},
-                      items=[[f"{self.topic}-{partition}", offset, value]])
+        self.book.add(
+            op="send",
+            result=result,
+            client=self.label,
+            idempotent=True,
+            **{"from": began, "to": clock()},
+            items=[[f"{self.topic}-{partition}", offset, value]],
+        )
 
     def poll(self, reader="reader"):
         """Whether the read has succeeded."""
@@ -80,8 +85,13 @@ class Client(threading.Thread):
         for partition, offset, _ in records:
             self.positions[partition] = offset + 1
         if records:
-            self.book.add(op="poll", result="ok", client=f"{self.label}-{reader}", **{"from": began, "to": clock()},
-                          items=[[f"{self.topic}-{p}", offset, value] for p, offset, value in records])
+            self.book.add(
+                op="poll",
+                result="ok",
+                client=f"{self.label}-{reader}",
+                **{"from": began, "to": clock()},
+                items=[[f"{self.topic}-{p}", offset, value] for p, offset, value in records],
+            )
             self.book.counts[f"{self.label} polled"] += len(records)
         return True
 
@@ -98,7 +108,9 @@ class Client(threading.Thread):
     def read_again(self, ends, seconds):
         """Reads from the beginning to `ends`; whether they were reached."""
         self.rewind()
-        return eventually(lambda: self.poll("last-reader") and all(p >= end for p, end in zip(self.positions, ends)), seconds, 0.1)
+        return eventually(
+            lambda: self.poll("last-reader") and all(p >= end for p, end in zip(self.positions, ends)), seconds, 0.1
+        )
 
 
 class CommandLine(Client):
@@ -107,8 +119,13 @@ class CommandLine(Client):
         self.bootstrap = bootstrap
 
     def command(self, *words, given=""):
-        done = subprocess.run([BINARY, *map(str, words), "-b", self.bootstrap, "--timeout", "10"], input=given, capture_output=True,
-                              text=True, env=OWN_ENVIRONMENT)
+        done = subprocess.run(
+            [BINARY, *map(str, words), "-b", self.bootstrap, "--timeout", "10"],
+            input=given,
+            capture_output=True,
+            text=True,
+            env=OWN_ENVIRONMENT,
+        )
         if done.returncode < 0:
             print(f"WRONG millrace {words[0]} ended with signal {-done.returncode}: {done.stderr[-300:]!r}", flush=True)
         if done.returncode != 0:
@@ -120,8 +137,10 @@ class CommandLine(Client):
         return json.loads(said)["partitions"][0]["first_offset"]
 
     def read(self):
-        said = "".join(self.command("consume", self.topic, "--partition", p, "--from", offset, "--exit-at-end", "-f", r"%p %o %s\n")
-                       for p, offset in enumerate(self.positions))
+        said = "".join(
+            self.command("consume", self.topic, "--partition", p, "--from", offset, "--exit-at-end", "-f", r"%p %o %s\n")
+            for p, offset in enumerate(self.positions)
+        )
         return [tuple(map(int, line.split())) for line in said.splitlines()]
 
 
@@ -145,7 +164,11 @@ class Proxy(Client):
         path = f"/consumers/proxy/instances/{name}"
         places = [{"topic": self.topic, "partition": p} for p in range(len(self.positions))]
         ok(self.server.post(f"{path}/assignments", {"partitions": places}))
-        ok(self.server.post(f"{path}/positions", {"offsets": [{**place, "offset": at} for place, at in zip(places, self.positions)]}))
+        ok(
+            self.server.post(
+                f"{path}/positions", {"offsets": [{**place, "offset": at} for place, at in zip(places, self.positions)]}
+            )
+        )
         return path
 
     def read(self):
@@ -201,6 +224,7 @@ def work(arguments, book, registry, proxy, sql):
         while any(client.is_alive() for client in clients):
             print("progress " + json.dumps(dict(book.counts)) + "\n", end="", flush=True)
             time.sleep(0.5)
+
     threading.Thread(target=tell, daemon=True).start()
     for line in sys.stdin:
         if line.strip() == "stop-writing":
@@ -211,8 +235,9 @@ def work(arguments, book, registry, proxy, sql):
             print("written\n", end="", flush=True)
         elif line.strip() == "finish":
             # The command line reads to the ends of the partitions.
-            return (all(client.read_again(client.ends, arguments.final_seconds) for client in (command_line, schemas))
-                    and all(client.read_again(command_line.positions, arguments.final_seconds) for client in others))
+            return all(client.read_again(client.ends, arguments.final_seconds) for client in (command_line, schemas)) and all(
+                client.read_again(command_line.positions, arguments.final_seconds) for client in others
+            )
     return False
 
 
@@ -225,8 +250,11 @@ def main():
     parser.add_argument("--final-seconds", type=float, default=60)
     arguments = parser.parse_args()
     book, folder = Book(arguments.history, arguments.first_value), arguments.history.parent
-    with (Service(folder, "registry", arguments.bootstrap) as registry, Service(folder, "rest", arguments.bootstrap) as proxy,
-          SqlServer(folder, arguments.bootstrap) as sql):
+    with (
+        Service(folder, "registry", arguments.bootstrap) as registry,
+        Service(folder, "rest", arguments.bootstrap) as proxy,
+        SqlServer(folder, arguments.bootstrap) as sql,
+    ):
         services = [service.start() for service in (registry, proxy, sql)]
         complete = work(arguments, book, *services)
         for service in services:

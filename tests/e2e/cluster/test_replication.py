@@ -1,0 +1,210 @@
+"""Three brokers, a topic with three replicas: the leader is killed with SIGKILL every few seconds while idempotent producers
+(acks=all) work, and what is left is counted.
+
+- each acknowledged record is there, at the offset that the acknowledgement named;
+- a partition's records of one producer are there in the order of sending, none missing, none twice;
+- every broker that comes back is in every ISR again;
+- a replica whose disk changed a bit is copied from the others, found at a start or while it serves;
+- with two of three brokers gone acks=all is refused or waits, it is never acknowledged.
+"""
+
+import time
+
+import pytest
+from confluent_kafka import Producer
+
+from lib.harness import eventually
+from lib.numbered_records import PARTITIONS, QUICK, TOPIC, Writer, judge, read_all
+
+EVERY_SECONDS = 5  # from kill to kill
+
+# A quick scrub: damage is found within a second or two.
+pytestmark = pytest.mark.settings("log.scrub.bytes.per.second=52428800", "log.scrub.interval.ms=1000")
+
+
+def damaged_replica(cluster):
+    """A bit flips in what a follower has synced, while it is down: it copies the partition anew and keeps what was there."""
+    writer = Producer({"bootstrap.servers": cluster.servers, "acks": "all", **QUICK})
+    for i in range(200):
+        writer.produce(TOPIC, b"damage:%d:" % i + b"x" * 200, partition=0)
+    assert writer.flush(20) == 0, "records are written"
+    time.sleep(1)  # the commit file is at most 50 ms behind
+    leader = cluster.partitions(TOPIC)[0].leader
+    node = next(n for number, n in cluster.nodes.items() if number != leader)
+    node.kill()
+    for journal in node.directory.glob("record-journal-*"):  # it would mend the damage
+        journal.unlink()
+    partition = node.directory / f"{TOPIC}-0"
+    segment = max(partition.glob("*.log"))
+    size = segment.stat().st_size
+    with segment.open("r+b") as f:
+        f.seek(size - 100)
+        byte = f.read(1)
+        f.seek(size - 100)
+        f.write(bytes([byte[0] ^ 4]))
+    said = node.log_path.stat().st_size
+
+    def log():
+        return node.log_path.read_bytes()[said:].decode(errors="replace")
+
+    node.spawn()
+    assert eventually(lambda: "copied anew" in log(), 40, 0.2), f"what was damaged is copied anew: {log()[-2000:]}"
+    assert "the partition is offline" in log() and str(partition) in log(), f"the damage was named: {log()[-2000:]}"
+    assert cluster.wait_full(TOPIC, 40), "it is in every ISR again"
+    kept = list(partition.parent.glob(f"{TOPIC}-0.*.stray"))
+    assert len(kept) == 1, "what was there is kept"
+
+
+def flip(node, topic):
+    """One bit in the oldest segment, which is closed; how much the node has said before."""
+    segment = min((node.directory / f"{topic}-0").glob("*.log"))
+    with segment.open("r+b") as f:
+        f.seek(100_000)
+        byte = f.read(1)
+        f.seek(100_000)
+        f.write(bytes([byte[0] ^ 4]))
+    return node.log_path.stat().st_size
+
+
+def said(node, since):
+    return node.log_path.read_bytes()[since:].decode(errors="replace")
+
+
+def test_damaged_while_serving(cluster):
+    """A bit flips in a closed segment of a follower, then of a leader, while they serve and a producer goes on: the scrub finds it,
+    the replica leaves the ISR (the leader hands over first), is copied anew and comes back. Where two of three are in sync and one
+    is the only replica, nothing is given up. At the end every broker in turn is the only one that was not killed."""
+    topic, lone = "scrubbed", "lone"
+    segments = {"segment.bytes": str(1 << 20)}
+    assert (
+        [
+            cluster.create(topic, 1, config=segments),
+            cluster.create(lone, 1, replicas=1, config={**segments, "min.insync.replicas": "1"}),
+        ]
+    ) == [None, None], "create the topics"
+    assert cluster.wait_full(topic, 20) and cluster.wait_full(lone, 20), "all in sync"
+    writer = Writer("s", cluster.servers, 0.002, topic, 1)
+    filler = Producer({"bootstrap.servers": cluster.servers, "acks": "all", "batch.size": 20_000, **QUICK})
+    for i in range(500):
+        filler.produce(lone, b"f:%d:" % i + b"x" * 5_000)
+        filler.produce(topic, b"f:%d:" % i + b"x" * 5_000)
+        filler.poll(0)
+    assert filler.flush(30) == 0, "records are written"
+    writer.start()
+    for role in ("follower", "leader", "follower", "leader"):
+        assert cluster.wait_full(topic, 40), f"{role}: all in sync"
+        leader = cluster.leader(topic)
+        number = leader if role == "leader" else next(n for n in cluster.nodes if n != leader)
+        node = cluster.nodes[number]
+        before = len(list(node.directory.glob(f"{topic}-0.*.stray")))
+        since = flip(node, topic)
+        assert eventually(lambda: "copied anew" in said(node, since), 30, 0.2), (
+            f"{role}: what was damaged is copied anew: {said(node, since)[-2000:]}"
+        )
+        assert cluster.wait_full(topic, 40), f"{role}: it is in the ISR again: {said(node, since)[-2000:]}"
+        if role == "leader":
+            assert eventually(lambda: cluster.leader(topic) not in (-1, leader)), "another leads"
+        assert len(list(node.directory.glob(f"{topic}-0.*.stray"))) == before + 1, f"{role}: what was there is kept"
+
+    # With one of three away, min.insync.replicas needs the damaged one.
+    leader = cluster.leader(topic)
+    away, damaged = [n for n in cluster.nodes if n != leader]
+    cluster.nodes[away].kill()
+    assert eventually(lambda: cluster.partitions(topic) and len(cluster.partitions(topic)[0].isrs) == 2, 20, 0.1), "one is away"
+    node = cluster.nodes[damaged]
+    since = flip(node, topic)
+    assert eventually(lambda: f"{topic}-0" in said(node, since) and "checksum does not match" in said(node, since), 30, 0.2), (
+        "two in sync: the damage is named"
+    )
+    time.sleep(3)
+    assert (sorted(cluster.partitions(topic)[0].isrs), "put aside" in said(node, since)) == (sorted([leader, damaged]), False), (
+        "two in sync: nothing is given up"
+    )
+    cluster.nodes[away].spawn()
+    assert eventually(lambda: "copied anew" in said(node, since), 60, 0.2), (
+        f"three in sync: it is copied anew: {said(node, since)[-2000:]}"
+    )
+    assert cluster.wait_full(topic, 40), "three in sync again"
+
+    node = cluster.nodes[cluster.leader(lone)]
+    since = flip(node, lone)
+    assert eventually(lambda: f"{lone}-0" in said(node, since) and "checksum does not match" in said(node, since), 30, 0.2), (
+        "the only copy: the damage is named"
+    )
+    time.sleep(3)
+    assert cluster.leader(lone) == node.number and not list(node.directory.glob(f"{lone}-0.*.stray")), "and it stays"
+
+    assert writer.finish() == 0, "records still on their way"
+    assert writer.failures[:3] == [], "failures"
+    # What was copied is what the others had: read from each as the leader.
+    for number in cluster.nodes:
+        others = [n for n in cluster.nodes if n != number]
+        for n in others:
+            cluster.nodes[n].kill()
+        for n in others:
+            cluster.nodes[n].spawn()
+        assert cluster.wait_full(topic, 60), f"all in sync after {number} was alone"
+        found, ends, at = read_all(cluster.servers, f"scrub reader {number}", topic, 1)
+        assert at == ends, "a consumer reads everything"
+        judge([writer], found)
+
+
+@pytest.mark.parametrize("seconds", [5, pytest.param(60, marks=pytest.mark.long_cluster)])
+def test_killed_leaders_and_a_damaged_replica(cluster, seconds):
+    assert cluster.create(TOPIC, PARTITIONS) is None, "create the topic"
+    assert cluster.wait_full(TOPIC, 20), "all replicas are in sync"
+
+    writers = [Writer(f"w{i}", cluster.servers, 0.004) for i in range(2)]
+    for w in writers:
+        w.start()
+    assert eventually(lambda: all(w.acknowledged for w in writers)), "acks=all is answered"
+    until, kills, rejoined = time.monotonic() + seconds, 0, 0
+    while time.monotonic() < until:
+        partitions = cluster.partitions(TOPIC)
+        leader = partitions[kills % PARTITIONS].leader if partitions else -1
+        if leader not in cluster.nodes:
+            time.sleep(0.2)
+            continue
+        cluster.nodes[leader].kill()
+        kills += 1
+        time.sleep(min(EVERY_SECONDS / 3, 2))
+        cluster.nodes[leader].spawn()
+        began = time.monotonic()
+        rejoined += bool(cluster.wait_full(TOPIC, 40))
+        time.sleep(max(0, EVERY_SECONDS * 2 / 3 - (time.monotonic() - began)))
+    assert kills > 0, "leaders were killed"
+    assert rejoined == kills, "after each kill the broker came back into every ISR"
+    for w in writers:
+        assert w.finish() == 0, f"{w.label}: records still on their way"
+        assert w.failures[:3] == [], f"{w.label}: failures"
+    found, ends, at = read_all(cluster.servers, "reader")
+    assert at == ends, "a consumer reads everything"
+    judge(writers, found)
+    print(
+        f"# {kills} kills, {sum(len(w.acknowledged) for w in writers)} records acknowledged, longest pause of a "
+        f"producer {max(w.longest_gap for w in writers):.2f} s",
+        flush=True,
+    )
+
+    # A damaged replica.
+    damaged_replica(cluster)
+    again, ends, at = read_all(cluster.servers, "reader of what was copied")
+    judge(writers, again)
+
+    # One broker alone.
+    partitions = cluster.partitions(TOPIC)
+    leader = partitions[0].leader
+    for n, node in cluster.nodes.items():
+        if n != leader:
+            node.kill()
+    outcome = []
+    lonely = Producer({"bootstrap.servers": cluster.servers, "acks": "all", "message.timeout.ms": 6_000, **QUICK})
+    lonely.produce(TOPIC, b"alone:0:", partition=0, on_delivery=lambda e, m: outcome.append(e))
+    lonely.flush(15)
+    assert outcome and outcome[0] is not None, "acks=all is not acknowledged by one of three"
+    for n, node in cluster.nodes.items():
+        if n != leader:
+            node.spawn()
+    assert cluster.wait_full(TOPIC, 60), "all come back"
+    again, ends, at = read_all(cluster.servers, "reader2")
+    judge(writers, again)

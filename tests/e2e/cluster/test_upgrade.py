@@ -1,0 +1,128 @@
+"""A rolling upgrade under load, the way back, the upgrade again, and its finalization (docs/upgrades.md).
+
+Three brokers and a node that is only a controller begin with the previous release. Idempotent producers, readers and a consumer
+group work all the time; `millrace verify history` judges what they saw. After each restart every broker is asked for a change.
+If both releases have the same format level, there is nothing to finalize, and the way back stays open.
+"""
+
+import time
+
+import pytest
+
+from lib import users
+from lib.cluster_under_test import Cluster, Loopback
+from lib.earlier_releases import LAST_OF_LEVEL_0, earlier_release
+from lib.harness import BINARY, eventually
+from lib.messages import found
+from lib.recorded_clients import Scene
+from lib.steady_clients import Applications
+
+FEATURE = "millrace.version"
+LEVEL = 1  # the highest level of this revision
+CONTROLLER_ONLY = 4
+CALM_SECONDS = 3  # of load on each mixture of releases
+
+
+class Upgrade:
+    def __init__(self, cluster, previous):
+        self.cluster, self.previous = cluster, previous
+        self.brokers = [cluster.nodes[n] for n in (1, 2, 3)]
+
+    def restart(self, node, binary):
+        what = f"node {node.number} with the {'new' if binary == BINARY else 'previous'} release"
+        code = node.terminate(40) if node.runs else 0
+        node.binary = binary
+        node.spawn()
+
+        def in_sync():
+            topics = self.brokers[0].metadata()["topics"].values()
+            return all(len(replicas) == len(isr) for _, partitions in topics for _, _, _, replicas, isr, _ in partitions)
+
+        assert code == 0 and eventually(lambda: node.healthy() and in_sync(), 60, 0.2), f"{what}: all replicas are in sync"
+        assert [b.create(self.cluster.next_topic("made"), 1) for b in self.brokers] == [0] * 3, (
+            f"{what}: each broker creates a topic"
+        )
+        if node in self.brokers:
+            time.sleep(CALM_SECONDS)
+
+    def set_quotas(self):
+        return found(
+            [users.set_quota(b.connect(30), {"user": "ann"}, 1000) for b in self.brokers if b.binary == BINARY], "ErrorCode"
+        )
+
+    def cannot_finalize(self, what, words):
+        code, _, why = self.cluster.tool("cluster", "finalize")
+        assert code != 0 and words in why, f"no finalization with {what}: {why}"
+
+    def leader_last(self):
+        """The leader of the metadata log is restarted last, so that each release leads nodes of the other."""
+        leader = self.brokers[0].quorum()[1]
+        return sorted(self.cluster.nodes.values(), key=lambda n: n.number == leader)
+
+    def go_back(self):
+        for node in self.leader_last():
+            if node.number == 2:
+                (self.cluster.folder / "killed").touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/upgrades.md
+                node.kill()  # the previous release must also recover the files of the new one
+            self.restart(node, self.previous)
+            (self.cluster.folder / "killed").unlink(missing_ok=True)
+
+    def level(self):
+        return next((f["level"] for f in self.cluster.asked("cluster", "features") if f["feature"] == FEATURE), 0)
+
+    def run(self):
+        print(f"# the previous release has {FEATURE} {self.level()}, this one {LEVEL}", flush=True)
+        self.within_a_level() if self.level() == LEVEL else self.to_the_next_level()
+
+    def within_a_level(self):
+        for node in self.leader_last():
+            self.restart(node, BINARY)
+            assert [e for e in self.set_quotas() if e != 0] == [], "quotas are accepted"
+        assert (self.cluster.tool("cluster", "finalize")[0], self.level()) == (0, LEVEL), "finalizing changes nothing"
+        self.go_back()
+        for node in self.leader_last():
+            self.restart(node, BINARY)
+
+    def to_the_next_level(self):
+        cluster, controller = self.cluster, self.cluster.nodes[CONTROLLER_ONLY]
+        for node in self.leader_last():
+            self.cannot_finalize("an old node", "support")
+            self.restart(node, BINARY)
+            assert [e for e in self.set_quotas() if e != users.UNSUPPORTED_VERSION] == [], "quotas are refused"
+        self.go_back()
+        for node, older in zip(self.brokers, ("2,3", "3", None)):
+            self.restart(node, BINARY)
+            assert ([f["older_brokers"] for f in cluster.asked("cluster", "features") if f["feature"] == FEATURE]) == [older], (
+                "cluster features names the older brokers"
+            )
+        controller.terminate(40)
+        self.cannot_finalize("a controller that is down", f"Node {CONTROLLER_ONLY} does not answer")
+        self.restart(controller, self.previous)
+        self.cannot_finalize("an old controller", f"Node {CONTROLLER_ONLY} does not support")
+        self.restart(controller, BINARY)
+        assert cluster.tool("cluster", "finalize")[0::2] == (0, ""), "finalized"
+        late = self.brokers[0]
+        late.terminate(40)
+        late.binary = self.previous
+        code, said = late.run_to_end(30)
+        assert code not in (0, "still running") and FEATURE in said, f"the previous release is now refused: {(code, said)}"
+        self.restart(late, BINARY)
+        assert self.set_quotas() == [0] * 3, "quotas are accepted"
+
+
+@pytest.mark.upgrade
+@pytest.mark.timeout(7200)
+@pytest.mark.parametrize(
+    "revision", [pytest.param(LAST_OF_LEVEL_0, id="previous_level"), pytest.param("63baa2c", id="same_level")]
+)
+def test_rolling_upgrade(folder, monkeypatch, revision):
+    previous = earlier_release(revision)
+    monkeypatch.setenv("BROKER_KILLED_MARKER", str(folder / "killed"))
+    cluster = Cluster(folder, Loopback(), CONTROLLER_ONLY)
+    cluster.nodes[CONTROLLER_ONLY].roles = "controller"
+    for node in cluster.nodes.values():
+        node.binary = previous
+    cluster.start()
+    assert cluster.ready(), "the previous release runs"
+    with Applications(cluster, ["confluent"], "upgrade"), Scene(cluster, "upgrade"):
+        Upgrade(cluster, previous).run()
