@@ -11,7 +11,7 @@ option(MILLRACE_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 
 add_subdirectory(proto)
 
-# The rooms, floor by floor: a room links only what scripts/layers.txt allows it to include.
+# The rooms, floor by floor: a room links only what scripts/check/layers.txt allows it to include.
 foreach(room base security io wire raft link record log meta control group share txn replica partition ledger
              broker net client check platform/blocking platform/serde platform/http platform/service platform/registry platform/rest
              platform/streams platform/sql server sim cli)

@@ -76,7 +76,7 @@ if(MILLRACE_HARDEN)
 endif()
 
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-  # The same source gives the same bytes, wherever it is built (scripts/release --check).
+  # The same source gives the same bytes, wherever it is built (scripts/dev/release --check).
   add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}=. -ffile-prefix-map=${PROJECT_BINARY_DIR}=.)
 endif()
 

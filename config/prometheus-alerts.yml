@@ -1,5 +1,5 @@
 # Prometheus alert rules for Millrace (docs/operating/monitoring.md). They expect one scrape job for each cluster, with a name that
-# begins with "millrace". tests/e2e/alerts.py makes each one fire. It shortens the durations, which must therefore be written
+# begins with "millrace". tests/e2e/operations/test_alerts.py makes each one fire. It shortens the durations, which must therefore be written
 # in minutes: `5m`, or `5 * 60`.
 groups:
   - name: millrace-cluster

@@ -29,7 +29,7 @@ USER 1000:1000
 VOLUME /var/lib/kafka/data
 EXPOSE 8081 8082 8088 9092 9644
 STOPSIGNAL SIGTERM
-# MILLRACE_IMAGE: derive the listeners from KAFKA_* variables, as Kafka's images do (src/server/image_variables.h).
+# MILLRACE_IMAGE: derive the listeners from KAFKA_* variables, as Kafka's images do (src/server/config/image_variables.h).
 ENV LANG=C.UTF-8 MILLRACE_IMAGE=1
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/usr/bin/millrace", "health"]
 ENTRYPOINT ["/usr/bin/millrace"]

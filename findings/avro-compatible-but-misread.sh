@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Apache Avro for Java calls three pairs of valid schemas compatible, but its reader then fails or silently returns a default
-# instead of the written value. tests/avro/Compare.java knows these cases by the same names.
+# instead of the written value. tests/differential/avro/Compare.java knows these cases by the same names.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # confluent-kafka's ProtobufSerializer writes a value of a google.type message, but its ProtobufDeserializer cannot read it if
 # it has a registry client: it adds the fetched schema to a pool that already has these types. Uses the package's own mock
-# registry. tests/e2e/zoo_registry.py therefore takes its messages from google.rpc.
+# registry. tests/e2e/ecosystem/test_zoo_registry.py therefore takes its messages from google.rpc.
 set -euo pipefail
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT

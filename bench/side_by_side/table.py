@@ -124,8 +124,16 @@ def text(entries, other="kafka"):
     for e in entries:
         ratio = f"{e['ratio']:.2f}x" if e["ratio"] is not None else "-"
         spread = f"{e['low']:.2f}..{e['high']:.2f}" if e["ratio"] is not None else "-"
-        marks = " ".join([*(["generator-bound: " + ",".join(e["bound"])] if e["bound"] else []), e["other_which"],
-                          e["verdict"], *(["SLOWER"] if other != "kafka" and is_slower(e) else [])])
-        lines.append(f"{e['row']:<12} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
-                     f"{e['load']:>5.1f}  {marks}")
+        marks = " ".join(
+            [
+                *(["generator-bound: " + ",".join(e["bound"])] if e["bound"] else []),
+                e["other_which"],
+                e["verdict"],
+                *(["SLOWER"] if other != "kafka" and is_slower(e) else []),
+            ]
+        )
+        lines.append(
+            f"{e['row']:<12} {e['metric']:<26} {number(e['millrace']):>10} {number(e['other']):>10} {ratio:>7} {spread:>13}  "
+            f"{e['load']:>5.1f}  {marks}"
+        )
     return "\n".join(lines)

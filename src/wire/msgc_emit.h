@@ -1,5 +1,5 @@
 // Generates text from the schema model: C++ types and codecs, the API table, random messages for the tests,
-// JSON for scripts/check_messages.
+// JSON for scripts/check/messages.
 #pragma once
 
 #include <string>

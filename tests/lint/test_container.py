@@ -47,7 +47,7 @@ def test_the_container_files_hold_together():
     assert last.get("STOPSIGNAL") == "SIGTERM", "STOPSIGNAL SIGTERM"
     assert "VOLUME" in last, "the data directory is no volume"
 
-    known = (ROOT / "docs/configuration.md").read_text()
+    known = (ROOT / "docs/reference/configuration.md").read_text()
     for line in (ROOT / "docker" / "millrace.properties").read_text().splitlines():
         if line and not line.startswith("#"):
             key = line.split("=")[0]

@@ -40,6 +40,10 @@ def test_generated_documents():
     passes("scripts/dev/generate_docs", "--check", "--dump", RELEASE / "millrace_options_dump")
 
 
+def test_planted_bugs_still_fit():
+    passes("tests/sim/plants/run", "--check")
+
+
 def test_format_of_python():
     passes(RUFF, "format", "--diff", ".", *scripts("python3"))
 

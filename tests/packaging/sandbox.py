@@ -1,4 +1,4 @@
-"""What the tests of the package and of the image share: namespaces, Debian roots, and the commands of docs/install.md."""
+"""What the tests of the package and of the image share: namespaces, Debian roots, and the commands of docs/start/install.md."""
 
 import contextlib
 import os
@@ -31,8 +31,8 @@ def sh(script, prefix=(), check=True, seconds=600):
 
 
 def step(name):
-    """The block that follows `<!-- step: name -->` in docs/install.md."""
-    return textwrap.dedent(re.search(rf"<!-- step: {name} -->\n\n((    .*\n)+)", (ROOT / "docs/install.md").read_text())[1])
+    """The block that follows `<!-- step: name -->` in docs/start/install.md."""
+    return textwrap.dedent(re.search(rf"<!-- step: {name} -->\n\n((    .*\n)+)", (ROOT / "docs/start/install.md").read_text())[1])
 
 
 def debian_root(name, *packages):

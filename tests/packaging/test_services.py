@@ -1,4 +1,4 @@
-"""The package in a bare Debian 12, and docs/install.md on four machines that run systemd (containers, private network)."""
+"""The package in a bare Debian 12, and docs/start/install.md on four machines that run systemd (containers, private network)."""
 
 import contextlib
 import json

@@ -41,7 +41,7 @@ def prepare(items, build):
             pool.submit(zoo.install, name)
         for preset, targets in targets_of(items).items() if build else ():
             if not (ROOT / "build" / preset / "build.ninja").exists():
-                call("cmake", "--preset", preset)
+                call("cmake", "--preset", "ci" if preset == "release" and os.environ.get("CI") == "true" else preset)
             jobs = os.environ.get("JOBS") or str(len(os.sched_getaffinity(0)))
             call("cmake", "--build", f"build/{preset}", "-j", jobs, "--target", *targets)
 

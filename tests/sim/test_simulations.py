@@ -1,5 +1,7 @@
 """The deterministic simulations, with seeds that belong to the commit and with those that have failed before."""
 
+import re
+
 import pytest
 
 from lib.programs import CORES, RELEASE, ROOT, passes
@@ -59,15 +61,13 @@ def test_many_seeds(program, count, block, seed):
     simulate(program, 10 * seed + block * count, count)
 
 
-@pytest.mark.plants
-@pytest.mark.timeout(4 * 3600)
-@pytest.mark.builds(STORAGE, CLUSTER, STREAMS)
-def test_planted_bugs_are_found():
-    passes("tests/sim/plants/run", idle=True)
+def plant(patch):
+    program = re.search(r"^Found by: (\S+)", patch.read_text(), re.M)[1]
+    return pytest.param(patch.name, id=patch.stem, marks=pytest.mark.builds(program))
 
 
 @pytest.mark.plants
-@pytest.mark.timeout(3600)
-@pytest.mark.builds(STREAMS)
-def test_planted_bugs_of_the_streams_runtime_are_found():
-    passes("tests/sim/streams/plants.py", idle=True)
+@pytest.mark.timeout(1500)
+@pytest.mark.parametrize("patch", [plant(patch) for patch in sorted(ROOT.glob("tests/sim/plants/*.patch"))])
+def test_planted_bug_is_found(patch):
+    passes("tests/sim/plants/run", patch, idle=True)

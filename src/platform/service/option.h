@@ -1,4 +1,4 @@
-// One row of a table of options. A service reads its keys through its table (options.h), and scripts/generate_docs
+// One row of a table of options. A service reads its keys through its table (options.h), and scripts/dev/generate_docs
 // writes the reference page from it. Tables are constants in headers, so tools use them without linking a service.
 #pragma once
 

@@ -1,4 +1,4 @@
-"""The accidents of docs/recovery.md with real processes: one function for each section of that page, each on a cluster of its
+"""The accidents of docs/operating/recovery.md with real processes: one function for each section of that page, each on a cluster of its
 own."""
 
 import json
@@ -196,7 +196,7 @@ def site(folder):
 
 
 def test_every_procedure_of_the_page_is_run_here():
-    assert re.findall(r"^## (.*)", (harness.ROOT / "docs/recovery.md").read_text(), re.M) == list(SECTIONS)
+    assert re.findall(r"^## (.*)", (harness.ROOT / "docs/operating/recovery.md").read_text(), re.M) == list(SECTIONS)
 
 
 @section("A disk was not mounted")
@@ -347,6 +347,16 @@ def test_reordered(site):
         with_two_directories(node)
     site.up()
     site.has_all("with the old order")
+
+
+def test_a_directory_of_apache_kafka(site):
+    node = site.nodes[1]
+    first, _ = with_two_directories(node)
+    (first / "__cluster_metadata-0").mkdir(parents=True)
+    (first / "__cluster_metadata-0/quorum-state").write_text('{"leaderId":1,"leaderEpoch":1,"data_version":1}')
+    before = files_of(first)
+    site.refuses(node, "belongs to a node of Apache Kafka")
+    assert files_of(first) == before, "the refused start changed nothing"
 
 
 @section("The only metadata log is lost")

@@ -1,4 +1,4 @@
-"""A rolling upgrade under load, the way back, the upgrade again, and its finalization (docs/upgrades.md).
+"""A rolling upgrade under load, the way back, the upgrade again, and its finalization (docs/operating/upgrades.md).
 
 Three brokers and a node that is only a controller begin with the previous release. Idempotent producers, readers and a consumer
 group work all the time; `millrace verify history` judges what they saw. After each restart every broker is asked for a change.
@@ -62,7 +62,9 @@ class Upgrade:
     def go_back(self):
         for node in self.leader_last():
             if node.number == 2:
-                (self.cluster.folder / "killed").touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/upgrades.md
+                (
+                    self.cluster.folder / "killed"
+                ).touch()  # librdkafka may now report ALL_BROKERS_DOWN: see docs/operating/upgrades.md
                 node.kill()  # the previous release must also recover the files of the new one
             self.restart(node, self.previous)
             (self.cluster.folder / "killed").unlink(missing_ok=True)

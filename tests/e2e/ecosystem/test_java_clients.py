@@ -19,14 +19,19 @@ from lib.messages import APIS, Codec, ask, errors, within
 TOPIC_KEY = "describeConfigs of a topic/entries/"
 # (the outcome's path, Millrace's value, Kafka's value, why), the first three as regular expressions. "-": there is no such outcome.
 MEANT = [
-    (r".*clientInstanceId", "id", "null", "Millrace accepts the metrics of clients without a plug-in (docs/quotas.md)"),
+    (r".*clientInstanceId", "id", "null", "Millrace accepts the metrics of clients without a plug-in (docs/operating/quotas.md)"),
     (
         r"Admin.abortTransaction of a living one/all",
         "!ConcurrentTransactionsException",
         "null",
-        "Kafka aborts a part of the transaction (docs/transactions.md)",
+        "Kafka aborts a part of the transaction (docs/guides/transactions.md)",
     ),
-    (r"describeShareGroups/.*Epoch", "2", r"\d+", "Kafka assigns the first partitions in a later epoch (docs/share-groups.md)"),
+    (
+        r"describeShareGroups/.*Epoch",
+        "2",
+        r"\d+",
+        "Kafka assigns the first partitions in a later epoch (docs/guides/share-groups.md)",
+    ),
     (r"createTopics validateOnly/id", "no id", "id", "Kafka invents an id for the topic that it does not create"),
     (
         rf"{TOPIC_KEY}(confluent\..*|durability|validation|errors\.deadletterqueue\..*)/.*",
@@ -40,7 +45,7 @@ MEANT = [
         ".*",
         "Kafka's controller stores a cluster-wide value; Millrace's default depends on the number of replicas",
     ),
-    (r"describeFeatures/.*/millrace.version/.*", ".*", "-", "the level of Millrace's own formats (docs/upgrades.md)"),
+    (r"describeFeatures/.*/millrace.version/.*", ".*", "-", "the level of Millrace's own formats (docs/operating/upgrades.md)"),
     (
         r"describeFeatures/.*/supportedFeatures/(eligible.leader.replicas|kraft|metadata).version/minVersion",
         ".*",

@@ -1,4 +1,4 @@
-"""docs/monitoring.md against real brokers and Prometheus: the metrics, the dashboard's queries, the alerts for a dead broker,
+"""docs/operating/monitoring.md against real brokers and Prometheus: the metrics, the dashboard's queries, the alerts for a dead broker,
 and the commands. test_alerts.py makes all the other alerts fire."""
 
 import concurrent.futures
@@ -113,9 +113,9 @@ def pages(brokers):
     def named(source):
         return set(re.findall(r"\b((?:millrace|process)_\w+?)(?:_bucket)?\b", source))
 
-    docs = (ROOT / "docs/monitoring.md").read_text() + (ROOT / "docs/metrics.md").read_text()
+    docs = (ROOT / "docs/operating/monitoring.md").read_text() + (ROOT / "docs/reference/metrics.md").read_text()
     assert sorted(named(docs + RULES.read_text()) - exported) == [], "the documentation and the rules name only real metrics"
-    assert sorted(exported - named(docs)) == [], "every metric is in docs/metrics.md"
+    assert sorted(exported - named(docs)) == [], "every metric is in docs/reference/metrics.md"
     assert (
         [
             name

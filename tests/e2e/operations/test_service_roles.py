@@ -1,4 +1,4 @@
-"""The ways to run the services (docs/services.md), and the commands of docs/schemas-cli.md."""
+"""The ways to run the services (docs/operating/services.md), and the commands of docs/guides/schemas-cli.md."""
 
 import contextlib
 import json
@@ -14,8 +14,9 @@ import pytest
 
 from lib.dev_cluster import REGISTRY_OFFSET, SQL_OFFSET, free_port_groups
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
+from lib.messages import ask
 from lib.registry_clients import SOURCE, Proxy
-from lib.services import Http, Service, millrace, with_services
+from lib.services import Http, Service, millrace, start_platform, with_services
 from lib.sql_client import Sql, SqlError
 
 PAYMENT = '{"id":"p","amount":1.5}'
@@ -30,6 +31,30 @@ def schemas(in_folder):
 def expect(node, words, code=0, pattern="", given=""):
     found = millrace(node, *words.split(), given=given)
     assert found[0] == code and re.search(pattern, found[1]), f"{words}: {code} {pattern!r}: {found}"
+
+
+def test_health_has_reasons(folder):
+    def health(http):
+        status, answer = http.get("/health")
+        return status, answer["status"], "reason" in answer
+
+    with start_platform(folder, ["registry"]) as node, contextlib.ExitStack() as running:
+        registry, *others = (
+            running.enter_context(Service(folder, role, f"127.0.0.1:{node.port}").start()).http
+            for role in ("registry", "rest", "sql")
+        )
+        for http in node.registry, registry, *others:
+            assert_becomes(lambda: health(http), (200, "serving", False), http.url)
+        registry.post("/subjects/a/versions", {"schema": '"int"'})
+        (folder / "saved").write_text(json.dumps(registry.get("/schemas")[1]))
+        assert millrace(node, "schema", "restore", folder / "saved") == (0, "Restored 1 versions.\n")
+        with node.connect() as c:
+            ask(c, "DeleteTopics", 4, TopicNames=["_schemas"], TimeoutMs=30000)
+        for http in node.registry, registry:
+            assert_becomes(lambda: health(http), (200, "degraded", True), "the topic is lost", 30)
+        assert "accept-loss" in millrace(node, "schema", "restore", folder / "saved")[1]
+        node.stop()
+        assert [health(http) for http in others] == [(503, "unavailable", True)] * 2
 
 
 def test_schema_commands(node):

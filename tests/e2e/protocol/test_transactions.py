@@ -1,5 +1,5 @@
 """Transactions by raw requests, in both versions of the protocol: the answers of Apache Kafka 4.3.1 on one broker, the cases in
-which Millrace differs on purpose (docs/transactions.md), and the loss of a coordinator among three brokers.
+which Millrace differs on purpose (docs/guides/transactions.md), and the loss of a coordinator among three brokers.
 """
 
 import os

@@ -1,5 +1,6 @@
 """Every route of the REST proxy, compared with what librdkafka sees; logins, limits, and a broker that fails."""
 
+import hashlib
 import re
 import select
 import signal
@@ -9,7 +10,7 @@ import pytest
 
 from lib.apache_kafka import Kafka
 from lib.harness import assert_becomes, eventually, free_ports
-from lib.logins import Issuer
+from lib.logins import Issuer, log_in
 from lib.messages import ask
 from lib.nodes import Node
 from lib.rest_client import Rest, Stream, chunk, code, line, pick, succeeded
@@ -42,6 +43,7 @@ def test_the_tests_use_every_route(folder, node):
     rest = Rest(node.rest.url, f"127.0.0.1:{node.port}")
     for check in API:
         check(rest)
+    assert rest.ok("GET", "/health") == {"status": "serving"}
     routes = [(m.upper(), path) for path, methods in rest.ok("GET", "/openapi.json")["paths"].items() for m in methods]
 
     def was_used(method, path):
@@ -136,6 +138,29 @@ def expiry(folder, other, timeout_ms=1000):
 
 def test_an_idle_instance_expires(folder, rest):
     expiry(folder, rest)
+
+
+def test_a_user_with_only_scram_sha_256(folder):
+    (folder / "users").write_text("ann=ann-password\n")
+    proxy = ["authentication.method=BASIC", "client.security.protocol=SASL_PLAINTEXT"]
+    settings = [
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
+        f"bootstrap.users.file={folder / 'users'}",
+        *("rest." + s for s in proxy),
+    ]
+    with start_platform(folder, ["rest"], settings) as node:
+        with node.connect() as c:
+            log_in(c, "SCRAM-SHA-256", "ann", "ann-password")
+            salted = hashlib.pbkdf2_hmac("sha256", b"eve-password", b"some salt", 4096)
+            user = {"Name": "eve", "Mechanism": 1, "Iterations": 4096, "Salt": b"some salt", "SaltedPassword": salted}
+            ask(c, "AlterUserScramCredentials", 0, Upsertions=[user])
+        with Service(folder, "rest", f"127.0.0.1:{node.port}", proxy).start() as alone:
+            for topic, url in ("beside", node.rest.url), ("alone", alone.http.url):
+                eve = Rest(url, login=("eve", "eve-password"))
+                eve.create(topic)
+                assert (code(eve.fill(topic, [1])), eve.values(eve.instance(topic, [topic]))) == (200, [1])
+                assert Rest(url, login=("eve", "wrong")).get("/topics")[0] == 401
 
 
 def test_logins(folder):

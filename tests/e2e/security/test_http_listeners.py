@@ -41,7 +41,7 @@ def check_logins(what, url, ca, issuer, carol, stranger):
 
 
 def check_bodies(service):
-    head = b"POST /subjects/a/versions HTTP/1.1\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n"
+    head = b"POST /subjects/a/versions HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n"
     with socket.create_connection(("127.0.0.1", service.port), 60) as slow:
         slow.sendall(head + b"1\r\n{\r\n")
         before, sent_mib = service.memory_mb("VmHWM"), 0

@@ -73,7 +73,7 @@ def test_both_loopback_addresses(folder):
                 told = r.array(lambda: (r.i32(), r.text(), r.i32(), r.text()))
                 assert [b[1:3] for b in told] == [("localhost", broker.port)], "clients are told localhost"
             with socket.create_connection(("::1", broker.admin_port), 5) as s:
-                s.sendall(b"GET /health HTTP/1.1\r\n\r\n")
+                s.sendall(b"GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n")
                 assert s.recv(100).startswith(b"HTTP/1.1 200"), "so do metrics and health"
         assert broker.stop() == 0, "SIGTERM ends it"
 

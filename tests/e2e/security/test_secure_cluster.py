@@ -1,4 +1,4 @@
-"""Runs the commands of docs/secure-cluster.md word by word, and checks secure-init, user, acl, quota and the logins of the
+"""Runs the commands of docs/start/secure-cluster.md word by word, and checks secure-init, user, acl, quota and the logins of the
 command line on the resulting cluster. The page has fixed ports, so the test runs in a network namespace of its own."""
 
 import contextlib
@@ -219,7 +219,7 @@ def schema_validation():
 
 @pytest.mark.alone
 def test_the_page_and_its_cluster(in_folder, default_ports):
-    steps = re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/secure-cluster.md"))
+    steps = re.findall(r"(?m)^    \$ (.*)\n((?:    [^$].*\n)*)", read(ROOT / "docs/start/secure-cluster.md"))
     first, *steps, last = [(command, re.sub("(?m)^    ", "", shown)) for command, shown in steps]
     with reader_shell() as shell:
         follow(shell, *first)

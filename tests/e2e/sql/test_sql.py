@@ -1,4 +1,4 @@
-"""The SQL server (docs/sql-server.md): routes, statements, several servers, restarts and headless mode.
+"""The SQL server (docs/reference/sql-server.md): routes, statements, several servers, restarts and headless mode.
 
 tests/sql has the language, and operations/test_service_roles.py the logins and rights."""
 

@@ -1,4 +1,4 @@
-"""`millrace sql` in scripts and on a terminal (docs/sql-cli.md), and the example of docs/sql-user-functions.md."""
+"""`millrace sql` in scripts and on a terminal (docs/reference/sql-cli.md), and the example of docs/guides/sql-user-functions.md."""
 
 import json
 import os

@@ -1,5 +1,5 @@
 """Sends every kind of SQL statement as users with more and more rights, and compares the outcome with the table in
-docs/sql-server.md. A kind of statement that has no case here is a failure.
+docs/reference/sql-server.md. A kind of statement that has no case here is a failure.
 """
 
 import contextlib
@@ -13,7 +13,7 @@ from lib.harness import ROOT, Broker, eventually
 from lib.services import Http, Service, millrace
 from lib.sql_client import Sql
 
-PAGE = ROOT / "docs/sql-server.md"
+PAGE = ROOT / "docs/reference/sql-server.md"
 TABLE = re.compile(r"(?<=sql_rights.py -->\n\n)(\|.*\n)*")
 REFUSED = 40301
 # Their operations on all topics of the statements. The administrator owns every stream and type.

@@ -1,4 +1,4 @@
-// Streams over TLS. tests/e2e/tls.py tests key stores and other clients.
+// Streams over TLS. tests/e2e/security/test_tls.py tests key stores and other clients.
 #include <poll.h>
 #include <sys/resource.h>
 

@@ -1,4 +1,4 @@
-// Signed tokens are tested in tests/e2e/authentication.py, where another program signs them.
+// Signed tokens are tested in tests/e2e/security/test_authentication.py, where another program signs them.
 #include "security/sasl/jaas.h"
 #include "security/sasl/sasl_client.h"
 #include "support/catch.h"

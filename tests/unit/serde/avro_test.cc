@@ -1,4 +1,4 @@
-// What tests/avro/compare cannot check against Java: references, messages, projections and limits.
+// What tests/differential/avro/compare cannot check against Java: references, messages, projections and limits.
 #include <fmt/format.h>
 
 #include "platform/serde/avro/binary.h"

@@ -1,4 +1,4 @@
-// Protobuf schemas and data, and the schema tags of records. tests/e2e/protobuf_corpus.py compares with protoc.
+// Protobuf schemas and data, and the schema tags of records. tests/e2e/registry/test_protobuf_corpus.py compares with protoc.
 #include "platform/serde/protobuf/protobuf.h"
 
 #include <fmt/format.h>

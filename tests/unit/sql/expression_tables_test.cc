@@ -139,7 +139,9 @@ TEST_CASE("the function reference agrees with the registry") {
   constexpr std::string_view kMark = "<!-- The rest is generated; see tests/sql/expressions/README.md. -->\n";
   const char* target = std::getenv("WRITE_REFERENCE");
   std::ostringstream content;
-  content << std::ifstream(target != nullptr ? target : MILLRACE_SOURCE_DIR "/docs/sql-functions.md").rdbuf();
+  content << std::ifstream(target != nullptr ? target
+                                             : MILLRACE_SOURCE_DIR "/docs/reference/sql-functions.md")
+                 .rdbuf();
   const std::string page = content.str();
   REQUIRE(page.find(kMark) != page.npos);
   const std::string wanted = page.substr(0, page.find(kMark) + kMark.size()).append(function_reference());

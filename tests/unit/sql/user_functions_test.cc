@@ -1,4 +1,4 @@
-// tests/e2e/sql_cli.py builds and loads a real library.
+// tests/e2e/sql/test_sql_cli.py builds and loads a real library.
 #include "platform/sql/functions/user_functions.h"
 
 #include "millrace/sql_function.h"

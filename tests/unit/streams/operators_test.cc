@@ -1,4 +1,4 @@
-// The rules of docs/concepts/stream-operators.md, one story each. tests/streams/compare checks combinations against Kafka Streams.
+// The rules of docs/concepts/stream-operators.md, one story each. tests/differential/streams/compare checks combinations against Kafka Streams.
 #include "support/catch.h"
 #include "unit/streams/text_topology.h"
 

@@ -1,4 +1,4 @@
-// The pure parts of the runtime. tests/e2e/sql_failover.py runs the rest.
+// The pure parts of the runtime. tests/e2e/sql/test_sql_failover.py runs the rest.
 #include <algorithm>
 #include <random>
 

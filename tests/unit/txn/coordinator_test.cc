@@ -1,5 +1,5 @@
 // The answers of the coordinator. Unless a test says otherwise, they are those of Apache Kafka 4.3.1.
-// tests/e2e/transactions.py has the cases that depend on the versions of requests or on partitions.
+// tests/e2e/protocol/test_transactions.py has the cases that depend on the versions of requests or on partitions.
 #include "support/catch.h"
 #include "txn_rig.h"
 
