@@ -79,8 +79,12 @@ class SchemaSnapshot::PartCheck {
     const std::string subject = registry::qualified_subject(
         policy_.context, serde::subject_name(strategy_, policy_.topic, part_,
                                              schema_ == nullptr ? "" : schema_->name(message_)));
-    if (!snapshot_.has_version(subject, tag))
-      return fresh_ ? invalid(tag, "is not registered under the subject " + subject) : ErrorCode::not_found;
+    if (!snapshot_.has_version(subject, tag)) {
+      if (fresh_) return invalid(tag, "is not registered under the subject " + subject);
+      // The next snapshot decides, and may not keep what this one has parsed.
+      if (schema_ != nullptr && wanted_.size() < kWantedSchemasMax) wanted_.emplace(policy_.context, tag);
+      return ErrorCode::not_found;
+    }
     passed_tag_ = tag;
     passed_message_ = message_;
     return {};

@@ -125,7 +125,6 @@ def test_expensive(node, c):
     assert_becomes(lambda: len(c.read_values("large", offset=50_000)), 3, "acks=0 from a client that has left")
 
 
-@pytest.mark.xfail(strict=True, reason="the broker forgets the parsed schema, and the first attempt gets NOT_ENOUGH_REPLICAS")
 def test_a_schema_in_use_gets_another_subject(node, c):
     for topic in ("b", "a"):
         c.create_topic(topic, configs={VALUES: "strict"})
