@@ -104,7 +104,7 @@ TEST_CASE("a group with another protocol type elects the member with the lowest 
   struct Candidate {
     std::atomic<uint8_t> number;
     std::atomic<int> elected = 0;  // -1: failed
-    std::optional<Membership> membership{};
+    std::optional<BlockingMembership> membership{};
   };
   const auto join = [&](Candidate& c, const std::string& as) {
     client::GroupProtocol p;

@@ -19,7 +19,7 @@ TEST_CASE("the batches for one leader share a request", "[client][embedded]") {
   ClientRig rig(12);
   const auto admin = must(cli::Session::open({rig.cluster->bootstrap_servers()}));
   const auto requests = [&] {
-    return cli::MetricsPage(must(cli::read_report(*admin, 1, kMetricsReport)))
+    return client::MetricsPage(must(client::read_report(*admin, 1, kMetricsReport)))
         .sum_by("millrace_requests_total", "api")["Produce"];
   };
   const auto requests_with = [&](const client::ProducerOptions& options) {
