@@ -21,10 +21,15 @@ def titles(folder):
     return [re.sub(r"\\(.)", r"\1", "".join(re.findall(STRING, title))) for title, _ in literals]
 
 
+def folder_names(program):
+    path = FOLDERS[program].relative_to(ROOT)
+    return pytest.mark.called(str(path), str(path.relative_to("tests")), str(path.parent), path.parts[1])
+
+
 def pytest_generate_tests(metafunc):
     """Whole programs; and for `scripts/test.sh "option tables*"`, those that have such a test case."""
     if metafunc.function is test_program:
-        whole = [pytest.param(name, None, id=name, marks=pytest.mark.builds(name)) for name in FOLDERS]
+        whole = [pytest.param(name, None, id=name, marks=[pytest.mark.builds(name), folder_names(name)]) for name in FOLDERS]
         cases = [
             pytest.param(name, pattern, id=f"{name}:{pattern}", marks=[pytest.mark.builds(name), pytest.mark.called(pattern)])
             for pattern in metafunc.config.option.only

@@ -4,7 +4,7 @@ import pathlib
 
 import pytest
 
-from runner.groups import GROUPS, commit_number, rotated
+from runner.groups import GROUPS, ROOT, commit_number, rotated
 
 
 def group_of(item):
@@ -34,7 +34,8 @@ def may_have(path, names):
     """False if the file surely has no test of these names. Not to import such files saves most of the time for one test."""
     text = f"{path}\n{path.read_text()}"
     words = [name.partition("::")[0].partition("[")[0].removeprefix("test_") for name in names]
-    return not names or any(word in text for word in words)
+    folders = (top / name for name in names for top in (ROOT, ROOT / "tests"))
+    return not names or any(word in text for word in words) or any(folder.is_dir() for folder in folders)
 
 
 def first_level(items):

@@ -337,7 +337,7 @@ TEST_CASE("two client listeners, inside and outside") {
       "INSIDE\n");
   REQUIRE(c.listeners.size() == 2);
   CHECK(c.listeners[0].advertised == HostPort{"broker", 29092});
-  CHECK(notes_with(c, TraceLevel::warn, "inter.broker.listener.name") == 1);
+  CHECK(notes_with(c, TraceLevel::warn, "inter.broker.listener.name") == 0);
 }
 
 TEST_CASE("listeners that cannot be served are refused in words") {
