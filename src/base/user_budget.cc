@@ -31,7 +31,8 @@ UserBudget::Charge& UserBudget::Charge::operator=(Charge&& other) noexcept {
 UserBudget::Charge::~Charge() {
   if (budget_ == nullptr) return;
   budget_->total_ -= bytes_;
-  if ((account_->second -= bytes_) == 0) budget_->accounts_.erase(account_);
+  account_->second -= bytes_;
+  if (account_->second == 0) budget_->accounts_.erase(account_);
 }
 
 void UserBudget::Charge::swap(Charge& other) noexcept {

@@ -241,6 +241,7 @@ Result<std::vector<DirectoryEntry>> PosixDisk::list(const std::string& path) {
   int failed = 0;
   for (;;) {
     errno = 0;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream
     const dirent* entry = ::readdir(directory);
     if (entry == nullptr) {
       failed = errno;

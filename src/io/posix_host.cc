@@ -69,8 +69,8 @@ void raise_descriptor_limit() {
 void keep_freed_memory() {
   constexpr int kOwnMappingFrom = 8 << 20;  // larger blocks return to the kernel when they are freed
   constexpr int kKeptMax = 32 << 20;        // free memory at the end of each heap
-  (void)::mallopt(M_MMAP_THRESHOLD, kOwnMappingFrom);
-  (void)::mallopt(M_TRIM_THRESHOLD, kKeptMax);
+  (void)::mallopt(M_MMAP_THRESHOLD, kOwnMappingFrom);  // NOLINT(concurrency-mt-unsafe): before any thread
+  (void)::mallopt(M_TRIM_THRESHOLD, kKeptMax);         // NOLINT(concurrency-mt-unsafe)
 }
 
 uint64_t PosixHost::descriptor_limit() const {

@@ -38,7 +38,7 @@ void WorkerPool::queue(std::function<void()> work, std::unique_lock<std::mutex>&
   }
   try {
     if (!stopping_ && threads_.size() < threads_max_) add_thread_locked();
-  } catch (const std::system_error&) {
+  } catch (const std::system_error&) {  // NOLINT(bugprone-empty-catch)
     // The process may have no more threads: the work waits for one of the others.
   }
   lock.unlock();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 
 #include "base/text.h"
 #include "meta/config_view.h"
@@ -70,7 +71,7 @@ Result<OffsetReset> parse_offset_reset(std::string_view text) {
     seconds += take_duration_part(rest, 'S');
   }
   if (!rest.empty() || seconds > kSecondsMax) return invalid;
-  return OffsetReset{OffsetReset::Kind::by_duration, static_cast<int64_t>(seconds * 1'000 + 0.5)};
+  return OffsetReset{OffsetReset::Kind::by_duration, std::llround(seconds * 1'000)};
 }
 
 ShareGroupConfig share_group_config(const ConfigView& view, std::string_view group) {

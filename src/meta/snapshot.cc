@@ -49,7 +49,8 @@ size_t weight(const Record& record) {
   size_t bytes = 256;
   if (const auto* q = std::get_if<QuotaRecord>(&record)) {
     for (const auto& [type, name] : q->entity) bytes += name ? name->size() : 0;
-  } else if (const auto* t = std::get_if<TokenRecord>(&record)) {
+  }
+  if (const auto* t = std::get_if<TokenRecord>(&record)) {
     for (const std::string& renewer : t->token.renewers) bytes += renewer.size();
   }
   return bytes;

@@ -22,7 +22,7 @@ bool take_nodes(ByteView& rest, std::vector<NodeId>& nodes) {
   rest = rest.subspan(4);
   if (count > rest.size() / 4) return false;
   nodes.reserve(count);
-  for (uint32_t i = 0; i < count; ++i) nodes.emplace_back(load_be<int32_t>(rest.data() + 4 * i));
+  for (uint32_t i = 0; i < count; ++i) nodes.emplace_back(load_be<int32_t>(rest.data() + size_t{4} * i));
   rest = rest.subspan(size_t{4} * count);
   return std::is_sorted(nodes.begin(), nodes.end()) &&
          std::adjacent_find(nodes.begin(), nodes.end()) == nodes.end();

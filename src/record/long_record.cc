@@ -11,6 +11,7 @@ bool LongRecord::take(ByteView& bytes) {
   while (true) {
     skip_content(bytes);
     if (content_left_ > 0 || next_ == Field::end || bytes.empty()) return true;
+    // NOLINTNEXTLINE(bugprone-signed-char-misuse): a signed byte, not a character
     int64_t number = static_cast<int8_t>(bytes[0]);
     size_t used = 1;
     if (next_ != Field::attributes) {

@@ -217,6 +217,7 @@ struct NoCommands final : millrace::cli::Commands {
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): CLI11 throws here only for a wrong table of options
 int main(int argc, char** argv) {
   CLI::App app{"Millrace: a log platform that speaks Kafka's protocol", "millrace"};
   app.set_version_flag("--version", std::string(millrace::kVersion));

@@ -25,10 +25,12 @@ std::string cluster_summary(const broker::View& view) {
 }  // namespace
 
 ServiceNotifier::ServiceNotifier(Node& node) : node_(node) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   if (const char* path = std::getenv("NOTIFY_SOCKET")) socket_path_ = path;
   if (socket_path_.size() >= sizeof(sockaddr_un::sun_path)) socket_path_.clear();
   if (socket_path_.starts_with('@')) socket_path_[0] = '\0';  // abstract socket address
   if (!socket_path_.empty()) socket_ = net::SocketDescriptor(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   if (const char* timeout_us = std::getenv("WATCHDOG_USEC")) {
     const std::chrono::milliseconds wanted(std::strtoll(timeout_us, nullptr, 10) / 1'000 /
                                            kHeartbeatsPerTimeout);

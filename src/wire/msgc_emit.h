@@ -23,7 +23,7 @@ class Text {
  public:
   void line(const std::string& s) {
     if (!s.empty() && s[0] == '}') --depth_;
-    if (!s.empty()) out_.append(static_cast<size_t>(2 * depth_), ' ');
+    if (!s.empty()) out_.append(2 * static_cast<size_t>(depth_), ' ');
     out_ += s;
     out_ += '\n';
     if (!s.empty() && s.back() == '{') ++depth_;

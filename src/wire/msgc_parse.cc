@@ -15,7 +15,7 @@ void die(const std::string& path, int line, const std::string& what) {
   std::cerr << path;
   if (line > 0) std::cerr << ':' << line;
   std::cerr << ": " << what << std::endl;
-  std::exit(1);
+  std::exit(1);  // NOLINT(concurrency-mt-unsafe): msgc has one thread
 }
 
 std::string snake_case(const std::string& name) {

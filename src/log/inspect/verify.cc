@@ -407,12 +407,9 @@ void PartitionVerifier::see_indexes(const WalkedBatch& batch, Indexes& x) {
     if (position > batch.position) break;
     ++x.next_offset;
     const Offset named = base + e.relative_offset;
-    if (position < batch.position || named < h.base_offset) {
-      wrong(x.offset_path, x.next_offset - 1, OffsetIndex::kEntrySize,
-            fmt::format("no batch ends with offset {} at position {}", named.v, position));
-    } else if (named > h.last_offset()) {
+    if (position >= batch.position && named > h.last_offset()) {
       x.pending = named;  // one entry for several batches of an append, as older Kafka wrote them
-    } else if (named < h.last_offset()) {
+    } else if (position < batch.position || named < h.last_offset()) {
       wrong(x.offset_path, x.next_offset - 1, OffsetIndex::kEntrySize,
             fmt::format("no batch ends with offset {} at position {}", named.v, position));
     }

@@ -195,10 +195,11 @@ PartitionCheck check_of(const DirectoryVerdict& directory, const PartitionDirect
   check.clean = directory.clean;
   const TopicPartition key{partition.topic, partition.partition};
   const auto id = directory.topic_ids ? directory.topic_ids->find(key) : TopicIdCheckpoint::const_iterator();
-  if (directory.topic_ids && (id == directory.topic_ids->end() || id->second != partition.topic_id)) {
-    check.clean = false;  // the offsets belong to another topic with this name
-  } else if (const auto it = directory.recovery_points.find(key); it != directory.recovery_points.end()) {
-    check.recovery_point = it->second;
+  const bool of_another_topic =
+      directory.topic_ids && (id == directory.topic_ids->end() || id->second != partition.topic_id);
+  const auto point = directory.recovery_points.find(key);
+  if (!of_another_topic && point != directory.recovery_points.end()) {
+    check.recovery_point = point->second;
   } else {
     check.clean = false;  // moved in, or created after the last checkpoint: recovered as a whole
   }

@@ -143,7 +143,7 @@ Status Session::block(const std::function<void(std::function<void()>)>& start, b
     std::atomic<int> reached{0};
 
     void reach(int step) {
-      if ((reached |= step) == kBoth) wakeup->notify();
+      if ((reached.fetch_or(step) | step) == kBoth) wakeup->notify();
     }
   };
   const auto progress = std::make_shared<Progress>();

@@ -118,7 +118,8 @@ void ServerCall::admit(const Router::Match& match) {
 // Counts the bytes even if they exceed the limit: the destructor gives back all of `held_bytes_`.
 bool ServerCall::hold(size_t bytes) {
   held_bytes_ += bytes;
-  if ((mailbox_->request_bytes += bytes) <= front_.limits().memory_bytes_max) return true;
+  const size_t total = mailbox_->request_bytes += bytes;
+  if (total <= front_.limits().memory_bytes_max) return true;
   refuse(503, "The requests in progress exceed http.memory.max.bytes");
   return false;
 }
@@ -307,7 +308,8 @@ bool ServerCall::write(std::string piece) {
 }
 
 void ServerCall::on_sent() {
-  if ((output_.backlog_bytes -= std::exchange(output_.framed_bytes, 0)) > kWindowBytes) return;
+  const size_t backlog = output_.backlog_bytes -= std::exchange(output_.framed_bytes, 0);
+  if (backlog > kWindowBytes) return;
   wake_writers();
   for (const auto& ready : std::exchange(output_.waiting, {})) guarded(ready);
 }

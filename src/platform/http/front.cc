@@ -109,8 +109,8 @@ const std::string& Front::date() {
   std::tm t{};
   ::gmtime_r(&seconds, &t);
   // strftime() would use the locale of a program that embeds the server.
-  date_ = fmt::format("{:.3}, {:02} {:.3} {} {:02}:{:02}:{:02} GMT", &"SunMonTueWedThuFriSat"[3 * t.tm_wday],
-                      t.tm_mday, &"JanFebMarAprMayJunJulAugSepOctNovDec"[3 * t.tm_mon], 1900 + t.tm_year,
+  date_ = fmt::format("{:.3}, {:02} {:.3} {} {:02}:{:02}:{:02} GMT", &"SunMonTueWedThuFriSat"[3L * t.tm_wday],
+                      t.tm_mday, &"JanFebMarAprMayJunJulAugSepOctNovDec"[3L * t.tm_mon], 1900 + t.tm_year,
                       t.tm_hour, t.tm_min, t.tm_sec);
   return date_;
 }

@@ -230,7 +230,7 @@ class Http2 final : public Framing {
     if (const auto call = h.connection_.call(id)) {
       stream.unreleased_bytes += size;
       call->on_body(as_text({data, size}), false);
-    } else if ((stream.discarded_bytes += size) > kDiscardBytesMax) {
+    } else if (stream.discarded_bytes += size; stream.discarded_bytes > kDiscardBytesMax) {
       // The call has ended, and the client continues to send its body.
       h.cancel(id, stream);
     } else {

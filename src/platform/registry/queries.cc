@@ -87,7 +87,9 @@ bool has_rule_of_type(const SchemaContent& content, std::string_view type) {
 
 const SubjectVersion* use_in_subject(const Store::Uses& uses, const std::string& subject) {
   auto after = uses.upper_bound({subject, INT32_MAX});
-  return after != uses.begin() && (--after)->subject == subject ? &*after : nullptr;
+  if (after == uses.begin()) return nullptr;
+  const auto& last = *std::prev(after);
+  return last.subject == subject ? &last : nullptr;
 }
 
 const SubjectVersion* use_in_context(const Store::Uses& uses, std::string_view context) {

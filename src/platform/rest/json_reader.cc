@@ -36,7 +36,11 @@ std::string_view token_of(lazy::value& value) {
 /// RFC 8259, section 6. simdjson itself refuses numbers that do not fit into 64 bits.
 bool is_json_number(std::string_view text) {
   size_t at = 0;
-  const auto take = [&](char c) { return at < text.size() && text[at] == c && ++at > 0; };
+  const auto take = [&](char c) {
+    const bool there = at < text.size() && text[at] == c;
+    if (there) ++at;
+    return there;
+  };
   const auto digits = [&] {
     const size_t first = at;
     while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;

@@ -54,7 +54,7 @@ std::optional<int64_t> parse_iso_time(std::string_view text) {
       t.tm_sec = *second;
       if (take_mark(text, '.')) {
         int weight = 100;
-        for (; const auto digit = take_fixed_digits(text, 1); weight /= 10) ms += *digit * weight;
+        for (; const auto digit = take_fixed_digits(text, 1); weight /= 10) ms += int64_t{*digit} * weight;
         if (weight == 100) return std::nullopt;
       }
     }
@@ -65,7 +65,7 @@ std::optional<int64_t> parse_iso_time(std::string_view text) {
       if (!hours || !take_mark(text, ':')) return std::nullopt;
       const auto minutes = take_fixed_digits(text, 2);
       if (!minutes || *hours > 14 || *minutes > 59) return std::nullopt;
-      zone_minutes = sign * (*hours * 60 + *minutes);
+      zone_minutes = sign * (int64_t{*hours} * 60 + *minutes);
     } else {
       (void)take_mark(text, 'Z');
     }

@@ -124,7 +124,7 @@ Bytes ecdsa_as_der(ByteView signature) {
 bool signature_matches(const JwtAlgorithm& algorithm, EVP_PKEY* key, ByteView content, Bytes signature) {
   if (signature.empty()) return false;
   if (algorithm.name.starts_with("ES")) {
-    if (signature.size() != static_cast<size_t>((EVP_PKEY_get_bits(key) + 7) / 8 * 2)) return false;
+    if (signature.size() != (static_cast<size_t>(EVP_PKEY_get_bits(key)) + 7) / 8 * 2) return false;
     signature = ecdsa_as_der(signature);
   }
   const OpensslOwner<EVP_MD_CTX> context(EVP_MD_CTX_new(), EVP_MD_CTX_free);

@@ -3,12 +3,12 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <cstring>
 #include <fstream>
 
 #include <fmt/format.h>
 
 #include "base/properties.h"
+#include "io/posix_error.h"
 #include "server/config/config.h"
 #include "server/config/image_variables.h"
 
@@ -84,7 +84,7 @@ Result<std::string> read_config_file(const std::string& path) {
   if (!in) {
     const int why = errno;
     return Error(why == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
-                 fmt::format("cannot open {}: {}", path, std::strerror(why)));
+                 fmt::format("cannot open {}: {}", path, io::posix_message(why)));
   }
   std::string text(kPropertiesBytesMax + 1, '\0');
   in.read(text.data(), static_cast<std::streamsize>(text.size()));

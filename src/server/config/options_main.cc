@@ -99,6 +99,7 @@ int check(const std::string& path) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(bugprone-exception-escape): a tool of the build may end so
 int main(int argc, char** argv) {
   if (argc < 2) return dump();
   if (std::string_view(argv[1]) != "--check" || argc < 3) {

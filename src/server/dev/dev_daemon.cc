@@ -32,6 +32,7 @@ constexpr int kExitNoneRuns = 3;
 constexpr const char* kCurrentName = "current";  // file that names the directory of the cluster started last
 
 std::string variable(const char* name) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* value = std::getenv(name);
   return value == nullptr ? std::string() : std::string(value);
 }

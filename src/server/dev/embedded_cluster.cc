@@ -158,6 +158,7 @@ Status EmbeddedCluster::open(milliseconds timeout, const std::function<bool()>& 
 
 Status EmbeddedCluster::choose_directory() {
   if (options_.directory.empty()) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
     const char* place = std::getenv("TMPDIR");
     std::string pattern =
         std::string(place == nullptr || *place == '\0' ? "/tmp" : place) + "/millrace-dev-XXXXXX";

@@ -15,6 +15,7 @@
 #include <nlohmann/json.hpp>
 
 #include "io/posix_clock.h"
+#include "io/posix_error.h"
 #include "io/posix_host.h"
 #include "net/tls_context.h"
 #include "server/config/config.h"
@@ -54,7 +55,7 @@ bool is_in_use(const std::string& directory) {
 /// The median time to append a page to a nameless file and sync it. Error: io_error.
 Result<double> measure_sync_ms(const std::string& directory) {
   const int file = ::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
-  if (file < 0) return Error(ErrorCode::io_error, std::strerror(errno));
+  if (file < 0) return Error(ErrorCode::io_error, io::posix_message(errno));
   const std::string page(4096, 'x');
   io::PosixClock timer;
   std::vector<int64_t> times_ns;
@@ -65,7 +66,7 @@ Result<double> measure_sync_ms(const std::string& directory) {
   }
   const int why = errno;
   ::close(file);
-  if (times_ns.size() < kSyncSamples) return Error(ErrorCode::io_error, std::strerror(why));
+  if (times_ns.size() < kSyncSamples) return Error(ErrorCode::io_error, io::posix_message(why));
   std::sort(times_ns.begin(), times_ns.end());
   return static_cast<double>(times_ns[kSyncSamples / 2]) * 1e-6;
 }
@@ -167,7 +168,7 @@ class Doctor {
     struct statfs disk{};
     if (::access((existing + "/.").c_str(), R_OK | W_OK | X_OK) != 0 ||
         ::statfs(existing.c_str(), &disk) != 0) {
-      return error("disk", fmt::format("cannot write to {}: {}", existing, std::strerror(errno)),
+      return error("disk", fmt::format("cannot write to {}: {}", existing, io::posix_message(errno)),
                    "change log.dirs, or: sudo install -d -o millrace -g millrace " + directory);
     }
     for (const auto& [type, why] : kUnsuitableFileSystems) {

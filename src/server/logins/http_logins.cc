@@ -37,9 +37,10 @@ Result<http::Identity> authenticate_in_node(const http::Credentials& caller,
   const bool bearer = caller.kind == http::Credentials::Kind::bearer;
   const std::string message = bearer ? fmt::format("n,,\1auth=Bearer {}\1\1", caller.secret)
                                      : fmt::format("{0}{1}{0}{2}", '\0', caller.user, caller.secret);
-  const broker::LoginCredentials users(config,
-                                       config.advertised.empty() ? "" : config.advertised.front().name,
-                                       [&]() -> const meta::Image& { return image; });
+  const broker::LoginCredentials users(
+      config, config.advertised.empty() ? "" : config.advertised.front().name,
+      // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): used only in this call
+      [&]() -> const meta::Image& { return image; });
   security::SaslStep step{.reason = "no client listener has OAUTHBEARER"};
   const auto attempt = [&](const security::MechanismConfig& mechanism) {
     if (step.kind != security::SaslStep::Kind::success &&

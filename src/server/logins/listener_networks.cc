@@ -201,7 +201,7 @@ void ListenerNetworks::register_metrics(MetricsRegistry& metrics) const {
                 "The earliest expiry in the listener's certificate chain.",
                 for_tls([](const Entry& e, Samples& s) {
                   s.push_back({{{"listener", e.name}},
-                               static_cast<double>(chain_expiry_ms(*e.options.tls_server) / 1000)});
+                               static_cast<double>(chain_expiry_ms(*e.options.tls_server)) / 1000});
                 }));
   metrics.gauge("millrace_tls_reload_failing", "1 while changed certificates cannot be loaded.",
                 for_tls([this](const Entry& e, Samples& s) {

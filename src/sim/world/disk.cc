@@ -220,7 +220,8 @@ std::optional<Error> SimDisk::refuses(DiskCall call, size_t device, const std::s
 }
 
 bool SimDisk::powered() {
-  if (changes_until_cut_ > 0 && --changes_until_cut_ == 0) power_out_ = true;
+  if (changes_until_cut_ == 1) power_out_ = true;
+  if (changes_until_cut_ > 0) --changes_until_cut_;
   return !power_out_;
 }
 
@@ -367,7 +368,8 @@ Status SimDisk::sync(Inode& inode, const std::string& path) {
   if (bugs.skip_small_file_sync && path.ends_with(".tmp")) return {};
   if (bugs.skip_tail_index_sync && path.ends_with(log::kTailIndexName)) return {};
   Device& device = devices_[inode.device()];
-  const bool chosen = device.syncs_until_error > 0 && --device.syncs_until_error == 0;
+  const bool chosen = device.syncs_until_error == 1;
+  if (device.syncs_until_error > 0) --device.syncs_until_error;
   std::optional<Error> error = refuses(DiskCall::sync, inode.device(), path);
   if (chosen || error) {
     ++counters.sync_errors;

@@ -175,7 +175,8 @@ void FileContent::evict() {
 
 void FileContent::flip_in_cache(uint64_t position, uint8_t mask) {
   data_[static_cast<size_t>(position)] ^= mask;
-  if ((flips_[position] ^= mask) == 0) flips_.erase(position);
+  flips_[position] ^= mask;
+  if (flips_[position] == 0) flips_.erase(position);
 }
 
 void FileContent::flip_on_medium(uint64_t position, uint8_t mask) {
@@ -191,7 +192,7 @@ void FileContent::flip_on_medium(uint64_t position, uint8_t mask) {
   if (at >= data_.size()) return;
   if (cold_pages_.contains(position / kPage)) {
     data_[at] ^= mask;
-  } else if ((flips_[position] ^= mask) == 0) {
+  } else if (flips_[position] ^= mask; flips_[position] == 0) {
     flips_.erase(position);
   }
 }

@@ -14,7 +14,7 @@ from lib.logins import Issuer, log_in
 from lib.messages import ask
 from lib.nodes import Node
 from lib.rest_client import Rest, Stream, chunk, code, line, pick, succeeded
-from lib.services import Service, start_platform
+from lib.services import Http, Service, start_platform
 from rest import api_v2, api_v3
 from rest.api_v3 import acl
 
@@ -160,7 +160,7 @@ def test_a_user_with_only_scram_sha_256(folder):
                 eve = Rest(url, login=("eve", "eve-password"))
                 eve.create(topic)
                 assert (code(eve.fill(topic, [1])), eve.values(eve.instance(topic, [topic]))) == (200, [1])
-                assert Rest(url, login=("eve", "wrong")).get("/topics")[0] == 401
+                assert Http(url, ("eve", "wrong")).get("/topics")[0] == 401
 
 
 def test_logins(folder):

@@ -156,8 +156,8 @@ class TypeInference {
     for (const serde::Field& field : schema.fields) {
       TRY_ASSIGN(const SqlType type, of(*field.schema));
       std::string name = foreign_field_name(schema, field);
-      if ((name_bytes_ += name.size()) > kNameBytesMax)
-        return Error(ErrorCode::invalid_argument, "the schema is too large");
+      name_bytes_ += name.size();
+      if (name_bytes_ > kNameBytesMax) return Error(ErrorCode::invalid_argument, "the schema is too large");
       if (type.id() == TypeId::null || name.empty()) continue;
       if (!keep_case_) name = upper_case(name);
       if (!names.insert(name).second)

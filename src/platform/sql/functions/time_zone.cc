@@ -18,6 +18,7 @@ bool is_region(std::string_view name) {
   if (name.empty() || name[0] < 'A' || name[0] > 'Z' || region_prefix(name) != name ||
       name.find("//") != std::string_view::npos)
     return false;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* folder = std::getenv("TZDIR");
   const std::string path =
       fmt::format("{}/{}", folder != nullptr && *folder != '\0' ? folder : "/usr/share/zoneinfo", name);

@@ -248,6 +248,7 @@ Status load_user_library(const std::string& path, FunctionRegistry& registry) {
   // registry keeps pointers into it.
   void* handle = ::dlopen(path.c_str(), RTLD_NOW | RTLD_LOCAL);
   void* entry = handle != nullptr ? ::dlsym(handle, "millrace_sql_functions") : nullptr;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): glibc keeps the message for each thread
   if (entry == nullptr) return bad_library(::dlerror());
   const millrace_sql_library* library = reinterpret_cast<decltype(&millrace_sql_functions)>(entry)();
   if (library == nullptr) return bad_library("millrace_sql_functions() returned NULL");

@@ -31,7 +31,9 @@ class LookupPlanner {
     size_t count = 1;
     for (const SqlField& column : columns) {
       const Candidates values = candidates(where_, column);
-      if (!values || (count *= values->size()) > kKeysMax) return {read};
+      if (!values) return {read};
+      count *= values->size();
+      if (count > kKeysMax) return {read};
       choices.push_back(*values);
     }
     const std::unique_ptr<RowCodec> codec = make_codec(encoding, nullptr);
@@ -44,8 +46,9 @@ class LookupPlanner {
         rest /= values.size();
       }
       Bytes bytes;
-      if (!codec->encode(Value::record(key), bytes) || (key_bytes += bytes.size()) > kKeyBytesMax)
-        return {read};
+      if (!codec->encode(Value::record(key), bytes)) return {read};
+      key_bytes += bytes.size();
+      if (key_bytes > kKeyBytesMax) return {read};
       if (seen.emplace(as_text(bytes)).second) lookups.emplace_back(read).key = std::move(bytes);
     }
     return lookups;
