@@ -177,7 +177,8 @@ bool StorageSim::read_all(Slot& slot, bool adopt) {
       epoch = view.leader_epoch().v;
       if (!view.has_producer() || view.is_control() || compacted) continue;
       const auto [it, first] = sequences.try_emplace({view.producer_id().v, view.producer_epoch().v}, 0);
-      if (!first && it->second != view.base_sequence()) {
+      if (!first && it->second != view.base_sequence() &&
+          !slot.out_of_sequence.contains(view.base_offset().v)) {
         report_.fail("{}: producer {} goes from sequence {} to {} at offset {}", slot.name(),
                      view.producer_id().v, it->second, view.base_sequence(), view.base_offset().v);
         break;

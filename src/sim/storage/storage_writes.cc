@@ -181,6 +181,7 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
                    slot.model.end());
       return;
     }
+    if (slot.model.damaged && expected != Expect::append) slot.out_of_sequence.insert(result->base_offset.v);
     m.base = result->base_offset.v;
     m.last = result->last_offset.v;
     m.epoch = slot.leader_epoch;
