@@ -25,10 +25,12 @@ class CommandTable final : public Commands {
  public:
   explicit CommandTable(CLI::App& app) : app_(app) {
     // Read here and not by CLI11, where the environment of a command that was not chosen would win.
+    // NOLINTBEGIN(concurrency-mt-unsafe): nothing changes the environment
     if (const char* e = std::getenv("MILLRACE_BOOTSTRAP"); e != nullptr && *e != '\0')
       context_.connection.bootstrap = e;
     if (const char* e = std::getenv("MILLRACE_COMMAND_CONFIG")) context_.connection.command_config = e;
     if (const char* e = std::getenv("MILLRACE_SCHEMA_REGISTRY")) context_.registry_urls = e;
+    // NOLINTEND(concurrency-mt-unsafe)
   }
 
   bool chosen() const override { return find() != nullptr; }

@@ -14,6 +14,7 @@ Error command_config_error(const ConnectionOptions& options, const Error& error)
 }
 
 std::optional<std::string> environment_variable(const std::string& name) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* value = std::getenv(name.c_str());
   return value == nullptr ? std::nullopt : std::optional<std::string>(value);
 }

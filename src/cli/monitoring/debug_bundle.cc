@@ -24,6 +24,7 @@
 #include "client/admin/cluster_state.h"
 #include "client/admin/reports.h"
 #include "io/posix_clock.h"
+#include "io/posix_error.h"
 #include "millrace/version.h"
 
 namespace millrace::cli {
@@ -189,7 +190,7 @@ Status write_bundle(const std::string& path, const BundleContents& contents, int
     const bool written = ::gzfwrite(tar.data(), tar.size(), 1, file) == 1;
     if (::gzclose(file) == Z_OK && written) return {};
   }
-  const Error error(ErrorCode::io_error, path + ": " + std::strerror(errno));
+  const Error error(ErrorCode::io_error, path + ": " + io::posix_message(errno));
   if (descriptor >= 0) ::unlink(path.c_str());
   return error;
 }

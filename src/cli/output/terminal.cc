@@ -9,6 +9,7 @@
 #include <cstdio>
 #include <cstring>
 
+#include "io/posix_error.h"
 #include "platform/serde/iso_time.h"
 
 namespace millrace::cli {
@@ -18,7 +19,7 @@ Status print(std::string_view text) {
     const ssize_t n = ::write(STDOUT_FILENO, text.data(), text.size());
     if (n < 0) {
       if (errno == EINTR) continue;
-      return Error(ErrorCode::io_error, std::string("standard output: ") + std::strerror(errno));
+      return Error(ErrorCode::io_error, std::string("standard output: ") + io::posix_message(errno));
     }
     text.remove_prefix(static_cast<size_t>(n));
   }
@@ -131,6 +132,7 @@ TextPrefix fitting_prefix(std::string_view text, size_t limit) {
     wchar_t character = L'?';
     std::mbstate_t state{};
     const size_t size =
+        // NOLINTNEXTLINE(concurrency-mt-unsafe): the state is our own
         std::mbrtowc(&character, text.data() + prefix.bytes, text.size() - prefix.bytes, &state);
     const auto width = static_cast<size_t>(std::abs(::wcwidth(character)));  // -1 if it is unknown
     if (width > limit - prefix.width) break;

@@ -11,6 +11,7 @@
 #include <cstring>
 
 #include "cli/perf/request_channel.h"
+#include "io/posix_error.h"
 
 namespace millrace::cli::perf {
 namespace {
@@ -42,7 +43,7 @@ Status LoadRun::watch(size_t index) {
   e.data.u64 = index;
   const int how = w.events == 0 ? EPOLL_CTL_ADD : EPOLL_CTL_MOD;
   if (::epoll_ctl(epoll_, how, w.channel->socket().descriptor(), &e) != 0) {
-    return Error(ErrorCode::io_error, std::string("epoll: ") + std::strerror(errno));
+    return Error(ErrorCode::io_error, std::string("epoll: ") + io::posix_message(errno));
   }
   w.events = events;
   return {};
@@ -94,7 +95,7 @@ Status LoadRun::wait_and_serve(int64_t until_ns) {
   const timespec timeout{.tv_sec = 0, .tv_nsec = static_cast<long>(wait)};
   const int n = ::epoll_pwait2(epoll_, events.data(), static_cast<int>(events.size()), &timeout, nullptr);
   if (n < 0 && errno != EINTR) {
-    return Error(ErrorCode::io_error, std::string("epoll: ") + std::strerror(errno));
+    return Error(ErrorCode::io_error, std::string("epoll: ") + io::posix_message(errno));
   }
   for (int i = 0; i < n; ++i) {
     const epoll_event& e = events[static_cast<size_t>(i)];

@@ -64,6 +64,7 @@ Result<ProcessCost> cost_of(int32_t pid) {
   cost.resident_peak_bytes = field_of(status, "VmHWM") << 10;
   const std::string tasks = folder + "/task";
   if (DIR* d = ::opendir(tasks.c_str())) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has this stream
     while (const dirent* e = ::readdir(d)) {
       if (e->d_name[0] == '.') continue;
       const std::string text = content_of(tasks + "/" + e->d_name + "/status");

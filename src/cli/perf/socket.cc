@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <cstring>
 
+#include "io/posix_error.h"
 #include "net/tls_session.h"
 
 namespace millrace::cli::perf {
@@ -18,7 +19,7 @@ namespace {
 
 Error errno_error(const std::string& what, int number) {
   const bool gone = number == ECONNREFUSED || number == ECONNRESET || number == EPIPE;
-  return Error(gone ? ErrorCode::closed : ErrorCode::io_error, what + ": " + std::strerror(number));
+  return Error(gone ? ErrorCode::closed : ErrorCode::io_error, what + ": " + io::posix_message(number));
 }
 
 Status wait_connected(const Socket& socket, int timeout_ms) {
@@ -38,7 +39,7 @@ Status set_up(int socket, const std::string& congestion) {
   if (!congestion.empty() && ::setsockopt(socket, IPPROTO_TCP, TCP_CONGESTION, congestion.data(),
                                           static_cast<socklen_t>(congestion.size())) != 0) {
     return Error(ErrorCode::invalid_argument,
-                 "congestion control " + congestion + ": " + std::strerror(errno));
+                 "congestion control " + congestion + ": " + io::posix_message(errno));
   }
   return {};
 }

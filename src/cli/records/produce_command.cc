@@ -11,6 +11,7 @@
 
 #include "cli/arguments.h"
 #include "cli/output/json.h"
+#include "io/posix_error.h"
 
 namespace millrace::cli {
 namespace {
@@ -140,7 +141,7 @@ Status feed_lines(const Produce& options, Session& session, Feed& feed, int desc
     const ssize_t n = ::read(descriptor, buffer.data(), buffer.size());
     if (n < 0) {
       if (errno == EINTR) continue;
-      return Error(ErrorCode::io_error, std::string("reading: ") + std::strerror(errno));
+      return Error(ErrorCode::io_error, std::string("reading: ") + io::posix_message(errno));
     }
     if (n == 0) break;
     std::string_view rest(buffer.data(), static_cast<size_t>(n));
@@ -169,7 +170,7 @@ Status feed_whole(const Produce& options, Feed& feed, int descriptor) {
     const ssize_t n = ::read(descriptor, buffer.data(), buffer.size());
     if (n < 0) {
       if (errno == EINTR) continue;
-      return Error(ErrorCode::io_error, options.file + ": " + std::strerror(errno));
+      return Error(ErrorCode::io_error, options.file + ": " + io::posix_message(errno));
     }
     if (n == 0) break;
     content.append(buffer.data(), static_cast<size_t>(n));
@@ -240,7 +241,7 @@ ExitCode run(const Produce& options, const CommandContext& context) {
     descriptor = ::open(options.file.c_str(), O_RDONLY | O_CLOEXEC);
     if (descriptor < 0) {
       return fail(Error(errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
-                        options.file + ": " + std::strerror(errno)));
+                        options.file + ": " + io::posix_message(errno)));
     }
   }
   auto session = Session::open(context.connection);

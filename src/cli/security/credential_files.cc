@@ -10,6 +10,7 @@
 #include <filesystem>
 
 #include "base/text.h"
+#include "io/posix_error.h"
 #include "io/posix_random.h"
 
 namespace millrace::cli {
@@ -17,7 +18,7 @@ namespace {
 
 Status write_private_file(const std::string& path, const std::string& text) {
   const auto failure = [&path] {
-    return Error(ErrorCode::io_error, fmt::format("cannot write {}: {}", path, std::strerror(errno)));
+    return Error(ErrorCode::io_error, fmt::format("cannot write {}: {}", path, io::posix_message(errno)));
   };
   std::string temporary = path + ".XXXXXX";
   const int file = ::mkstemp(temporary.data());  // with mode 0600
@@ -39,7 +40,7 @@ Status sync_folder(const std::string& folder) {
   const int failure = file >= 0 && ::fsync(file) == 0 ? 0 : errno;
   if (file >= 0) ::close(file);
   if (failure == 0 || failure == EINVAL) return {};  // EINVAL: this file system cannot sync folders
-  return Error(ErrorCode::io_error, fmt::format("cannot sync {}: {}", folder, std::strerror(failure)));
+  return Error(ErrorCode::io_error, fmt::format("cannot sync {}: {}", folder, io::posix_message(failure)));
 }
 
 }  // namespace

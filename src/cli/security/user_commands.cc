@@ -20,6 +20,7 @@ Result<std::string> read_password(const std::string& path) {
   char line[kPasswordBytesMax + 1] = {};
   std::string password;
   if (path == "-" && ::isatty(STDIN_FILENO) == 1) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): only this thread reads the terminal
     if (const char* typed = ::getpass("Password: ")) password = typed;
   } else if (std::ifstream(path == "-" ? "/dev/stdin" : path).getline(line, sizeof(line))) {
     password = line;

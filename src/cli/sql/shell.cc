@@ -18,6 +18,7 @@
 #include "cli/sql/line_editor.h"
 #include "cli/sql/rows.h"
 #include "cli/sql/sql_connection.h"
+#include "io/posix_error.h"
 #include "millrace/version.h"
 #include "platform/http/syntax.h"
 #include "platform/sql/syntax/lexer.h"
@@ -76,7 +77,9 @@ void catch_ctrl_c() {
 }
 
 std::string history_file() {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   if (const char* file = std::getenv("MILLRACE_SQL_HISTORY")) return file;
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): nothing changes the environment
   const char* home = std::getenv("HOME");
   return home != nullptr ? fmt::format("{}/.millrace_sql_history", home) : "";
 }
@@ -99,7 +102,7 @@ std::string take_argument(std::string_view& rest) {
 
 Error file_error(const std::string& path) {
   return {errno == ENOENT ? ErrorCode::not_found : ErrorCode::io_error,
-          fmt::format("{}: {}", path, std::strerror(errno))};
+          fmt::format("{}: {}", path, io::posix_message(errno))};
 }
 
 class Shell {
@@ -203,7 +206,7 @@ class Shell {
     InputBuffer buffer;
     while (lines && !stopped()) {
       if (std::string line; std::getline(lines, line)) buffer.add_line(line);
-      if (lines.bad()) return Error(ErrorCode::io_error, std::strerror(errno));
+      if (lines.bad()) return Error(ErrorCode::io_error, io::posix_message(errno));
       for (auto entry = buffer.next(!lines); entry && !stopped(); entry = buffer.next(!lines))
         TRY(run_entry(*entry));
     }
@@ -404,8 +407,10 @@ class Shell {
 }  // namespace
 
 ExitCode run_sql_shell(SqlOptions options) {
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread
   std::setlocale(LC_CTYPE, "C.UTF-8");  // also in containers, which set no locale
   if (!options.user.empty() && options.password.empty() && ::isatty(STDIN_FILENO) == 1) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread
     if (const char* password = ::getpass("Password: ")) options.password = password;
   }
   catch_ctrl_c();

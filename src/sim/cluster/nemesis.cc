@@ -276,7 +276,8 @@ void Nemesis::pause_client() {
   if (chosen == nullptr) return;
   note("client pause", chosen->name());
   chosen->pause();
-  after(dice_.between(100, 2 * world_.knobs.workload.group_session_ms), [chosen] { chosen->resume(); });
+  after(dice_.between(100, int64_t{2} * world_.knobs.workload.group_session_ms),
+        [chosen] { chosen->resume(); });
 }
 
 // --- links ---

@@ -173,6 +173,7 @@ void StorageSim::replicate(Slot& slot) {
   std::vector<ModelBatch> given;
   Bytes records;
   const int64_t from = position->fetch_offset.v;
+  // NOLINTNEXTLINE(bugprone-branch-clone): in the order of a leader's checks
   if (from < slot.leader.log_start) {
     answer.error = ErrorCode::offset_out_of_range;
   } else if (const log::EpochEnd theirs = leader_epoch_end(slot, position->last_fetched_epoch.v);
