@@ -66,7 +66,7 @@ class Changes {
   const Trace trace_;
   const http::Client prober_;
   const http::Client forwarder_;
-  service::Callers<> callers_{session_, {.separate_logins = true}};
+  service::Callers<> callers_{session_, {.separate_logins = true, .login_valid_ms = 0}};
   std::atomic<bool> cancelled_{false};
   std::mutex mutex_;  // for writer_
   Writer writer_;

@@ -99,7 +99,9 @@ Status read_assignments(const Json& given, client::NewTopic& topic) {
   if (!given.is_object()) return wrong;
   for (const auto& item : given.items()) {
     const auto partition = parse_integer(item.key(), 0, INT32_MAX);
-    if (!partition || !item.value().is_array()) return wrong;
+    if (!partition || !item.value().is_array() ||
+        topic.assignments.contains(static_cast<int32_t>(*partition)))
+      return wrong;
     std::vector<int32_t>& brokers = topic.assignments[static_cast<int32_t>(*partition)];
     for (const Json& id : item.value()) {
       const auto broker = parse_integer(serde::dump_json(id), 0, INT32_MAX);

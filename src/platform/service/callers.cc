@@ -73,6 +73,10 @@ Result<std::map<std::string, security::Operations>> authorized_operations(
   return out;
 }
 
+security::SaslMechanism mechanism_of(const blocking::Session& session) {
+  return session.client().options().login->config().mechanism;
+}
+
 bool presents_certificate(const security::TlsConfig& tls) {
   return !tls.keystore_location.empty() || !tls.key_location.empty() || !tls.key_pem.empty();
 }
@@ -159,17 +163,24 @@ Result<std::shared_ptr<Caller>> CallerCache::find_or_log_in(const http::Credenti
   if (!policy_.separate_logins) return own_;
   const std::tuple key{credentials.kind, credentials.user, credentials.secret};
   std::unique_lock lock(mutex_);
-  if (!slots_.contains(key)) {
+  const int64_t now_ms = own_->session().mono_ms();
+  if (const auto known = slots_.find(key); known == slots_.end() || now_ms >= known->second.valid_until_ms) {
     // A login takes milliseconds, so other callers do not wait for it. Two requests may log in for the same key.
     lock.unlock();
     TRY_ASSIGN(auto session, first_accepted(own_->session(), credentials,
                                             [this](blocking::Session& s) { return try_login(s); }));
     lock.lock();
     if (own_->session().cancelled()) return Error(ErrorCode::cancelled, "The service is stopping.");
+    // The user may have lost the mechanism of the earlier login, whose connections could then not be opened again.
+    if (const auto old = slots_.find(key);
+        old != slots_.end() && old->second.caller.use_count() == 1 &&
+        mechanism_of(old->second.caller->session()) != mechanism_of(*session))
+      slots_.erase(old);
     if (!slots_.contains(key)) {
       if (!make_room()) return Error(ErrorCode::limit_exceeded, "Too many users at once.");
       slots_[key].caller = make_({std::move(session), credentials});
     }
+    slots_[key].valid_until_ms = now_ms + policy_.login_valid_ms;
   }
   Slot& found = slots_.at(key);
   found.used_ms = own_->session().mono_ms();

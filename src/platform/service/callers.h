@@ -69,6 +69,8 @@ struct CallerPolicy {
   size_t logins_max = 200;       ///< beyond it, the longest idle login is replaced
   /// Whether a further login is refused while all are in use. If not, the service must limit its requests.
   bool refuses_when_full = false;
+  /// A login is repeated by the first request after this time. Brokers keep the connections of a deleted user open.
+  int64_t login_valid_ms = 60'000;
 };
 
 /// The part of Callers that does not depend on the type of the callers.
@@ -95,6 +97,7 @@ class CallerCache {
   struct Slot {
     std::shared_ptr<Caller> caller;
     int64_t used_ms = 0;
+    int64_t valid_until_ms = 0;
   };
 
   /// Asks a broker in a way that cancel() can end.
@@ -124,7 +127,7 @@ class Callers : public CallerCache {
 
   /// The service itself.
   T& own() { return static_cast<T&>(*own_); }
-  /// Blocks if the credentials are new. Errors: those of log_in(), limit_exceeded, cancelled.
+  /// Blocks if a login is due. Errors: those of log_in(), limit_exceeded, cancelled.
   Result<std::shared_ptr<T>> of(const http::Credentials& credentials) {
     TRY_ASSIGN(const std::shared_ptr<Caller> caller, find_or_log_in(credentials));
     return std::static_pointer_cast<T>(caller);

@@ -68,7 +68,7 @@ Result<http::ClientConfig> Settings::http_client(std::string_view prefix) const 
   const auto value_of = [&](std::string_view key) { return find(std::string(prefix).append(key)); };
   http::ClientConfig out;
   TRY_ASSIGN(out.tls, security::tls_config_of(value_of));
-  if (const auto info = value_of("basic.auth.user.info")) {
+  if (const auto info = value_of("basic.auth.user.info"); info && !info->empty()) {
     std::string_view password = *info;
     const std::string user(take_until(password, ':'));
     out.credentials = {http::Credentials::Kind::basic, user, std::string(password)};

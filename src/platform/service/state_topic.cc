@@ -22,6 +22,7 @@ blocking::TopicFollower::Events StateTopic::events() {
   blocking::TopicFollower::Events out;
   out.on_batch = [this](const client::FetchedBatch& batch) {
     has_records_ = true;
+    last_error_ = ErrorCode::none;
     fold_.apply(batch);
     if (loaded_) fold_.publish();
   };

@@ -42,6 +42,8 @@ class StateTopic {
   const std::string& name() const { return options_.name; }
   /// Whether this instance has read a record; without `recreates`, since the last reset.
   bool has_records() const { return has_records_; }
+  /// Whether the topic had records and does not exist any more.
+  bool is_deleted() const { return has_records_ && last_error_ == ErrorCode::unknown_topic_or_partition; }
   /// Why no state has been published yet, for Service::health().
   std::string loading_reason() const;
 

@@ -14,6 +14,7 @@ import pytest
 
 from lib.dev_cluster import REGISTRY_OFFSET, SQL_OFFSET, free_port_groups
 from lib.harness import BINARY, OWN_ENVIRONMENT, ROOT, Broker, assert_becomes, eventually
+from lib.logins import log_in
 from lib.messages import ask
 from lib.registry_clients import SOURCE, Proxy
 from lib.services import Http, Service, millrace, start_platform, with_services
@@ -31,6 +32,32 @@ def schemas(in_folder):
 def expect(node, words, code=0, pattern="", given=""):
     found = millrace(node, *words.split(), given=given)
     assert found[0] == code and re.search(pattern, found[1]), f"{words}: {code} {pattern!r}: {found}"
+
+
+def test_an_empty_login_for_another_service_is_none(folder, broker):
+    with Service(folder, "sql", f"127.0.0.1:{broker.port}", ["ksql.schema.registry.basic.auth.user.info="]).start() as sql:
+        assert sql.http.get("/health")[0] == 200
+
+
+def test_a_user_who_is_deleted_at_the_brokers_of_the_registry(folder):
+    """The listener still accepts the user, because it belongs to a node of another cluster."""
+    (folder / "users").write_text("ann=ann-password\neve=eve-password\n")
+    secure = [
+        "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT",
+        "sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
+        f"bootstrap.users.file={folder / 'users'}",
+    ]
+    with Broker(folder, "store", settings=secure).start() as store:
+        keys = [f"bootstrap.servers=127.0.0.1:{store.port}", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-512"]
+        keys += ["sasl.username=ann", "sasl.password=ann-password"]
+        settings = [*secure, "registry.authentication.method=BASIC", *("registry.kafkastore." + key for key in keys)]
+        with start_platform(folder, ["registry"], settings) as node, store.connect() as c:
+            eve = Http(node.registry.url, ("eve", "eve-password"))
+            assert_becomes(lambda: eve.put("/config/t-value", {"compatibility": "NONE"})[0], 200, "a user of both clusters")
+            log_in(c, "SCRAM-SHA-256", "ann", "ann-password")
+            for mechanism in 1, 2:
+                ask(c, "AlterUserScramCredentials", 0, Deletions=[{"Name": "eve", "Mechanism": mechanism}])
+            assert eve.put("/config/t-value", {"compatibility": "FULL"})[0] == 403
 
 
 def test_health_has_reasons(folder):
@@ -53,6 +80,11 @@ def test_health_has_reasons(folder):
         for http in node.registry, registry:
             assert_becomes(lambda: health(http), (200, "degraded", True), "the topic is lost", 30)
         assert "accept-loss" in millrace(node, "schema", "restore", folder / "saved")[1]
+        create = "CREATE STREAM s (v INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON', PARTITIONS=1);"
+        assert others[1].post("/ksql", {"ksql": create})[0] == 200
+        with node.connect() as c:
+            ask(c, "DeleteTopics", 4, TopicNames=["_confluent-ksql-default__command_topic"], TimeoutMs=30000)
+        assert_becomes(lambda: health(others[1]), (200, "degraded", True), "the command topic is lost", 30)
         node.stop()
         assert [health(http) for http in others] == [(503, "unavailable", True)] * 2
 

@@ -163,6 +163,11 @@ def test_a_user_with_only_scram_sha_256(folder):
                 assert Http(url, ("eve", "wrong")).get("/topics")[0] == 401
 
 
+def test_a_partition_that_is_assigned_twice(rest):
+    body = {"topic_name": "twice", "replicas_assignments": {"0": [1], "00": []}}
+    assert rest.post(rest.cluster + "/topics", body)[0] in (400, 422)
+
+
 def test_logins(folder):
     issuer = Issuer(folder, algorithm="ES256")
     (folder / "users").write_text("".join(f"{user}={user}-password\n" for user in ("admin", "ann", "bob")))

@@ -18,6 +18,7 @@ class CommandTopic {
   /// Waits until `on_state` has seen the record. After timed_out the command may still take effect.
   Status append(const StoredCommand& command);
   void stop() { topic_.stop(); }
+  bool is_deleted() const { return topic_.is_deleted(); }
   std::string loading_reason() const { return topic_.loading_reason(); }
 
  private:

@@ -72,6 +72,8 @@ service::Health Engine::health() const {
   if (!state_)
     return {State::starting,
             commands_ ? commands_->loading_reason() : "ksql.queries.file does not run yet; see the log"};
+  if (commands_ && commands_->is_deleted())
+    return {State::degraded, fmt::format("the command topic {} was deleted", config.command_topic())};
   if (state_->damage.empty()) return {};
   return {State::unavailable,
           fmt::format("the command topic {} cannot be used; see the log", config.command_topic())};
