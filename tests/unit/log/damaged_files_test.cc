@@ -83,6 +83,27 @@ TEST_CASE("a producer snapshot whose sync failed is written again by the next st
   CHECK(f.disk.content(snapshot) == written);
 }
 
+TEST_CASE("records whose sync failed are written again by the next start") {
+  Fixture f;
+  f.open();
+  f.append(BatchSpec{});
+  REQUIRE(f.log->sync().flush().ok());
+  f.disk.settle();
+  f.append(BatchSpec{});
+  const std::string segment = f.path(Offset(0), FileKind::log);
+  const Bytes written = f.disk.content(segment);
+  f.disk.fault = [&](test::DiskOp op, const std::string& path) {
+    return op == test::DiskOp::sync && path == segment ? ErrorCode::io_error : ErrorCode::none;
+  };
+  REQUIRE_FALSE(f.log->sync().flush().ok());  // the page cache keeps the batch, and takes it for clean
+  f.disk.fault = nullptr;
+  f.reopen_unclean(Offset(1));
+  REQUIRE(f.log->sync().flush().ok());
+  f.log.reset();
+  f.disk.crash();
+  CHECK(f.disk.content(segment) == written);
+}
+
 TEST_CASE("a truncation does not trust a damaged index entry") {
   Fixture f;
   f.config.index_interval_bytes = 1;

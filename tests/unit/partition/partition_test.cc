@@ -113,6 +113,18 @@ TEST_CASE("leading the same epoch twice changes nothing", "[partition]") {
   CHECK(r.waiter->commits == Told{{1, ErrorCode::none}});
 }
 
+TEST_CASE("a new leader syncs the records that it holds before it commits them", "[partition]") {
+  Rig r;
+  r.lead();
+  (void)r.append({.count = 2}, false);
+  REQUIRE(r.partition->lead({LeaderEpoch(6), {BrokerId(1)}, 1}).ok());
+  CHECK(r.high_watermark() == Offset(2));
+  r.files.crash();
+  r.partition.reset();
+  r.open();
+  CHECK(r.partition->usage().offsets.log_end == Offset(2));
+}
+
 TEST_CASE("timestamps are looked up below what is visible", "[partition]") {
   Rig r;
   r.lead();
