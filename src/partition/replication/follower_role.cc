@@ -68,7 +68,14 @@ std::optional<replica::FetchPosition> FollowerRole::next_fetch(Now now, const Da
       !local_.watches().is_fetcher(asker))
     return std::nullopt;
   local_.watches().rearm_fetcher();
-  return local_.follower()->next_fetch(now);
+  return with_recorded_start(local_.follower()->next_fetch(now));
+}
+
+// The leader answers DeleteRecords when all followers have reported the new start, so it must be on disk.
+std::optional<replica::FetchPosition> FollowerRole::with_recorded_start(
+    std::optional<replica::FetchPosition> position) const {
+  if (position && start_unrecorded_) position->log_start = Offset(0);
+  return position;
 }
 
 int64_t FollowerRole::next_fetch_mono_ms() const {
@@ -82,7 +89,7 @@ std::optional<replica::FetchPosition> FollowerRole::owed_durable_end(const DataW
   const std::lock_guard lock(local_.mutex());
   if (!local_.watches().is_fetcher(asker)) return std::nullopt;
   local_.watches().rearm_fetcher();
-  return local_.follower() ? local_.follower()->tell_durable_end() : std::nullopt;
+  return local_.follower() ? with_recorded_start(local_.follower()->tell_durable_end()) : std::nullopt;
 }
 
 Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& loop, Now now,
@@ -134,12 +141,13 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
       }
       if (done.ok() && step.advance_log_start) {
         done = log_->retention().advance_log_start(*step.advance_log_start);
-        // The leader gets the new log start offset only after it is on disk.
         if (done.ok()) log_.record_durable_end();
-        if (done.ok() && log_.home().recorder) {
-          cut_ = std::make_unique<Cut>();
-          outcome = Followed::start_moved;
-        }
+        start_unrecorded_ |= done.ok() && log_.home().recorder;
+      }
+      // Also after each later answer, until it succeeds: the disk may be full.
+      if (done.ok() && start_unrecorded_ && step.problem == ErrorCode::none) {
+        cut_ = std::make_unique<Cut>();
+        outcome = Followed::start_moved;
       }
       if (!done.ok()) {
         problem = done.code();
@@ -179,9 +187,11 @@ std::optional<Offset> FollowerRole::take_moved_start() {
 void FollowerRole::cut_log(Now now) {
   Notices notices;
   if (const std::optional<Offset> start = take_moved_start()) {
-    if (const Status noted = log_.home().recorder->advance_start(log_.commit_key(), *start); !noted.ok())
-      local_.env().trace.warn("{}: its new start is not on disk: {}", log_.name().text(),
-                              noted.error().message);
+    // The recorder logs why it fails.
+    const bool recorded = log_.home().recorder->advance_start(log_.commit_key(), *start).ok();
+    const std::lock_guard lock(local_.mutex());
+    if (recorded) start_unrecorded_ = false;
+    if (!recorded && local_.follower()) local_.follower()->on_failed_step(now);
     return;
   }
   const std::lock_guard files(local_.files_mutex());

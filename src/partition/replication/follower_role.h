@@ -80,6 +80,8 @@ class FollowerRole {
     Bytes records;                       // for step.append
   };
   std::optional<Offset> take_moved_start();
+  std::optional<replica::FetchPosition> with_recorded_start(
+      std::optional<replica::FetchPosition> position) const;
   Result<log::AppendResult> append_followed(log::Log& log, ByteView records, Now now) const;
 
   LocalReplica& local_;
@@ -87,6 +89,8 @@ class FollowerRole {
   GroupCommit& commit_;
   AppendGate& gate_;
   std::unique_ptr<Cut> cut_;  // the work for cut_log()
+  bool start_unrecorded_ =
+      false;  // the log start offset has advanced only in memory; under the partition's lock
   std::atomic<bool> in_sync_ = false;
 };
 
