@@ -68,6 +68,6 @@ def plant(patch):
 
 @pytest.mark.plants
 @pytest.mark.timeout(1500)
-@pytest.mark.parametrize("patch", [plant(patch) for patch in sorted(ROOT.glob("tests/sim/plants/*.patch"))])
+@pytest.mark.parametrize("patch", [plant(patch) for patch in sorted(ROOT.glob("tests/sim/plants/*/*.patch"))])
 def test_planted_bug_is_found(patch):
     passes("tests/sim/plants/run", patch, idle=True)
