@@ -36,7 +36,8 @@ struct ModelBatch {
   int32_t sequence = -1;
   bool transactional = false;
   bool control = false;
-  bool commit = false;  // for a transaction marker: commit, not abort
+  bool commit = false;       // for a transaction marker: commit, not abort
+  bool second_copy = false;  // a retry that was stored again, because the first copy is damaged
   /// Tombstones must be kept until this time: delete.retention.ms after compaction first read them.
   int64_t tombstones_until_ms = INT64_MAX;
   std::optional<bool> once;  // set if the transaction's marker was written and then lost; true: commit

@@ -177,8 +177,11 @@ bool StorageSim::read_all(Slot& slot, bool adopt) {
       epoch = view.leader_epoch().v;
       if (!view.has_producer() || view.is_control() || compacted) continue;
       const auto [it, first] = sequences.try_emplace({view.producer_id().v, view.producer_epoch().v}, 0);
-      if (!first && it->second != view.base_sequence() &&
-          !slot.out_of_sequence.contains(view.base_offset().v)) {
+      const auto is_second_copy = [&] {
+        const ModelBatch* known = slot.model.batch_at(view.base_offset().v);
+        return known != nullptr && known->second_copy;
+      };
+      if (!first && it->second != view.base_sequence() && !is_second_copy()) {
         report_.fail("{}: producer {} goes from sequence {} to {} at offset {}", slot.name(),
                      view.producer_id().v, it->second, view.base_sequence(), view.base_offset().v);
         break;

@@ -3,7 +3,6 @@
 
 #include <deque>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 #include "broker/storage/partition_host.h"
@@ -60,8 +59,6 @@ struct Slot {
   Uuid moved_from;  // the data directory that had it, if it was moved by hand and not opened since
   PartitionModel model;
   Allowance allowed;
-  std::set<int64_t>
-      out_of_sequence;  // offsets of batches that were accepted only because records are damaged
   std::vector<Producer> producers;
   bool failed = false;      // its data directory has failed
   bool cut_unseen = false;  // power was cut, and the partition has not been opened since

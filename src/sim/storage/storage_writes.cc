@@ -167,7 +167,8 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
     }
     report_.saw("duplicate answered");
   } else {
-    if ((expected == Expect::duplicate || expected == Expect::duplicate_or_refusal) && !slot.model.damaged) {
+    m.second_copy = expected == Expect::duplicate || expected == Expect::duplicate_or_refusal;
+    if (m.second_copy && !slot.model.damaged) {
       report_.fail("{}: sequence {} of producer {} was appended twice", slot.name(), m.sequence, m.producer);
       return;
     }
@@ -181,7 +182,6 @@ void StorageSim::send(Slot& slot, Producer* producer, Sent sent, bool retry) {
                    slot.model.end());
       return;
     }
-    if (slot.model.damaged && expected != Expect::append) slot.out_of_sequence.insert(result->base_offset.v);
     m.base = result->base_offset.v;
     m.last = result->last_offset.v;
     m.epoch = slot.leader_epoch;
