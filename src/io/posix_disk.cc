@@ -20,9 +20,6 @@
 #include "io/posix_file.h"
 
 namespace millrace::io {
-namespace {
-
-constexpr const char* kLockName = ".lock";
 
 class Descriptor {
  public:
@@ -39,12 +36,19 @@ class Descriptor {
   int fd_;
 };
 
-class SharedLock final : public DirectoryLock {
+namespace {
+
+constexpr const char* kLockName = ".lock";
+
+class PosixDirectoryLock final : public DirectoryLock {
  public:
-  explicit SharedLock(std::shared_ptr<const DirectoryLock> lock) : lock_(std::move(lock)) {}
+  // Closing the descriptor releases the lock. The lock file is never deleted: otherwise two processes could
+  // lock two different files of the same name.
+  explicit PosixDirectoryLock(std::shared_ptr<const Descriptor> descriptor)
+      : descriptor_(std::move(descriptor)) {}
 
  private:
-  std::shared_ptr<const DirectoryLock> lock_;
+  std::shared_ptr<const Descriptor> descriptor_;
 };
 
 // Since Linux 5.8 syncfs() reports the failed writes of any file since its descriptor was opened, and since 5.17
@@ -72,20 +76,6 @@ int open_flags(OpenMode mode) {
 }
 
 }  // namespace
-
-// Closing the descriptor releases the lock. The lock file is never deleted: otherwise two processes could lock
-// two different files of the same name.
-class PosixDisk::Lock final : public DirectoryLock {
- public:
-  explicit Lock(int fd) : descriptor_(fd) {}
-  Lock(const Lock&) = delete;
-  Lock& operator=(const Lock&) = delete;
-  ~Lock() override { ::close(descriptor_); }
-  int descriptor() const { return descriptor_; }
-
- private:
-  int descriptor_;
-};
 
 std::string normalised(const std::string& path) {
   std::string clean = std::filesystem::path(path).lexically_normal().string();
@@ -209,14 +199,13 @@ Status PosixDisk::sync_directory(const std::string& path) {
 // error away. An error is reported only once; therefore a lock serves only once.
 bool PosixDisk::write_back(const std::string& directory) {
   const std::string name = normalised(directory);
-  std::shared_ptr<const Lock> lock;
+  std::shared_ptr<const Descriptor> lock;
   {
     const std::lock_guard guard(locks_mutex_);
     if (const auto entry = locks_.extract(name)) lock = entry.mapped().lock();
   }
   struct stat status{};
-  if (!lock || !descriptors_->unsevered(directory).ok() || ::fstat(lock->descriptor(), &status) != 0)
-    return false;
+  if (!lock || !descriptors_->unsevered(directory).ok() || ::fstat(lock->get(), &status) != 0) return false;
   using enum PosixFile::WriteBack;
   const auto change_all = [&](PosixFile::WriteBack from, PosixFile::WriteBack to) {
     const std::unique_lock names(descriptors_->names_mutex());
@@ -227,8 +216,8 @@ bool PosixDisk::write_back(const std::string& directory) {
   };
   change_all(none, running);
   // ext4 without a journal writes its last blocks after it has flushed the device's cache: fsync() flushes again.
-  const bool durable = ::syncfs(lock->descriptor()) == 0 && ::fsync(lock->descriptor()) == 0 &&
-                       syncfs_reports_errors(lock->descriptor());
+  const bool durable =
+      ::syncfs(lock->get()) == 0 && ::fsync(lock->get()) == 0 && syncfs_reports_errors(lock->get());
   change_all(running, durable ? done : none);
   return durable;
 }
@@ -293,11 +282,11 @@ Result<std::unique_ptr<DirectoryLock>> PosixDisk::lock_directory(const std::stri
       return Error(ErrorCode::already_exists, path + " is in use by another process or broker");
     return failure(errno, "lock", name);
   }
-  auto held = std::make_shared<const Lock>(descriptor.release());
+  auto held = std::make_shared<const Descriptor>(descriptor.release());
   const std::lock_guard guard(locks_mutex_);
   std::erase_if(locks_, [](const auto& entry) { return entry.second.expired(); });
   locks_[normalised(path)] = held;
-  return std::unique_ptr<DirectoryLock>(std::make_unique<SharedLock>(std::move(held)));
+  return std::unique_ptr<DirectoryLock>(std::make_unique<PosixDirectoryLock>(std::move(held)));
 }
 
 void PosixDisk::run(Loop& home, std::function<void()> work, std::function<void()> done) {

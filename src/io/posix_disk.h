@@ -13,6 +13,8 @@
 
 namespace millrace::io {
 
+class Descriptor;
+
 struct PosixDiskOptions {
   size_t descriptors_max = 8000;  // open at the same time, besides those in use
   size_t threads = 4;             // for run()
@@ -64,8 +66,6 @@ class PosixDisk final : public Disk {
   size_t open_descriptors() const { return descriptors_->open_count(); }
 
  private:
-  class Lock;
-
   /// Returns a descriptor, or -1 with errno set.
   int open_directory(const std::string& path) const;
   WorkerPool& pool_of(Lane lane);
@@ -75,7 +75,7 @@ class PosixDisk final : public Disk {
 
   std::shared_ptr<DescriptorCache> descriptors_;
   std::mutex locks_mutex_;
-  std::map<std::string, std::weak_ptr<const Lock>> locks_;  // by normalised directory, for write_back()
+  std::map<std::string, std::weak_ptr<const Descriptor>> locks_;  // by normalised directory, for write_back()
   WorkerPool workers_;
   WorkerPool syncers_;
   WorkerPool readers_;
