@@ -24,6 +24,9 @@ struct Credentials {
   Kind kind = Kind::none;
   std::string user{};    // basic, certificate
   std::string secret{};  // the password or the token
+
+  /// Whether another server can be given these credentials.
+  bool has_secret() const { return kind == Kind::basic || kind == Kind::bearer; }
 };
 
 struct Request {

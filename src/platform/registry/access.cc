@@ -48,9 +48,8 @@ Result<std::vector<Grant>> parse_grants(std::string_view text) {
 Status check_access(service::Callers<>& callers, const std::string& schemas_topic,
                     std::span<const Grant> grants, const http::Request& request, Action action,
                     const std::string& subject) {
-  using Kind = http::Credentials::Kind;
-  const Kind kind = request.credentials.kind;
-  if (kind == Kind::none && grants.empty()) return {};  // the listener has no login
+  if (request.credentials.kind == http::Credentials::Kind::none && grants.empty())
+    return {};  // the listener has no login
   if (std::ranges::any_of(grants,
                           [&](const Grant& g) { return g.allows(request.principal, action, subject); }))
     return {};
@@ -61,7 +60,7 @@ Status check_access(service::Callers<>& callers, const std::string& schemas_topi
 
   const std::string topic = action == Action::administer ? "" : topic_of_subject(subject);
   std::string remedy = "an entry in subject.writers";
-  if (own_login && (kind == Kind::basic || kind == Kind::bearer)) {
+  if (own_login && request.credentials.has_secret()) {
     std::map<std::string, Operation> wanted{{schemas_topic, Operation::write}};
     if (!topic.empty()) wanted.emplace(topic, operation_of(action));
     const auto caller = callers.of(request.credentials);

@@ -53,9 +53,7 @@ Result<std::shared_ptr<Caller>> Proxy::admit(const http::Request& request) {
     return Error(ErrorCode::invalid_topic_exception, "the topic name is too long");
   Result<std::shared_ptr<Caller>> found = callers_.of(request.credentials);
   // With a password or a token, this code means that the proxy has refused a broker's certificate.
-  using Kind = http::Credentials::Kind;
-  const bool has_secret = request.credentials.kind == Kind::basic || request.credentials.kind == Kind::bearer;
-  if (found.code() == ErrorCode::permission_denied && !has_secret)
+  if (found.code() == ErrorCode::permission_denied && !request.credentials.has_secret())
     return problem(Problem::authentication, found.error().message);
   if (found.code() == ErrorCode::limit_exceeded)
     return problem(Problem::overloaded, "too many users at once (client.logins.max)");

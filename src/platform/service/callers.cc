@@ -42,8 +42,7 @@ Status reach_broker(blocking::Session& session) {
 Result<std::unique_ptr<blocking::Session>> first_accepted(
     const blocking::Session& root, const http::Credentials& credentials,
     const std::function<Status(blocking::Session&)>& reach) {
-  using Kind = http::Credentials::Kind;
-  if (credentials.kind != Kind::basic && credentials.kind != Kind::bearer)
+  if (!credentials.has_secret())
     return Error(ErrorCode::permission_denied, "The request needs a password or a token.");
   for (const security::LoginConfig& login : possible_logins(root, credentials)) {
     std::unique_ptr<blocking::Session> session = root.with_login(login);
