@@ -1,7 +1,6 @@
 #include "cli/records/record_format.h"
 
-#include <charconv>
-
+#include "base/text.h"
 #include "cli/output/json.h"
 #include "cli/output/terminal.h"
 #include "platform/serde/json_document.h"
@@ -85,13 +84,12 @@ Result<RecordFormat> RecordFormat::parse(std::string_view text) {
         literal += '\\';
         break;
       case 'x': {
-        unsigned code = 0;
         const std::string_view digits = text.substr(i + 1, 2);
-        const auto parsed = std::from_chars(digits.data(), digits.data() + digits.size(), code, 16);
-        if (digits.size() != 2 || parsed.ec != std::errc() || parsed.ptr != digits.data() + 2) {
+        const auto code = parse_integer<uint8_t>(digits, 0, UINT8_MAX, 16);
+        if (digits.size() != 2 || !code) {
           return format_error(i - 1, "\\x needs two hexadecimal digits");
         }
-        literal += static_cast<char>(code);
+        literal += static_cast<char>(*code);
         i += 2;
         break;
       }

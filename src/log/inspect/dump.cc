@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 
 #include "log/segment/file_names.h"
 
@@ -11,14 +10,12 @@ namespace millrace::log {
 
 namespace {
 
-constexpr size_t kDumpFileBytesMax = 1u << 30;
 constexpr size_t kDumpWindow = 256 * 1024;
 
 void add_problem(std::vector<std::string>& problems, std::string text) {
   if (problems.size() < kMaxProblems) problems.push_back(std::move(text));
 }
 
-/// Position of every batch of a segment by its last offset.
 std::optional<FileName> name_of(const std::string& path) {
   const size_t slash = path.rfind('/');
   return parse_file_name(slash == std::string::npos ? std::string_view(path)

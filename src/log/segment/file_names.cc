@@ -3,7 +3,8 @@
 #include <fmt/format.h>
 
 #include <array>
-#include <charconv>
+
+#include "base/text.h"
 
 namespace millrace::log {
 
@@ -17,14 +18,7 @@ constexpr size_t kIdDigits = 32;
 
 template <class T>
 std::optional<T> parse_digits(std::string_view text) {
-  T value{};
-  if (text.empty()) return std::nullopt;
-  for (const char c : text) {
-    if (c < '0' || c > '9') return std::nullopt;
-  }
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
+  return text.starts_with('-') ? std::nullopt : parse_integer<T>(text);
 }
 
 std::optional<FileKind> kind_of(std::string_view suffix) {

@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <bit>
-#include <charconv>
 #include "base/text.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/unicode.h"
@@ -15,10 +14,7 @@ namespace {
 constexpr std::string_view kUnknownEncoding = "the encoding must be hex, base64, utf8 or ascii";
 
 std::optional<uint32_t> read_hex(std::string_view digits) {
-  uint32_t number = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
-  if (error != std::errc() || end != digits.data() + digits.size()) return std::nullopt;
-  return number;
+  return parse_integer<uint32_t>(digits, 0, UINT32_MAX, 16);
 }
 
 void append_hex_digits(ByteView bytes, bool upper, std::string& out) {
