@@ -48,12 +48,14 @@ class MemorySchemas : public Schemas {
   /// As in a registry, the subject's schemas can still be found by their ids.
   void remove(const std::string& subject);
 
- private:
   struct Version {
     NewSchema schema;
     KnownSchema known;
   };
+  /// By id.
+  const std::vector<Version>& versions() const { return versions_; }
 
+ private:
   std::vector<Version> versions_;
 };
 

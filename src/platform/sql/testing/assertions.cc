@@ -121,4 +121,12 @@ Status assert_definition(const ast::Statement& statement, const Environment& env
   return {};
 }
 
+Result<std::string> definition_text(const Source& source, const Environment& environment) {
+  TRY_ASSIGN(const std::optional<TopicShape> shape, environment.describe_topic(source.topic));
+  std::string text = fmt::format("{} | {} | {}", source.noun(), source.name, columns_text(source.columns));
+  for (const auto& [name, value] : assertable_properties(source, shape.value_or(TopicShape())))
+    text += fmt::format(" | {}={}", name, value);
+  return text;
+}
+
 }  // namespace millrace::sql

@@ -9,5 +9,7 @@ namespace millrace::sql {
 Status assert_next_record(const ast::Statement& statement, Sandbox& sandbox);
 /// ASSERT STREAM and ASSERT TABLE: compares the columns, if any are listed, and the listed properties.
 Status assert_definition(const ast::Statement& statement, const Environment& environment);
+/// "stream | NAME | COLUMNS | PROPERTY=VALUE | ...": all that assert_definition() can compare.
+Result<std::string> definition_text(const Source& source, const Environment& environment);
 
 }  // namespace millrace::sql

@@ -26,6 +26,9 @@ class Sandbox {
   /// The timestamp of the last input, which INSERT VALUES uses by default.
   int64_t time_ms() const { return time_ms_; }
 
+  /// Of all topics, in the order of writing. Those of a deleted topic have no topic.
+  const std::vector<streams::TestRecord>& records() const { return log_; }
+  const MemorySchemas& schemas() const { return *schemas_; }
   /// The first record of the topic that this function has not returned yet.
   std::optional<streams::TestRecord> consume(const std::string& topic);
   /// The new rows of the last SELECT as JSON arrays, each with '-' before it if it is a tombstone. Those of a

@@ -41,6 +41,7 @@ int run_sql_tests(const std::vector<std::string>& paths, const std::string& exte
       const Result<std::string> text = io::read_local_file(file);
       for (const TestOutcome& outcome : text ? run_test_file(file, *text, functions)
                                              : std::vector{TestOutcome{file, text.error().message}}) {
+        fmt::print("{}", outcome.printed);
         ++(outcome.failure.empty() ? passed : failed);
         if (!outcome.failure.empty()) fmt::print("FAILED {}\n{}\n\n", outcome.name, outcome.failure);
       }

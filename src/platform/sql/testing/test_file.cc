@@ -60,6 +60,7 @@ std::optional<Bytes> directive_bytes(std::string_view text) {
 
 std::string directive_text(const std::optional<Bytes>& bytes) {
   if (!bytes) return "null";
+  if (as_text(*bytes) == "null") return "\\x6eull";
   std::string text;
   for (const uint8_t byte : *bytes)
     text += byte < ' ' || byte > '~' || byte == '|' ? fmt::format("\\x{:02x}", byte)
@@ -101,8 +102,16 @@ class TestRun {
  public:
   TestRun(const std::string& path, const FunctionRegistry& functions) : path_(path), sandbox_(functions) {}
 
-  /// Returns TestOutcome::failure.
-  std::string run(std::span<const TestStep> steps) {
+  TestOutcome run(std::string name, std::span<const TestStep> steps) {
+    std::string failure = first_failure(steps);
+    return {std::move(name), std::move(failure), std::move(printed_)};
+  }
+
+ private:
+  static constexpr int kScriptDepthMax = 8;
+  static constexpr int kPartitionsMax = 64;
+
+  std::string first_failure(std::span<const TestStep> steps) {
     std::optional<std::string_view> final_error;
     const TestStep* last = nullptr;
     for (const TestStep& step : steps) {
@@ -116,17 +125,16 @@ class TestRun {
       Status status = step.name.empty() ? execute(step.statement, 0) : obey(step.name, step.argument);
       if (i + 1 < steps.size() && steps[i + 1].name == "refused") {
         status = expect_error(steps[++i].argument, status);
-      } else if (&step == last && final_error) {
+      } else if (final_error && (&step == last || (!status && is_assertion(step)))) {
         status = expect_error(*final_error, status);
+        if (status && &step != last) return "";
       }
       if (!status) return fmt::format("{}:{}: {}", path_, step.line, status.error().message);
     }
     return "";
   }
 
- private:
-  static constexpr int kScriptDepthMax = 8;
-  static constexpr int kPartitionsMax = 64;
+  static bool is_assertion(const TestStep& step) { return upper_case(step.statement.text).starts_with("ASSERT"); }
 
   static Status expect_error(std::string_view part, const Status& status) {
     if (status) return refusal({}, "Expected an error, but there was none.");
@@ -177,6 +185,7 @@ class TestRun {
     if (name == "consume") return consume(argument);
     if (name == "end") return expect_end(argument);
     if (name == "schema") return add_schema(argument);
+    if (name == "print") return print(argument);
     if (name == "restart") return sandbox_.restart();
     if (name == "produce") {
       TRY_ASSIGN(streams::TestRecord input, directive_record(argument, sandbox_.time_ms()));
@@ -211,9 +220,28 @@ class TestRun {
     return {};
   }
 
+  Status print(std::string_view title) {
+    printed_ += fmt::format("--@print: {}\n", title);
+    for (const auto& entry : sandbox_.environment().catalog.sources) {
+      TRY_ASSIGN(const std::string text, definition_text(*entry.second, sandbox_.environment()));
+      printed_ += text + '\n';
+    }
+    for (const auto& [schema, known] : sandbox_.schemas().versions()) {
+      printed_ += fmt::format("schema | {} | {} | {} | {}\n", known.id, schema.subject,
+                              serde::format_name(schema.format), directive_text(Bytes(schema.text.begin(), schema.text.end())));
+    }
+    for (const streams::TestRecord& written : sandbox_.records()) {
+      if (!written.topic.empty()) printed_ += fmt::format("record | {}\n", directive_text(written));
+    }
+    for (const std::string& row : sandbox_.take_rows()) printed_ += fmt::format("row | {}\n", row);
+    for (const std::string& line : sandbox_.take_problems()) printed_ += fmt::format("logged | {}\n", line);
+    return {};
+  }
+
   const std::string& path_;
   Sandbox sandbox_;
   Variables variables_;
+  std::string printed_;
 };
 
 }  // namespace
@@ -225,12 +253,12 @@ std::vector<TestOutcome> run_test_file(const std::string& path, std::string_view
     return std::ranges::find(from, steps.end(), "test", &TestStep::name);
   };
   const auto setup_end = next_test(steps.begin());
-  if (setup_end == steps.end()) return {{path, TestRun(path, functions).run(steps)}};
+  if (setup_end == steps.end()) return {TestRun(path, functions).run(path, steps)};
   std::vector<TestOutcome> outcomes;
   for (auto test = setup_end; test != steps.end(); test = next_test(test + 1)) {
     std::vector<TestStep> own(steps.begin(), setup_end);
     own.insert(own.end(), test + 1, next_test(test + 1));
-    outcomes.push_back({std::string(test->argument), TestRun(path, functions).run(own)});
+    outcomes.push_back(TestRun(path, functions).run(std::string(test->argument), own));
   }
   return outcomes;
 }

@@ -11,6 +11,7 @@ class FunctionRegistry;
 struct TestOutcome {
   std::string name{};
   std::string failure{};  ///< "PATH:LINE: what was wrong"; empty if the test has passed
+  std::string printed{};  ///< by --@print
 };
 
 /// Runs each test of `text` in a new Sandbox. RUN SCRIPT looks beside `path`, then in the working directory.
