@@ -218,3 +218,22 @@ SELECT SUBSTR(id, 2) FROM orders;
 --@refused: Did you mean SUBSTRING?
 SELECT CAST(units AS LONG) FROM orders;
 --@refused: BIGINT
+
+--@test: without ksql.nested.error.set.null a failure makes the whole expression NULL
+SET 'ksql.nested.error.set.null'='false';
+CREATE STREAM forms (age STRING) WITH (KAFKA_TOPIC='forms', VALUE_FORMAT='JSON');
+INSERT INTO forms VALUES ('old');
+SELECT IFNULL(CAST(age AS INT), 0), ARRAY[1, 1 / (LEN(age) - 3)], IFNULL(PARSE_DATE(age, 'y'), FROM_DAYS(0)), age FROM forms;
+--@rows: [null,null,null,"old"]
+
+--@test: GREATEST and LEAST write a DECIMAL with the scale of the chosen argument
+CREATE STREAM bids (k INT KEY, low DECIMAL(3, 1), high DECIMAL(5, 3)) WITH (KAFKA_TOPIC='bids', FORMAT='JSON');
+CREATE TABLE kept AS SELECT k, LEAST(MAX(low), MAX(high)) AS least, RANDOM() < 2 AS stored FROM bids GROUP BY k;
+CREATE TABLE grouped AS SELECT GREATEST(low, high) AS most, COUNT(*) AS n FROM bids GROUP BY GREATEST(low, high);
+INSERT INTO bids VALUES (1, 4.5, 4.5);
+INSERT INTO bids VALUES (1, 1.5, 4.5);
+--@consume: KEPT | 1 | {"LEAST":4.5,"STORED":true}
+SELECT least FROM kept;
+--@rows: [4.5]
+SELECT * FROM grouped;
+--@rows: [4.500,2]

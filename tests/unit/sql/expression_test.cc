@@ -121,8 +121,6 @@ TEST_CASE("expressions can be copied and used again after a failure") {
 TEST_CASE("expressions that aggregate keep bounded states") {
   ExpressionRig rig;
   rig.let("X", "0");
-  rig.scope.collect_list_limit = 3;
-  rig.scope.collect_set_limit = 2;
   RowContext context({}, rig.arena);
   // The later session has the lower offsets.
   const auto merged = [&](std::string_view text, int64_t half) {
@@ -130,6 +128,9 @@ TEST_CASE("expressions that aggregate keep bounded states") {
     const Value earlier = add_numbers(call, {}, half, 2 * half, rig.arena);
     return *call.result(*call.merge(earlier, add_numbers(call, {}, 0, half, rig.arena), context), context);
   };
+  CHECK(merged("COLLECT_LIST(x)", 501).items().size() == 1002);
+  rig.scope.collect_list_limit = 3;
+  rig.scope.collect_set_limit = 2;
   CHECK(merged("COLLECT_LIST(x)", 2) == rig.let("Y", "ARRAY[2, 3, 0]"));
   CHECK(merged("COLLECT_SET(x)", 3) == rig.let("Y", "ARRAY[3, 4]"));
   CHECK(merged("LATEST_BY_OFFSET(x, 3)", 2) == rig.let("Y", "ARRAY[1, 2, 3]"));

@@ -5,6 +5,7 @@
 #include "platform/sql/formats/row_codec.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/planner/inserts.h"
+#include "platform/sql/planner/query_plan.h"
 #include "platform/sql/syntax/parser.h"
 #include "platform/sql/testing/sandbox.h"
 #include "platform/sql/testing/test_command.h"
@@ -77,8 +78,26 @@ TEST_CASE_METHOD(SandboxWithStream, "statements: a command names what it needs, 
   CHECK(table.register_schemas.at(0).subject == "T-value");
   CHECK(sql::apply(table.command, before, functions)->query->id == "CTAS_T_1");
   CHECK(!sql::apply(table.command, table.change.catalog, functions).ok());
-  table.command.facts["plan.version"] = "2";
+  table.command.facts["plan.version"] = "3";
   CHECK(sql::apply(table.command, before, functions).code() == ErrorCode::unsupported_version);
+}
+
+TEST_CASE_METHOD(SandboxWithStream,
+                 "statements: a command of the first plan version keeps its types and its meaning") {
+  const Command old{
+      .statement =
+          "CREATE TABLE t AS SELECT k, SUM(1.5) AS total, ROUND(MAX(1.5)) AS whole, LOG(100) AS digits, "
+          "COUNT(*) * NULL "
+          "AS none, PARSE_DATE('2026', 'uuuu[Q]') AS day FROM s GROUP BY k HAVING COUNT(*) > '1';",
+      .facts = {{"plan.version", "1"}}};
+  const Result<Change> change = sql::apply(old, sandbox.environment().catalog, functions);
+  REQUIRE(change.ok());
+  const QueryPlan& plan = *change->query->plan;
+  CHECK(plan.columns[1].type == SqlType::decimal(12, 1));
+  CHECK(plan.columns[2].type == SqlType::decimal(2, 0));
+  Arena arena;
+  RowContext context({}, arena);
+  CHECK(*Expression(plan.projection[2].expression).evaluate(context) == Value::real(2));
 }
 
 TEST_CASE_METHOD(SandboxWithStream,

@@ -15,8 +15,9 @@ namespace {
 
 /// Raised when a release plans a statement differently, because the state of a query belongs to its plan.
 /// Releases without the dialect of KSQL 5 must refuse its commands.
-std::string_view plan_version(const Environment& environment) {
-  return is_ksql5(environment) ? "1.ksql5" : "1";
+std::string plan_version(const Environment& environment) {
+  return fmt::format("{}{}", has_first_plan_version(environment) ? 1 : 2,
+                     is_ksql5(environment) ? ".ksql5" : "");
 }
 
 /// What a replacement changes that readers of the topic depend on; empty if nothing.

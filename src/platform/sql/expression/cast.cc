@@ -11,6 +11,7 @@
 #include "platform/sql/expression/temporal.h"
 #include "platform/sql/expression/unicode.h"
 #include "platform/sql/expression/values.h"
+#include "security/crypto.h"
 
 namespace millrace::sql {
 namespace {
@@ -18,7 +19,7 @@ namespace {
 Value cast_number(Value number, const SqlType& to, RowContext& context) {
   if (number.kind() == serde::Kind::real) {
     if (to.id() == TypeId::decimal)
-      return to_decimal_type(real_to_decimal(number.as_real(), context), to, context);
+      return to_decimal_type(real_to_digits(number.as_real(), to.precision(), context), to, context);
     return Value::integer(truncate_real(number.as_real(), to.id()));
   }
   if (number.kind() == serde::Kind::integer) {
@@ -34,6 +35,7 @@ Value cast_number(Value number, const SqlType& to, RowContext& context) {
 /// NULL if `text` is no value of the type.
 Value read_as(std::string_view text, const SqlType& to, RowContext& context) {
   if (to.id() == TypeId::boolean) return Value::boolean(parse_boolean(text).value_or(false));
+  if (to.id() == TypeId::bytes) return bytes_of_base64(std::string(text), context.arena);
   if (to.is_temporal()) {
     const auto parsed = parse_temporal(to.id(), text);
     return parsed ? Value::integer(*parsed) : Value();
@@ -50,7 +52,10 @@ Value read_as(std::string_view text, const SqlType& to, RowContext& context) {
     const auto read = std::from_chars(text.data(), end, number);
     // from_chars() then leaves the number unset; strtod() gives an infinity or zero.
     if (read.ec == std::errc::result_out_of_range) number = std::strtod(std::string(text).c_str(), nullptr);
-    return read.ptr == end && !text.empty() ? Value::real(number) : Value();
+    // Java's literals can end with the letter of their type.
+    const bool whole =
+        read.ptr == end || (read.ptr + 1 == end && ((end[-1] | 0x20) == 'd' || (end[-1] | 0x20) == 'f'));
+    return whole && read.ptr != text.data() && std::isfinite(number) ? Value::real(number) : Value();
   }
   int64_t number = 0;
   const auto read = std::from_chars(text.data(), end, number);
@@ -80,7 +85,7 @@ Value cast_nested(Value value, const SqlType& from, const SqlType& to, RowContex
 bool can_cast(const SqlType& from, const SqlType& to) {
   if (from.id() == TypeId::null || from == to) return true;
   if (to.id() == TypeId::string) return from.id() != TypeId::bytes;
-  if (from.id() == TypeId::string) return to.id() == TypeId::boolean || to.is_numeric() || to.is_temporal();
+  if (from.id() == TypeId::string) return to.id() != TypeId::null && !to.is_nested();
   if (from.is_numeric()) return to.is_numeric();
   if (from.id() == TypeId::timestamp) return to.is_temporal();
   if (from.id() == TypeId::date) return to.id() == TypeId::timestamp;
@@ -100,6 +105,8 @@ Value cast_value(Value value, const SqlType& from, const SqlType& to, RowContext
     if (!context.charge(text_cost(from, value))) return {};
     std::string text;
     append_value_text(from, value, text);
+    // As Java's LocalTime of whole seconds: 07:05:09, but 07:05.
+    if (from.id() == TypeId::time) text.resize(text.substr(5, 3) == ":00" ? 5 : 8);
     return context.arena.string(text);
   }
   if (from.is_numeric()) return cast_number(value, to, context);
@@ -110,6 +117,12 @@ Value cast_value(Value value, const SqlType& from, const SqlType& to, RowContext
     return read;
   }
   return context.fail(fmt::format("the {} is not a valid {}", from.to_string(), to.to_string()));
+}
+
+Value bytes_of_base64(std::string text, Arena& arena) {
+  while (text.size() % 4 != 0) text += '=';
+  const auto bytes = security::from_base64(text);
+  return bytes ? arena.bytes(*bytes) : Value();
 }
 
 std::optional<bool> parse_boolean(std::string_view text) {

@@ -68,6 +68,7 @@ Status Compiler::build_as(const ast::Expression& syntax, const SqlType& type, Ex
   const bool by_name = type.id() == TypeId::structure;
   std::vector<SqlField> given;
   node.evaluator = evaluators::construct;
+  node.index = scope_.has_parts;
   node.operands.resize(syntax.operands.size());
   for (size_t i = 0; i < node.operands.size(); ++i) {
     const auto place = by_name ? type.find(syntax.names[i]) : i;
@@ -149,7 +150,7 @@ Status Compiler::build_operator(const ast::Expression& syntax, ExpressionNode& n
     case ExpressionKind::equal:
       return build_comparison(syntax, node, comparison, kEqual);
     case ExpressionKind::not_equal:
-      return build_comparison(syntax, node, comparison, ~kEqual);
+      return build_comparison(syntax, node, comparison, kLess | kGreater);
     case ExpressionKind::less:
       return build_comparison(syntax, node, comparison, kLess);
     case ExpressionKind::less_equal:
@@ -161,7 +162,7 @@ Status Compiler::build_operator(const ast::Expression& syntax, ExpressionNode& n
     case ExpressionKind::between:
       return build_comparison(syntax, node, evaluators::between, kGreater | kEqual);
     case ExpressionKind::is_distinct:
-      return build_comparison(syntax, node, evaluators::is_distinct, ~kEqual);
+      return build_comparison(syntax, node, evaluators::is_distinct, kLess | kGreater);
     case ExpressionKind::in_list:
       return build_comparison(syntax, node, evaluators::in_list, kEqual);
     case ExpressionKind::logical_and:
@@ -210,7 +211,7 @@ Status Compiler::build_subscript(const ast::Expression& syntax, ExpressionNode& 
 
 Status Compiler::build_cast(const ast::Expression& syntax, ExpressionNode& node) {
   TRY_ASSIGN(node.type, resolve_type(*syntax.type, scope_.custom_types));
-  node.evaluator = evaluators::cast_as_part;
+  node.evaluator = scope_.has_parts ? evaluators::cast_as_part : evaluators::cast;
   const SqlType& from = node.operands[0].type;
   if (can_cast(from, node.type)) return {};
   std::string_view hint;
@@ -224,6 +225,7 @@ Status Compiler::build_cast(const ast::Expression& syntax, ExpressionNode& node)
 Status Compiler::build_constructor(const ast::Expression& syntax, ExpressionNode& node) {
   const size_t count = node.operands.size();
   node.evaluator = evaluators::construct;
+  node.index = scope_.has_parts;
   if (syntax.kind == ExpressionKind::array) {
     TRY_ASSIGN(const SqlType items, unify(syntax, node, operand_places(0, count)));
     node.type = SqlType::array(items);
@@ -263,11 +265,15 @@ Status Compiler::build_arithmetic(const ast::Expression& syntax, ExpressionNode&
   // For a negation both are the one operand.
   ExpressionNode& a = node.operands.front();
   ExpressionNode& b = node.operands.back();
+  if (!scope_.first_version && (a.type.id() == TypeId::null || b.type.id() == TypeId::null))
+    return error_at(syntax.position,
+                    "arithmetic with NULL has no result; write CAST(NULL AS type) if that is meant");
   if (a.type.id() == TypeId::null) convert(a, b.type);
   if (b.type.id() == TypeId::null) convert(b, a.type);
   node.type = a.type;
   if (syntax.kind == ExpressionKind::add && a.type.id() == TypeId::string && b.type == a.type) {
     node.evaluator = evaluators::add_strings;
+    node.index = scope_.first_version ? 0 : 1;
     return {};
   }
   for (const ExpressionNode& operand : node.operands) {
@@ -295,14 +301,31 @@ Status Compiler::build_comparison(const ast::Expression& syntax, ExpressionNode&
     if (evaluator == evaluators::comparison && operand.kind == ExpressionKind::null_literal)
       return error_at(syntax.position, "a comparison with NULL is never true; use IS NULL or IS NOT NULL");
   }
-  // Before unify(), which can convert the numbers to strings.
-  bool has_number = false;
-  for (const ExpressionNode& operand : node.operands) has_number |= operand.type.is_numeric();
+  bool has_string = false, has_number = false, has_boolean = false;
+  SqlType temporal;
+  for (const ExpressionNode& operand : node.operands) {
+    has_string |= operand.type.id() == TypeId::string;
+    has_number |= operand.type.is_numeric();
+    has_boolean |= operand.type.id() == TypeId::boolean;
+    if (operand.type.is_temporal() && operand.type.id() > temporal.id()) temporal = operand.type;
+  }
+  // `code = 007` would not find '007'. Only IN converts such constants.
+  const bool strict = !scope_.first_version && !scope_.ksql5;
+  if (strict && evaluator != evaluators::in_list && has_string && (has_number || has_boolean)) {
+    return error_at(syntax.position,
+                    fmt::format("cannot compare a STRING with a {}; check the quotes, or use CAST",
+                                has_number ? "number" : "BOOLEAN"));
+  }
+  for (ExpressionNode& operand : node.operands) {
+    if (temporal.is_temporal() && operand.type.id() == TypeId::string && !operand.is_constant)
+      convert(operand, temporal);
+  }
   TRY_ASSIGN(const SqlType type, unify(syntax, node, operand_places(0, node.operands.size())));
-  const bool orders = outcomes != evaluators::kEqual && outcomes != ~evaluators::kEqual;
+  const bool orders =
+      outcomes != evaluators::kEqual && outcomes != (evaluators::kLess | evaluators::kGreater);
   if (orders && has_number && !type.is_numeric())  // as strings, 10 would be less than 9
     return error_at(syntax.position, "cannot compare a STRING with a number; use CAST");
-  if (orders && type.is_nested())
+  if (orders && (type.is_nested() || (strict && has_boolean)))
     return error_at(syntax.position, fmt::format("values of {} have no order", type.to_string()));
   node.evaluator = evaluator;
   node.index = outcomes;

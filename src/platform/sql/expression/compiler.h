@@ -10,7 +10,9 @@ namespace millrace::sql {
 /// Each step gets the syntax and the node that it completes.
 class Compiler {
  public:
-  explicit Compiler(const Scope& scope) : scope_(scope) {}
+  /// `result` is the expression of compile_result().
+  explicit Compiler(const Scope& scope, const ast::Expression* result = nullptr)
+      : scope_(scope), result_(result) {}
 
   Status build(const ast::Expression& syntax, ExpressionNode& node);
   Status build_as(const ast::Expression& syntax, const SqlType& type, ExpressionNode& node);
@@ -49,13 +51,16 @@ class Compiler {
   Status coerce(ExpressionNode& node, const SqlType& type, Position position);
   /// The value of a constant in another type, if no information is lost.
   std::optional<Value> constant_as(const ExpressionNode& node, const SqlType& type);
+  std::optional<Value> nested_constant_as(const ExpressionNode& node, const SqlType& type);
   /// The type that a constant can have beside values of `other`.
   SqlType adapted_type(const ExpressionNode& node, const SqlType& other);
+  SqlType adapted_nested_type(const ExpressionNode& node, const SqlType& other);
   /// Converts the operands at `places` to their common type.
   Result<SqlType> unify(const ast::Expression& syntax, ExpressionNode& node,
                         const std::vector<size_t>& places);
 
   const Scope& scope_;
+  const ast::Expression* result_;
   std::shared_ptr<Arena> constants_ = std::make_shared<Arena>();
   std::vector<SqlField> variables_;  // of the enclosing lambdas
   size_t variable_count_ = 0;        // the most at any time

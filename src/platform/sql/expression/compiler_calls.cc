@@ -172,13 +172,19 @@ Status Compiler::bind(const ast::Expression& syntax, const Candidate& chosen, Ex
   binding->name = syntax.text;
   binding->implementation = chosen.overload->implementation;
   binding->data = chosen.overload->data;
+  const bool keeps_scales =
+      binding->implementation.keeps_scales && &syntax == result_ && !scope_.first_version;
   for (size_t i = 0; i < node.operands.size(); ++i) {
     ExpressionNode& operand = node.operands[i];
-    if (operand.evaluator == evaluators::call) operand.evaluator = evaluators::call_as_part;
-    if (operand.evaluator == evaluators::field) operand.evaluator = evaluators::field_as_part;
-    if (!is_lambda(syntax.operands[i]))
-      TRY(coerce(operand, chosen.types.substitute(*chosen.patterns[i], operand.type),
-                 syntax.operands[i].position));
+    if (scope_.has_parts && operand.evaluator == evaluators::call)
+      operand.evaluator = evaluators::call_as_part;
+    if (scope_.has_parts && operand.evaluator == evaluators::field)
+      operand.evaluator = evaluators::field_as_part;
+    if (!is_lambda(syntax.operands[i])) {
+      SqlType wanted = chosen.types.substitute(*chosen.patterns[i], operand.type);
+      if (keeps_scales && wanted.id() == TypeId::decimal) wanted = as_decimal_type(operand.type);
+      TRY(coerce(operand, wanted, syntax.operands[i].position));
+    }
     binding->types.push_back(operand.type);
     binding->constants.push_back(operand.is_constant ? std::optional(operand.constant) : std::nullopt);
     node.arguments.push_back(operand.is_constant ? operand.constant : Value());

@@ -9,7 +9,6 @@
 #include "platform/sql/expression/evaluators.h"
 #include "platform/sql/expression/temporal.h"
 #include "platform/sql/expression/values.h"
-#include "security/crypto.h"
 
 namespace millrace::sql {
 namespace {
@@ -21,6 +20,20 @@ Value exact_number(Value value, RowContext& context) {
   if (value.kind() != serde::Kind::string) return value;
   const auto number = serde::decimal_from_text(trim(value.as_string()), context.arena);
   return number ? *number : Value();
+}
+
+/// Item `index` of a nested constant.
+ExpressionNode constant_item(const ExpressionNode& node, size_t index) {
+  ExpressionNode item;
+  item.is_constant = true;
+  item.constant = node.constant[index];
+  item.type = node.type.type_of_item(index);
+  return item;
+}
+
+/// The index for `to.type_of_item()` that matches item `index` of `from`.
+std::optional<size_t> matching_item(const SqlType& from, size_t index, const SqlType& to) {
+  return from.id() == TypeId::structure ? to.find(from.fields()[index].name) : index;
 }
 
 Error type_conflict(Position position, const SqlType& expected, const ExpressionNode& found) {
@@ -80,14 +93,12 @@ Status Compiler::coerce(ExpressionNode& node, const SqlType& type, Position posi
 }
 
 std::optional<Value> Compiler::constant_as(const ExpressionNode& node, const SqlType& type) {
-  if (!node.is_constant || node.type.is_nested()) return std::nullopt;
+  if (!node.is_constant) return std::nullopt;
+  if (node.type.is_nested()) return nested_constant_as(node, type);
   Value value = node.constant;
   if (value.kind() == serde::Kind::string) {
     if (type.id() == TypeId::boolean && !parse_boolean(value.as_string())) return std::nullopt;
     if (type.id() == TypeId::date && adapted_type(node, type) != type) return std::nullopt;
-    if (type.id() == TypeId::bytes) {
-      if (const auto bytes = security::from_base64(value.as_string())) return constants_->bytes(*bytes);
-    }
   }
   if (!can_cast(node.type, type) || node.type.is_temporal()) return std::nullopt;
   RowContext context({}, *constants_);
@@ -103,7 +114,39 @@ std::optional<Value> Compiler::constant_as(const ExpressionNode& node, const Sql
   return value;
 }
 
+std::optional<Value> Compiler::nested_constant_as(const ExpressionNode& node, const SqlType& type) {
+  if (type.id() != node.type.id() || node.constant.is_null()) return std::nullopt;
+  const size_t count = node.constant.items().size();
+  const auto items = constants_->values(type.id() == TypeId::structure ? type.fields().size() : count);
+  for (size_t i = 0; i < count; ++i) {
+    if (node.constant[i].is_null()) continue;
+    ExpressionNode item = constant_item(node, i);
+    const auto place = matching_item(node.type, i, type);
+    if (!place || !coerce(item, type.type_of_item(*place), {}) || !item.is_constant) return std::nullopt;
+    items[*place] = item.constant;
+  }
+  if (type.id() == TypeId::map) return make_map(items, *constants_);
+  return type.id() == TypeId::array ? Value::array(items) : Value::record(items);
+}
+
+SqlType Compiler::adapted_nested_type(const ExpressionNode& node, const SqlType& other) {
+  if (other.id() != node.type.id() || node.constant.is_null()) return other;
+  std::vector<SqlField> fields(other.fields().begin(), other.fields().end());
+  for (size_t i = 0; i < node.constant.items().size(); ++i) {
+    const ExpressionNode item = constant_item(node, i);
+    if (const auto place = matching_item(node.type, i, other)) {
+      SqlType& type = fields[*place % fields.size()].type;
+      const auto common = common_type(type, item.type);
+      type = common ? *common : common_type(type, adapted_type(item, type)).value_or(type);
+    } else {
+      fields.push_back(node.type.fields()[i]);
+    }
+  }
+  return other.with_fields(std::move(fields));
+}
+
 SqlType Compiler::adapted_type(const ExpressionNode& node, const SqlType& other) {
+  if (node.type.is_nested()) return adapted_nested_type(node, other);
   if (node.constant.kind() != serde::Kind::string) return other;
   if (other.id() == TypeId::date) {
     const auto unix_ms = parse_temporal(TypeId::timestamp, trim(node.constant.as_string()));
@@ -126,7 +169,7 @@ Result<SqlType> Compiler::unify(const ast::Expression& syntax, ExpressionNode& n
       const ExpressionNode& operand = node.operands[i];
       if ((operand.is_constant && operand.type.id() <= TypeId::string) != adaptable) continue;
       auto common = common_type(type, operand.type);
-      if (!common && adaptable) common = common_type(type, adapted_type(operand, type));
+      if (!common && operand.is_constant) common = common_type(type, adapted_type(operand, type));
       if (!common) return type_conflict(syntax.operands[i].position, type, operand);
       type = *common;
     }

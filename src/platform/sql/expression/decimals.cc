@@ -92,12 +92,16 @@ Value round_decimal(Value decimal, int64_t places, Rounding rounding, RowContext
   return to_value(rescaled(decimal, scale, rounding), scale, context);
 }
 
+bool fits_precision(Value decimal, int32_t digits) {
+  // An int64 has at most 19 digits, so it fits any such precision.
+  if (!decimal.is_wide_decimal() && digits > kSmallDigitsMax) return true;
+  return (BigInteger(decimal).magnitude() - BigInteger::power_of_ten(digits)).sign() < 0;
+}
+
 Value to_decimal_type(Value decimal, const SqlType& type, RowContext& context) {
   if (decimal.is_null()) return {};
   const Value result = to_value(rescaled(decimal, type.scale(), Rounding::half_up), type.scale(), context);
-  // An int64 has at most 19 digits, so it fits any such precision.
-  if (result.is_null() || (!result.is_wide_decimal() && type.precision() > kSmallDigitsMax)) return result;
-  if ((BigInteger(result).magnitude() - BigInteger::power_of_ten(type.precision())).sign() < 0) return result;
+  if (result.is_null() || fits_precision(result, type.precision())) return result;
   return context.fail(fmt::format("the number does not fit {}", type.to_string()));
 }
 
@@ -125,6 +129,21 @@ Value real_to_decimal(double number, RowContext& context) {
   // The shortest digits that give this double again, so that 0.1 does not become 0.1000000000000000055...
   const char* end = std::to_chars(text, std::end(text), number, std::chars_format::scientific).ptr;
   return *serde::decimal_from_text({text, static_cast<size_t>(end - text)}, context.arena);
+}
+
+Value real_to_digits(double number, int32_t digits, RowContext& context) {
+  if (!std::isfinite(number)) return real_to_decimal(number, context);
+  // to_chars() rounds a tie to even. So it writes more digits, of which only the first is kept, and that decides.
+  constexpr int32_t kSpareDigits = 24, kDigitsMax = 600;
+  digits = std::min(digits, kDigitsMax);
+  char text[kDigitsMax + kSpareDigits + 16];
+  char* end =
+      std::to_chars(text, std::end(text), number, std::chars_format::scientific, digits + kSpareDigits).ptr;
+  char* exponent = std::find(text, end, 'e');
+  end = std::copy(exponent, end, exponent - kSpareDigits);
+  const auto cut = serde::decimal_from_text({text, static_cast<size_t>(end - text)}, context.arena);
+  if (!cut) return context.fail(cut.error().message);
+  return round_decimal(*cut, cut->scale() - 1, Rounding::half_up, context);
 }
 
 uint64_t decimal_to_bits(Value decimal, RowContext& context) {

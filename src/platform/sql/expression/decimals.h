@@ -27,6 +27,7 @@ Value decimal_remainder(Value a, Value b, RowContext& context);
 
 /// Keeps at most `places` digits after the point; a negative number rounds to tens, hundreds and so on.
 Value round_decimal(Value decimal, int64_t places, Rounding rounding, RowContext& context);
+bool fits_precision(Value decimal, int32_t digits);
 /// Rounds half up to the scale of `type`, and fails if its precision is exceeded. NULL stays NULL.
 Value to_decimal_type(Value decimal, const SqlType& type, RowContext& context);
 /// The narrowest type that holds the number with its scale.
@@ -35,6 +36,8 @@ SqlType type_of_decimal(Value decimal);
 double decimal_to_real(Value decimal);
 /// The shortest decimal that reads back as `number`. Fails for NaN and infinity.
 Value real_to_decimal(double number, RowContext& context);
+/// The exact value of `number`, rounded half up to that many digits. Fails likewise.
+Value real_to_digits(double number, int32_t digits, RowContext& context);
 /// The low 64 bits of the part before the point.
 uint64_t decimal_to_bits(Value decimal, RowContext& context);
 

@@ -125,9 +125,11 @@ Value subscript(ExpressionNode& node, RowContext& context) {
 
 Value construct(ExpressionNode& node, RowContext& context) {
   const auto items = context.arena.values(node.operands.size());
-  for (size_t i = 0; i < items.size(); ++i)
-    items[i] = part(context, [&] { return charged_operand(node, i, context); });
-  if (node.type.id() == TypeId::map) return make_map(items, context.arena);
+  for (size_t i = 0; i < items.size(); ++i) {
+    const auto item = [&] { return charged_operand(node, i, context); };
+    items[i] = node.index != 0 ? part(context, item) : item();
+  }
+  if (node.type.id() == TypeId::map) return make_map(name_null_keys(items, node.type), context.arena);
   return node.type.id() == TypeId::array ? Value::array(items) : Value::record(items);
 }
 
@@ -177,8 +179,9 @@ Value arithmetic(ExpressionNode& node, RowContext& context) {
 
 Value add_strings(ExpressionNode& node, RowContext& context) {
   const Value a = charged_operand(node, 0, context), b = charged_operand(node, 1, context);
-  if (a.is_null() || b.is_null()) return {};
-  const ByteView x = a.as_bytes(), y = b.as_bytes();
+  if ((a.is_null() || b.is_null()) && node.index == 0) return {};
+  const ByteView x = a.is_null() ? as_bytes(kNullText) : a.as_bytes();
+  const ByteView y = b.is_null() ? as_bytes(kNullText) : b.as_bytes();
   const auto sum = context.arena.allocate(x.size() + y.size());
   std::copy(y.begin(), y.end(), std::copy(x.begin(), x.end(), sum.begin()));
   return Value::string(as_text(sum));

@@ -18,7 +18,8 @@ bool load_arguments(ExpressionNode& node, RowContext& context);
 
 Value field(ExpressionNode& node, RowContext& context);  ///< index: of the field
 Value subscript(ExpressionNode& node, RowContext& context);
-Value construct(ExpressionNode& node, RowContext& context);  ///< an ARRAY, MAP or STRUCT; each item is a part
+Value construct(ExpressionNode& node,
+                RowContext& context);  ///< an ARRAY, MAP or STRUCT; index: 1 if items are parts
 Value cast(ExpressionNode& node, RowContext& context);
 // A failure inside a part makes only that part NULL (RowContext::confine_failure()). The parts are those of ksqlDB.
 Value call_as_part(ExpressionNode& node, RowContext& context);   ///< an argument of a function
@@ -29,8 +30,8 @@ Value searched_case(ExpressionNode& node, RowContext& context);
 Value simple_case(ExpressionNode& node, RowContext& context);
 
 Value negate(ExpressionNode& node, RowContext& context);
-Value arithmetic(ExpressionNode& node, RowContext& context);  ///< index: an Arithmetic
-Value add_strings(ExpressionNode& node, RowContext& context);
+Value arithmetic(ExpressionNode& node, RowContext& context);   ///< index: an Arithmetic
+Value add_strings(ExpressionNode& node, RowContext& context);  ///< index: 1 if NULL is added as text
 
 Value comparison(ExpressionNode& node, RowContext& context);  ///< index: the outcomes that give true
 Value is_distinct(ExpressionNode& node, RowContext& context);

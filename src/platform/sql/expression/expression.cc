@@ -79,6 +79,13 @@ Result<Expression> compile(const ast::Expression& expression, const Scope& scope
   return compiler.finish(std::move(root));
 }
 
+Result<Expression> compile_result(const ast::Expression& expression, const Scope& scope) {
+  Compiler compiler(scope, &expression);
+  ExpressionNode root;
+  TRY(compiler.build(expression, root));
+  return compiler.finish(std::move(root));
+}
+
 Result<Expression> compile_as(const ast::Expression& expression, const SqlType& type, const Scope& scope) {
   Compiler compiler(scope);
   ExpressionNode root;

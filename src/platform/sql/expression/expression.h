@@ -26,9 +26,11 @@ struct Scope {
   /// the subexpression. Columns, aggregates and table functions without a Slot are errors. Can be empty.
   std::function<Result<std::optional<Slot>>(const ast::Expression&)> resolve{};
   CustomTypes custom_types{};
-  size_t collect_list_limit = 1000;  ///< ksql.functions.collect_list.limit
-  size_t collect_set_limit = 1000;   ///< ksql.functions.collect_set.limit
-  bool ksql5 = false;                ///< ksql.dialect=5: the indexes of arrays count from 0
+  size_t collect_list_limit = SIZE_MAX;  ///< ksql.functions.collect_list.limit
+  size_t collect_set_limit = SIZE_MAX;   ///< ksql.functions.collect_set.limit
+  bool has_parts = true;                 ///< ksql.nested.error.set.null: a part that fails is NULL by itself
+  bool ksql5 = false;                    ///< ksql.dialect=5: the indexes of arrays count from 0
+  bool first_version = false;  ///< plan.version=1: a stored statement keeps its types and its meaning
 };
 
 class Expression {
@@ -81,6 +83,9 @@ class Aggregate {
 };
 
 Result<Expression> compile(const ast::Expression& expression, const Scope& scope);
+/// For an item of SELECT. If it is a call of GREATEST or LEAST, a DECIMAL keeps the scale of the chosen argument,
+/// which can be below that of the type. Such a value must only be written, not grouped or compared as bytes.
+Result<Expression> compile_result(const ast::Expression& expression, const Scope& scope);
 /// Also converts the result to `type`, as for INSERT VALUES or a condition: numbers widen, and a constant
 /// takes any type that holds it exactly, such as DATE for '2026-01-31'.
 Result<Expression> compile_as(const ast::Expression& expression, const SqlType& type, const Scope& scope);

@@ -1,7 +1,8 @@
 // SqlType: the type of a column or an expression. NULL is a value of every type.
 //
 // Values are serde::Values. DATE (days since 1970), TIME (milliseconds of the day) and TIMESTAMP (Unix
-// milliseconds) are integers; a STRUCT is a record; a DECIMAL has the scale of its type.
+// milliseconds) are integers; a STRUCT is a record; a DECIMAL has the scale of its type (except after
+// compile_result()). Rounding can give a DECIMAL one digit more than its precision.
 #pragma once
 
 #include <functional>

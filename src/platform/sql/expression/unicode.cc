@@ -23,6 +23,18 @@ size_t take_utf16_units(std::string_view& text) {
   return take_code_point(text) > 0xffff ? 2 : 1;
 }
 
+/// Unicode's class Nd below U+10000.
+bool is_decimal_digit(char32_t code) {
+  static constexpr char16_t kZeros[] = {
+      0x30,   0x660,  0x6f0,  0x7c0,  0x966,  0x9e6,  0xa66,  0xae6,  0xb66,  0xbe6,  0xc66,  0xce6,  0xd66,
+      0xde6,  0xe50,  0xed0,  0xf20,  0x1040, 0x1090, 0x17e0, 0x1810, 0x1946, 0x19d0, 0x1a80, 0x1a90, 0x1b50,
+      0x1bb0, 0x1c40, 0x1c50, 0xa620, 0xa8d0, 0xa900, 0xa9d0, 0xa9f0, 0xaa50, 0xabf0, 0xff10};
+  for (const char32_t zero : kZeros) {
+    if (code < zero + 10) return code >= zero;
+  }
+  return false;
+}
+
 bool has_case(char32_t code) {
   return class_of(code) <= CharacterClass::lower;
 }
@@ -101,7 +113,7 @@ std::string_view trim_controls(std::string_view text) {
 }
 
 CharacterClass class_of(char32_t code) {
-  if (code >= U'0' && code <= U'9') return CharacterClass::digit;
+  if (is_decimal_digit(code)) return CharacterClass::digit;
   if (::iswupper_l(code, unicode_locale())) return CharacterClass::upper;
   return ::iswlower_l(code, unicode_locale()) ? CharacterClass::lower : CharacterClass::other;
 }

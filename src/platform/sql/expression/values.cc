@@ -87,8 +87,12 @@ int compare_values(Value a, Value b) {
       return compare_decimals(a, b);
     case Kind::string:
       return compare_utf16(a.as_string(), b.as_string());
-    case Kind::bytes:
-      return three_way(a.as_string().compare(b.as_string()), 0);
+    case Kind::bytes: {
+      const ByteView x = a.as_bytes(), y = b.as_bytes();
+      const auto [i, j] = std::ranges::mismatch(x, y);
+      if (i == x.end() || j == y.end()) return three_way(x.size(), y.size());
+      return three_way(static_cast<int8_t>(*i), static_cast<int8_t>(*j));
+    }
     case Kind::array:
     case Kind::record:
       return compare_sequences(a.items(), b.items());
@@ -113,7 +117,7 @@ bool equal_values(Value a, Value b) {
 
 void append_value_text(const SqlType& type, Value value, std::string& out) {
   if (value.is_null()) {
-    out += "null";
+    out += kNullText;
   } else if (type.is_temporal()) {
     append_temporal(type.id(), value.as_integer(), out);
   } else if (type.id() == TypeId::structure) {
@@ -147,6 +151,13 @@ Value make_map(std::span<Value> entries, Arena& arena) {
     entries[kept++] = entries[i + 1];
   }
   return Value::map(keep_distinct_entries(entries.first(kept), 2, arena));
+}
+
+std::span<Value> name_null_keys(std::span<Value> entries, const SqlType& map) {
+  for (size_t i = 0; i < entries.size(); i += 2) {
+    if (entries[i].is_null() && map.key().id() == TypeId::string) entries[i] = Value::string(kNullText);
+  }
+  return entries;
 }
 
 const Value* find_in_map(std::span<const Value> entries, Value key) {

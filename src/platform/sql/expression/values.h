@@ -5,12 +5,15 @@
 
 namespace millrace::sql {
 
+/// NULL where it becomes part of a text, as in Java.
+inline constexpr std::string_view kNullText = "null";
+
 inline std::span<const Value> items_or_none(Value value) {
   return value.is_null() ? std::span<const Value>() : value.items();
 }
 
 /// A total order of the values of one type: -1, 0 or 1. NULL is first and NaN last, strings are in the order
-/// of their UTF-16 units, as in Java, and the order of a map's entries does not count.
+/// of their UTF-16 units and bytes are signed, as in Java, and the order of a map's entries does not count.
 int compare_values(Value a, Value b);
 bool equal_values(Value a, Value b);
 
@@ -24,6 +27,8 @@ std::span<Value> keep_distinct(std::span<Value> items, Arena& arena);
 /// A MAP from key, value, key, value, ... A repeated key has its first place and its last value. Entries
 /// with a NULL key are left out.
 Value make_map(std::span<Value> entries, Arena& arena);
+/// If the keys of `map` are STRINGs, replaces NULL keys by kNullText, which is their name in JSON.
+std::span<Value> name_null_keys(std::span<Value> entries, const SqlType& map);
 /// The value of a MAP for `key`, or nullptr. Linear.
 const Value* find_in_map(std::span<const Value> entries, Value key);
 /// A STRUCT of key and value for each entry.

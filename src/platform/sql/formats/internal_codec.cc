@@ -51,9 +51,9 @@ class InternalReader {
         return failed_ ? Value() : Value::real(std::bit_cast<double>(load_be<uint64_t>(bits.data())));
       }
       case TypeId::decimal: {
-        if (unzigzag(varint()) != type.scale()) return fail();
-        const Result<Value> decimal =
-            serde::decimal_from_bytes(take(varint()), static_cast<int16_t>(type.scale()));
+        const int64_t scale = unzigzag(varint());  // can be below that of the type: see compile_result()
+        if (scale < 0 || scale > type.scale()) return fail();
+        const Result<Value> decimal = serde::decimal_from_bytes(take(varint()), static_cast<int16_t>(scale));
         return decimal ? *decimal : fail();
       }
       default:

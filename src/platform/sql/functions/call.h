@@ -25,8 +25,9 @@ struct Implementation {
   Status (*bind)(Binding&, const Scope&) = nullptr;
   /// If false, a NULL argument gives NULL without a call, or leaves the state unchanged.
   bool takes_null = false;
-  bool varies = false;  ///< equal arguments can give different results
-  bool lazy = false;    ///< the body uses FunctionCall::evaluate() for its arguments
+  bool varies = false;        ///< equal arguments can give different results
+  bool lazy = false;          ///< the body uses FunctionCall::evaluate() for its arguments
+  bool keeps_scales = false;  ///< the result is one of the arguments; see compile_result()
   AggregateSteps steps{};
 };
 

@@ -164,7 +164,8 @@ constexpr Implementation by_offset() {
 
 // HISTOGRAM and ATTR
 
-Status bind_histogram(Binding& binding, const Scope&) {
+Status bind_histogram(Binding& binding, const Scope& scope) {
+  if (scope.first_version) binding.implementation.takes_null = false;  // its state has not counted them
   binding.state = SqlType::map(binding.types[0], TypeId::bigint);
   return {};
 }
@@ -194,11 +195,16 @@ Value merge_histograms(FunctionCall& call, Value a, Value b) {
 
 template <int kWeight>
 Value histogram_row(FunctionCall& call, Value state) {
-  return merge_histograms(call, state, call.arena().map({call[0], Value::integer(kWeight)}));
+  const bool names_null = call[0].is_null() && call.binding().name == "HISTOGRAM";
+  return merge_histograms(
+      call, state,
+      call.arena().map({names_null ? Value::string(kNullText) : call[0], Value::integer(kWeight)}));
 }
 
 Implementation from_histogram(Value (*result)(FunctionCall&, Value)) {
-  return {.bind = bind_histogram, .steps = {histogram_row<1>, histogram_row<-1>, merge_histograms, result}};
+  return {.bind = bind_histogram,
+          .takes_null = true,
+          .steps = {histogram_row<1>, histogram_row<-1>, merge_histograms, result}};
 }
 
 // COUNT_DISTINCT keeps the lowest 64-bit hashes, sorted and big-endian (the "k minimum values" sketch).
@@ -295,12 +301,12 @@ Status bind_sketch(Binding& binding, const Scope&) {
 void add_collecting_aggregates(FunctionRegistry& registry) {
   const FunctionGroup group{registry, "AGGREGATE", FunctionKind::aggregate};
   group.add("COLLECT_LIST(value T) ARRAY<T>",
-            "The first 1,000 values, also NULL (ksql.functions.collect_list.limit).",
+            "The values, also NULL. ksql.functions.collect_list.limit keeps only the first ones.",
             {.bind = bind_collection_limit<&Scope::collect_list_limit>,
              .takes_null = true,
              .steps = {merge_row<merge_lists>, remove_from_list, merge_lists, array_or_empty}});
   group.add("COLLECT_SET(value T) ARRAY<T>",
-            "The first 1,000 distinct values, also NULL (ksql.functions.collect_set.limit).",
+            "The distinct values, also NULL. ksql.functions.collect_set.limit keeps only the first ones.",
             {.bind = bind_collection_limit<&Scope::collect_set_limit>,
              .takes_null = true,
              .steps = {add_to_set, nullptr, merge_sets, array_or_empty}});
@@ -324,9 +330,10 @@ void add_collecting_aggregates(FunctionRegistry& registry) {
   group.add("LATEST_BY_OFFSET(value T, count INTEGER, ignore_nulls BOOLEAN?) ARRAY<T>", "",
             by_offset<true>());
   group.add("HISTOGRAM(value STRING) MAP<STRING, BIGINT>",
-            "How often each of the first 1,000 distinct values occurs.",
+            "How often each of the first 1,000 distinct values occurs. NULL is counted as 'null'.",
             from_histogram([](FunctionCall&, Value state) { return Value::map(items_or_none(state)); }));
-  group.add("ATTR(value T) T", "The value if it is the same in all rows, otherwise NULL.",
+  group.add("ATTR(value T) T",
+            "The value if it is the same in all rows, otherwise NULL. NULL counts as a value.",
             from_histogram([](FunctionCall&, Value state) {
               return items_or_none(state).size() == 2 ? state[0] : Value();
             }));

@@ -99,9 +99,11 @@ Value generate_series(FunctionCall& call) {
 }
 
 Value zip_to_map(FunctionCall& call) {
-  const auto entries = call.arena().values(2 * std::min(call.items(0).size(), call.items(1).size()));
-  for (size_t i = 0; i < entries.size(); ++i) entries[i] = call[i % 2][i / 2];
-  return make_map(entries, call.arena());
+  const auto entries = call.arena().values(2 * call.items(0).size());
+  for (size_t i = 0; i < entries.size(); ++i) {
+    if (i / 2 < call.items(i % 2).size()) entries[i] = call[i % 2][i / 2];
+  }
+  return make_map(name_null_keys(entries, call.binding().result), call.arena());
 }
 
 Value map_entries(FunctionCall& call) {
@@ -173,8 +175,8 @@ void add_collection_functions(FunctionRegistry& registry) {
   arrays.add("GENERATE_SERIES(first BIGINT, last BIGINT, step INTEGER?) ARRAY<BIGINT>", "", generate_series);
 
   const FunctionGroup maps{registry, "MAP"};
-  maps.add("AS_MAP(keys ARRAY<K>, values ARRAY<V>) MAP<K, V>", "Pairs keys and values until one array ends.",
-           zip_to_map);
+  maps.add("AS_MAP(keys ARRAY<K>, values ARRAY<V>) MAP<K, V>",
+           "Pairs keys and values. A key without a value gets NULL.", zip_to_map);
   maps.add("ENTRIES(map MAP<K, V>, sorted BOOLEAN?) ARRAY<ANY>",
            "A STRUCT with the fields K and V for each entry, optionally sorted by key.",
            {map_entries, bind_map_entries});

@@ -55,9 +55,23 @@ Value text_to_bytes(FunctionCall& call) {
   for (const char c : text) {
     if (c != '\r' && c != '\n') out += c;
   }
-  while (out.size() % 4 != 0) out += '=';
-  const auto bytes = security::from_base64(out);
-  return bytes ? call.copy_result(out.assign(as_text(*bytes))) : call.fail("the text is not valid base64");
+  const Value bytes = bytes_of_base64(out, call.arena());
+  return bytes.is_null() ? call.fail("the text is not valid base64") : bytes;
+}
+
+/// Reads both alphabets up to the padding, and skips all other characters.
+Value bytes_of_loose_base64(std::string_view text, Arena& arena) {
+  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  const auto bytes = arena.allocate(text.size());
+  size_t size = 0, bits = 0, count = 0;
+  for (const char c : text.substr(0, text.find('='))) {
+    const size_t digit = kDigits.find(c == '-' ? '+' : c == '_' ? '/' : c);
+    if (digit == kDigits.npos) continue;
+    bits = bits << 6 | digit;
+    count += 6;
+    if (count >= 8) bytes[size++] = static_cast<uint8_t>(bits >> (count -= 8));
+  }
+  return Value::bytes(bytes.first(size));
 }
 
 /// The encoding is the last argument.
@@ -78,6 +92,14 @@ Value bytes_to_text(FunctionCall& call, Value bytes, bool upper_hex) {
   return call.copy_result(out);
 }
 
+Value change_encoding(FunctionCall& call) {
+  const std::string from = lower_case(call.text(1));
+  if (from == lower_case(call.text(2))) return call.fail("the encodings must differ");
+  return bytes_to_text(
+      call, from == "base64" ? bytes_of_loose_base64(call.text(0), call.arena()) : text_to_bytes(call),
+      false);
+}
+
 Value number_from_bytes(FunctionCall& call) {
   const TypeId type = call.binding().result.id();
   const ByteView bytes = call[0].as_bytes();
@@ -91,23 +113,43 @@ Value number_from_bytes(FunctionCall& call) {
   return type == TypeId::real ? Value::real(std::bit_cast<double>(bits)) : wrap_integer(bits, type);
 }
 
-Value character_of(FunctionCall& call, int64_t code) {
-  if (code < 0 || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) return {};
-  std::string out;
-  append_code_point(static_cast<char32_t>(code), out);
+/// Java encodes half of a surrogate pair as '?'.
+void append_character(uint32_t code, std::string& out) {
+  append_code_point(code >= 0xd800 && code < 0xe000 ? U'?' : code, out);
+}
+
+Value character_of_code(FunctionCall& call) {
+  if (call.integer(0) < 0 || call.integer(0) > 0x10ffff) return {};
+  std::string& out = call.buffer();
+  append_character(static_cast<uint32_t>(call.integer(0)), out);
   return call.copy_result(out);
 }
 
+/// The text starts with an escape. Other characters and more escapes can follow.
 Value character_of_escape(FunctionCall& call) {
-  const std::string_view text = call.text(0);
-  const auto unit_at = [&](size_t at) -> int64_t {
-    return text.substr(at, 2) == "\\u" ? read_hex(text.substr(at + 2, 4)).value_or(UINT32_MAX) : UINT32_MAX;
+  constexpr size_t kEscapeSize = 6;
+  std::string_view text = call.text(0);
+  const auto next_unit = [&] {
+    return text.starts_with("\\u") && text.size() >= kEscapeSize ? read_hex(text.substr(2, 4)) : std::nullopt;
   };
-  if (text.size() == 6) return character_of(call, unit_at(0));
-  const bool surrogates =
-      text.size() == 12 && (unit_at(0) & ~0x3ff) == 0xd800 && (unit_at(6) & ~0x3ff) == 0xdc00;
-  return surrogates ? character_of(call, 0x10000 + ((unit_at(0) & 0x3ff) << 10) + (unit_at(6) & 0x3ff))
-                    : Value();
+  if (!text.starts_with("\\u")) return {};
+  std::string& out = call.buffer();
+  while (!text.empty()) {
+    if (!text.starts_with("\\u")) {
+      out += take_character(text);
+      continue;
+    }
+    std::optional<uint32_t> code = next_unit();
+    if (!code) return {};
+    text.remove_prefix(kEscapeSize);
+    if (const uint32_t low = next_unit().value_or(0);
+        (*code & ~0x3ffu) == 0xd800 && (low & ~0x3ffu) == 0xdc00) {
+      code = 0x10000 + ((*code & 0x3ff) << 10) + (low & 0x3ff);
+      text.remove_prefix(kEscapeSize);
+    }
+    append_character(*code, out);
+  }
+  return call.copy_result(out);
 }
 
 Value md5_text(FunctionCall& call) {
@@ -129,10 +171,11 @@ void add_encoding_functions(FunctionRegistry& registry) {
               "Writes 'hex' (in upper case), 'base64', 'utf8' or 'ascii'.",
               [](FunctionCall& call) { return bytes_to_text(call, call[0], true); });
   strings.add("ENCODE(text STRING, from STRING, to STRING) STRING",
-              "TO_BYTES, then FROM_BYTES, but with hex in lower case.",
-              [](FunctionCall& call) { return bytes_to_text(call, text_to_bytes(call), false); });
+              "TO_BYTES, then FROM_BYTES with another encoding. Writes hex in lower case, and skips what is "
+              "not base64.",
+              change_encoding);
   strings.add("CHR(code INTEGER) STRING", "The character with this code point or \\uXXXX escape, or NULL.",
-              [](FunctionCall& call) { return character_of(call, call.integer(0)); });
+              character_of_code);
   strings.add("CHR(escape STRING) STRING", "", character_of_escape);
   strings.add("MD5(text TEXT) STRING", "The MD5 digest in hex.", md5_text);
 

@@ -24,7 +24,8 @@ Value transform_map(FunctionCall& call) {
     entries[i] = call.invoke(1, {old[i], old[i + 1]});
     entries[i + 1] = call.invoke(2, {old[i], old[i + 1]});
   }
-  return make_map(entries, call.arena());
+  const Value map = make_map(name_null_keys(entries, call.binding().result), call.arena());
+  return map.items().size() == old.size() ? map : call.fail("two entries get the same key, or one gets none");
 }
 
 Value filter_collection(FunctionCall& call) {
@@ -66,7 +67,7 @@ void add_generic_functions(FunctionRegistry& registry) {
 
   const FunctionGroup lambdas{registry, "LAMBDA"};
   lambdas.add("TRANSFORM(items ARRAY<T>, item (T) => U) ARRAY<U>",
-              "Replaces each item, or each key and value.", transform_array);
+              "Replaces each item, or each key and value. Fails if two keys become equal.", transform_array);
   lambdas.add("TRANSFORM(map MAP<K, V>, key (K, V) => T, value (K, V) => U) MAP<T, U>", "", transform_map);
   lambdas.add("FILTER(items ARRAY<T>, keep (T) => BOOLEAN) ARRAY<T>",
               "Keeps the items or entries for which the lambda is true.", filter_collection);

@@ -1,7 +1,8 @@
 // Functions of JSON in strings. Results are cut out of the text, so that numbers keep all their digits.
-#include <charconv>
+#include <fmt/format.h>
 #include <cmath>
 #include "base/text.h"
+#include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"
@@ -34,20 +35,69 @@ std::string_view take_json_token(std::string_view& json) {
   return token;
 }
 
-/// The argument without white space. Invalid JSON fails the call and gives the empty text.
-std::string_view compact_json(FunctionCall& call, size_t argument) {
+/// The first value of `json`, to which the text is then cut. As in ksqlDB, any other text can follow.
+std::optional<Value> decode_first_value(FunctionCall& call, std::string_view& json) {
+  if (const auto whole = decode_json_text(call, json)) return whole;
+  json = trim(json);
+  std::string_view rest = json;
+  if (json.find_first_of("[{\"") == 0) {
+    int depth = 0;
+    do {
+      const char c = take_json_token(rest)[0];
+      depth += (c == '[' || c == '{') - (c == ']' || c == '}');
+    } while (depth > 0 && !rest.empty());
+  } else {
+    // Only white space ends a number.
+    const size_t end = json.find_first_of(json.find_first_of("tfn") == 0 ? " \t\r\n,:;.#\"[]{}" : " \t\r\n");
+    rest.remove_prefix(std::min(end, rest.size()));
+  }
+  json.remove_suffix(rest.size());
+  return rest.empty() ? std::nullopt : decode_json_text(call, json);
+}
+
+/// Writes a number as Java's BigDecimal does: 1e3 is 1E+3, or 1000 if `plain`, and zero has no sign.
+void append_json_number(FunctionCall& call, std::string_view text, bool plain, std::string& out) {
+  const bool usual =
+      text.find_first_of("eE") == text.npos && !text.starts_with("-0") && !text.starts_with("0.000000");
+  const Result<Value> number = usual ? Value() : serde::decimal_from_text(text, call.arena());
+  if (usual || !number || !call.context().charge(static_cast<size_t>(std::abs(number->scale())))) {
+    out += text;
+    return;
+  }
+  const std::string whole = serde::decimal_to_text(*number);
+  std::string digits =
+      serde::decimal_to_text(number->is_wide_decimal() ? Value::wide_decimal(number->as_bytes(), 0)
+                                                       : Value::decimal(number->unscaled(), 0));
+  const size_t first = digits.starts_with('-') ? 2 : 1;  // the characters before the point
+  const int exponent = static_cast<int>(digits.size() - first) - number->scale();
+  if (digits.size() > first) digits.insert(first, ".");
+  out += plain || (number->scale() >= 0 && exponent >= -6) ? whole : fmt::format("{}E{:+}", digits, exponent);
+}
+
+/// The first value of the argument, as Jackson would write it again: without white space and needless escapes.
+/// Invalid JSON fails the call and gives the empty text.
+std::string_view compact_json(FunctionCall& call, size_t argument, bool plain_numbers = false) {
   std::string_view json = call.text(argument);
-  if (!decode_json_text(call, json)) {
+  if (!decode_first_value(call, json)) {
     call.fail("the text is not valid JSON");
     return "";
   }
-  const auto compact = call.arena().allocate(json.size());
-  auto end = compact.begin();
+  std::string& out = call.cache<JsonCache>().out;
+  out.clear();
   while (!json.empty()) {
-    const ByteView token = as_bytes(take_json_token(json));
-    if (token[0] > ' ') end = std::copy(token.begin(), token.end(), end);
+    if (json[0] == '-' || (json[0] >= '0' && json[0] <= '9')) {
+      const std::string_view number = json.substr(0, json.find_first_not_of("0123456789.+-eE"));
+      json.remove_prefix(number.size());
+      append_json_number(call, number, plain_numbers, out);
+    } else if (const std::string_view token = take_json_token(json); token.size() == 1) {
+      if (token[0] > ' ') out += token[0];
+    } else if (token.find('\\') == token.npos) {
+      out += token;
+    } else if (const auto text = decode_json_text(call, token)) {
+      serde::append_json_string(text->as_string(), out);
+    }
   }
-  return as_text({compact.begin(), end});
+  return call.context().failed() ? "" : call.arena().string(out).as_string();
 }
 
 /// The content of a JSON string; other JSON is unchanged.
@@ -74,22 +124,23 @@ std::span<Value> json_children(FunctionCall& call, std::string_view json) {
 }
 
 /// Removes .name, [0] or ['name'] from a JSONPath and returns the name or index; NULL if it is malformed.
-Value take_path_step(std::string_view& path) {
+Value take_path_step(FunctionCall& call, std::string_view& path) {
   if (!take_prefix(path, "[")) {
     take_prefix(path, ".");
-    if (path.starts_with('[')) return take_path_step(path);
+    if (path.starts_with('[')) return take_path_step(call, path);
     const std::string_view name = path.substr(0, path.find_first_of(".["));
     path.remove_prefix(name.size());
     return name.empty() || name == "*" ? Value() : Value::string(name);
   }
   Value step;
-  if (const char* quote = path.data(); take_prefix(path, "'") || take_prefix(path, "\"")) {
-    step = Value::string(take_until(path, *quote));
-  } else {
-    uint32_t index = 0;
-    const auto [end, error] = std::from_chars(path.data(), path.data() + path.size(), index);
-    if (error == std::errc()) step = Value::integer(index);
-    path.remove_prefix(static_cast<size_t>(end - path.data()));
+  if (path.starts_with('"')) {
+    const std::string_view quoted = take_json_token(path);
+    if (quoted.size() > 1) step = unquote_json(call, quoted);
+  } else if (take_prefix(path, "'")) {
+    step = Value::string(take_until(path, '\''));
+  } else if (const std::string_view name = path.substr(0, path.find_first_of("]*:,?")); !name.empty()) {
+    step = Value::string(name);
+    path.remove_prefix(name.size());
   }
   return take_prefix(path, "]") ? step : Value();
 }
@@ -98,7 +149,7 @@ Value extract_json_field(FunctionCall& call) {
   std::string_view json = compact_json(call, 0), path = call.text(1);
   take_prefix(path, "$");
   while (!path.empty()) {
-    const Value step = take_path_step(path);
+    const Value step = take_path_step(call, path);
     if (step.is_null()) return call.fail("the path must have a form like $.a[0]['b c']");
     if (json.starts_with('{')) {
       const Value* member = find_in_map(json_children(call, json), step);
@@ -108,16 +159,11 @@ Value extract_json_field(FunctionCall& call) {
     }
     if (!json.starts_with('[')) return {};
     const auto items = json_children(call, json);
-    size_t index = items.size();
-    if (step.kind() == serde::Kind::integer) {
-      index = static_cast<size_t>(step.as_integer());
-    } else if (const auto name = step.as_string(); name.find_first_not_of("0123456789") == name.npos) {
-      std::from_chars(name.data(), name.data() + name.size(), index);  // $.a.0
-    }
+    const size_t index = parse_integer<size_t>(step.as_string()).value_or(items.size());
     if (index >= items.size()) return {};
     json = items[index].as_string();
   }
-  return json == "null" ? Value() : unquote_json(call, json);
+  return unquote_json(call, json);
 }
 
 Value json_items(FunctionCall& call) {
@@ -135,8 +181,17 @@ Value json_records(FunctionCall& call) {
   return json.starts_with('{') ? make_map(json_children(call, json), call.arena()) : Value();
 }
 
+Value json_members_unquoted(FunctionCall& call) {
+  const Value members = json_records(call);
+  if (members.is_null()) return members;
+  const auto entries = call.arena().copy(members.items());
+  for (size_t i = 1; i < entries.size(); i += 2) entries[i] = unquote_json(call, entries[i].as_string());
+  return Value::map(entries);
+}
+
 Value is_json_string(FunctionCall& call) {
-  return Value::boolean(!call[0].is_null() && decode_json_text(call, call.text(0)));
+  std::string_view json = call[0].is_null() ? "" : call.text(0);
+  return Value::boolean(decode_first_value(call, json).has_value());
 }
 
 Value json_array_contains(FunctionCall& call) {
@@ -145,10 +200,14 @@ Value json_array_contains(FunctionCall& call) {
     const bool finite = value.kind() == serde::Kind::real && std::isfinite(value.as_real());
     return finite ? real_to_decimal(value.as_real(), call.context()) : value;
   };
-  const Value array = call[0].is_null() ? Value() : decode_json_text(call, call.text(0)).value_or(Value());
+  if (call[0].is_null()) return {};
+  std::string_view json = call.text(0);
+  const Value array = decode_first_value(call, json).value_or(Value());
   if (array.kind() != serde::Kind::array) return Value::boolean(false);
   const Value wanted = comparable(call[1]);
   for (const Value item : array.items()) {
+    // As in ksqlDB, 1 and 1.0 differ. A DECIMAL finds both.
+    if (item.kind() != call[1].kind() && call[1].kind() != serde::Kind::decimal) continue;
     if (equal_values(comparable(item), wanted)) return Value::boolean(true);
   }
   return Value::boolean(false);
@@ -158,9 +217,10 @@ Value json_concat(FunctionCall& call) {
   const auto parts = call.arena().values(call.size());
   bool objects = true;
   for (size_t i = 0; i < parts.size(); ++i) {
-    parts[i] = Value::string(compact_json(call, i));
+    parts[i] = Value::string(compact_json(call, i, true));
     objects = objects && parts[i].as_string().starts_with('{');
   }
+  if (parts.size() == 1 && !objects) return parts[0];
   ValueList all(call.context());
   for (Value& part : parts) {
     const bool opened = objects || part.as_string().starts_with('[');
@@ -179,6 +239,7 @@ Value json_concat(FunctionCall& call) {
 }
 
 /// A value that needs no schema to be written: dates and keys are strings, and a STRUCT is a map.
+/// Maps are sorted by key.
 Value self_describing(const SqlType& type, Value value, RowContext& context) {
   if (type.is_temporal()) return cast_value(value, type, TypeId::string, context);
   if (value.is_null() || !type.is_nested()) return value;
@@ -190,7 +251,12 @@ Value self_describing(const SqlType& type, Value value, RowContext& context) {
                           ? cast_value(value[i], type.key(), TypeId::string, context)
                           : self_describing(type.type_of_item(i), value[i], context);
   }
-  return type.id() == TypeId::array ? Value::array(items) : Value::map(items);
+  if (type.id() == TypeId::array) return Value::array(items);
+  const auto entries = entries_of(Value::map(items), context.arena);
+  sort_values(entries);
+  const auto sorted = context.arena.values(items.size());
+  for (size_t i = 0; i < sorted.size(); ++i) sorted[i] = entries[i / 2][i % 2];
+  return Value::map(sorted);
 }
 
 Value to_json_string(FunctionCall& call) {
@@ -207,10 +273,11 @@ Value to_json_string(FunctionCall& call) {
 void add_json_functions(FunctionRegistry& registry) {
   const FunctionGroup json{registry, "JSON"};
   json.add("EXTRACTJSONFIELD(json STRING, path STRING) STRING",
-           "The value at a path such as $.a[0].b: a string without its quotes, anything else as JSON. NULL "
-           "if the value is missing or null.",
+           "The value at a path such as $.a[0].b: a string without its quotes, anything else as JSON, also "
+           "null. NULL if the value is missing.",
            extract_json_field);
-  json.add("IS_JSON_STRING(text STRING) BOOLEAN", "Whether the text is JSON; false for NULL.",
+  json.add("IS_JSON_STRING(text STRING) BOOLEAN",
+           "Whether the text starts with a JSON value; false for NULL.",
            {.body = is_json_string, .takes_null = true});
   json.add("JSON_ARRAY_CONTAINS(json STRING, item SCALAR) BOOLEAN",
            "Whether the text is an array with this item, which can be NULL.",
@@ -222,12 +289,14 @@ void add_json_functions(FunctionRegistry& registry) {
   json.add("JSON_KEYS(json STRING) ARRAY<STRING>", "The names of the members; NULL unless it is an object.",
            [](FunctionCall& call) { return map_column(json_records(call), 0, call.arena()); });
   json.add("JSON_RECORDS(json STRING) MAP<STRING, STRING>",
-           "Each member as JSON; NULL unless it is an object.", json_records);
+           "The members: strings without their quotes, others as JSON. NULL unless it is an object.",
+           json_members_unquoted);
   json.add("JSON_CONCAT(first STRING, others STRING...) STRING",
            "Merges objects; the last member of a name wins. Any other arguments give one array.",
            json_concat);
   json.add("TO_JSON_STRING(value ANY) STRING",
-           "The value as JSON, also NULL. Dates and times become ISO 8601 strings, bytes base64.",
+           "The value as JSON, also NULL, with members sorted by name. Dates and times become ISO 8601 "
+           "strings, bytes base64.",
            {.body = to_json_string, .takes_null = true});
 }
 

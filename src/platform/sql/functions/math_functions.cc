@@ -5,6 +5,7 @@
 #include "platform/sql/expression/arithmetic.h"
 #include "platform/sql/expression/cast.h"
 #include "platform/sql/expression/decimals.h"
+#include "platform/sql/expression/expression.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/functions/built_in.h"
 
@@ -48,13 +49,16 @@ Value round_number(FunctionCall& call, Rounding rounding) {
     number = Value::decimal(number.as_integer(), 0);
   }
   number = round_decimal(number, call.size() > 1 ? call.integer(1) : 0, rounding, call.context());
-  return cast_value(number, TypeId::decimal, type, call.context());
+  // 9.9 can become 10.0. As in ksqlDB, the result then has more digits than its type.
+  const bool carries = type.id() == TypeId::decimal;
+  return cast_value(number, TypeId::decimal,
+                    carries ? SqlType::decimal(type.precision() + 1, type.scale()) : type, call.context());
 }
 
-/// 9.9 can become 10.0.
-Status bind_carry(Binding& binding, const Scope&) {
+Status bind_carry(Binding& binding, const Scope& scope) {
   SqlType& type = binding.result;
-  if (type.id() == TypeId::decimal) type = SqlType::decimal(type.precision() + 1, type.scale());
+  if (scope.first_version && type.id() == TypeId::decimal)
+    type = SqlType::decimal(type.precision() + 1, type.scale());
   return {};
 }
 
@@ -62,8 +66,14 @@ Status bind_rounded(Binding& binding, const Scope& scope) {
   SqlType& type = binding.result;
   const bool whole = binding.types.size() == 1;
   if (type.id() == TypeId::integer || (whole && type.id() == TypeId::real)) type = TypeId::bigint;
-  if (whole && type.id() == TypeId::decimal) type = SqlType::decimal(type.precision() - type.scale(), 0);
+  if (whole && type.id() == TypeId::decimal)
+    type = SqlType::decimal(std::max(type.precision() - type.scale(), scope.first_version ? 0 : 1), 0);
   return bind_carry(binding, scope);
+}
+
+Status bind_logarithm(Binding& binding, const Scope& scope) {
+  if (scope.first_version) binding.implementation.body = of_real<::log10>;
+  return {};
 }
 
 Value logarithm_to_base(FunctionCall& call) {
@@ -73,18 +83,20 @@ Value logarithm_to_base(FunctionCall& call) {
 
 /// The haversine formula.
 Value geo_distance(FunctionCall& call) {
-  const std::string unit = call.size() > 4 ? lower_case(call.text(4)) : "km";
+  std::string unit = call.size() > 4 && !call[4].is_null() ? lower_case(trim(call.text(4))) : "";
   const bool miles = unit == "mi" || unit == "mile" || unit == "miles";
-  if (!miles && unit != "km" && !unit.starts_with("kilomet"))
+  if (unit.size() > 3 && unit.ends_with('s')) unit.pop_back();
+  if (!miles && !unit.empty() && unit != "km" && unit != "kilometer" && unit != "kilometre")
     return call.fail("the unit must be KM or MILES");
-  double angles[4];
   for (size_t i = 0; i < 4; ++i) {
+    if (call[i].is_null()) return {};
     if (std::abs(call.real(i)) > (i % 2 == 0 ? 90 : 180))
       return call.fail("a latitude must be within 90 degrees, a longitude within 180");
-    angles[i] = call.real(i) * kRadiansPerDegree;
   }
-  const double north = std::sin((angles[2] - angles[0]) / 2), east = std::sin((angles[3] - angles[1]) / 2);
-  const double haversine = north * north + east * east * std::cos(angles[0]) * std::cos(angles[2]);
+  const double north = std::sin((call.real(2) - call.real(0)) * kRadiansPerDegree / 2);
+  const double east = std::sin((call.real(3) - call.real(1)) * kRadiansPerDegree / 2);
+  const double haversine = north * north + east * east * std::cos(call.real(0) * kRadiansPerDegree) *
+                                               std::cos(call.real(2) * kRadiansPerDegree);
   const double earth_radius = miles ? 3959 : 6371;
   return Value::real(2 * earth_radius * std::asin(std::sqrt(std::min(haversine, 1.0))));
 }
@@ -106,9 +118,13 @@ void add_math_functions(FunctionRegistry& registry) {
   math.add("TRUNC(x NUMBER, places INTEGER?) NUMBER", "Like ROUND, but toward zero.",
            {[](FunctionCall& call) { return round_number(call, Rounding::down); }, bind_rounded});
   math.add("GREATEST(first SCALAR, others SCALAR...) SCALAR", "The highest argument that is not NULL.",
-           {.body = [](FunctionCall& call) { return extreme_of(call.arguments(), 1); }, .takes_null = true});
+           {.body = [](FunctionCall& call) { return extreme_of(call.arguments(), 1); },
+            .takes_null = true,
+            .keeps_scales = true});
   math.add("LEAST(first SCALAR, others SCALAR...) SCALAR", "The lowest argument that is not NULL.",
-           {.body = [](FunctionCall& call) { return extreme_of(call.arguments(), -1); }, .takes_null = true});
+           {.body = [](FunctionCall& call) { return extreme_of(call.arguments(), -1); },
+            .takes_null = true,
+            .keeps_scales = true});
 
   math.add("SQRT(x DOUBLE) DOUBLE", "The square root.", of_real<::sqrt>);
   // cbrt() of the C library is not exact for cubes such as 27.
@@ -119,7 +135,8 @@ void add_math_functions(FunctionRegistry& registry) {
   math.add("POWER(x DOUBLE, y DOUBLE) DOUBLE", "x to the power of y.",
            [](FunctionCall& call) { return Value::real(std::pow(call.real(0), call.real(1))); });
   math.add("LN(x DOUBLE) DOUBLE", "The natural logarithm.", of_real<::log>);
-  math.add("LOG(x DOUBLE) DOUBLE", "The logarithm, by default to the base 10.", of_real<::log10>);
+  math.add("LOG(x DOUBLE) DOUBLE", "The logarithm; without a base the natural one, as in ksqlDB.",
+           {of_real<::log>, bind_logarithm});
   math.add("LOG(base DOUBLE, x DOUBLE) DOUBLE", "", logarithm_to_base);
 
   math.add("PI() DOUBLE", "3.141592653589793.", [](FunctionCall&) { return Value::real(std::numbers::pi); });
@@ -143,8 +160,9 @@ void add_math_functions(FunctionRegistry& registry) {
 
   FunctionGroup{registry, "OTHER"}.add(
       "GEO_DISTANCE(lat1 DOUBLE, lon1 DOUBLE, lat2 DOUBLE, lon2 DOUBLE, unit STRING?) DOUBLE",
-      "The distance on the surface of the earth, in 'KM' (the default) or 'MILES'. Angles are in degrees.",
-      geo_distance);
+      "The distance on the surface of the earth, in 'KM' (the default, also for NULL) or 'MILES'. Angles are "
+      "in degrees.",
+      {.body = geo_distance, .takes_null = true});
 }
 
 }  // namespace millrace::sql

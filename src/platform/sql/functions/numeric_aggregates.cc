@@ -1,10 +1,13 @@
 // Aggregates whose state is one value or a few numbers. Undoing a row adds it with the weight -1.
+#include <fmt/format.h>
 #include <algorithm>
 #include <array>
 #include <bit>
 #include <cmath>
 #include "platform/serde/decimal.h"
 #include "platform/sql/expression/arithmetic.h"
+#include "platform/sql/expression/decimals.h"
+#include "platform/sql/expression/expression.h"
 #include "platform/sql/expression/values.h"
 #include "platform/sql/functions/built_in.h"
 
@@ -18,11 +21,21 @@ Value sum_or_zero(FunctionCall& call, Value sum) {
   return sum.is_null() ? zero_of(call.binding().result) : sum;
 }
 
+/// The state has more digits than the result, so a sum that is too large for a while is right again afterwards.
+Value result_of_sum(FunctionCall& call, Value sum) {
+  const SqlType& type = call.binding().result;
+  if (sum.is_null() || type.id() != TypeId::decimal) return sum_or_zero(call, sum);
+  return fits_precision(sum, type.precision())
+             ? sum
+             : call.fail(fmt::format("the sum does not fit {}; CAST the argument to more digits",
+                                     type.to_string()));
+}
+
 template <int kWeight>
 Value add_to_sum(FunctionCall& call, Value sum, Value number) {
   if (number.is_null()) return sum;
   return calculate(kWeight > 0 ? Arithmetic::add : Arithmetic::subtract, sum_or_zero(call, sum), number,
-                   call.binding().result, call.context());
+                   call.binding().state, call.context());
 }
 
 template <int kWeight>
@@ -37,11 +50,12 @@ Value sum_row(FunctionCall& call, Value sum) {
   return sum;
 }
 
-Status bind_sum(Binding& binding, const Scope&) {
-  SqlType& type = binding.result;
-  if (type.id() == TypeId::decimal)
-    type = SqlType::decimal(std::min(type.precision() + kSumExtraDigits, serde::kDecimalDigitsMax),
-                            type.scale());
+Status bind_sum(Binding& binding, const Scope& scope) {
+  const SqlType& type = binding.result;
+  if (type.id() != TypeId::decimal) return {};
+  binding.state =
+      SqlType::decimal(std::min(type.precision() + kSumExtraDigits, serde::kDecimalDigitsMax), type.scale());
+  if (scope.first_version) binding.result = binding.state;
   return {};
 }
 
@@ -115,9 +129,18 @@ Value mean_of(FunctionCall&, Value state) {
   return Value::real(moments.count > 0 ? moments.sum_x / moments.count : 0);
 }
 
-Value deviation_of(FunctionCall&, Value state) {
+Value variance_of(FunctionCall&, Value state) {
   const Moments moments = read_moments(state);
-  return Value::real(moments.count > 1 ? std::sqrt(moments.xx / (moments.count - 1)) : 0);
+  return Value::real(moments.count > 1 ? moments.xx / (moments.count - 1) : 0);
+}
+
+Value deviation_of(FunctionCall& call, Value state) {
+  return Value::real(std::sqrt(variance_of(call, state).as_real()));
+}
+
+Status bind_variance(Binding& binding, const Scope& scope) {
+  if (scope.first_version) binding.implementation.steps.result = deviation_of;
+  return bind_moments<3>(binding, scope);
 }
 
 Value correlation_of(FunctionCall&, Value state) {
@@ -143,8 +166,10 @@ void add_numeric_aggregates(FunctionRegistry& registry) {
   const FunctionGroup group{registry, "AGGREGATE", FunctionKind::aggregate};
   group.add("COUNT(value ANY?) BIGINT", "The number of values that are not NULL. COUNT(*) counts all rows.",
             {.steps = {count_row<1>, count_row<-1>, add_to_sum<1>, sum_or_zero}});
-  const Implementation sum{.bind = bind_sum, .steps = {sum_row<1>, sum_row<-1>, add_to_sum<1>, sum_or_zero}};
-  group.add("SUM(x NUMBER) NUMBER", "The sum; 0 without values. A DECIMAL gets ten more digits.", sum);
+  const Implementation sum{.bind = bind_sum,
+                           .steps = {sum_row<1>, sum_row<-1>, add_to_sum<1>, result_of_sum}};
+  group.add("SUM(x NUMBER) NUMBER",
+            "The sum; 0 without values. NULL while a DECIMAL sum does not fit the type of x.", sum);
   group.add("SUM_LIST(items ARRAY<NUMBER>) NUMBER", "SUM of the items of all arrays.", sum);
   group.add("MAX(value SCALAR) SCALAR", "The highest value.",
             {.steps = {.add = extreme_row<1>, .merge = merge_extremes<1>}});
@@ -155,7 +180,8 @@ void add_numeric_aggregates(FunctionRegistry& registry) {
             statistic<2>(summary_of));
   group.add("STDDEV_SAMPLE(x DOUBLE) DOUBLE",
             "The standard deviation of a sample; 0 for fewer than two values.", statistic<3>(deviation_of));
-  group.add("STDDEV_SAMP(x DOUBLE) DOUBLE", "The same as STDDEV_SAMPLE.", statistic<3>(deviation_of));
+  group.add("STDDEV_SAMP(x DOUBLE) DOUBLE", "The variance, as in ksqlDB: the square of STDDEV_SAMPLE.",
+            {.bind = bind_variance, .steps = statistic<3>(variance_of).steps});
   group.add("CORRELATION(x DOUBLE, y DOUBLE) DOUBLE", "Pearson's coefficient; NaN if x or y does not vary.",
             statistic<6>(correlation_of));
 }

@@ -9,6 +9,8 @@ namespace {
 struct RegexCache {
   Regex regex;
   std::string out;
+  std::optional<std::string> split_pattern;  // for which `matches_empty` is known
+  bool matches_empty = false;
 };
 
 /// The first two arguments are the pattern and the text, in either order. Returns nullptr after a failure.
@@ -62,6 +64,7 @@ void append_replacement(FunctionCall& call, const Regex& regex, std::string& out
           group ? regex.group(*group) : call.fail("$ must name a group; write \\$ for the sign");
       if (!text.is_null() && call.context().charge_for(text)) out += text.as_string();
     } else {
+      if (rest == "\\") call.fail("a character must follow the backslash");
       if (rest.size() > 1) take_prefix(rest, "\\");
       out += rest[0];
       rest.remove_prefix(1);
@@ -81,15 +84,28 @@ Value replace_matches(FunctionCall& call) {
 Value split_at_matches(FunctionCall& call) {
   Regex* regex = start_search(call, 1);
   if (regex == nullptr) return {};
+  // With a pattern that matches the empty text, ksqlDB follows Java's Pattern.split(): empty pieces are kept, except
+  // at the end. With other patterns only an empty match gives no empty piece.
+  RegexCache& cache = call.cache<RegexCache>();
+  if (cache.split_pattern != call.text(1)) {
+    cache.split_pattern = call.text(1);
+    regex->start("", call.context());
+    cache.matches_empty = regex->find();
+    regex->start(call.text(0), call.context());
+  }
   ValueList pieces(call.context());
-  bool empty_match = false;  // gives no empty piece
+  bool empty_match = false;
   while (regex->find()) {
     empty_match = regex->group(0).as_string().empty();
-    if (!empty_match || !regex->skipped().empty()) pieces.add(Value::string(regex->skipped()));
+    if (!empty_match || !regex->skipped().empty() || (cache.matches_empty && !pieces.values().empty()))
+      pieces.add(Value::string(regex->skipped()));
   }
   if (!empty_match || !regex->skipped().empty() || pieces.values().empty())
     pieces.add(Value::string(regex->skipped()));
-  return Value::array(pieces.values());
+  std::span<Value> kept = pieces.values();
+  while (cache.matches_empty && !call.text(0).empty() && !kept.empty() && kept.back().as_string().empty())
+    kept = kept.first(kept.size() - 1);
+  return Value::array(kept);
 }
 
 }  // namespace

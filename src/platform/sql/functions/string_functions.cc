@@ -60,6 +60,7 @@ Value join_text(FunctionCall& call, std::span<const Value> pieces, std::string_v
 }
 
 Value concat_with_separator(FunctionCall& call) {
+  if (call.size() == 1) return call.fail("there is only a separator");
   return call[0].is_null() ? Value() : join_text(call, call.arguments().subspan(1), call.text(0));
 }
 
@@ -74,14 +75,15 @@ Value replace_text(FunctionCall& call) {
 }
 
 Value split_to_map(FunctionCall& call) {
-  if (call.text(1).empty() || call.text(2).empty()) return {};
+  if (call.text(1).empty() || call.text(2).empty() || call.text(1) == call.text(2)) return {};
   ValueList entries(call.context());
   for (const Value entry : split_text(call[0], call.text(1), call.context())) {
     const std::string_view text = entry.as_string();
     const size_t at = find_text(text, call.text(2));
     if (at == kNoMatch) continue;
     entries.add(Value::string(text.substr(0, at)));
-    entries.add(Value::string(text.substr(at + call.text(2).size())));
+    const std::string_view rest = text.substr(at + call.text(2).size());
+    entries.add(Value::string(rest.substr(0, find_text(rest, call.text(2)))));
   }
   return call.context().failed() ? Value() : make_map(entries.values(), call.arena());
 }
@@ -122,7 +124,8 @@ std::string_view reverse_characters(std::string_view text, Arena& arena) {
 
 Value position_in_string(FunctionCall& call) {
   const Value none = Value::integer(0);
-  if (std::ranges::any_of(call.arguments(), &Value::is_null)) return none;
+  if (std::ranges::any_of(call.arguments().subspan(2), &Value::is_null)) return {};
+  if (call[0].is_null() || call[1].is_null()) return none;
   const int64_t start = call.size() > 2 ? call.integer(2) : 1;
   int64_t occurrence = call.size() > 3 ? call.integer(3) : 1;
   if (start == 0 || occurrence <= 0) return none;
@@ -135,17 +138,20 @@ Value position_in_string(FunctionCall& call) {
   for (int64_t unit = 1; unit < std::abs(start); unit += take_code_point(rest) > 0xffff ? 2 : 1) {
     if (rest.empty()) return none;
   }
+  if (rest.empty()) return none;
   size_t at = find_text(text, part, text.size() - rest.size());
-  while (--occurrence > 0 && at != kNoMatch && call.context().charge(part.size()))
+  while (--occurrence > 0 && !part.empty() && at != kNoMatch && call.context().charge(part.size()))
     at = find_text(text, part, at + 1);
   if (at == kNoMatch) return none;
   return count_value(1 + utf16_length(start < 0 ? text.substr(at + part.size()) : text.substr(0, at)));
 }
 
 void append_capitalized(std::string_view text, std::string& out) {
+  constexpr std::string_view kSpaces = " \t\n\v\f\r";
+  text.remove_prefix(std::min(text.find_first_not_of(kSpaces), text.size()));
   while (!text.empty()) {
     // A word, or a single character of white space.
-    std::string_view word = text.substr(0, std::max<size_t>(text.find_first_of(" \t\n\v\f\r"), 1));
+    std::string_view word = text.substr(0, std::max<size_t>(text.find_first_of(kSpaces), 1));
     text.remove_prefix(word.size());
     append_upper_case(take_character(word), out);
     append_lower_case(word, out);
@@ -162,6 +168,9 @@ Value change_case(FunctionCall& call) {
 /// Masks the characters that have a unit from `begin` to before `end`. `masks` is by CharacterClass.
 Value mask_units(FunctionCall& call, int64_t begin, int64_t end, std::span<const Value> masks) {
   constexpr std::string_view kDefaultMasks = "Xxn-";
+  for (const Value mask : masks) {
+    if (!mask.is_null() && length_of(mask) != 1) return call.fail("a mask must be one character or NULL");
+  }
   std::string& out = call.buffer();
   int64_t unit = 0;
   for (std::string_view text = call.text(0); !text.empty();) {
@@ -170,7 +179,6 @@ Value mask_units(FunctionCall& call, int64_t begin, int64_t end, std::span<const
     const auto kind = static_cast<size_t>(class_of(code));
     if (unit > begin && first < end && (kind >= masks.size() || !masks[kind].is_null())) {
       std::string_view mask = kind < masks.size() ? masks[kind].as_string() : kDefaultMasks.substr(kind, 1);
-      if (mask.empty()) return call.fail("a mask must be a character or NULL");
       code = take_code_point(mask);
     }
     append_code_point(code, out);
@@ -217,10 +225,10 @@ void add_string_functions(FunctionRegistry& registry) {
               {.body = concat_with_separator, .takes_null = true});
   strings.add("SUBSTRING(text TEXT, start INTEGER, length INTEGER?) TEXT",
               "A part of the text. The first position is 1, the last -1.", substring);
-  strings.add(
-      "INSTR(text STRING, part STRING, start INTEGER?, occurrence INTEGER?) INTEGER",
-      "The position of the part, or 0, also for NULL. A negative start counts and searches from the end.",
-      {.body = position_in_string, .takes_null = true});
+  strings.add("INSTR(text STRING, part STRING, start INTEGER?, occurrence INTEGER?) INTEGER",
+              "The position of the part, or 0, also for a NULL text or part. A negative start counts and "
+              "searches from the end.",
+              {.body = position_in_string, .takes_null = true});
   strings.add("REPLACE(text STRING, old STRING, new STRING) STRING", "Replaces every occurrence.",
               replace_text);
   strings.add(
@@ -228,7 +236,9 @@ void add_string_functions(FunctionRegistry& registry) {
       "The pieces between the delimiters, also empty ones. An empty delimiter gives the characters.",
       [](FunctionCall& call) { return Value::array(split_text(call[0], call.text(1), call.context())); });
   strings.add("SPLIT_TO_MAP(text STRING, entry_delimiter STRING, key_delimiter STRING) MAP<STRING, STRING>",
-              "Reads entries such as a=1;b=2. A repeated key has its last value.", split_to_map);
+              "Reads entries such as a=1;b=2. A value ends at a second key_delimiter. A repeated key has its "
+              "last value.",
+              split_to_map);
   strings.add("LPAD(text TEXT, length INTEGER, padding TEXT) TEXT",
               "Fills the text on the left, or cuts its end. NULL for a negative length or empty padding.",
               [](FunctionCall& call) { return pad_text(call, true); });
@@ -238,9 +248,10 @@ void add_string_functions(FunctionRegistry& registry) {
               [](FunctionCall& call) { return Value::string(trim_controls(call.text(0))); });
   strings.add("UCASE(text STRING) STRING", "The text in upper case.", change_case<append_upper_case>);
   strings.add("LCASE(text STRING) STRING", "The text in lower case.", change_case<append_lower_case>);
-  strings.add("INITCAP(text STRING) STRING",
-              "Upper case at the start and after white space, lower case elsewhere.",
-              change_case<append_capitalized>);
+  strings.add(
+      "INITCAP(text STRING) STRING",
+      "Upper case at the start and after white space, lower case elsewhere. Removes leading white space.",
+      change_case<append_capitalized>);
   strings.add("REVERSE(text STRING) STRING", "The characters in reverse order.", [](FunctionCall& call) {
     return Value::string(reverse_characters(call.text(0), call.arena()));
   });

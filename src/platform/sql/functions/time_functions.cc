@@ -2,6 +2,8 @@
 #include <chrono>
 
 #include "platform/sql/expression/calendar.h"
+#include "platform/sql/expression/expression.h"
+#include "platform/sql/functions/date_pattern.h"
 #include "platform/sql/functions/registry.h"
 #include "platform/sql/functions/time_functions.h"
 #include "platform/sql/functions/time_pattern.h"
@@ -23,11 +25,11 @@ class TimeArgument {
     return {};
   }
 
-  /// T() if the argument is absent. Returns nullptr after failing the call.
-  const T* get(FunctionCall& call, size_t index) {
-    if (index < call.size() && text_ != call.text(index)) {
+  /// Returns nullptr after failing the call.
+  const T* get(FunctionCall& call, size_t index, std::string_view if_absent = "UTC") {
+    if (const std::string_view text = index < call.size() ? call.text(index) : if_absent; text_ != text) {
       if (!call.context().charge(kTimeLookupCost)) return nullptr;
-      text_ = call.text(index);
+      text_ = text;
       made_ = kMake(*text_);
     }
     if (made_.ok()) return &*made_;
@@ -41,6 +43,7 @@ class TimeArgument {
 };
 
 using PatternArgument = TimeArgument<TimePattern, TimePattern::compile>;
+using DatePatternArgument = TimeArgument<DatePattern, DatePattern::compile>;
 using ZoneArgument = TimeArgument<TimeZone, TimeZone::find>;
 
 /// For the arguments (value, pattern[, zone]).
@@ -60,7 +63,8 @@ template <TypeId kType>
 Value format_by_pattern(FunctionCall& call) {
   auto& cache = call.cache<TimeConversion>();
   const TimePattern* pattern = cache.pattern.get(call, 1);
-  const TimeZone* zone = cache.zone.get(call, 2);
+  // The two names of the default zone differ only in the patterns z and VV.
+  const TimeZone* zone = cache.zone.get(call, 2, call.binding().types[0].is_temporal() ? "GMT" : "UTC");
   if (pattern == nullptr || zone == nullptr) return {};
   cache.text.clear();
   const Status status =
@@ -83,6 +87,19 @@ Value parse_by_pattern(FunctionCall& call) {
   return parsed.ok() ? Value::integer(*parsed) : call.fail(parsed.error().message);
 }
 
+Value parse_calendar_date(FunctionCall& call) {
+  const DatePattern* pattern = call.cache<DatePatternArgument>().get(call, 1);
+  if (pattern == nullptr || !call.context().charge(call.text(1).size() * 64)) return {};
+  const Result<int64_t> days = pattern->parse(call.text(0), std::chrono::system_clock::now());
+  return days.ok() ? Value::integer(*days) : call.fail(days.error().message);
+}
+
+Status bind_parse_date(Binding& binding, const Scope& scope) {
+  if (!scope.first_version) return DatePatternArgument::check(binding, 1);
+  binding.implementation.body = parse_by_pattern<TypeId::date>;
+  return PatternArgument::check(binding, 1);
+}
+
 /// For the arguments (unit, count, value).
 template <TypeId kType, int kSign>
 Value shift_time(FunctionCall& call) {
@@ -91,10 +108,11 @@ Value shift_time(FunctionCall& call) {
   if (__builtin_mul_overflow(call.integer(2), kType == TypeId::date ? kDayMs : 1, &ms) ||
       __builtin_mul_overflow(call.integer(0), call.integer(1), &shift_ms) ||
       __builtin_mul_overflow(shift_ms, kSign, &shift_ms) || __builtin_add_overflow(ms, shift_ms, &ms) ||
-      (kType == TypeId::date && !std::in_range<int32_t>(floor_div(ms, kDayMs))))
+      (kType == TypeId::date && !std::in_range<int32_t>(ms / kDayMs)))
     return call.fail("the result is out of range");
   if (kType == TypeId::timestamp) return Value::integer(ms);
-  return Value::integer(kType == TypeId::date ? floor_div(ms, kDayMs) : floor_mod(ms, kDayMs));
+  // As in ksqlDB, a part of a day is cut off toward 1970.
+  return Value::integer(kType == TypeId::date ? ms / kDayMs : floor_mod(ms, kDayMs));
 }
 
 Value convert_zone(FunctionCall& call) {
@@ -102,10 +120,11 @@ Value convert_zone(FunctionCall& call) {
   const TimeZone* from = zones[0].get(call, 1);
   const TimeZone* to = zones[1].get(call, 2);
   if (from == nullptr || to == nullptr) return {};
-  const int64_t local = floor_div(call.integer(0), 1000);
-  const int64_t instant = from->to_unix_seconds(local);
+  // As in ksqlDB, both offsets are those of the moment at which UTC shows this time.
+  const int64_t instant = floor_div(call.integer(0), 1000);
   int64_t ms = 0;
-  if (__builtin_add_overflow(call.integer(0), (instant + to->offset_at(instant) - local) * 1000, &ms))
+  if (__builtin_add_overflow(call.integer(0),
+                             int64_t{to->offset_at(instant) - from->offset_at(instant)} * 1000, &ms))
     return call.fail("the result is out of range");
   return Value::integer(ms);
 }
@@ -130,8 +149,9 @@ void add_pattern_functions(const FunctionGroup& group) {
   add("PARSE_TIMESTAMP(text STRING, pattern STRING, zone STRING?) TIMESTAMP",
       "Reads by a Java pattern. The zone (default: UTC) applies if the text has none.",
       parse_by_pattern<TypeId::timestamp>);
-  add("PARSE_DATE(text STRING, pattern STRING) DATE", "Reads a date by a Java pattern.",
-      parse_by_pattern<TypeId::date>);
+  group.add("PARSE_DATE(text STRING, pattern STRING) DATE",
+            "Reads a date by a pattern of Java's SimpleDateFormat, and ignores the text after it.",
+            {parse_calendar_date, bind_parse_date});
   add("PARSE_TIME(text STRING, pattern STRING) TIME", "Reads a time of day by a Java pattern.",
       parse_by_pattern<TypeId::time>);
   add("TIMESTAMPTOSTRING(millis BIGINT, pattern STRING, zone STRING?) STRING",
@@ -140,8 +160,8 @@ void add_pattern_functions(const FunctionGroup& group) {
       "PARSE_TIMESTAMP with a result in milliseconds since 1970.", parse_by_pattern<TypeId::timestamp>);
   add("DATETOSTRING(days INTEGER, pattern STRING) STRING", "FORMAT_DATE for days since 1970.",
       format_by_pattern<TypeId::date>);
-  add("STRINGTODATE(text STRING, pattern STRING) INTEGER", "PARSE_DATE with a result in days since 1970.",
-      parse_by_pattern<TypeId::date>);
+  add("STRINGTODATE(text STRING, pattern STRING) INTEGER",
+      "Reads a date by a Java pattern, as days since 1970.", parse_by_pattern<TypeId::date>);
 }
 
 }  // namespace

@@ -435,7 +435,9 @@ class QueryAnalyzer {
     if (const SourcePtr& sink = target_.insert_into) {
       if (const auto index = sink->find(item.alias)) wanted = sink->columns[*index].type;
     }
-    TRY_ASSIGN(Formula formula, compile_formula(item.expression, result_scope_, wanted));
+    Formula formula{.sql = to_sql(item.expression)};
+    TRY_ASSIGN(formula.expression, wanted ? compile_as(item.expression, *wanted, result_scope_)
+                                          : compile_result(item.expression, result_scope_));
     const SqlType& type = formula.expression.type();
     if (type.contains(TypeId::null))
       return refusal(item.position, "The type of NULL is unknown here. Write CAST(NULL AS type).");

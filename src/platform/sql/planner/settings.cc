@@ -8,9 +8,10 @@ namespace millrace::sql {
 
 SqlSettings default_plan_settings() {
   return {{kDialectKey, "current"},
-          {"ksql.functions.collect_list.limit", "1000"},
-          {"ksql.functions.collect_set.limit", "1000"},
+          {"ksql.functions.collect_list.limit", "-1"},
+          {"ksql.functions.collect_set.limit", "-1"},
           {"ksql.headers.columns.enabled", "true"},
+          {"ksql.nested.error.set.null", "true"},
           {"ksql.output.topic.name.prefix", ""},
           {"ksql.persistence.default.format.key", "KAFKA"},
           {"ksql.persistence.default.format.value", ""},
@@ -32,6 +33,11 @@ bool plan_flag(const Environment& environment, const std::string& key) {
   return lower_case(plan_setting(environment, key)) == "true";
 }
 
+bool has_first_plan_version(const Environment& environment) {
+  const std::string version = plan_setting(environment, "plan.version");
+  return version == "1" || version == "1.ksql5";
+}
+
 Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most) {
   if (const auto number = parse_integer(trim(property.value), least, most)) return *number;
   return refusal(property.name.position, "{} must be an integer from {} to {}.", property.name.text, least,
@@ -39,8 +45,9 @@ Result<int64_t> integer_property(const ast::Property& property, int64_t least, i
 }
 
 Result<Scope> constant_scope(const Environment& environment) {
+  // A negative limit becomes the highest size_t.
   const auto limit = [&](const std::string& key) {
-    return integer_property({.name = {key}, .value = plan_setting(environment, key)}, 0, INT32_MAX);
+    return integer_property({.name = {key}, .value = plan_setting(environment, key)}, INT32_MIN, INT32_MAX);
   };
   TRY_ASSIGN(const int64_t list_limit, limit("ksql.functions.collect_list.limit"));
   TRY_ASSIGN(const int64_t set_limit, limit("ksql.functions.collect_set.limit"));
@@ -48,7 +55,9 @@ Result<Scope> constant_scope(const Environment& environment) {
                .custom_types = environment.catalog.custom_types(),
                .collect_list_limit = static_cast<size_t>(list_limit),
                .collect_set_limit = static_cast<size_t>(set_limit),
-               .ksql5 = is_ksql5(environment)};
+               .has_parts = plan_flag(environment, "ksql.nested.error.set.null"),
+               .ksql5 = is_ksql5(environment),
+               .first_version = has_first_plan_version(environment)};
 }
 
 Result<Value> evaluate_constant(const ast::Expression& expression, const SqlType& type, const Scope& scope,

@@ -9,6 +9,8 @@ namespace millrace::sql {
 std::string plan_setting(const Environment& environment, const std::string& key);
 /// Whether the setting is "true", in any case.
 bool plan_flag(const Environment& environment, const std::string& key);
+/// Whether a stored command with plan.version=1 is applied. It keeps its types and is not refused by newer checks.
+bool has_first_plan_version(const Environment& environment);
 
 /// Reads the value of a setting or of a WITH property.
 Result<int64_t> integer_property(const ast::Property& property, int64_t least, int64_t most);

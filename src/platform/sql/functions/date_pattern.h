@@ -1,0 +1,33 @@
+// The patterns of PARSE_DATE. They are those of java.text.SimpleDateFormat with a lenient calendar, as Apache Commons
+// Lang's FastDateFormat reads them. docs/reference/sql-time.md has the rules. All errors are invalid_argument.
+#pragma once
+
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include "base/result.h"
+
+namespace millrace::sql {
+
+/// Immutable, so threads can share it.
+class DatePattern {
+ public:
+  /// A run of equal letters, or a literal.
+  struct Element {
+    char letter = 0;  ///< 0 for a literal
+    size_t count = 0;
+    std::string text{};
+  };
+
+  static Result<DatePattern> compile(std::string_view pattern);
+
+  /// Days since 1970. Text after the date is ignored. A year of two digits is at most 80 years before `now`.
+  /// Fails unless the text gives a midnight of UTC. Errors do not quote the text.
+  Result<int64_t> parse(std::string_view text, std::chrono::system_clock::time_point now) const;
+
+ private:
+  std::vector<Element> elements_;
+};
+
+}  // namespace millrace::sql
