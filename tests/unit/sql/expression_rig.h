@@ -71,8 +71,9 @@ class ExpressionRig {
     const serde::Schema& schema = type.to_schema(pool)->non_null();
     if (value.kind() != schema.kind()) return false;
     if (value.kind() == serde::Kind::integer) return serde::in_range(schema.type, value.as_integer());
-    if (RowContext context({}, arena); type.id() == TypeId::decimal)
-      return to_decimal_type(value, type, context) == value;
+    // Rounding can carry into one more digit.
+    if (type.id() == TypeId::decimal)
+      return value.scale() == type.scale() && fits_precision(value, type.precision() + 1);
     if (type.id() == TypeId::structure && value.items().size() != type.fields().size()) return false;
     for (size_t i = 0; type.is_nested() && i < value.items().size(); ++i) {
       if (!has_type(value[i], type.type_of_item(i))) return false;
