@@ -151,7 +151,7 @@ INSERT INTO t VALUES ('a', 1);
 --@test: mistakes
 SELECT item, COUNT(*) FROM sales GROUP BY shop EMIT CHANGES;
 --@refused: ITEM is not part of GROUP BY
-SELECT COUNT(*) FROM sales EMIT CHANGES;
+CREATE TABLE total AS SELECT COUNT(*) FROM sales;
 --@refused: requires a GROUP BY clause
 SELECT shop FROM sales GROUP BY shop EMIT CHANGES;
 --@refused: requires aggregate functions

@@ -116,8 +116,8 @@ SELECT * FROM t;
 --@test: what cannot be replaced
 CREATE STREAM a AS SELECT k, n FROM s;
 CREATE STREAM b AS SELECT k, n FROM s;
-CREATE OR REPLACE STREAM a AS SELECT k, m, n FROM s;
---@refused: only be added at the end
+CREATE OR REPLACE STREAM a AS SELECT k, m FROM s;
+--@refused: only be added
 CREATE OR REPLACE STREAM a AS SELECT k AS id, n FROM s;
 --@refused: key columns cannot change
 CREATE OR REPLACE STREAM a WITH (KAFKA_TOPIC='x') AS SELECT k, n FROM s;
@@ -129,7 +129,7 @@ CREATE OR REPLACE STREAM a AS SELECT k, n FROM b;
 CREATE OR REPLACE STREAM a AS SELECT TRIM(k) AS k, n FROM s PARTITION BY TRIM(k);
 --@refused: PARTITION BY cannot change
 CREATE OR REPLACE STREAM a AS SELECT s.k AS k, b.n AS n FROM s JOIN b WITHIN 1 HOUR ON s.k = b.k;
---@refused: with a join
+--@refused: joins cannot change
 
 --@test: INSERT INTO merges streams, in the types and formats of the sink
 CREATE STREAM sink (k STRING KEY, n DOUBLE) WITH (KAFKA_TOPIC='sink', KEY_FORMAT='JSON', VALUE_FORMAT='DELIMITED');

@@ -176,14 +176,17 @@ ASSERT VALUES d VALUES (0, 0);
 --@test: a key column hides the field of the value that repeats it
 --@schema: s-value | JSON | {"type":"object","properties":{"id":{"type":"string"},"n":{"type":"number"},"any":{}}}
 CREATE TABLE s (id STRING PRIMARY KEY) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON_SR');
-ASSERT TABLE s (id STRING PRIMARY KEY, n DOUBLE, any STRING);
+ASSERT TABLE s (id STRING PRIMARY KEY, any STRING, n DOUBLE);
 
 --@test: added columns give compatible schemas
 CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');
 CREATE STREAM p WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM s;
+-- The open objects of later plans need the policy LENIENT for this.
+SET 'plan.version'='1';
 CREATE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT * FROM p;
+UNSET 'plan.version';
 INSERT INTO s VALUES (1);
-ALTER STREAM s ADD COLUMN `a b` INT;
+ALTER STREAM s ADD COLUMN a_b INT;
 CREATE OR REPLACE STREAM p WITH (VALUE_FORMAT='PROTOBUF') AS SELECT * FROM s;
 CREATE OR REPLACE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT * FROM p;
 INSERT INTO s VALUES (2, 3);
@@ -191,12 +194,14 @@ SELECT * FROM j;
 --@rows: [1,null], [2,3]
 
 --@test: header columns
-CREATE STREAM s (n INT, a BYTES HEADER('a'), every ARRAY<STRUCT<key STRING, value BYTES>> HEADERS)
-  WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
-SELECT FROM_BYTES(a, 'utf8'), every[3] FROM s EMIT CHANGES;
+CREATE STREAM s (a BYTES HEADER('a'), n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+CREATE STREAM whole (n INT, every ARRAY<STRUCT<key STRING, value BYTES>> HEADERS) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
 --@produce: s | null | {} | 0 | a=1 | a=2 | b=null
 INSERT INTO s VALUES (1);
---@rows: ["2",{"KEY":"b","VALUE":null}], [null,null]
+SELECT * FROM s;
+--@rows: [null,"Mg=="], [1,null]
+SELECT every[3] FROM whole;
+--@rows: [{"KEY":"b","VALUE":null}], [null]
 INSERT INTO s (a) VALUES (TO_BYTES('x', 'utf8'));
 --@refused: read-only column `A`
 CREATE STREAM x (a STRING HEADER('a')) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');

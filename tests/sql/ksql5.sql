@@ -18,7 +18,7 @@ CREATE STREAM o AS SELECT v FROM keyed;
 CREATE TABLE t (name STRING) WITH (KAFKA_TOPIC='typed', VALUE_FORMAT='JSON');
 --@refused: SET 'ksql.dialect'='5'
 SELECT COUNT(*) FROM plain;
---@refused: GROUP BY 1 EMIT CHANGES.
+--@refused: SET 'ksql.dialect'='5'
 
 --@test: SELECT keeps running, and ROWKEY is the key of the record
 SET 'ksql.dialect'='5';

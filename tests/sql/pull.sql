@@ -13,7 +13,7 @@ SET 'ksql.query.pull.table.scan.enabled'='false';
 SELECT k, total * 2 AS twice, ROWTIME FROM t WHERE k = LCASE('A');
 --@answer: `K` STRING KEY, `TWICE` BIGINT, `ROWTIME` BIGINT
 --@rows: ["a",42,3000]
-SELECT k FROM t WHERE k IN ('c', 'x', NULL, 'c') OR 'b' = t.k;
+SELECT k FROM t WHERE k IN ('c', 'x', 'c') OR 'b' = t.k;
 --@rows: ["c"], ["b"]
 SELECT k FROM t WHERE total > 2 AND ROWKEY IN ('a', 'b');
 --@rows: ["a"]

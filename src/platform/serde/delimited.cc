@@ -26,14 +26,15 @@ Status check_delimited(const Schema& schema, char delimiter) {
 
 class DelimitedDecoder final : public Decoder {
  public:
-  DelimitedDecoder(const Schema& schema, const Projection& projection, char delimiter)
-      : fields_(schema.fields), delimiter_(delimiter) {
+  DelimitedDecoder(const Schema& schema, const Projection& projection, DelimitedStyle style)
+      : fields_(schema.fields), delimiter_(style.delimiter), commons_csv_(style.commons_csv) {
     for (const Field& field : fields_) wanted_.push_back(projection.select(field.name) != nullptr);
   }
 
   Result<Value> decode(ByteView data, Arena& arena) override {
     std::string_view rest = as_text(data);
     if (rest.ends_with('\n')) rest.remove_suffix(rest.ends_with("\r\n") ? 2 : 1);
+    while (at_line_end(rest)) rest.remove_prefix(1);
     const auto values = arena.values(fields_.size());
     for (size_t i = 0; i < fields_.size(); ++i) {
       if (i > 0 && !take_prefix(rest, {&delimiter_, 1})) return wrong_count("fewer");
@@ -41,11 +42,18 @@ class DelimitedDecoder final : public Decoder {
       if (!value) return in_field(fields_[i].name, value.error());
       values[i] = *value;
     }
-    if (!rest.empty()) return wrong_count("more");
+    if (!rest.empty() && !at_line_end(rest)) return wrong_count("more");
     return Value::record(values);
   }
 
  private:
+  bool at_line_end(std::string_view rest) const {
+    return commons_csv_ && !rest.empty() && (rest[0] == '\n' || rest[0] == '\r');
+  }
+  bool at_column_end(std::string_view rest) const {
+    return rest.empty() || rest[0] == delimiter_ || at_line_end(rest);
+  }
+
   Result<Value> read_column(std::string_view& rest, size_t index, Arena& arena) {
     const bool quoted = take_prefix(rest, "\"");
     std::string_view text;
@@ -53,15 +61,19 @@ class DelimitedDecoder final : public Decoder {
       if (!unquote(rest)) return Error(ErrorCode::invalid_record, "a quoted column must end with its quote");
       text = unquoted_;
     } else {
-      text = rest.substr(0, rest.find(delimiter_));
-      rest.remove_prefix(text.size());
+      for (text = rest; !at_column_end(rest);) rest.remove_prefix(1);
+      text.remove_suffix(rest.size());
     }
     if (!wanted_[index]) return Value();
     const Schema& schema = *fields_[index].schema;
     const Schema& scalar = schema.non_null();
-    // An empty column is NULL, and "" is the empty string. The encoder keeps them apart in the same way.
-    const bool empty_string = quoted && (scalar.kind() == Kind::string || scalar.kind() == Kind::bytes);
+    const bool empty_string =
+        quoted && !commons_csv_ && (scalar.kind() == Kind::string || scalar.kind() == Kind::bytes);
     if (text.empty() && !empty_string && schema.nullable()) return Value();
+    if (commons_csv_ && scalar.kind() == Kind::boolean) return Value::boolean(lower_case(text) == "true");
+    if (commons_csv_ && scalar.kind() == Kind::real && text.size() > 1 &&
+        text.find_last_of("dDfF") + 1 == text.size())
+      text.remove_suffix(1);  // Java's suffixes
     return scalar_from_text(scalar, text, arena);
   }
 
@@ -70,7 +82,11 @@ class DelimitedDecoder final : public Decoder {
     unquoted_.clear();
     while (rest.find('"') != rest.npos) {
       unquoted_ += take_until(rest, '"');
-      if (!take_prefix(rest, "\"")) return rest.empty() || rest.front() == delimiter_;
+      if (!take_prefix(rest, "\"")) {
+        while (commons_csv_ && !at_column_end(rest) && (rest[0] == ' ' || rest[0] == '\t'))
+          rest.remove_prefix(1);
+        return at_column_end(rest);
+      }
       unquoted_ += '"';
     }
     return false;
@@ -82,13 +98,15 @@ class DelimitedDecoder final : public Decoder {
 
   const std::vector<Field>& fields_;
   const char delimiter_;
+  const bool commons_csv_;
   std::vector<bool> wanted_;
   std::string unquoted_;
 };
 
 class DelimitedEncoder final : public Encoder {
  public:
-  DelimitedEncoder(const Schema& schema, char delimiter) : schema_(schema), delimiter_(delimiter) {}
+  DelimitedEncoder(const Schema& schema, DelimitedStyle style)
+      : schema_(schema), delimiter_(style.delimiter), commons_csv_(style.commons_csv) {}
 
   Status encode(Value value, Bytes& out) override {
     TRY(check_shape(schema_, value));
@@ -100,8 +118,7 @@ class DelimitedEncoder final : public Encoder {
       if (auto status = check_shape(scalar, value[i]); !status) return in_field(field.name, status.error());
       text_.clear();
       append_scalar(scalar, value[i], text_);
-      const bool quoted =
-          text_.empty() || text_.find_first_of(std::string{delimiter_, '"', '\r', '\n'}) != text_.npos;
+      const bool quoted = needs_quotes(i == 0);
       if (quoted) out.push_back('"');
       for (const uint8_t byte : as_bytes(text_)) {
         if (byte == '"') out.push_back(byte);
@@ -113,22 +130,31 @@ class DelimitedEncoder final : public Encoder {
   }
 
  private:
+  bool needs_quotes(bool is_first) const {
+    if (text_.empty()) return is_first || !commons_csv_;
+    if (text_.find_first_of(std::string{delimiter_, '"', '\r', '\n'}) != text_.npos) return true;
+    const uint8_t head = as_bytes(text_).front();
+    const bool is_plain = (head >= '0' && head <= '9') || ((head | 0x20) >= 'a' && (head | 0x20) <= 'z');
+    return commons_csv_ && ((is_first && !is_plain) || head <= '#' || as_bytes(text_).back() <= ' ');
+  }
+
   const Schema& schema_;
   const char delimiter_;
+  const bool commons_csv_;
   std::string text_;
 };
 
 }  // namespace
 
 Result<std::unique_ptr<Decoder>> delimited_decoder(const Schema& schema, const Projection& projection,
-                                                   char delimiter) {
-  TRY(check_delimited(schema, delimiter));
-  return {std::make_unique<DelimitedDecoder>(schema, projection, delimiter)};
+                                                   DelimitedStyle style) {
+  TRY(check_delimited(schema, style.delimiter));
+  return {std::make_unique<DelimitedDecoder>(schema, projection, style)};
 }
 
-Result<std::unique_ptr<Encoder>> delimited_encoder(const Schema& schema, char delimiter) {
-  TRY(check_delimited(schema, delimiter));
-  return {std::make_unique<DelimitedEncoder>(schema, delimiter)};
+Result<std::unique_ptr<Encoder>> delimited_encoder(const Schema& schema, DelimitedStyle style) {
+  TRY(check_delimited(schema, style.delimiter));
+  return {std::make_unique<DelimitedEncoder>(schema, style)};
 }
 
 }  // namespace millrace::serde

@@ -17,8 +17,8 @@ import threading
 import pytest
 
 from lib.harness import assert_becomes, eventually
-from lib.services import millrace
-from lib.sql_client import DELIMITED, SqlServer, websocket
+from lib.services import await_services, millrace
+from lib.sql_client import DELIMITED, SqlError, SqlServer, websocket
 
 CREATE = "CREATE STREAM {} (k STRING KEY, n INT) WITH (KAFKA_TOPIC='{}', VALUE_FORMAT='JSON', PARTITIONS=4);"
 SUMS = [[f"k{n}", n] for n in range(8)]
@@ -164,16 +164,30 @@ def test_statements(node):
     )
 
 
+def test_a_join_is_replaced_with_its_state(node, sums):
+    sql = node.sql
+    join = "CREATE OR REPLACE STREAM j WITH (VALUE_FORMAT='JSON_SR') AS SELECT e.k, {} FROM e JOIN sums t ON e.k = t.k;"
+    sql.run(CREATE.format("e", "e") + join.format("n"), {"ksql.streams.topology.optimization": "all"})
+    insert(sql, "e", [{"k": "k3", "n": 30}])
+    assert_becomes(lambda: sql.table("SELECT * FROM j;"), [["k3", 30]], "the first plan")
+    with pytest.raises(SqlError, match="first set compatibilityPolicy=LENIENT"):
+        sql.run(join.format("total, n"))
+    assert node.registry.put("/config/J-value", {"compatibilityPolicy": "LENIENT"})[0] == 200
+    sql.run(join.format("total, n"))
+    node.stop()
+    await_services(node.start())
+    insert(node.sql, "e", [{"k": "k5", "n": 50}])
+    assert_becomes(lambda: node.sql.table("SELECT * FROM j;"), [["k3", None, 30], ["k5", 5, 50]], "the new column of an old row")
+
+
 def test_layouts(node, sums):
     def ask(path, accept, text="SELECT total FROM sums WHERE k = 'k7';"):
         return node.sql.post(path, {"sql": text}, headers={"Accept": accept})[1]
 
     header, *rest = ask("/query", "*/*")
-    assert [header["header"]["schema"], *rest] == [
-        "`TOTAL` INTEGER",
-        {"row": {"columns": [7]}},
-        {"finalMessage": "Query Completed"},
-    ], "/query"
+    assert [header["header"]["schema"], *rest] == ["`TOTAL` INTEGER", {"row": {"columns": [7]}}], "/query"
+    assert len(ask("/query", "*/*", "SELECT total FROM sums WHERE k = 'none';")) == 1, "only the header"
+    assert [list(m) for m in ask("/query", "*/*", "SELECT k FROM sums LIMIT 2;")] == [["header"], ["row"], ["row"]], "LIMIT"
     assert ask("/query-stream", "application/json")[1:] == [[7]], "/query-stream as an array"
     assert base64.b64decode(ask("/query-stream", "application/vnd.ksql.v1+protobuf")[1]["row"]["protobufBytes"]) == b"\x08\x07", (
         "Protobuf"

@@ -3,4 +3,4 @@
 RUN SCRIPT 'data/person_movements.sql';
 --$ curl -s -X POST $SQL/query -H 'Content-Type: application/vnd.ksql.v1+json; charset=utf-8' \
 --    -d "{\"ksql\": \"SELECT UNIQUE_LOCATIONS FROM PERSON_MOVEMENTS WHERE ROWKEY='robin';\"}"
---~ ^\[{"header":{.*"schema":"`UNIQUE_LOCATIONS` BIGINT"}},\s{"row":{"columns":\[3]}},\s{"finalMessage":"[^"]*"}]$
+--~ ^\[{"header":{.*"schema":"`UNIQUE_LOCATIONS` BIGINT"}},\s{"row":{"columns":\[3]}}]$

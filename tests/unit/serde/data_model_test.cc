@@ -57,7 +57,8 @@ TEST_CASE("data model: the scalar types of SQL and Connect") {
     const Value columns = pool.arena().record({value, Value()});
     CHECK(there_and_back(*json_encoder(row), *json_decoder(row), columns) ==
           "{\"A\":" + json + ",\"B\":null}");
-    there_and_back(*must(delimited_encoder(row)), *must(delimited_decoder(row)), columns);
+    const DelimitedStyle exact{.commons_csv = false};
+    there_and_back(*must(delimited_encoder(row, exact)), *must(delimited_decoder(row, {}, exact)), columns);
     const std::string text = R"(["null",{"type":)" + avro + "}]";
     check_in_format(Format::avro, text, value, json);
     CHECK(must(avro::schema_text_from_model(*pool.optional(type), "")) ==

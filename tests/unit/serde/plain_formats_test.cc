@@ -96,14 +96,14 @@ TEST_CASE("json document: order is kept and limits hold") {
 
 TEST_CASE_METHOD(PlainRow, "delimited: quotes, nulls and the number of columns") {
   const auto decoder = must(delimited_decoder(row));
-  for (const char* line : {"1,,0.50", "1,\"\",0.50", "-1,\"a,\"\"\n\",0.00"}) {
+  for (const char* line : {"1,,0.50", "2,\"! \",-0.50", "\"-1\",\"a,\"\"\n\",0.00"}) {
     CHECK(encoded(**delimited_encoder(row), must(decoder->decode(as_bytes(line), pool.arena()))) == line);
   }
   CHECK(decoded(*decoder, "\"1\",,2\r\n") == "[1,null,2.00]");
   CHECK(decoded(*decoder, "1,a") == "expected 3 columns, found fewer");
   CHECK(decoded(*decoder, "1,a,2,") == "expected 3 columns, found more");
   CHECK(decoded(*decoder, "1,\"a,2") == "field note: a quoted column must end with its quote");
-  CHECK(decoded(**delimited_decoder(row, {.fields = {{.name = "note"}}}, '\t'), "x\ta,b\ty") ==
+  CHECK(decoded(**delimited_decoder(row, {.fields = {{.name = "note"}}}, {'\t'}), "x\ta,b\ty") ==
         R"([null,"a,b",null])");
   CHECK_FALSE(delimited_encoder(*pool.record("", {{"nested", &row}})).ok());
 }

@@ -3,6 +3,7 @@
 #include "base/contains.h"
 #include "base/text.h"
 #include "platform/sql/catalog/definition.h"
+#include "platform/sql/catalog/replacement.h"
 #include "platform/sql/planner/analyzer.h"
 #include "platform/sql/planner/dialect.h"
 #include "platform/sql/planner/messages.h"
@@ -13,52 +14,10 @@
 namespace millrace::sql {
 namespace {
 
-/// Raised when a release plans a statement differently, because the state of a query belongs to its plan.
 /// Releases without the dialect of KSQL 5 must refuse its commands.
 std::string plan_version(const Environment& environment) {
   return fmt::format("{}{}", has_first_plan_version(environment) ? 1 : 2,
                      is_ksql5(environment) ? ".ksql5" : "");
-}
-
-/// What a replacement changes that readers of the topic depend on; empty if nothing.
-std::string_view source_upgrade_obstacle(const Source& before, const Source& after) {
-  const auto same_format = [](const Encoding& a, const Encoding& b) {
-    return a.format == b.format && a.wrapped == b.wrapped && a.delimiter == b.delimiter && a.nulls == b.nulls;
-  };
-  if (before.topic != after.topic) return "The topic cannot change";
-  if (before.key.columns != after.key.columns) return "The key columns cannot change";
-  if (before.columns.size() > after.columns.size() ||
-      !std::equal(before.columns.begin(), before.columns.end(), after.columns.begin()))
-    return "Columns can only be added at the end, not removed, renamed, reordered or given another type";
-  if (!same_format(before.key, after.key) || !same_format(before.value, after.value))
-    return "The formats cannot change";
-  if (before.windows.kind != after.windows.kind || before.windows.size_ms != after.windows.size_ms)
-    return "The windows cannot change";
-  if (before.timestamp_column != after.timestamp_column ||
-      before.timestamp_format != after.timestamp_format || before.timestamp_units != after.timestamp_units)
-    return "The TIMESTAMP cannot change";
-  return "";
-}
-
-/// Why the new plan cannot continue with the offsets and the state of the old one; empty if it can.
-std::string_view query_upgrade_obstacle(const QueryPlan& before, const QueryPlan& after) {
-  const auto text = [](const auto& step) { return step ? step->sql : ""; };
-  if (!before.joins.empty() || !after.joins.empty()) return "A query with a join cannot be replaced";
-  if (before.inputs[0].source->name != after.inputs[0].source->name) return "The source cannot change";
-  if (text(before.grouping) != text(after.grouping) ||
-      (before.grouping && result_store_value(before).columns != result_store_value(after).columns))
-    return "GROUP BY, the window and the aggregate functions cannot change";
-  // An update undoes the old row only if that passes WHERE. With another condition it would undo rows that
-  // were never added, and keep others.
-  if (before.grouping && before.inputs[0].source->table && text(before.where) != text(after.where))
-    return "WHERE cannot change in the aggregation of a table";
-  if (before.keeps_rows != after.keeps_rows)
-    return "A table cannot start or stop using functions whose results vary, such as UUID()";
-  const std::vector<Formula> none;
-  if (!std::ranges::equal(before.partition_by.value_or(none), after.partition_by.value_or(none), {},
-                          &Formula::sql, &Formula::sql))
-    return "PARTITION BY cannot change";
-  return "";
 }
 
 /// Runs one statement on a copy of the catalog. prepare() and apply() differ only in the environment.
@@ -124,7 +83,7 @@ class CommandRun {
   Result<SourcePtr> put(Result<Source> defined) {
     if (!defined) return defined.error();
     SourcePtr& entry = catalog_.sources[name_.text];
-    if (entry) TRY(check_upgrade(source_upgrade_obstacle(*entry, *defined)));
+    if (entry) TRY(check_upgrade(source_obstacle(*entry, *defined)));
     return entry = std::make_shared<const Source>(std::move(*defined));
   }
 
@@ -140,6 +99,8 @@ class CommandRun {
         TRY(check_upgrade("A SOURCE stream or table cannot be replaced"));
       if (!derived && catalog_.creator(name_.text)) TRY(check_upgrade("Its columns come from its query"));
     }
+    if (statement_.or_replace && statement_.read_only && !has_first_plan_version(environment_))
+      return refusal(statement_.position, "A SOURCE stream or table cannot be replaced. Remove OR REPLACE.");
     if (derived) return create_as();
     TRY_ASSIGN(const SourcePtr source, put(definition().declare()));
     prepared_.topics_read = {source->topic};
@@ -161,7 +122,8 @@ class CommandRun {
     }
     TRY_ASSIGN(plan.sink, put(definition().derive(plan)));
     const PersistentQueryPtr before = catalog_.creator(name_.text);
-    if (before) TRY(check_upgrade(query_upgrade_obstacle(*before->plan, plan)));
+    if (before) TRY(check_upgrade(continue_query(*before->plan, plan)));
+    if (!before && !has_first_plan_version(environment_)) keep_whole_rows(plan);
     // A replaced query keeps its id, and with it its offsets and its state.
     const std::string id = before ? before->id : new_query_id((plan.table ? "CTAS_" : "CSAS_") + name_.text);
     return start(QueryKind::create_as, id, std::move(plan));
@@ -368,19 +330,24 @@ bool is_command(ast::StatementKind kind) {
 
 Result<Prepared> prepare(const ast::Statement& statement, const Environment& environment) {
   ASSERT(environment.describe_topic != nullptr);
-  return with_dialect_advice(environment, [&](const Environment& in) {
+  // A query keeps the rules of its plan version when it is replaced, because its state belongs to them.
+  Environment versioned = environment;
+  if (const PersistentQueryPtr before =
+          statement.or_replace ? environment.catalog.creator(statement.name.text) : nullptr)
+    versioned.settings[kPlanVersionKey] = before->plan->first_version ? "1" : "2";
+  return with_dialect_advice(versioned, [&](const Environment& in) {
     // The settings that influence the plan are stored in the command, so that every server plans the same,
     // whatever its own configuration is by then.
     Command command{.statement = statement.text, .facts = default_plan_settings()};
     for (auto& [key, value] : command.facts) value = plan_setting(in, key);
-    command.facts["plan.version"] = plan_version(in);
+    command.facts[kPlanVersionKey] = plan_version(in);
     return CommandRun(statement, in, std::move(command)).run();
   });
 }
 
 Result<Change> apply(const Command& command, const Catalog& catalog, const FunctionRegistry& functions) {
   const Environment replay{catalog, functions, command.facts};
-  if (plan_setting(replay, "plan.version") != plan_version(replay))
+  if (plan_setting(replay, kPlanVersionKey) != plan_version(replay))
     return Error(ErrorCode::unsupported_version,
                  "The command was planned by a newer release. Upgrade this server.");
   TRY_ASSIGN(const ast::Statement statement, parse_statement(std::string_view(command.statement)));

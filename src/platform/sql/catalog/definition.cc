@@ -91,7 +91,13 @@ Result<Source> Definition::derive(const QueryPlan& plan) {
   TRY(read_topic_name(plan_setting(environment_, "ksql.output.topic.name.prefix") + source_.name));
   // An input without a key has the format NONE, which a result with a key cannot inherit.
   const bool gains_key = first.key.format == DataFormat::none && !plan.key.columns.empty();
-  TRY(read_format(source_.key, gains_key ? nullptr : &first.key));
+  const bool drops_key =
+      plan.partition_by && plan.partition_by->empty() && !has_first_plan_version(environment_);
+  const Encoding none{.format = DataFormat::none};
+  TRY(read_format(source_.key, drops_key ? &none : gains_key ? nullptr : &first.key));
+  if (drops_key && source_.key.format != DataFormat::none)
+    return refusal(statement_.position,
+                   "PARTITION BY NULL gives a stream without a key. Set only VALUE_FORMAT.");
   TRY(read_format(source_.value, &first.value));
   TRY(plan_topic(&first));
   TRY(read_timestamp());
@@ -152,6 +158,13 @@ Status Definition::check_columns() const {
     if (!names.insert(column.name).second)
       return refusal(position, "Duplicate column name `{}`.", column.name);
     if (column.is_key()) TRY(check_key_type(column.type, position));
+    if (!column.is_header() || has_first_plan_version(environment_)) continue;
+    for (const Column* other = columns.data(); other != &column; ++other) {
+      if (other->is_header() && (other->role != column.role || other->header_key == column.header_key))
+        return refusal(position,
+                       "`{}` and `{}` read the same header. Declare one HEADERS column, or each HEADER once.",
+                       other->name, column.name);
+    }
   }
   if (columns.empty()) {
     return refusal(
@@ -237,10 +250,6 @@ Status Definition::read_timestamp() {
   const std::optional<size_t> index = source_.find(source_.timestamp_column);
   if (!index) return refusal(position, "The TIMESTAMP column `{}` does not exist.", source_.timestamp_column);
   const Column& column = source_.columns[*index];
-  if (source_.derived && column.is_key())
-    return refusal(
-        position,
-        "The TIMESTAMP of a query must be a value column. AS_VALUE() copies a key column into the value.");
   if (format) source_.timestamp_format = format->value;
   const TypeId type = column.type.id();
   if (source_.timestamp_format.empty() ? type != TypeId::bigint && type != TypeId::timestamp

@@ -47,6 +47,8 @@ class Definition {
   Status infer_columns(const Encoding& encoding);
   Status complete_encoding(Encoding& encoding);
   Status choose_schema(Encoding& encoding);
+  Status adopt_given_schema(Encoding& encoding);
+  Status continue_older_subject(Encoding& encoding);
   Status read_timestamp_unit();
 
   const ast::Statement& statement_;

@@ -12,8 +12,8 @@ namespace {
 /// The properties TIMESTAMP and TIMESTAMP_FORMAT, which analysis has checked.
 class TimestampColumn {
  public:
-  explicit TimestampColumn(const Source& source)
-      : name_(source.timestamp_column), units_(source.timestamp_units) {
+  explicit TimestampColumn(const Source& source, bool is_required = false)
+      : name_(source.timestamp_column), units_(source.timestamp_units), is_required_(is_required) {
     if (!source.timestamp_format.empty()) pattern_ = *TimePattern::compile(source.timestamp_format);
   }
 
@@ -28,12 +28,13 @@ class TimestampColumn {
 
  private:
   Error failure(std::string_view reason) const {
-    return {ErrorCode::invalid_record,
+    return {is_required_ ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record,
             fmt::format("Failed to extract the timestamp from `{}`: {}", name_, reason)};
   }
 
   std::string name_;
   int64_t units_;
+  bool is_required_;
   std::optional<TimePattern> pattern_;
 };
 
@@ -52,7 +53,7 @@ Value header_column(const Column& column, record::HeaderRange headers, Arena& ar
 class InputReader {
  public:
   InputReader(const PlanInput& input, const SchemasPtr& schemas)
-      : source_(input.source), width_(input.used.size()), timestamp_(*source_) {
+      : source_(input.source), width_(input.used.size()), timestamp_(*source_, input.needs_valid_time) {
     std::vector<bool> used = input.used;
     if (!source_->timestamp_column.empty()) {
       timestamp_slot_ = find_slot(*source_, source_->timestamp_column);
@@ -172,12 +173,18 @@ streams::SourceReader make_source_reader(const PlanInput& input, const SchemasPt
              streams::ProcessorContext& task) { return reader->read(key, value, out, task.arena()); };
 }
 
-streams::TimestampExtractor make_sink_timestamp(const Source& sink) {
-  const std::optional<size_t> index = SqlType::structure(sink.value.columns).find(sink.timestamp_column);
-  return [index, column = TimestampColumn(sink)](const streams::Record& in,
-                                                 streams::ProcessorContext&) -> Result<int64_t> {
-    if (!index || in.value.is_null()) return in.timestamp_ms;
-    return column.read(in.value[*index]);
+streams::TimestampExtractor make_sink_timestamp(const QueryPlan& plan) {
+  const Source& sink = *plan.sink;
+  const std::optional<size_t> in_value = SqlType::structure(sink.value.columns).find(sink.timestamp_column);
+  const std::optional<size_t> in_key = SqlType::structure(sink.key.columns).find(sink.timestamp_column);
+  return [in_value, in_key, column = TimestampColumn(sink),
+          key_codec = std::shared_ptr(in_key && !plan.key_as_text ? make_codec(plan.key, nullptr) : nullptr)](
+             const streams::Record& in, streams::ProcessorContext& task) -> Result<int64_t> {
+    if (in.value.is_null() || (!in_value && !key_codec)) return in.timestamp_ms;
+    if (in_value) return column.read(in.value[*in_value]);
+    if (in.key.is_null()) return column.read(in.key);
+    TRY_ASSIGN(const Value key, key_codec->decode(in.key.as_bytes(), task.arena()));
+    return column.read(key.is_null() ? key : key[*in_key]);
   };
 }
 

@@ -128,9 +128,8 @@ streams::Aggregator::Step make_aggregate_step(std::vector<Aggregate> aggregates,
 class StoreRowReader final : private streams::ProcessorContext {
  public:
   StoreRowReader(const QueryPlan& table, const QueryPlan& pull)
-      : stored_(make_codec(
-            table.keeps_rows ? internal_value(table.sink->value.columns) : result_store_value(table),
-            nullptr)) {
+      : stored_(make_codec(table.keeps_rows ? stored_value(table, kRowsStore) : result_store_value(table),
+                           nullptr)) {
     // The store of a SOURCE TABLE has the rows themselves.
     if (table.sink && !table.keeps_rows) {
       if (table.grouping) steps_.push_back(make_group_row(table));
@@ -167,7 +166,7 @@ class StoreRowReader final : private streams::ProcessorContext {
 
   /// The row that a reader of the table's topic would get. Its key columns are first.
   void add_table_row(const QueryPlan& table) {
-    steps_.push_back([key = KeyBytes(table.key), timestamp = make_sink_timestamp(*table.sink),
+    steps_.push_back([key = KeyBytes(table.key), timestamp = make_sink_timestamp(table),
                       text_of = table.key_as_text ? table.key.columns : std::vector<SqlField>(),
                       width = kFirstColumnSlot + table.columns.size()](
                          const streams::Record& in, streams::ProcessorContext& task) mutable {

@@ -9,8 +9,8 @@
 namespace millrace::sql {
 
 streams::SourceReader make_source_reader(const PlanInput& input, const SchemasPtr& schemas);
-/// For the values that a query writes to `sink`, which has a TIMESTAMP column.
-streams::TimestampExtractor make_sink_timestamp(const Source& sink);
+/// For the records that a query writes to its sink, by the sink's TIMESTAMP column.
+streams::TimestampExtractor make_sink_timestamp(const QueryPlan& plan);
 
 /// False for a null row.
 streams::Predicate make_filter(const Formula& condition);

@@ -3,11 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
 
 #include "base/text.h"
 #include "platform/serde/avro/from_model.h"
-#include "platform/serde/json_schema/model.h"
 
 namespace millrace::sql {
 namespace {
@@ -19,104 +17,25 @@ bool is_kafka_primitive(const SqlType& type) {
   return !type.is_nested() && type.id() != TypeId::decimal && type.id() != TypeId::null;
 }
 
-/// Writes a proto3 file with the conventions of Connect's Protobuf converter.
-class ProtoFileWriter {
- public:
-  explicit ProtoFileWriter(ProtobufNulls nulls) : nulls_(nulls) {}
-
-  Result<std::string> file(std::string_view full_name, std::span<const SqlField> fields) {
-    const size_t dot = full_name.rfind('.');
-    const std::string name = full_name.empty() ? next_name() : std::string(full_name.substr(dot + 1));
-    TRY_ASSIGN(const std::string body, message(name, fields));
-    std::string text = "syntax = \"proto3\";\n";
-    if (dot != full_name.npos) text += fmt::format("package {};\n", full_name.substr(0, dot));
-    for (const std::string_view path : imports_) text += fmt::format("import \"{}.proto\";\n", path);
-    return text + body;
+/// What Connect's converters refuse in a type; empty if nothing.
+std::string converter_obstacle(const Encoding& encoding, const SqlType& type) {
+  if (type.id() == TypeId::map && type.key().id() != TypeId::string)
+    return "only supports STRING keys in a MAP";
+  const bool has_identifiers =
+      type.id() == TypeId::structure && !encoding.schema_id &&
+      (encoding.format == DataFormat::avro || encoding.format == DataFormat::protobuf);
+  for (const SqlField& field : type.fields()) {
+    std::string name = field.name;
+    if (encoding.format == DataFormat::avro) std::ranges::replace(name, '.', '_');
+    if (has_identifiers && serde::avro::legal_name(name) != name)
+      return fmt::format(
+          "cannot name a field `{}`, because a name has only letters, digits and '_', and no "
+          "digit first",
+          field.name);
+    if (std::string inner = converter_obstacle(encoding, field.type); !inner.empty()) return inner;
   }
-
- private:
-  std::string next_name() { return fmt::format("ConnectDefault{}", ++messages_); }
-
-  Result<std::string> message(const std::string& name, std::span<const SqlField> fields) {
-    std::string body;
-    for (int number = 0; const SqlField& field : fields) {
-      TRY_ASSIGN(const std::string type, field_type(field.type, body));
-      const SqlType& item = field.type.id() == TypeId::array ? field.type.element() : field.type;
-      body += fmt::format("{} {} = {}", type, serde::avro::legal_name(field.name), ++number);
-      if (item.id() == TypeId::decimal) {
-        body += fmt::format(R"( [(confluent.field_meta) = {{params: [{{key: "precision", value: "{}"}}, )"
-                            R"({{key: "scale", value: "{}"}}]}}])",
-                            item.precision(), item.scale());
-      }
-      body += ";\n";
-    }
-    return fmt::format("message {} {{\n{}}}\n", name, body);
-  }
-
-  /// With its label. Messages that it needs are appended to `nested`.
-  Result<std::string> field_type(const SqlType& type, std::string& nested) {
-    if (type.id() == TypeId::map) {
-      // The same bytes as map<K, V>, which allows fewer types.
-      const std::string entry = next_name().append("Entry");
-      const SqlField pair[] = {{"key", type.key()}, {"value", type.element()}};
-      TRY_ASSIGN(const std::string text, message(entry, pair));
-      nested += text;
-      return "repeated " + entry;
-    }
-    const bool repeated = type.id() == TypeId::array;
-    TRY_ASSIGN(const std::string item, item_type(repeated ? type.element() : type, nested));
-    return (repeated ? "repeated " : nulls_ == ProtobufNulls::optional ? "optional " : "") + item;
-  }
-
-  Result<std::string> item_type(const SqlType& type, std::string& nested) {
-    switch (type.id()) {
-      case TypeId::boolean:
-        return scalar("Bool");
-      case TypeId::integer:
-        return scalar("Int32");
-      case TypeId::bigint:
-        return scalar("Int64");
-      case TypeId::real:
-        return scalar("Double");
-      case TypeId::string:
-        return scalar("String");
-      case TypeId::bytes:
-        return scalar("Bytes");
-      case TypeId::decimal:
-        imports_.insert("confluent/meta");
-        return imported("confluent/type/decimal", "confluent.type.Decimal");
-      case TypeId::date:
-        return imported("google/type/date", "google.type.Date");
-      case TypeId::time:
-        return imported("google/type/timeofday", "google.type.TimeOfDay");
-      case TypeId::timestamp:
-        return imported("google/protobuf/timestamp", "google.protobuf.Timestamp");
-      case TypeId::structure: {
-        std::string name = next_name();
-        TRY_ASSIGN(const std::string text, message(name, type.fields()));
-        nested += text;
-        return name;
-      }
-      default:
-        return Error(ErrorCode::invalid_argument,
-                     "Protobuf has no arrays of arrays or maps; put a STRUCT between them");
-    }
-  }
-
-  std::string scalar(std::string_view name) {
-    if (nulls_ != ProtobufNulls::wrapper) return lower_case(name);
-    return imported("google/protobuf/wrappers", fmt::format("google.protobuf.{}Value", name));
-  }
-
-  std::string imported(std::string_view path, std::string_view type) {
-    imports_.insert(path);
-    return fmt::format(".{}", type);
-  }
-
-  const ProtobufNulls nulls_;
-  int messages_ = 0;
-  std::set<std::string_view> imports_;
-};
+  return "";
+}
 
 /// Empty if the format can hold the columns.
 std::string encoding_obstacle(const Encoding& encoding) {
@@ -128,11 +47,12 @@ std::string encoding_obstacle(const Encoding& encoding) {
         (format == DataFormat::delimited && column.type.is_nested()))
       return fmt::format("does not support the type {} of `{}`", type_name(column.type.id()), column.name);
   }
+  if (std::string obstacle = encoding.first_version ? "" : converter_obstacle(encoding, encoding.type());
+      !obstacle.empty())
+    return obstacle;
   if (format != DataFormat::protobuf_nosr && (!encoding.registry_format() || encoding.schema_id)) return "";
   const Result<NewSchema> schema = encoding.generate_schema();
-  const Result<serde::ParsedSchemaPtr> parsed =
-      schema ? serde::parse_schema(schema->format, schema->text) : schema.error();
-  return parsed ? "" : "cannot hold these columns: " + parsed.error().message;
+  return schema ? "" : "cannot hold these columns: " + schema.error().message;
 }
 
 }  // namespace
@@ -158,7 +78,8 @@ std::optional<serde::Format> Encoding::registry_format() const {
 bool Encoding::same_bytes(const Encoding& other) const {
   // The registry's formats never count as equal, because their bytes begin with a schema id.
   if (format != other.format || wrapped != other.wrapped || delimiter != other.delimiter ||
-      nulls != other.nulls || registry_format())
+      nulls != other.nulls || registry_format() ||
+      (format == DataFormat::delimited && first_version != other.first_version))
     return false;
   // Only a JSON object has the names of the columns in its bytes.
   if (format == DataFormat::json && wrapped) return columns == other.columns;
@@ -171,23 +92,12 @@ Status Encoding::check() const {
   const std::string obstacle = encoding_obstacle(*this);
   if (obstacle.empty()) return {};
   const std::string_view noun = serde::part_name(part);
+  const std::string advice =
+      obstacle.ends_with("MAP")
+          ? ""
+          : fmt::format(" Use another format, for example WITH ({}_FORMAT='JSON').", upper_case(noun));
   return Error(ErrorCode::invalid_argument,
-               fmt::format("The {} format {} {}. Use another format, for example WITH ({}_FORMAT='JSON').",
-                           noun, format_name(format), obstacle, upper_case(noun)));
-}
-
-Result<NewSchema> Encoding::generate_schema() const {
-  NewSchema schema{.subject = subject, .format = registry_format().value_or(serde::Format::protobuf)};
-  serde::SchemaPool pool;
-  const serde::Schema& model = type().to_schema(pool)->non_null();
-  if (schema.format == serde::Format::json_schema) {
-    schema.text = serde::json_schema::from_model(model);
-  } else if (schema.format == serde::Format::avro) {
-    TRY_ASSIGN(schema.text, serde::avro::schema_text_from_model(model, schema_name));
-  } else {
-    TRY_ASSIGN(schema.text, ProtoFileWriter(nulls).file(schema_name, columns));
-  }
-  return schema;
+               fmt::format("The {} format {} {}.{}", noun, format_name(format), obstacle, advice));
 }
 
 Encoding internal_key(std::vector<SqlField> columns) {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <map>
+#include <numeric>
 #include <set>
 
 #include "base/contains.h"
@@ -43,6 +44,27 @@ std::string foreign_field_name(const serde::Schema& parent, const serde::Field& 
     default:
       return std::string(serde::type_name(branch.type));
   }
+}
+
+constexpr std::string_view kUnionFieldPrefixes[] = {"io.confluent.connect.json.OneOf.field.",
+                                                    "connect_union_field_"};
+
+/// The fields of a record as Connect groups them: first each oneof of Protobuf, as NAME_0, NAME_1, ... with the indexes
+/// of its members; last the other fields, without a name.
+std::vector<std::pair<std::string, std::vector<size_t>>> field_groups(const serde::Schema& schema) {
+  std::vector<std::pair<std::string, std::vector<size_t>>> groups;
+  std::vector<size_t> others;
+  const std::string* open = nullptr;
+  for (size_t i = 0; i < schema.fields.size(); ++i) {
+    const std::string* quoted = serde::find_property(schema.fields[i].properties, "protobuf.oneof");
+    if (quoted && quoted->size() < 2) quoted = nullptr;
+    if (quoted && (!open || *open != *quoted))
+      groups.push_back({fmt::format("{}_{}", quoted->substr(1, quoted->size() - 2), groups.size()), {}});
+    (quoted ? groups.back().second : others).push_back(i);
+    open = quoted;
+  }
+  groups.emplace_back("", std::move(others));
+  return groups;
 }
 
 int64_t units_per_millisecond(serde::Logical logical) {
@@ -125,17 +147,15 @@ class TypeInference {
     const serde::Schema* entry = map_entry_of(schema);
     // For inference the shape is not enough, because a user's own record can have the same two fields.
     if (entry &&
-        (entry->name.ends_with("Entry") || serde::find_property(entry->properties, "connect.internal.type")))
+        (entry->name.ends_with("Entry") || serde::find_property(entry->properties, "connect.internal.type") ||
+         serde::find_property(schema.properties, "connect.type")))
       return map_of(*entry->fields[0].schema, *entry->fields[1].schema);
     if (schema.type == serde::Type::map) return map_of(*schema.key, *schema.element);
     if (schema.type == serde::Type::array) {
       TRY_ASSIGN(const SqlType element, of(*schema.element));
       return element.id() == TypeId::null ? element : SqlType::array(element);
     }
-    // JSON does not say which branch a value belongs to, so its unions are read as text.
-    if (schema.type == serde::Type::record ||
-        (schema.type == serde::Type::variant && format_ != serde::Format::json_schema))
-      return struct_of(schema);
+    if (schema.type == serde::Type::record || schema.type == serde::Type::variant) return struct_of(schema);
     // TIME and TIMESTAMP would lose digits, or give a local time a zone. ksqlDB has BIGINT, too.
     const SqlType type = infer_scalar_type(schema);
     const bool exact = schema.logical == serde::Logical::date ||
@@ -147,24 +167,52 @@ class TypeInference {
   Result<SqlType> map_of(const serde::Schema& keys, const serde::Schema& values) {
     TRY_ASSIGN(const SqlType key, of(keys));
     TRY_ASSIGN(const SqlType element, of(values));
-    return key.id() == TypeId::null || element.id() == TypeId::null ? SqlType() : SqlType::map(key, element);
+    return key.id() == TypeId::null || element.id() == TypeId::null || key.is_nested()
+               ? SqlType()
+               : SqlType::map(TypeId::string, element);
   }
 
   Result<SqlType> struct_of(const serde::Schema& schema) {
+    const bool numbered = schema.type == serde::Type::variant && format_ == serde::Format::json_schema;
     std::vector<SqlField> fields;
-    std::set<std::string> names;
-    for (const serde::Field& field : schema.fields) {
-      TRY_ASSIGN(const SqlType type, of(*field.schema));
-      std::string name = foreign_field_name(schema, field);
-      name_bytes_ += name.size();
-      if (name_bytes_ > kNameBytesMax) return Error(ErrorCode::invalid_argument, "the schema is too large");
-      if (type.id() == TypeId::null || name.empty()) continue;
-      if (!keep_case_) name = upper_case(name);
-      if (!names.insert(name).second)
-        return Error(ErrorCode::invalid_argument, fmt::format("two fields would be named `{}`", name));
-      fields.push_back({std::move(name), type});
+    for (const auto& [oneof, indexes] : field_groups(schema)) {
+      std::vector<SqlField> members;
+      for (const size_t index : indexes) {
+        TRY_ASSIGN(const SqlType type, of(*schema.fields[index].schema));
+        TRY(add_field(numbered ? fmt::format("{}{}", kUnionFieldPrefixes[0], fields.size())
+                               : foreign_field_name(schema, schema.fields[index]),
+                      type, oneof.empty() ? fields : members));
+      }
+      if (members.empty()) continue;
+      TRY_ASSIGN(const SqlType group, in_final_case(std::move(members)));
+      TRY(add_field(oneof, group, fields));
+    }
+    const auto is_indexed = [](const serde::Field& field) {
+      return serde::find_property(field.properties, "connect.index") != nullptr;
+    };
+    if (format_ != serde::Format::json_schema || numbered || std::ranges::any_of(schema.fields, is_indexed))
+      return in_final_case(std::move(fields));
+    // The order decides the schemas of the queries that select all columns.
+    std::vector<SqlField> ordered;
+    for (const size_t index : hash_map_order(fields)) ordered.push_back(fields[index]);
+    return in_final_case(std::move(ordered));
+  }
+
+  Result<SqlType> in_final_case(std::vector<SqlField> fields) const {
+    std::set<std::string_view> names;
+    for (SqlField& field : fields) {
+      if (!keep_case_) field.name = upper_case(field.name);
+      if (!names.insert(field.name).second)
+        return Error(ErrorCode::invalid_argument, fmt::format("two fields would be named `{}`", field.name));
     }
     return SqlType::structure(std::move(fields));
+  }
+
+  Status add_field(std::string name, const SqlType& type, std::vector<SqlField>& fields) {
+    name_bytes_ += name.size();
+    if (name_bytes_ > kNameBytesMax) return Error(ErrorCode::invalid_argument, "the schema is too large");
+    if (type.id() != TypeId::null && !name.empty()) fields.push_back({std::move(name), type});
+    return {};
   }
 
   const serde::Format format_;
@@ -188,6 +236,26 @@ Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bo
   return type;
 }
 
+std::vector<size_t> hash_map_order(std::span<const SqlField> fields) {
+  size_t buckets = 16;
+  while (fields.size() * 4 > buckets * 3) buckets *= 2;
+  std::vector<size_t> order(fields.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::stable_sort(order, {}, [&](size_t index) {
+    uint32_t hash = 0;
+    for (const uint8_t byte : as_bytes(fields[index].name)) hash = 31 * hash + byte;
+    return (hash ^ (hash >> 16)) % buckets;
+  });
+  return order;
+}
+
+bool is_json_union(const SqlType& type) {
+  return !type.fields().empty() && std::ranges::any_of(kUnionFieldPrefixes, [&](std::string_view prefix) {
+    return std::ranges::all_of(type.fields(),
+                               [&](const SqlField& field) { return field.name.starts_with(prefix); });
+  });
+}
+
 SchemaMapping::SchemaMapping(SqlType type, const serde::Schema& schema)
     : type_(std::move(type)), schema_(&schema.non_null()) {
   const serde::Schema* entry = map_entry_of(*schema_);
@@ -204,18 +272,28 @@ SchemaMapping::SchemaMapping(SqlType type, const serde::Schema& schema)
 
 void SchemaMapping::match_fields() {
   std::map<std::string, size_t> indexes;
-  for (size_t i = 0; i < schema_->fields.size(); ++i) {
-    const std::string name = foreign_field_name(*schema_, schema_->fields[i]);
-    // A field is found by its exact name, or else without regard to case and to characters that Avro forbids.
-    indexes[name] = i;
-    indexes.try_emplace(upper_case(serde::avro::legal_name(name)), i);
+  // A field is found by its exact name, or else without regard to case and to characters that Avro forbids.
+  const auto add = [&](const std::string& name, size_t index) {
+    indexes[name] = index;
+    indexes.try_emplace(upper_case(serde::avro::legal_name(name)), index);
+  };
+  for (const auto& [oneof, members] : field_groups(*schema_)) {
+    if (!oneof.empty()) add(oneof, kOneof);
+  }
+  for (size_t i = 0, branch = 0; i < schema_->fields.size(); ++i) {
+    add(foreign_field_name(*schema_, schema_->fields[i]), i);
+    if (schema_->type != serde::Type::variant || schema_->fields[i].schema->type == serde::Type::null)
+      continue;
+    for (const std::string_view prefix : kUnionFieldPrefixes) add(fmt::format("{}{}", prefix, branch), i);
+    ++branch;
   }
   for (size_t i = 0; i < type_.fields().size(); ++i) {
     const SqlField& field = type_.fields()[i];
     auto found = indexes.find(field.name);
     if (found == indexes.end()) found = indexes.find(upper_case(serde::avro::legal_name(field.name)));
-    if (found == indexes.end()) continue;
-    SchemaMapping& part = parts_.emplace_back(field.type, *schema_->fields[found->second].schema);
+    if (found == indexes.end() || (found->second == kOneof && field.type.id() != TypeId::structure)) continue;
+    SchemaMapping& part = parts_.emplace_back(
+        field.type, found->second == kOneof ? *schema_ : *schema_->fields[found->second].schema);
     part.sql_index_ = i;
     part.schema_index_ = found->second;
   }
@@ -226,10 +304,16 @@ bool SchemaMapping::complete() const {
   return parts_.size() == type_.fields().size() && std::ranges::all_of(parts_, &SchemaMapping::complete);
 }
 
+bool SchemaMapping::reshapes() const {
+  const serde::Type other = type_.id() == TypeId::map ? serde::Type::array : serde::Type::variant;
+  return (schema_->type == other && !parts_.empty()) || std::ranges::any_of(parts_, &SchemaMapping::reshapes);
+}
+
 std::string SchemaMapping::unfilled_field() const {
   const bool is_struct = type_.id() == TypeId::structure;
   std::vector<bool> filled(schema_->fields.size());
   for (const SchemaMapping& part : parts_) {
+    if (part.schema_index_ == kOneof) continue;
     if (const std::string inner = part.unfilled_field(); !inner.empty())
       return is_struct ? fmt::format("{}.{}", type_.fields()[part.sql_index_].name, inner) : inner;
     if (is_struct) filled[part.schema_index_] = true;
@@ -271,8 +355,9 @@ serde::Projection SchemaMapping::projection(const std::vector<bool>& wanted) con
     return selected;
   selected.fields.emplace_back();  // an empty list would select everything
   for (const SchemaMapping& part : parts_) {
-    if (wanted[part.sql_index_])
-      selected.fields.push_back({.name = schema_->fields[part.schema_index_].name});
+    if (!wanted[part.sql_index_]) continue;
+    if (part.schema_index_ == kOneof) return {};
+    selected.fields.push_back({.name = schema_->fields[part.schema_index_].name});
   }
   return selected;
 }
@@ -304,7 +389,7 @@ Result<Value> SchemaMapping::to_sql(Value value, Arena& arena) const {
     const std::span<Value> pairs = arena.values(2 * items.size());
     size_t count = 0;
     for (const Value entry : items) {
-      if (entry.is_null() || entry[0].is_null()) continue;
+      if (entry.is_null()) continue;
       pairs[count++] = entry[0];
       pairs[count++] = entry[1];
     }
@@ -320,9 +405,13 @@ Result<Value> SchemaMapping::struct_to_sql(Value value, Arena& arena) const {
   const std::span<Value> fields = arena.values(type_.fields().size());
   for (const SchemaMapping& part : parts_) {
     if (is_union && value.branch() != part.schema_index_) continue;
-    const Result<Value> field = part.to_sql(is_union ? value.content() : value[part.schema_index_], arena);
+    const bool is_oneof = part.schema_index_ == kOneof;
+    const Result<Value> field = part.to_sql(is_oneof   ? value
+                                            : is_union ? value.content()
+                                                       : value[part.schema_index_],
+                                            arena);
     if (!field) return serde::in_field(type_.fields()[part.sql_index_].name, field.error());
-    fields[part.sql_index_] = *field;
+    if (!is_oneof || !std::ranges::all_of(field->items(), &Value::is_null)) fields[part.sql_index_] = *field;
   }
   return Value::record(fields);
 }
@@ -379,16 +468,29 @@ Result<Value> SchemaMapping::struct_from_sql(Value value, Arena& arena) const {
   if (!is_union && schema_->type != serde::Type::record) return mismatch();
   const std::span<Value> fields = arena.values(schema_->fields.size());
   for (size_t i = 0; i < fields.size(); ++i) fields[i] = schema_->fields[i].default_value.value_or(Value());
+  TRY(fill_fields(value, fields, arena));
+  if (!is_union) return Value::record(fields);
+  // The first field that is not NULL chooses the branch of a union.
   for (const SchemaMapping& part : parts_) {
+    if (part.schema_index_ != kOneof && !value[part.sql_index_].is_null())
+      return arena.variant(part.schema_index_, fields[part.schema_index_]);
+  }
+  return Value();
+}
+
+Status SchemaMapping::fill_fields(Value value, std::span<Value> fields, Arena& arena) const {
+  for (const SchemaMapping& part : parts_) {
+    if (part.schema_index_ == kOneof) {
+      if (!value[part.sql_index_].is_null()) TRY(part.fill_fields(value[part.sql_index_], fields, arena));
+      continue;
+    }
     const Result<Value> field = part.from_sql(value[part.sql_index_], arena);
     if (!field) return serde::in_field(type_.fields()[part.sql_index_].name, field.error());
-    // The first field that is not NULL chooses the branch of a union.
-    if (is_union && !field->is_null()) return arena.variant(part.schema_index_, *field);
     // A NULL for a field that cannot hold one leaves the field's default.
     if (!field->is_null() || schema_->fields[part.schema_index_].schema->nullable())
       fields[part.schema_index_] = *field;
   }
-  return is_union ? Value() : Value::record(fields);
+  return {};
 }
 
 // The encoder checks the result against the schema.

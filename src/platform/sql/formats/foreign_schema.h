@@ -13,6 +13,13 @@ Result<std::vector<int32_t>> message_path(const serde::ParsedSchema& schema, con
 /// finer than milliseconds, are BIGINT. Errors: INVALID_ARGUMENT.
 Result<SqlType> infer_type(const serde::Schema& schema, serde::Format format, bool keep_case);
 
+/// The indexes of the fields in the order of a java.util.HashMap, which Connect's converter has for the properties
+/// of JSON Schema. Names that are not ASCII can get another order.
+std::vector<size_t> hash_map_order(std::span<const SqlField> fields);
+
+/// Whether the fields of a STRUCT have the names that Connect gives to the branches of a union of JSON Schema.
+bool is_json_union(const SqlType& type);
+
 /// Converts values between a SQL type and a schema, which must outlive it. Fields match by name, in any case;
 /// numbers widen, and times change their unit. A value that does not fit gives INVALID_RECORD.
 class SchemaMapping {
@@ -24,6 +31,8 @@ class SchemaMapping {
 
   /// Whether the schema has a place for each field of the type, at all levels.
   bool complete() const;
+  /// Whether the JSON of the schema has another shape than that of the type: a map as an array, or a union.
+  bool reshapes() const;
   /// The path of a field that needs a value, has no default, and matches no field of the type. Can be empty.
   std::string unfilled_field() const;
   enum class Use : uint8_t { read, write };
@@ -37,7 +46,11 @@ class SchemaMapping {
  private:
   using Direction = Result<Value> (SchemaMapping::*)(Value, Arena&) const;
 
+  static constexpr size_t kOneof = SIZE_MAX;
+
   void match_fields();
+  /// Sets the fields of the schema's record that the STRUCT has.
+  Status fill_fields(Value value, std::span<Value> fields, Arena& arena) const;
   Result<Value> scalar_to_sql(Value value, Arena& arena) const;
   Result<Value> struct_to_sql(Value value, Arena& arena) const;
   Result<Value> scalar_from_sql(Value value, Arena& arena) const;
@@ -51,7 +64,8 @@ class SchemaMapping {
   std::vector<SchemaMapping> parts_;  // the element, the key and the value, or the fields that match
   // If this is a field of a STRUCT:
   size_t sql_index_ = 0;
-  size_t schema_index_ = 0;
+  size_t schema_index_ =
+      0;  // kOneof: a STRUCT of the members of a oneof, which are fields of the same record
 };
 
 }  // namespace millrace::sql

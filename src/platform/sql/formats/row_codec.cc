@@ -55,9 +55,10 @@ class FlatCodec final : public RowCodec {
       decoder_ = *serde::primitive_decoder(schema);
       encoder_ = *serde::primitive_encoder(schema);
     } else {
-      decoder_ = *serde::delimited_decoder(schema, SchemaMapping(type, schema).projection(wanted),
-                                           encoding.delimiter);
-      encoder_ = *serde::delimited_encoder(schema, encoding.delimiter);
+      const serde::DelimitedStyle style{.delimiter = encoding.delimiter,
+                                        .commons_csv = !encoding.first_version};
+      decoder_ = *serde::delimited_decoder(schema, SchemaMapping(type, schema).projection(wanted), style);
+      encoder_ = *serde::delimited_encoder(schema, style);
     }
   }
 
@@ -134,6 +135,7 @@ std::unique_ptr<RowCodec> make_format_codec(const Encoding& encoding, const Sche
                                             const std::vector<bool>& wanted) {
   switch (encoding.format) {
     case DataFormat::internal:
+      if (encoding.stored_type) return make_reordering_codec(encoding.type(), *encoding.stored_type);
       return make_internal_codec(encoding.type());
     case DataFormat::json:
       return make_json_codec(encoding.type(), wanted);

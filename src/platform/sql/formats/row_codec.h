@@ -31,11 +31,16 @@ bool is_null_row(const Encoding& encoding, std::span<const Value> row);
 inline constexpr size_t kEncodedBytesMax = 128 << 20;
 Error row_too_large();
 
+/// The index in `within` of the field that `type` has at `index`. Fields match by name, and by position if they
+/// have none.
+std::optional<size_t> index_of_same_field(const SqlType& within, const SqlType& type, size_t index);
+
 /// The value of the last header with this key.
 record::OptionalBytes last_header(record::HeaderRange headers, std::string_view key);
 
 // The codecs behind make_codec(). Their values have Encoding::type().
 std::unique_ptr<RowCodec> make_internal_codec(SqlType type);
+std::unique_ptr<RowCodec> make_reordering_codec(const SqlType& type, const SqlType& stored_type);
 std::unique_ptr<RowCodec> make_json_codec(const SqlType& type, const std::vector<bool>& wanted);
 std::unique_ptr<RowCodec> make_schema_codec(const Encoding& encoding, const SchemasPtr& schemas,
                                             const std::vector<bool>& wanted);

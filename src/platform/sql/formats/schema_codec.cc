@@ -2,17 +2,30 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "base/text.h"
 #include "platform/sql/formats/foreign_schema.h"
 #include "platform/sql/formats/row_codec.h"
 
 namespace millrace::sql {
 namespace {
 
+/// Whether SchemaMapping::reshapes() can be true for this type.
+bool can_be_reshaped(const SqlType& type) {
+  return type.id() == TypeId::map || std::ranges::any_of(type.fields(), [](const SqlField& field) {
+           const std::string name = upper_case(field.name);
+           return name.find("ONEOF.FIELD.") != name.npos || name.starts_with("CONNECT_UNION_FIELD_") ||
+                  can_be_reshaped(field.type);
+         });
+}
+
 class SchemaRowCodec final : public RowCodec {
  public:
   SchemaRowCodec(Encoding encoding, SchemasPtr schemas, std::vector<bool> wanted)
       : encoding_(std::move(encoding)), schemas_(std::move(schemas)), wanted_(std::move(wanted)) {
     if (encoding_.format == DataFormat::json_sr) json_ = make_json_codec(encoding_.type(), wanted_);
+    needs_schema_ = !json_ || can_be_reshaped(encoding_.type());
   }
 
   Result<Value> decode(ByteView data, Arena& arena) override { return decode_record(data, {}, arena); }
@@ -26,16 +39,16 @@ class SchemaRowCodec final : public RowCodec {
       message_.clear();
       TRY_ASSIGN(data, frame.payload(*format, message_));
     }
-    if (json_) return json_->decode(data, arena);
+    if (!needs_schema_) return json_->decode(data, arena);
     for (Reader& reader : readers_) {
       if (reader.replaced || reader.tag != tag || reader.message != message_) continue;
       reader.replaced = meaning_of(tag, *reader.schema, reader.check_at_ms) == Meaning::changed;
-      if (!reader.replaced) return reader.read(data, arena);
+      if (!reader.replaced) return read(reader, data, arena);
     }
     TRY_ASSIGN(Reader reader, make_reader(tag));
-    if (readers_.size() < kReadersMax) return readers_.emplace_back(std::move(reader)).read(data, arena);
+    if (readers_.size() < kReadersMax) return read(readers_.emplace_back(std::move(reader)), data, arena);
     // Values can refer to their schema, and this one is not kept.
-    TRY_ASSIGN(const Value value, reader.read(data, arena));
+    TRY_ASSIGN(const Value value, read(reader, data, arena));
     return arena.clone(value);
   }
 
@@ -61,13 +74,9 @@ class SchemaRowCodec final : public RowCodec {
     serde::ParsedSchemaPtr schema;
     SchemaMapping mapping;
     std::unique_ptr<serde::Decoder> decoder;
+    bool is_plain_json = false;
     int64_t check_at_ms = 0;
     bool replaced = false;  // it is kept, because values can refer to its schema
-
-    Result<Value> read(ByteView data, Arena& arena) {
-      TRY_ASSIGN(const Value value, decoder->decode(data, arena));
-      return mapping.to_sql(value, arena);
-    }
   };
 
   struct Writer {
@@ -78,6 +87,12 @@ class SchemaRowCodec final : public RowCodec {
     int32_t id = 0;
     int64_t check_at_ms = 0;
   };
+
+  Result<Value> read(Reader& reader, ByteView data, Arena& arena) {
+    if (reader.is_plain_json) return json_->decode(data, arena);
+    TRY_ASSIGN(const Value value, reader.decoder->decode(data, arena));
+    return reader.mapping.to_sql(value, arena);
+  }
 
   /// Whether `tag` still names `schema`: a registry that has lost its topic can assign an id again. Most checks
   /// are answered by the client's cache.
@@ -122,7 +137,8 @@ class SchemaRowCodec final : public RowCodec {
     SchemaMapping mapping(encoding_.type(), **model);
     auto decoder = schema.decoder(mapping.projection(wanted_), message_);
     if (!decoder) return refuse(decoder.error().message);
-    return Reader{tag, message_, known->parsed, std::move(mapping), std::move(*decoder)};
+    const bool is_plain_json = json_ && !mapping.reshapes();
+    return Reader{tag, message_, known->parsed, std::move(mapping), std::move(*decoder), is_plain_json};
   }
 
   Status make_writer() {
@@ -140,7 +156,8 @@ class SchemaRowCodec final : public RowCodec {
   const Encoding encoding_;
   const SchemasPtr schemas_;
   const std::vector<bool> wanted_;
-  std::unique_ptr<RowCodec> json_;  // JSON is read without its schema
+  std::unique_ptr<RowCodec> json_;  // JSON is read without its schema, if that has the shape of the columns
+  bool needs_schema_ = true;
   std::vector<Reader> readers_;
   std::unique_ptr<Writer> writer_;
   std::vector<int32_t> message_;  // of the current record

@@ -65,10 +65,12 @@ Result<KnownSchema> MemorySchemas::latest(const std::string& subject) {
 }
 
 Result<KnownSchema> MemorySchemas::add(const NewSchema& schema) {
-  for (const Version& version : versions_) {
-    if (version.schema.subject == schema.subject && version.schema.text == schema.text) return version.known;
-  }
   TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, serde::parse_schema(schema.format, schema.text));
+  for (const Version& version : versions_) {
+    if (version.schema.subject == schema.subject &&
+        version.known.parsed->canonical_text() == parsed->canonical_text())
+      return version.known;
+  }
   if (const Result<KnownSchema> before = latest(schema.subject)) {
     if (const auto reasons = parsed->incompatibilities(*before->parsed); !reasons.empty())
       return Error(ErrorCode::policy_violation, "The schema is incompatible: " + reasons[0].message);

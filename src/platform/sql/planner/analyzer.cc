@@ -20,6 +20,15 @@ std::string expressions_text(const std::vector<ast::Expression>& expressions) {
   return comma_list(texts);
 }
 
+bool calls_aggregate(const ast::Expression& expression, const FunctionRegistry& functions) {
+  const Function* function =
+      expression.kind == ast::ExpressionKind::call ? functions.find(expression.text) : nullptr;
+  return (function != nullptr && function->kind == FunctionKind::aggregate) ||
+         std::ranges::any_of(expression.operands, [&](const ast::Expression& operand) {
+           return calls_aggregate(operand, functions);
+         });
+}
+
 class QueryAnalyzer {
  public:
   QueryAnalyzer(const ast::Query& query, const QueryTarget& target, const Scope& constants)
@@ -39,6 +48,7 @@ class QueryAnalyzer {
   Result<QueryPlan> run(const Catalog& catalog) {
     TRY(from_.analyze(query_, catalog));
     TRY(check_clauses(query_, plan_.table, target_.persistent));
+    plan_.first_version = input_scope_.first_version;
     key_ = from_.key();
     if (query_.where) {
       TRY(check_where(*query_.where));
@@ -52,6 +62,10 @@ class QueryAnalyzer {
     if (!query_.group_by.empty()) TRY(group());
     for (const ast::SelectItem& item : query_.items) TRY(add_items(item));
     TRY(name_items());
+    // A missing GROUP BY is reported before the key that is missing because of it.
+    for (const ast::SelectItem& item : items_) {
+      if (!plan_.grouping && calls_aggregate(item.expression, *input_scope_.functions)) TRY(project(item));
+    }
     if (target_.persistent) TRY(gets_row_key() ? take_row_key() : take_key_items());
     for (const ast::SelectItem& item : items_) TRY(project(item));
     TRY(check_result_size());
@@ -224,11 +238,11 @@ class QueryAnalyzer {
 
   Resolved resolve_in_row(const ast::Expression& expression) {
     if (is_call_of(FunctionKind::aggregate, expression)) {
-      const bool is_pull = !target_.persistent && query_.emit == ast::Emit::none && !input_scope_.ksql5;
-      return refusal(expression.position,
-                     "Use of aggregate function {} requires a GROUP BY clause. For one total over all rows, "
-                     "group by a constant: GROUP BY 1{}.",
-                     expression.text, is_pull ? " EMIT CHANGES" : "");
+      return refusal(
+          expression.position,
+          "Use of aggregate function {} requires a GROUP BY clause. For one total over all rows, {}.",
+          expression.text,
+          target_.persistent ? "group by a constant: GROUP BY 1" : "use a push query: EMIT CHANGES");
     }
     if (!is_call_of(FunctionKind::table, expression)) return input_scope_.resolve(expression);
     if (plan_.table)
@@ -341,17 +355,25 @@ class QueryAnalyzer {
     return std::ranges::find(items_, expression, &ast::SelectItem::expression);
   }
 
+  /// Whether this is ROWTIME, ROWPARTITION or ROWOFFSET, and PARTITION BY makes a key column of it.
+  bool is_pseudo_key(const ast::Expression& value) const {
+    return target_.persistent && !input_scope_.ksql5 && plan_.partition_by &&
+           value.kind == ast::ExpressionKind::column &&
+           pseudo_slot(value.text).value_or(kWindowStartSlot) < kWindowStartSlot && contains(new_key_, value);
+  }
+
   /// A field keeps its name; other expressions are KSQL_COL_0, KSQL_COL_1, ... Names of the inputs are avoided.
   Status name_items() {
     // `*` has only the input's columns, so a computed key of PARTITION BY is added as a column of its own.
     for (const ast::Expression& value : new_key_) {
-      if (selects_all_ && plan_.partition_by && value.kind != ast::ExpressionKind::column &&
-          find_item(value) == items_.end())
+      const bool is_in_star = value.kind == ast::ExpressionKind::column && !is_pseudo_key(value);
+      if (selects_all_ && plan_.partition_by && !is_in_star && find_item(value) == items_.end())
         TRY(add_item({.position = value.position, .expression = value}));
     }
     std::set<std::string> taken;
     for (const ast::SelectItem& item : items_) {
-      if (target_.persistent && pseudo_slot(item.alias))
+      if (target_.persistent && pseudo_slot(item.alias) &&
+          !(is_pseudo_key(item.expression) && item.expression.text == item.alias))
         return refusal(item.position,
                        "Reserved column name in select: `{}`. Remove it, or rename it with AS.", item.alias);
       if (!item.alias.empty() && !taken.insert(item.alias).second)
@@ -472,7 +494,20 @@ class QueryAnalyzer {
 Result<QueryPlan> analyze_query(const ast::Query& query, const QueryTarget& target,
                                 const Environment& environment) {
   TRY_ASSIGN(const Scope constants, constant_scope(environment));
-  return QueryAnalyzer(query, target, constants).run(environment.catalog);
+  // A push query with aggregates and without GROUP BY has one group.
+  const bool pushes = !target.persistent && (query.emit != ast::Emit::none || constants.ksql5);
+  if (pushes && query.group_by.empty() && std::ranges::any_of(query.items, [&](const ast::SelectItem& item) {
+        return calls_aggregate(item.expression, environment.functions);
+      })) {
+    ast::Query total = query;
+    total.group_by = {
+        {.kind = ast::ExpressionKind::integer_literal, .position = query.position, .integer = 1}};
+    return analyze_query(total, target, environment);
+  }
+  TRY_ASSIGN(QueryPlan plan, QueryAnalyzer(query, target, constants).run(environment.catalog));
+  for (PlanInput& input : plan.inputs)
+    input.needs_valid_time = plan_flag(environment, "ksql.timestamp.throw.on.invalid");
+  return plan;
 }
 
 }  // namespace millrace::sql

@@ -229,6 +229,7 @@ Result<SqlType> FromClause::type_of(const ast::Expression& expression) {
 
 Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& star, bool persistent) const {
   std::vector<ast::SelectItem> items;
+  const bool headers_last = !constants_.first_version;
   std::span<const Member> selected = members_;
   if (!star.qualifier.empty()) {
     TRY_ASSIGN(const size_t index, find_member(star.qualifier, star.position));
@@ -244,7 +245,10 @@ Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& s
     if (member.source->windowed() && (joined_ || !persistent))
       names.insert(names.end(), {"WINDOWSTART", "WINDOWEND"});
     for (const Column& column : member.source->columns) {
-      if (!column.is_key()) names.push_back(column.name);
+      if (!column.is_key() && !(headers_last && column.is_header())) names.push_back(column.name);
+    }
+    for (const Column& column : member.source->columns) {
+      if (headers_last && column.is_header()) names.push_back(column.name);
     }
     if (constants_.ksql5 && !persistent) names.insert(names.begin(), "ROWTIME");
     // PARTITION BY moves the old key behind the values.

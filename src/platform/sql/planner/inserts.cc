@@ -74,6 +74,11 @@ Result<InsertedRecord> Inserter::from_values(const ast::Statement& statement,
                                              const Environment& environment) {
   arena_.reset();
   TRY_ASSIGN(const ListedValues listed, evaluate_values(statement, *target_, environment, arena_));
+  for (const size_t slot : listed.slots) {
+    if (slot >= kFirstColumnSlot && target_->columns[slot - kFirstColumnSlot].is_header())
+      return refusal(statement.position, "Cannot insert into the read-only column `{}`.",
+                     target_->columns[slot - kFirstColumnSlot].name);
+  }
   Result<InsertedRecord> inserted = from_row(listed.row);
   if (inserted.code() == ErrorCode::invalid_argument)
     return error_at(statement.position, inserted.error().message);

@@ -16,6 +16,10 @@
 namespace millrace::sql {
 namespace {
 
+bool is_column(const ast::Expression& expression, std::string_view name) {
+  return expression.kind == ast::ExpressionKind::column && expression.text == name;
+}
+
 /// Finds the keys and windows that can satisfy a qualified condition. The condition is still applied to each
 /// row, so what is not understood here only costs time.
 class LookupPlanner {
@@ -62,10 +66,6 @@ class LookupPlanner {
   static constexpr size_t kKeysMax = 10'000;
   static constexpr size_t kKeyBytesMax = 4 << 20;
 
-  static bool names(const ast::Expression& expression, std::string_view column) {
-    return expression.kind == Kind::column && expression.text == column;
-  }
-
   Candidates candidates(const ast::Expression& condition, const SqlField& column) {
     const std::span<const ast::Expression> operands = condition.operands;
     if (condition.kind == Kind::logical_and || condition.kind == Kind::logical_or) {
@@ -76,9 +76,10 @@ class LookupPlanner {
       first->insert(first->end(), second->begin(), second->end());
       return first;
     }
-    if ((condition.kind == Kind::equal || condition.kind == Kind::in_list) && names(operands[0], column.name))
+    if ((condition.kind == Kind::equal || condition.kind == Kind::in_list) &&
+        is_column(operands[0], column.name))
       return values_of(operands.subspan(1), column.type);
-    if (condition.kind == Kind::equal && names(operands[1], column.name))
+    if (condition.kind == Kind::equal && is_column(operands[1], column.name))
       return values_of(operands.first(1), column.type);
     return std::nullopt;
   }
@@ -102,8 +103,8 @@ class LookupPlanner {
                                     : fallback;
     };
     const auto ordered = [&](const ast::Expression& low, const ast::Expression& high) {
-      if (names(high, bound)) least = std::max(least, time_or(low, least));
-      if (names(low, bound)) most = std::min(most, time_or(high, most));
+      if (is_column(high, bound)) least = std::max(least, time_or(low, least));
+      if (is_column(low, bound)) most = std::min(most, time_or(high, most));
     };
     const Kind kind = condition.kind;
     if (kind == Kind::logical_and) {
@@ -120,6 +121,52 @@ class LookupPlanner {
   Arena arena_;
   RowContext context_{{}, arena_};
 };
+
+bool is_constant(const ast::Expression& expression) {
+  return expression.kind != ast::ExpressionKind::column &&
+         std::ranges::all_of(expression.operands, is_constant);
+}
+
+/// The constants with which `condition` itself compares the column.
+std::span<const ast::Expression> compared_constants(const ast::Expression& condition, std::string_view name) {
+  using enum ast::ExpressionKind;
+  const ast::ExpressionKind kind = condition.kind;
+  const std::span<const ast::Expression> operands = condition.operands;
+  const bool is_binary =
+      kind == equal || kind == less || kind == less_equal || kind == greater || kind == greater_equal;
+  if (!is_binary && kind != between && kind != in_list) return {};
+  if (is_column(operands[0], name) && std::ranges::all_of(operands.subspan(1), is_constant))
+    return operands.subspan(1);
+  return operands.first(is_binary && is_column(operands[1], name) && is_constant(operands[0]) ? 1 : 0);
+}
+
+/// Whether each row that satisfies `condition` has the column within some range.
+bool bounds_column(const ast::Expression& condition, std::string_view column) {
+  const auto bounds = [&](const ast::Expression& operand) { return bounds_column(operand, column); };
+  if (condition.kind == ast::ExpressionKind::logical_and)
+    return std::ranges::any_of(condition.operands, bounds);
+  if (condition.kind == ast::ExpressionKind::logical_or)
+    return std::ranges::all_of(condition.operands, bounds);
+  return !compared_constants(condition, column).empty();
+}
+
+/// An answer without rows would hide these mistakes: the number 007 is not the key '007'.
+Status check_key_constants(const ast::Expression& condition, const SqlField& key, const Scope& constants) {
+  for (const ast::Expression& operand : condition.operands) TRY(check_key_constants(operand, key, constants));
+  for (const ast::Expression& constant : compared_constants(condition, key.name)) {
+    TRY_ASSIGN(const Expression compiled, compile(constant, constants));
+    const SqlType& type = compiled.type();
+    if (type.id() == TypeId::null)
+      return refusal(constant.position, "The key column `{}` is never NULL.", key.name);
+    if ((key.type.id() == TypeId::string) != (type.id() == TypeId::string) &&
+        (key.type.is_numeric() || type.is_numeric()))
+      return refusal(constant.position,
+                     "Cannot compare the key column `{}` ({}) to {} ({}). Write the value {} quotes.",
+                     key.name, key.type.to_string(), to_sql(constant), type.to_string(),
+                     type.is_numeric() ? "in single" : "without");
+  }
+  return {};
+}
 
 Status check_pull_clauses(const ast::Query& query) {
   const std::string_view clause = !query.group_by.empty()       ? "GROUP BY"
@@ -153,17 +200,20 @@ Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<c
   FromClause from(unused, constants);
   TRY(from.analyze(query, environment.catalog));
   TRY_ASSIGN(const ast::Expression where, from.qualify(query.where.value_or(ast::Expression())));
+  for (const SqlField& column : table.key.columns) TRY(check_key_constants(where, column, constants));
   // The store has the columns of which ROWKEY is the text. No condition names a column without a name.
   const std::vector<SqlField> key = keeper->plan->key_as_text ? std::vector<SqlField>(1) : table.key.columns;
   TableLookup lookup{.query_id = keeper->id,
                      .store = keeper->plan->keeps_rows ? kRowsStore : result_store(*keeper->plan),
                      .reads = LookupPlanner(where, constants).reads(key, keeper->plan->key),
                      .make_reader = [keeper, pull] { return make_store_reader(*keeper->plan, *pull); }};
-  if (lookup.reads.empty() || lookup.reads[0].key ||
+  // The keys of a store are in the order of their bytes, so a range is read by a scan, too.
+  const auto is_bounded = [&](const SqlField& column) { return bounds_column(where, column.name); };
+  if (lookup.reads.empty() || lookup.reads[0].key || std::ranges::all_of(table.key.columns, is_bounded) ||
       plan_flag(environment, "ksql.query.pull.table.scan.enabled"))
     return lookup;
   return refusal(query.position,
-                 "This query needs a table scan. Compare each key column with = or IN, or SET "
+                 "This query needs a table scan. Compare each key column with =, IN, < or >, or SET "
                  "'ksql.query.pull.table.scan.enabled'='true'.");
 }
 
@@ -204,6 +254,12 @@ Status check_runnable(const std::shared_ptr<const QueryPlan>& plan, Position pos
     TRY_ASSIGN(const std::optional<TopicShape> shape, environment.describe_topic(source.topic));
     if (!shape)
       return refusal(position, "The topic '{}' of {} does not exist.", source.topic, quote_name(source.name));
+    // With keys of the registry, ksqlDB joins such windows by their start.
+    if (const Source& first = *plan->inputs[0].source;
+        source.windows.size_ms != first.windows.size_ms && !source.key.registry_format())
+      return refusal(position, "Cannot join windows of different sizes: {} has {}, and {} has {}.",
+                     quote_name(first.name), duration_to_sql(first.windows.size_ms), quote_name(source.name),
+                     duration_to_sql(source.windows.size_ms));
     partitions[source.topic] = shape->partitions;
     counts.push_back(fmt::format("{} has {}", quote_name(source.name), shape->partitions));
   }

@@ -30,6 +30,9 @@ std::optional<size_t> find_slot(const Source& source, std::string_view name);
 std::vector<SqlField> row_layout(const Source& source);
 /// The slots of Source::key or Source::value.
 std::vector<size_t> slots_of(const Source& source, serde::RecordPart part);
+/// Whether the producer's partitioner may have seen other bytes than the query has for the same key: a schema id,
+/// or JSON with other spaces, digits, or order and case of names.
+bool key_bytes_can_differ(const Source& source);
 
 struct Formula {
   Expression expression{};
@@ -43,6 +46,7 @@ struct PlanInput {
   Encoding key{};
   /// Keys are compared, so equal keys must have equal bytes and be in one partition.
   bool keyed = false;
+  bool needs_valid_time = false;  ///< an unreadable TIMESTAMP column stops the query
 };
 
 /// Joins the result so far with the next input.
@@ -93,7 +97,10 @@ struct QueryPlan {
   /// The rows of this persistent table use the clock or random numbers. Pull queries cannot compute them again,
   /// and read them from kRowsStore.
   bool keeps_rows = false;
-  SourcePtr sink{};  ///< null if the query writes no topic
+  bool first_version = false;  ///< see has_first_plan_version()
+  SourcePtr sink{};            ///< null if the query writes no topic
+  /// After CREATE OR REPLACE: Encoding::stored_type, by the names of stored_rows(). Each new field is at the end.
+  std::map<std::string, SqlType> stored_types{};
 };
 
 /// The grace period of windows and stream joins that declare none.
@@ -104,5 +111,10 @@ inline constexpr char kRowsStore[] = "Rows";
 /// The store from which the rows of a persistent table are computed, and the encoding of its values.
 std::string result_store(const QueryPlan& plan);
 Encoding result_store_value(const QueryPlan& plan);
+
+/// What stores and internal topics can hold, by names such as "input 1", "join 0", "Aggregate" and kRowsStore. A field
+/// has the same name in each plan that replaces this one.
+std::map<std::string, std::vector<SqlField>> stored_rows(const QueryPlan& plan);
+Encoding stored_value(const QueryPlan& plan, const std::string& name);
 
 }  // namespace millrace::sql

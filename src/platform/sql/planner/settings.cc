@@ -18,7 +18,8 @@ SqlSettings default_plan_settings() {
           {"ksql.persistence.wrap.single.values", "true"},
           {"ksql.query.pull.table.scan.enabled", "true"},
           {"ksql.sink.partitions", ""},
-          {"ksql.sink.replicas", ""}};
+          {"ksql.sink.replicas", ""},
+          {"ksql.timestamp.throw.on.invalid", "false"}};
 }
 
 std::string plan_setting(const Environment& environment, const std::string& key) {
@@ -34,7 +35,7 @@ bool plan_flag(const Environment& environment, const std::string& key) {
 }
 
 bool has_first_plan_version(const Environment& environment) {
-  const std::string version = plan_setting(environment, "plan.version");
+  const std::string version = plan_setting(environment, kPlanVersionKey);
   return version == "1" || version == "1.ksql5";
 }
 

@@ -6,6 +6,10 @@
 
 namespace millrace::sql {
 
+/// Stored with each command. Raised when a release plans a statement differently, because the state and the topics of
+/// a query belong to its plan. Version 2 has ksqlDB's schemas and DELIMITED text, and keeps whole rows in joins.
+inline constexpr char kPlanVersionKey[] = "plan.version";
+
 std::string plan_setting(const Environment& environment, const std::string& key);
 /// Whether the setting is "true", in any case.
 bool plan_flag(const Environment& environment, const std::string& key);

@@ -22,15 +22,6 @@ streams::PerTask<streams::Rekeyer> rekeyer_from(streams::PerTask<streams::Mapper
   };
 }
 
-/// Whether the producer's partitioner may have seen other bytes than the query has for the same key: a schema id,
-/// or JSON with other spaces, digits, or order and case of names.
-bool key_bytes_can_differ(const Source& source) {
-  if (source.key.registry_format()) return true;
-  if (source.key.format != DataFormat::json || (source.derived && source.table)) return false;
-  const SqlType type = source.key.type();
-  return type.is_nested() || type.id() == TypeId::decimal || type.id() == TypeId::real;
-}
-
 class PlanTranslator {
  public:
   PlanTranslator(std::shared_ptr<const QueryPlan> plan, const std::string& application_id, SchemasPtr schemas)
@@ -51,8 +42,7 @@ class PlanTranslator {
     if (plan_->sink || on_row) {
       const streams::Stream rows =
           builder_.project(changes(flow), [plan = plan_] { return make_projection(*plan); });
-      if (plan_->keeps_rows)
-        builder_.to_table(rows, {kRowsStore, formats(internal_value(plan_->sink->value.columns))});
+      if (plan_->keeps_rows) builder_.to_table(rows, {kRowsStore, formats(stored_value(*plan_, kRowsStore))});
       if (plan_->sink) write(rows, plan_->sink);
       if (on_row) builder_.for_each(rows, [plan = plan_, on_row] { return make_row_output(*plan, on_row); });
     }
@@ -66,12 +56,13 @@ class PlanTranslator {
     std::optional<streams::Table> table{};
     Encoding key{};
     std::vector<SqlField> row{};
+    std::string row_name{};  // see stored_rows()
   };
 
   streams::Formats formats(const Encoding& value) const {
     return {bytes_, format_made_by([value, schemas = schemas_] { return make_codec(value, schemas); })};
   }
-  streams::Formats formats(const Flow& flow) const { return formats(internal_value(flow.row)); }
+  streams::Formats formats(const Flow& flow) const { return formats(stored_value(*plan_, flow.row_name)); }
 
   streams::Stream changes(Flow& flow) {
     if (flow.table) flow.stream = builder_.to_stream(*flow.table);
@@ -82,7 +73,7 @@ class PlanTranslator {
   Flow read(size_t index) {
     const PlanInput& input = plan_->inputs[index];
     const Source& source = *input.source;
-    Flow flow{.key = input.key, .row = row_layout(source)};
+    Flow flow{.key = input.key, .row = row_layout(source), .row_name = fmt::format("input {}", index)};
     streams::Windows windows = source.windows;
     windows.retention_ms = std::max(windows.retention_ms, windows.size_ms + kDefaultGraceMs);
     flow.stream =
@@ -152,6 +143,7 @@ class PlanTranslator {
     Flow right = read(index + 1);
     flow.row.insert(flow.row.end(), right.row.begin(), right.row.end());
     flow.row.push_back(step.key.columns[0]);
+    flow.row_name = fmt::format("join {}", index);
 
     streams::Join how{.name = fmt::format("Join-{}", index)};
     if (step.kind != ast::JoinKind::inner)
@@ -227,7 +219,8 @@ class PlanTranslator {
       sink.formats.key =
           format_made_by([plan = plan_, schemas = schemas_] { return make_key_writer(*plan, schemas); });
     }
-    if (!target->timestamp_column.empty()) sink.timestamp = [target] { return make_sink_timestamp(*target); };
+    if (!target->timestamp_column.empty())
+      sink.timestamp = [plan = plan_] { return make_sink_timestamp(*plan); };
     builder_.sink(rows, std::move(sink));
   }
 

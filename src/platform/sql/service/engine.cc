@@ -186,9 +186,15 @@ Status create_resources(const Prepared& prepared, Caller& caller) {
                                          serde::format_name(schema.format), json_quoted(schema.text));
     const auto added = caller.registry_client()->call(
         "POST", fmt::format("/subjects/{}/versions", http::percent_encode(schema.subject)), body);
-    if (!added.ok())
-      return Error(added.code(), fmt::format("Cannot register the schema of {}: {}", schema.subject,
-                                             added.error().message));
+    if (added.ok()) continue;
+    const bool is_open_object = added.error().message.find("OPEN_CONTENT_MODEL") != std::string::npos;
+    return Error(
+        added.code(),
+        fmt::format(
+            "Cannot register the schema of {}: {}{}", schema.subject, added.error().message,
+            is_open_object
+                ? " To add a column with JSON_SR, first set compatibilityPolicy=LENIENT for the subject."
+                : ""));
   }
   if (!prepared.create_topic) return {};
   const TopicToCreate& topic = *prepared.create_topic;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <re2/re2.h>
 #include <unistd.h>
+#include "base/contains.h"
 #include "base/text.h"
 #include "io/local_file.h"
 #include "platform/http/syntax.h"
@@ -31,6 +32,31 @@ constexpr std::pair<std::string_view, uint64_t> kSessionRuntimeKeys[] = {
     {"num.standby.replicas", 8},
     {"cache.max.bytes.buffering", 256 << 20},
     {"statestore.cache.max.bytes", 256 << 20}};
+
+/// Keys that only tune ksqlDB, Kafka Streams or its clients. A session can set them, without effect.
+constexpr std::string_view kTuningKeys[] = {"batch.size",
+                                            "buffer.memory",
+                                            "buffered.records.per.partition",
+                                            "delivery.timeout.ms",
+                                            "fetch.max.bytes",
+                                            "fetch.max.wait.ms",
+                                            "fetch.min.bytes",
+                                            "heartbeat.interval.ms",
+                                            "ksql.shared.runtimes.count",
+                                            "ksql.sink.window.change.log.additional.retention",
+                                            "ksql.suppress.buffer.size.bytes",
+                                            "linger.ms",
+                                            "max.block.ms",
+                                            "max.partition.fetch.bytes",
+                                            "max.poll.interval.ms",
+                                            "max.poll.records",
+                                            "poll.ms",
+                                            "request.timeout.ms",
+                                            "retry.backoff.ms",
+                                            "session.timeout.ms",
+                                            "task.timeout.ms",
+                                            "topology.optimization",
+                                            "windowstore.changelog.additional.retention.ms"};
 
 SqlSettings default_properties() {
   SqlSettings all = default_plan_settings();
@@ -222,6 +248,7 @@ Result<std::string> session_property(std::string_view name) {
   }
   // These tune ksqlDB, or switch on what is always on here.
   if (name.starts_with("ksql.query.pull.") || name.starts_with("ksql.query.push.") ||
+      name.starts_with("ksql.query.retry.") || contains(std::span(kTuningKeys), stem) ||
       (name.starts_with("ksql.") && name.ends_with(".enabled")))
     return std::string();
   return bad_statement(fmt::format("'{}' is not a property that a session can set.{}", bounded_text(name),

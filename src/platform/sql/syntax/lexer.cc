@@ -47,7 +47,8 @@ bool Token::is_any(std::string_view spellings) const {
 }
 
 bool Token::is_name() const {
-  return kind == TokenKind::quoted_name || (kind == TokenKind::word && !is_any(kReservedWords));
+  return kind == TokenKind::quoted_name || kind == TokenKind::digit_word ||
+         (kind == TokenKind::word && !is_any(kReservedWords));
 }
 
 std::string Token::value() const {

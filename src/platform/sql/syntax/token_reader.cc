@@ -99,7 +99,7 @@ ast::Name TokenReader::name(std::string_view what) {
 }
 
 ast::Name TokenReader::member_name(std::string_view what) {
-  if (peek().kind != TokenKind::word && peek().kind != TokenKind::quoted_name) fail_expecting(what);
+  if (peek().kind != TokenKind::word && !peek().is_name()) fail_expecting(what);
   const Token& token = take();
   ast::Name result{token.value(), token.position};
   if (result.text.empty() || result.text.size() > kNameBytesMax ||
@@ -176,7 +176,6 @@ void TokenReader::fail_expecting(std::string_view what) {
 
 std::string TokenReader::advice() const {
   const Token& token = peek();
-  if (token.kind == TokenKind::digit_word) return "A name that starts with a digit needs backquotes";
   if (token.kind == TokenKind::variable) return "Variables are not replaced here";
   if (token.text == "‘" || token.text == "’" || token.text == "“" || token.text == "”")
     return "Replace typographic quotes by '";

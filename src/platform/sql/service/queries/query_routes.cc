@@ -64,6 +64,7 @@ Status run_select(ClientCall& call, const Json& body, const ast::Statement& stat
   TRY(call.check_read(selection.sources));
   const bool pushes = selection.kind == Selection::Kind::push;
   const std::string id = new_query_id(pushes ? "transient" : "pull");
+  if (selection.kind == Selection::Kind::table_pull) out.end_with_last_row();
   TRY(out.describe(id, selection.columns,
                    pushes && properties.at("ksql.streams.auto.offset.reset") == "latest"));
   out.set_limit(selection.limit);

@@ -100,6 +100,8 @@ Status RowWriter::describe(const std::string& query_id, const std::vector<Column
   head_.body = framed(serde::dump_json(header));
   if (layout_ == RowLayout::plain_array)
     head_.body[0] = '[';
+  else if (ends_with_row_)
+    head_.body.replace(0, 2, "[");
   else if (in_array())
     head_.body = fmt::format("[{}", head_.body);
   return {};
@@ -110,10 +112,11 @@ bool RowWriter::in_array() const {
                               layout_ == RowLayout::protobuf);
 }
 
-// A tagged array always has a last message, so each row can end its line, comma included.
+// If a tagged array has a last message, each row can end its line, comma included.
 std::string RowWriter::framed(std::string message) const {
   if (layout_ == RowLayout::websocket) return message;
   if (layout_ == RowLayout::plain_array && in_array()) return fmt::format(",{}\n", message);
+  if (ends_with_row_) return ",\n" + message;
   message += in_array() ? ",\n" : "\n";
   return message;
 }
@@ -175,7 +178,7 @@ void RowWriter::finish(const Status& outcome) {
   begin();
   if (websocket) {
     if (!outcome.ok()) last = Json{{"error", last["message"]}};
-  } else if (!plain() && !fields_.empty()) {
+  } else if (!plain() && !fields_.empty() && !(ends_with_row_ && outcome.ok())) {
     last = outcome.ok() ? Json{{"finalMessage", rows_left_ == 0 ? "Limit Reached" : "Query Completed"}}
                         : Json{{"errorMessage", last}};
     if (skipped_ > 0) last["skippedRecords"] = skipped_.load();

@@ -34,6 +34,10 @@ class RowWriter {
   /// For SELECT. Without it the response consists of lines of text. `from_end`: old records give no rows.
   Status describe(const std::string& query_id, const std::vector<Column>& columns, bool from_end);
   void set_limit(std::optional<int64_t> limit) { rows_left_ = limit.value_or(INT64_MAX); }
+  /// For a pull query on a table, before describe(): an array has no final message.
+  void end_with_last_row() {
+    ends_with_row_ = layout_ == RowLayout::tagged_array || layout_ == RowLayout::protobuf;
+  }
   /// Sends the header unless that has happened.
   void begin();
   /// Waits while the client is behind. The limit or an error stops the job; later rows are ignored.
@@ -59,6 +63,7 @@ class RowWriter {
   std::vector<SqlField> fields_;  // empty for text
   std::unique_ptr<RowCodec> protobuf_;
   int64_t rows_left_ = INT64_MAX;
+  bool ends_with_row_ = false;
   std::atomic<bool> begun_{false};
   std::atomic<int64_t> skipped_{0};
 };
