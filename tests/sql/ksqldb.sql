@@ -54,6 +54,13 @@ SELECT m FROM lakes WHERE 'd' < name AND m > 0;
 --@rows: [346]
 SELECT m FROM lakes WHERE name < 'd' OR m > 0;
 --@refused: needs a table scan
+SELECT m FROM lakes WHERE name BETWEEN 'a' AND 'd';
+--@refused: needs a table scan
+SET 'ksql.query.pull.range.scan.enabled'='false';
+SELECT m FROM lakes WHERE name < 'd';
+--@refused: needs a table scan
+SELECT m FROM lakes WHERE name = 7;
+--@refused: compare
 SELECT m FROM lakes WHERE name IN ('como', 12);
 --@refused: Cannot compare
 SELECT m FROM lakes WHERE name = NULL;
@@ -69,10 +76,34 @@ CREATE OR REPLACE SOURCE STREAM a (n INT) WITH (KAFKA_TOPIC='a', FORMAT='JSON');
 CREATE STREAM a (n INT, x BYTES HEADER('h')) WITH (KAFKA_TOPIC='a', FORMAT='JSON');
 INSERT INTO a (x) VALUES (NULL);
 --@refused: read-only column
+INSERT INTO a SELECT mm AS n FROM rain PARTITION BY NULL;
+--@refused: it has header columns
 CREATE STREAM days (k INT KEY, n INT) WITH (KAFKA_TOPIC='d', FORMAT='JSON', WINDOW_TYPE='TUMBLING', WINDOW_SIZE='1 DAY');
 CREATE STREAM weeks (k INT KEY, n INT) WITH (KAFKA_TOPIC='w', FORMAT='JSON', WINDOW_TYPE='TUMBLING', WINDOW_SIZE='7 DAYS');
 SELECT * FROM days d JOIN weeks w WITHIN 1 DAY ON d.k = w.k EMIT CHANGES;
 --@refused: windows of different sizes
+
+--@test: a pull query on a table has its header columns in their places
+CREATE SOURCE TABLE t (k INT PRIMARY KEY, h BYTES HEADER('h'), n INT) WITH (KAFKA_TOPIC='t', FORMAT='JSON');
+SELECT * FROM t;
+--@answer: `K` INTEGER KEY, `H` BYTES HEADER('h'), `N` INTEGER
+
+--@test: system topics are read-only
+CREATE STREAM reg (n INT ARRAY) WITH ('kafka_topic'='_schemas', FORMAT='JSON', SOURCE_CONNECTOR='c');
+INSERT INTO reg VALUES (ARRAY[1]);
+--@refused: system topic
+DROP STREAM reg DELETE TOPIC;
+--@refused: system topic
+CREATE STREAM bad WITH (KAFKA_TOPIC='_confluent-x') AS SELECT * FROM rain;
+--@refused: system topic
+
+--@test: the hour 24 is the end of a day
+INSERT INTO rain (ROWTIME, mm) VALUES (86399999, 1);
+INSERT INTO rain (ROWTIME, mm) VALUES (86400000, 2);
+SELECT mm FROM rain WHERE ROWTIME < '1970-01-01T24';
+--@rows: [1]
+SELECT mm FROM rain WHERE ROWTIME < '1970-01-01T24:01';
+--@refused: TIMESTAMP
 
 --@test: the expected error comes from an ASSERT that is not the last statement
 --@expected.message: Expected another record

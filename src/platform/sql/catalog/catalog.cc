@@ -32,6 +32,14 @@ std::string_view window_type_name(streams::WindowKind kind) {
   }
 }
 
+bool is_system_topic(std::string_view topic) {
+  constexpr std::string_view kNames[] = {"_schemas",        "__consumer_offsets", "__transaction_state",
+                                         "connect-configs", "connect-offsets",    "connect-status",
+                                         "connect-statuses"};
+  return topic.starts_with("_confluent") || topic.starts_with("__confluent") ||
+         std::ranges::count(kNames, topic) > 0;
+}
+
 std::optional<size_t> Source::find(std::string_view column_name) const {
   for (size_t i = 0; i < columns.size(); ++i) {
     if (columns[i].name == column_name) return i;

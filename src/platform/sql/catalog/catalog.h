@@ -31,6 +31,9 @@ std::string columns_text(std::span<const Column> columns);
 /// "TUMBLING", "HOPPING", "SESSION", or empty.
 std::string_view window_type_name(streams::WindowKind kind);
 
+/// Whether the topic belongs to a broker, the registry, Connect or a SQL service. No statement writes or deletes it.
+bool is_system_topic(std::string_view topic);
+
 /// A stream or a table.
 struct Source {
   std::string name{};

@@ -80,6 +80,11 @@ class CommandRun {
                    quote_name(name_.text), obstacle);
   }
 
+  Status check_writable(const std::string& topic) const {
+    if (!is_system_topic(topic) || has_first_plan_version(environment_)) return {};
+    return refusal(name_.position, "The system topic '{}' is read-only.", topic);
+  }
+
   Result<SourcePtr> put(Result<Source> defined) {
     if (!defined) return defined.error();
     SourcePtr& entry = catalog_.sources[name_.text];
@@ -138,6 +143,9 @@ class CommandRun {
     TRY_ASSIGN(QueryPlan plan, analyze_query(statement_.query, {true, sink}, environment_));
     if (sink->table || plan.table)
       return refusal(name_.position, "INSERT INTO ... SELECT can only insert a stream into a stream.");
+    if (std::ranges::any_of(sink->columns, &Column::is_header) && !has_first_plan_version(environment_))
+      return refusal(name_.position, "A query cannot insert into {}, because it has header columns.",
+                     quote_name(sink->name));
     std::vector<Column> expected;
     for (const SqlField& key : sink->key.columns)
       expected.push_back({key.name, key.type, ast::ColumnRole::key});
@@ -206,6 +214,7 @@ class CommandRun {
     if (const SourcePtr& sink = query.plan->sink) {
       if (contains(prepared_.topics_read, sink->topic))
         return refusal(name_.position, "The query would read its own output, the topic '{}'.", sink->topic);
+      TRY(check_writable(sink->topic));
       TRY(definition().check_sink(*sink));
       prepared_.topics_written = {sink->topic};
       // Not when a stored command is applied: the result must not depend on the cluster's topics at that
@@ -269,6 +278,7 @@ class CommandRun {
         return refusal(name_.position, "Refusing to delete the topic '{}', because {} uses it, too.",
                        source.topic, quote_name(name));
     }
+    TRY(check_writable(source.topic));
     prepared_.delete_topic = source.topic;
     for (const Encoding* encoding : {&source.key, &source.value}) {
       if (encoding->registry_format()) prepared_.delete_subjects.push_back(encoding->subject);

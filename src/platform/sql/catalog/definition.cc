@@ -125,7 +125,8 @@ Status Definition::check_property_names() const {
        {"FORMAT", "DELIMITER", "SCHEMA_ID", "SCHEMA_FULL_NAME", "PROTOBUF_NULLABLE_REPRESENTATION"})
     known.insert(known.end(), {fmt::format("KEY_{}", suffix), fmt::format("VALUE_{}", suffix)});
   if (!source_.derived)
-    known.insert(known.end(), {"WINDOW_TYPE", "WINDOW_SIZE", "SOURCED_BY_CONNECTOR", "KEY"});
+    known.insert(known.end(),
+                 {"WINDOW_TYPE", "WINDOW_SIZE", "SOURCED_BY_CONNECTOR", "SOURCE_CONNECTOR", "KEY"});
   for (const ast::Property& property : statement_.properties) {
     const ast::Name& name = property.name;
     if (!contains(known, name.text))

@@ -30,6 +30,10 @@ std::optional<int64_t> parse_temporal(TypeId type, std::string_view text) {
     if (missing.find_first_of("-T:") != 0) return std::nullopt;
     full.append(missing);
   }
+  const size_t hour_at = kDateSize + 1;
+  const std::string_view clock(full.data() + hour_at, full.size() - hour_at);
+  const bool ends_day = clock.starts_with("24") && clock.find_first_not_of("0:.", 2) == clock.npos;
+  if (ends_day) full[hour_at] = full[hour_at + 1] = '0';
   if (zone.size() == 3 || zone.size() == 5) {
     fmt::format_to(fmt::appender(full), "{}:{}", zone.substr(0, 3), zone.size() == 5 ? zone.substr(3) : "00");
   } else {
@@ -37,7 +41,7 @@ std::optional<int64_t> parse_temporal(TypeId type, std::string_view text) {
   }
   const auto unix_ms = serde::parse_iso_time({full.data(), full.size()});
   if (!unix_ms) return std::nullopt;
-  return convert_temporal(*unix_ms, TypeId::timestamp, type);
+  return convert_temporal(*unix_ms + (ends_day ? kDayMs : 0), TypeId::timestamp, type);
 }
 
 void append_temporal(TypeId type, int64_t value, std::string& out) {

@@ -25,6 +25,7 @@ Status check_key_type(const SqlType& type, Position position) {
 Status FromClause::analyze(const ast::Query& query, const Catalog& catalog) {
   joined_ = !query.joins.empty();
   has_window_clause_ = query.window.has_value();
+  has_emit_clause_ = query.emit != ast::Emit::none;
   TRY(add_input(query.from, catalog));
   plan_.key = plan_.inputs[0].key;
   plan_.table = members_[0].source->table;
@@ -229,7 +230,7 @@ Result<SqlType> FromClause::type_of(const ast::Expression& expression) {
 
 Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& star, bool persistent) const {
   std::vector<ast::SelectItem> items;
-  const bool headers_last = !constants_.first_version;
+  const bool headers_last = !constants_.first_version && (persistent || has_emit_clause_ || !plan_.table);
   std::span<const Member> selected = members_;
   if (!star.qualifier.empty()) {
     TRY_ASSIGN(const size_t index, find_member(star.qualifier, star.position));

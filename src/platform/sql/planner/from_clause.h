@@ -68,6 +68,7 @@ class FromClause {
   const Scope constants_;
   bool joined_ = false;
   bool has_window_clause_ = false;
+  bool has_emit_clause_ = false;
   std::vector<Member> members_;
   std::vector<KeyAliases> key_;
   std::vector<KeyAliases> exact_key_;  // without the sides that an outer join can set to NULL

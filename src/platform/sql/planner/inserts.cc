@@ -58,6 +58,8 @@ Result<ListedValues> evaluate_values(const ast::Statement& statement, const Sour
 
 Result<SourcePtr> insert_target(const ast::Name& name, const Catalog& catalog) {
   TRY_ASSIGN(SourcePtr source, catalog.source(name));
+  if (is_system_topic(source->topic))
+    return refusal(name.position, "Cannot insert values into the system topic '{}'.", source->topic);
   if (!source->read_only && !source->windowed()) return source;
   return refusal(name.position, "Cannot insert values into the {} {} {}.",
                  source->read_only ? "read-only" : "windowed", source->noun(), quote_name(name.text));

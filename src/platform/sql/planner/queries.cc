@@ -140,14 +140,18 @@ std::span<const ast::Expression> compared_constants(const ast::Expression& condi
   return operands.first(is_binary && is_column(operands[1], name) && is_constant(operands[0]) ? 1 : 0);
 }
 
-/// Whether each row that satisfies `condition` has the column within some range.
-bool bounds_column(const ast::Expression& condition, std::string_view column) {
-  const auto bounds = [&](const ast::Expression& operand) { return bounds_column(operand, column); };
-  if (condition.kind == ast::ExpressionKind::logical_and)
-    return std::ranges::any_of(condition.operands, bounds);
-  if (condition.kind == ast::ExpressionKind::logical_or)
-    return std::ranges::all_of(condition.operands, bounds);
-  return !compared_constants(condition, column).empty();
+/// The number of comparisons of the column with a constant that every result must satisfy. Two for BETWEEN.
+size_t count_bounds(const ast::Expression& condition, std::string_view column) {
+  if (condition.kind != ast::ExpressionKind::logical_and) return compared_constants(condition, column).size();
+  return count_bounds(condition.operands[0], column) + count_bounds(condition.operands[1], column);
+}
+
+/// What ksqlDB reads without a table scan: one bound on the only key column, whose order is that of its bytes.
+bool is_range_scan(const ast::Expression& where, const Source& table) {
+  if (table.windowed() || table.key.columns.size() != 1) return false;
+  const SqlField& key = table.key.columns[0];
+  return (key.type.id() == TypeId::string || key.type.id() == TypeId::bytes) &&
+         count_bounds(where, key.name) == 1;
 }
 
 /// An answer without rows would hide these mistakes: the number 007 is not the key '007'.
@@ -207,13 +211,12 @@ Result<TableLookup> plan_lookup(const ast::Query& query, const std::shared_ptr<c
                      .store = keeper->plan->keeps_rows ? kRowsStore : result_store(*keeper->plan),
                      .reads = LookupPlanner(where, constants).reads(key, keeper->plan->key),
                      .make_reader = [keeper, pull] { return make_store_reader(*keeper->plan, *pull); }};
-  // The keys of a store are in the order of their bytes, so a range is read by a scan, too.
-  const auto is_bounded = [&](const SqlField& column) { return bounds_column(where, column.name); };
-  if (lookup.reads.empty() || lookup.reads[0].key || std::ranges::all_of(table.key.columns, is_bounded) ||
+  if (lookup.reads.empty() || lookup.reads[0].key ||
+      (is_range_scan(where, table) && plan_flag(environment, "ksql.query.pull.range.scan.enabled")) ||
       plan_flag(environment, "ksql.query.pull.table.scan.enabled"))
     return lookup;
   return refusal(query.position,
-                 "This query needs a table scan. Compare each key column with =, IN, < or >, or SET "
+                 "This query needs a table scan. Compare each key column with = or IN, or SET "
                  "'ksql.query.pull.table.scan.enabled'='true'.");
 }
 
@@ -231,8 +234,14 @@ Result<Selection> plan_in_dialect(const ast::Query& query, const Environment& en
     return selection;
   }
   TRY_ASSIGN(selection.lookup, plan_lookup(query, selection.plan, environment));
+  const bool selects_all =
+      query.items.size() == 1 && query.items[0].kind == ast::SelectItem::Kind::all_columns;
   for (size_t i = 0; i < selection.columns.size(); ++i) {
-    if (selection.plan->key_slots[i]) selection.columns[i].role = ast::ColumnRole::key;
+    Column& column = selection.columns[i];
+    if (selection.plan->key_slots[i]) column.role = ast::ColumnRole::key;
+    const Source& table = *selection.sources[0];
+    if (const auto index = table.find(column.name); selects_all && index && table.columns[*index].is_header())
+      column = table.columns[*index];
   }
   return selection;
 }

@@ -16,6 +16,7 @@ SqlSettings default_plan_settings() {
           {"ksql.persistence.default.format.key", "KAFKA"},
           {"ksql.persistence.default.format.value", ""},
           {"ksql.persistence.wrap.single.values", "true"},
+          {"ksql.query.pull.range.scan.enabled", "true"},
           {"ksql.query.pull.table.scan.enabled", "true"},
           {"ksql.sink.partitions", ""},
           {"ksql.sink.replicas", ""},

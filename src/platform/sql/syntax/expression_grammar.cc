@@ -393,7 +393,10 @@ ast::Type read_type(TokenReader& in, int depth) {
     default:
       break;
   }
-  return type;
+  if (!in.accept("ARRAY")) return type;
+  ast::Type array{ast::TypeKind::array, type.position};
+  array.arguments.push_back(std::move(type));
+  return array;
 }
 
 Expression read_expression(TokenReader& in) {
