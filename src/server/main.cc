@@ -6,6 +6,7 @@
 
 #include "cli/commands.h"
 #include "cli/profiles/profiles.h"
+#include "cli/sql/migrate.h"
 #include "cli/sql/shell.h"
 #include "millrace/version.h"
 #include "platform/sql/testing/test_command.h"
@@ -111,6 +112,18 @@ class SqlCommandLine {
     test_->add_option("paths,--test-directory", test_paths_, "Files, or directories with *.sql files")
         ->required();
     test_->add_option("--extension-dir", extension_dir_, "Directory with user functions")->type_name("DIR");
+
+    migrate_ = sql_->add_subcommand("migrate",
+                                    "Take over the streams, tables and queries of a stopped ksqlDB service");
+    migrate_->footer("Exit codes: 0 ok, 1 failed, 2 usage, 3 no server reachable, 5 something was refused");
+    migrate_->fallthrough();  // to the options for the login
+    migrate_->add_option("url", options_.url, "Millrace's SQL server (default: as for \"millrace sql\")");
+    migrate_
+        ->add_option("--service-id", migration_.service_id,
+                     "The ksql.service.id of ksqlDB (default: default_)")
+        ->type_name("ID");
+    migrate_->add_flag("--execute", migration_.execute,
+                       "Do it; without this option, only print what would be done");
   }
 
   bool parsed_without_server() const {
@@ -123,6 +136,7 @@ class SqlCommandLine {
       return static_cast<int>(millrace::cli::fail(chosen.error()));
     millrace::cli::SqlOptions options = options_;
     options.command_config = cluster.connection.command_config;
+    if (migrate_->parsed()) return static_cast<int>(millrace::cli::run_sql_migration(options, migration_));
     return static_cast<int>(millrace::cli::run_sql_shell(options));
   }
 
@@ -159,6 +173,8 @@ class SqlCommandLine {
 
   CLI::App* sql_;
   CLI::App* test_ = nullptr;
+  CLI::App* migrate_ = nullptr;
+  millrace::cli::MigrateOptions migration_;
   std::vector<CLI::Option*> server_options_;
   millrace::cli::SqlOptions options_;
   millrace::cli::CommandContext cluster_;

@@ -66,7 +66,20 @@ Result<Json> SqlConnection::execute(std::string_view statements, const SqlSessio
 
 Status SqlConnection::stream(std::string_view query, const SqlSession& session,
                              const std::function<bool(std::string_view)>& on_line) const {
-  http::ClientRequest request = request_for("/query", query, session);
+  return read_lines(request_for("/query", query, session), on_line);
+}
+
+Status SqlConnection::post_for_lines(std::string_view path, const Json& body,
+                                     const std::function<bool(std::string_view)>& on_line) const {
+  return read_lines({.method = "POST",
+                     .url = fmt::format("{}{}", url_, path),
+                     .body = serde::dump_json(body),
+                     .cancelled = cancelled_},
+                    on_line);
+}
+
+Status SqlConnection::read_lines(http::ClientRequest request,
+                                 const std::function<bool(std::string_view)>& on_line) const {
   request.headers.emplace_back("accept", "application/vnd.ksqlapi.delimited.v1");
   std::string line;
   bool wanted = true;

@@ -29,8 +29,12 @@ class SqlConnection {
   /// Passes on each line that is not empty, until the query ends, its time is over or `on_line` returns false.
   Status stream(std::string_view query, const SqlSession& session,
                 const std::function<bool(std::string_view)>& on_line) const;
+  /// Likewise for any route that answers in lines.
+  Status post_for_lines(std::string_view path, const serde::Json& body,
+                        const std::function<bool(std::string_view)>& on_line) const;
 
  private:
+  Status read_lines(http::ClientRequest request, const std::function<bool(std::string_view)>& on_line) const;
   http::ClientRequest request_for(std::string_view path, std::string_view text,
                                   const SqlSession& session) const;
   Result<std::string> body_of(Result<http::Response> response) const;

@@ -73,7 +73,8 @@ struct PersistentQuery {
   SqlSettings overrides{};             ///< Command::overrides
   bool paused = false;
   std::shared_ptr<const QueryPlan> plan{};  ///< another object after CREATE OR REPLACE
-  /// Separates its group, topics and files from those of a terminated query with the same id. Usually empty.
+  /// Separates its group, topics and files from those of a terminated query with the same id, or of another attempt to
+  /// migrate it. Usually empty.
   std::string application_suffix{};
 };
 using PersistentQueryPtr = std::shared_ptr<const PersistentQuery>;

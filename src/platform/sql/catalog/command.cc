@@ -224,6 +224,7 @@ class CommandRun {
     }
     PersistentQueryPtr& entry = catalog_.queries[id];
     query.paused = entry && entry->paused;
+    if (entry) query.application_suffix = entry->application_suffix;
     prepared_.change.query = entry = std::make_shared<const PersistentQuery>(std::move(query));
     return "Created query with ID " + id;
   }

@@ -199,6 +199,7 @@ class QueryAnalyzer {
       return refusal(query_.group_by[0].position,
                      "GROUP BY requires aggregate functions in either the SELECT or HAVING clause.");
     }
+    grouping.calls = calls_;
     // A canonical text of what the state holds. The grace period and the retention are not part of it.
     grouping.sql = expressions_text(calls_);
     if (const std::optional<ast::Window>& window = query_.window) {

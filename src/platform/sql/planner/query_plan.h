@@ -66,6 +66,7 @@ struct PlanJoin {
 struct PlanGrouping {
   std::vector<Formula> keys{};  ///< empty if the input already has the key
   std::vector<Aggregate> aggregates{};
+  std::vector<ast::Expression> calls{};  ///< of the aggregates, qualified
   streams::Windows windows{};
   bool emit_final = false;
   bool fills_key_slots = false;

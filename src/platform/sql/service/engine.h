@@ -42,6 +42,7 @@ class Engine {
   // For other servers of the service. A scan lasts as long as its client reads.
   const http::Client peers;
   const http::Client scanning_peers;
+  std::mutex migration;  ///< held by the one that runs
   Jobs jobs;
 
  private:

@@ -16,6 +16,7 @@ Status serve_websocket_query(ClientCall& call);
 Status serve_close_query(ClientCall& call);
 Status serve_forwarded_pull(ClientCall& call);  // pull_query.cc
 Status serve_inserts(ClientCall& call);         // insert_routes.cc
+Status serve_migration(ClientCall& call);       // migration.cc
 Status serve_report(ClientCall& call);          // cluster.cc
 Status serve_cluster_status(ClientCall& call);
 

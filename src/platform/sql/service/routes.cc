@@ -153,6 +153,7 @@ http::Api sql_api(const EngineSource& engine, bool headless) {
 
   add("POST", "/ksql", "Runs statements", serve_statements, caller);
   add("POST", "/ksql/terminate", "Terminates all queries and empties the catalog", serve_termination, caller);
+  add("POST", "/ksql/migrate", "Takes over a ksqlDB service", serve_migration, caller);
   add("POST", "/query", "Runs SELECT or PRINT", serve_query, caller);
   add("POST", "/query-stream", "Runs SELECT or PRINT", serve_query_stream, caller);
   add("GET", "/ws/query", "Runs SELECT or PRINT over a WebSocket", serve_websocket_query, caller).query = {

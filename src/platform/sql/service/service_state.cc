@@ -70,9 +70,17 @@ Status apply_stored(ServiceState& state, const StoredCommand& stored, const Func
   }
   for (const Uuid& topic : stored.deletes)
     append_bounded(state.deleted_topics, topic, ServiceState::kEndedMax);
+  const std::map<std::string, std::string>& facts = stored.command.facts;
+  if (change.query && facts.contains(kApplicationSuffixFact)) {
+    auto migrated = std::make_shared<PersistentQuery>(*change.query);
+    migrated->application_suffix = facts.at(kApplicationSuffixFact);
+    migrated->paused = facts.contains(kPausedFact) && facts.at(kPausedFact) == "true";
+    change.query = change.catalog.queries[change.query->id] = std::move(migrated);
+  }
   state.set_catalog(std::move(change.catalog), stored.user);
   // The offsets and rows of the earlier query, perhaps another user's, may remain or be deleted at any time.
-  if (change.query && std::ranges::count(state.ended, change.query->id, &PersistentQuery::id) > 0) {
+  if (change.query && change.query->application_suffix.empty() &&
+      std::ranges::count(state.ended, change.query->id, &PersistentQuery::id) > 0) {
     auto separate = std::make_shared<PersistentQuery>(*change.query);
     separate->application_suffix = fmt::format("-{}", stored.sequence);
     state.catalog.queries[change.query->id] = std::move(separate);
@@ -128,7 +136,9 @@ bool ServiceState::fold(std::string_view record, const FunctionRegistry& functio
   if (!version) {
     // A foreign record among commands is skipped. As the first record, it shows that the topic is not ours.
     if (sequence > 0) return false;
-    damage = "It was written by another program, such as ksqlDB. " + start_again;
+    damage =
+        "It was written by another program, such as ksqlDB. Set another ksql.service.id; `millrace sql "
+        "migrate` then takes over the statements of ksqlDB.";
     return true;
   }
   const StoredCommand stored = decode_command(*json);

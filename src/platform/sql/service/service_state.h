@@ -13,6 +13,10 @@ namespace millrace::sql {
 /// As streams::ApplicationOptions::start_offsets.
 using TopicOffsets = std::map<std::string, std::vector<int64_t>>;
 
+// Command::facts of a query that continues one of ksqlDB.
+inline constexpr char kApplicationSuffixFact[] = "application.suffix";
+inline constexpr char kPausedFact[] = "paused";
+
 struct StoredCommand {
   int64_t sequence = 0;
   std::string nonce{};  ///< random; tells the author that its record was the first
