@@ -83,8 +83,8 @@ CREATE STREAM weeks (k INT KEY, n INT) WITH (KAFKA_TOPIC='w', FORMAT='JSON', WIN
 SELECT * FROM days d JOIN weeks w WITHIN 1 DAY ON d.k = w.k EMIT CHANGES;
 --@refused: windows of different sizes
 
---@test: a pull query on a table has its header columns in their places
-CREATE SOURCE TABLE t (k INT PRIMARY KEY, h BYTES HEADER('h'), n INT) WITH (KAFKA_TOPIC='t', FORMAT='JSON');
+--@test: a pull query on a table has its header columns after the key
+CREATE SOURCE TABLE t (k INT PRIMARY KEY, n INT, h BYTES HEADER('h')) WITH (KAFKA_TOPIC='t', FORMAT='JSON');
 SELECT * FROM t;
 --@answer: `K` INTEGER KEY, `H` BYTES HEADER('h'), `N` INTEGER
 

@@ -230,7 +230,7 @@ Result<SqlType> FromClause::type_of(const ast::Expression& expression) {
 
 Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& star, bool persistent) const {
   std::vector<ast::SelectItem> items;
-  const bool headers_last = !constants_.first_version && (persistent || has_emit_clause_ || !plan_.table);
+  const bool pulls_table = !persistent && !has_emit_clause_ && plan_.table;
   std::span<const Member> selected = members_;
   if (!star.qualifier.empty()) {
     TRY_ASSIGN(const size_t index, find_member(star.qualifier, star.position));
@@ -245,11 +245,12 @@ Result<std::vector<ast::SelectItem>> FromClause::expand(const ast::SelectItem& s
     // A stream or table gets the bounds from its key, and their names are reserved.
     if (member.source->windowed() && (joined_ || !persistent))
       names.insert(names.end(), {"WINDOWSTART", "WINDOWEND"});
-    for (const Column& column : member.source->columns) {
-      if (!column.is_key() && !(headers_last && column.is_header())) names.push_back(column.name);
-    }
-    for (const Column& column : member.source->columns) {
-      if (headers_last && column.is_header()) names.push_back(column.name);
+    // Header columns follow the values, but precede them in a pull query on a table.
+    for (const bool headers : {pulls_table, !pulls_table}) {
+      for (const Column& column : member.source->columns) {
+        if (!column.is_key() && (column.is_header() && !constants_.first_version) == headers)
+          names.push_back(column.name);
+      }
     }
     if (constants_.ksql5 && !persistent) names.insert(names.begin(), "ROWTIME");
     // PARTITION BY moves the old key behind the values.
