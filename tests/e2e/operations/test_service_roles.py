@@ -281,6 +281,7 @@ def sql_rights(admin, ann, grant):
 
         assert sum(1 for _ in range(100) if start()) == 50, "she gets half of the push queries"
     assert ann.error_code("", "/ksql/terminate") == 40301, "she cannot terminate the service"
+    assert ann.error_code("", "/ksql/migrate") == 40301, "or take over another one"
     assert_becomes(
         lambda: ann.error_code(
             "CREATE OR REPLACE STREAM hers WITH (KAFKA_TOPIC='TOTALS', VALUE_FORMAT='AVRO'); DROP STREAM hers;"

@@ -6,8 +6,9 @@ import struct
 import pytest
 from confluent_kafka import Consumer
 
-from lib.harness import assert_becomes, eventually
+from lib.harness import assert_becomes, crc32c, eventually
 from lib.ksqldb_service import KsqldbService, definition, formats, group_of, grouping, joining, reading
+from lib.services import await_services
 
 pytestmark = pytest.mark.roles("registry", "sql")
 
@@ -285,6 +286,35 @@ def test_refusals_and_a_second_attempt(old, node):
 
     old.admin.delete_topics([changelog])[changelog].result()
     old.internal("CTAS_COUNTS_1", STORE, ("a", variables(41)))
+    # What a server leaves that is killed in the middle.
+    left = f"_confluent-ksql-default_query_CTAS_COUNTS_1-ksqldb-{crc32c(group_of('CTAS_COUNTS_1').encode()):08x}-0-changelog"
+    old.create(left)
     assert old.migrate("--execute")["CTAS_COUNTS_1"].startswith("done")
+    assert_becomes(lambda: left in old.admin.list_topics(timeout=30).topics, False, "it is deleted")
+    assert node.stop() == 0
+    await_services(node.start())
     old.write("sales", ("a", {}))
     has_records(old, "counts", [("a", {"C": 42})])
+
+
+def damaged(value):
+    """Copies of a JSON value with one part replaced."""
+    yield from (None, "", "N", [], [{}])
+    if isinstance(value, dict):
+        yield from ({**value, key: other} for key in value for other in damaged(value[key]))
+    elif isinstance(value, list) and value:
+        yield from ([other, *value[1:]] for other in damaged(value[0]))
+
+
+def test_damaged_plans(old):
+    sales = old.declare("Stream", "SALES", SALES)
+    select = "SELECT S.SHOP SHOP, LATEST_BY_OFFSET(S.N) L FROM SALES S GROUP BY S.SHOP EMIT CHANGES"
+    steps = grouping(sales, ["SHOP", "N"], ["LATEST_BY_OFFSET(N)"], ["SHOP"])
+    old.create("last")
+    plans = {f"CTAS_L{i}_{i}": plan for i, plan in enumerate(damaged(steps))}
+    for query, plan in plans.items():
+        name = query.split("_")[1]
+        ddl = definition("Table", name, "`SHOP` STRING KEY, `L` INTEGER", "last")
+        old.command(f"CREATE TABLE {name} AS {select};", ddl, {"queryId": query, "physicalPlan": plan})
+    done = old.migrate()
+    assert {done[query].split()[0] for query in plans} == {"planned", "refused"}
