@@ -255,10 +255,14 @@ def test_commands_without_plans(old, node):
 
 def test_a_plan_that_keeps_rowkey(old):
     schema = "`ROWKEY` STRING KEY, `N` INTEGER"
-    old.derive("CSAS_COPY_1", schema, "SELECT S.N N FROM SALES S EMIT CHANGES", reading(old.declare("Stream", "SALES", schema)))
+    sales = reading(old.declare("Stream", "SALES", schema))
+    old.derive("CSAS_COPY_1", schema, "SELECT S.N N FROM SALES S EMIT CHANGES", sales)
+    old.derive("CSAS_FIRST_2", schema, "SELECT ARRAY[S.N, 0][1] N FROM SALES S EMIT CHANGES", sales)
     old.write("sales", ("a", {"N": 1}), ("b", {"N": 2}))
     old.commit("CSAS_COPY_1", "sales", offset=1)
-    assert "dialect of KSQL 5" in old.migrate("--execute")["CSAS_COPY_1"]
+    done = old.migrate("--execute")
+    assert "dialect of KSQL 5" in done["CSAS_COPY_1"]
+    assert done["CSAS_FIRST_2"].startswith("refused"), "that dialect would take the second item"
     has_records(old, "copy", [("b", {"N": 2})])
 
 

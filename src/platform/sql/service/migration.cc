@@ -223,6 +223,8 @@ class Migration {
     if (prepared ||
         std::ranges::none_of(columns, [](const ast::Column& column) { return column.name.text == "ROWKEY"; }))
       return prepared;
+    // They count the items of arrays from 1, unlike KSQL 5.
+    if (theirs.text.find('[') != std::string::npos) return prepared;
     call_.overrides[kDialectKey] = "5";
     Result<Prepared> older = with_their_columns(theirs, statement, catalog);
     if (!older) return prepared;
