@@ -12,11 +12,11 @@ CREATE STREAM again WITH (KAFKA_TOPIC='OUT', VALUE_FORMAT='AVRO');
 SELECT tags['a'], kg FROM again;
 --@rows: [1,0.5]
 
---@test: an Avro map keeps a NULL key
-CREATE STREAM out WITH (VALUE_FORMAT='AVRO') AS SELECT id, MAP(CAST(kg AS STRING) := 1) AS m FROM bins;
-INSERT INTO bins (id) VALUES (1);
-SELECT m FROM out;
---@rows: [{"null":1}]
+--@test: the NULL key of an Avro map is 'null'
+CREATE STREAM maps (m MAP<STRING, INT>) WITH (KAFKA_TOPIC='maps', VALUE_FORMAT='AVRO');
+--@produce: maps | null | \x00\x00\x00\x00\x01\x02\x02\x00\x02\x02\x00
+SELECT m['null'] FROM maps;
+--@rows: [1]
 
 --@test: two fields that want the same Avro name
 CREATE STREAM out WITH (VALUE_FORMAT='AVRO') AS SELECT id, spot, STRUCT(y := 1) AS spot_geo FROM bins;

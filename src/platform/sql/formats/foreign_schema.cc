@@ -389,8 +389,8 @@ Result<Value> SchemaMapping::to_sql(Value value, Arena& arena) const {
     const std::span<Value> pairs = arena.values(2 * items.size());
     size_t count = 0;
     for (const Value entry : items) {
-      if (entry.is_null()) continue;
-      pairs[count++] = entry[0];
+      if (entry.is_null() || (entry[0].is_null() && type_.key().id() != TypeId::string)) continue;
+      pairs[count++] = entry[0].is_null() ? Value::string("null") : entry[0];  // as in MAP()
       pairs[count++] = entry[1];
     }
     items = pairs.first(count);
