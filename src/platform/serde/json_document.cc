@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "platform/serde/exact_json.h"
 
 namespace millrace::serde {
 
@@ -15,7 +16,7 @@ namespace {
 /// ordered object, and copies the members whenever the object grows.
 class BoundedJsonBuilder {
  public:
-  explicit BoundedJsonBuilder(const JsonLimits& limits) : limits_(limits), open_(1) {}
+  BoundedJsonBuilder(const JsonLimits& limits, bool exact) : limits_(limits), exact_(exact), open_(1) {}
 
   Result<Json> result() {
     TRY(status_);
@@ -26,7 +27,9 @@ class BoundedJsonBuilder {
   bool boolean(bool value) { return add(value); }
   bool number_integer(int64_t value) { return add(value); }
   bool number_unsigned(uint64_t value) { return add(value); }
-  bool number_float(double value, const std::string&) { return add(value); }
+  bool number_float(double value, const std::string& text) {
+    return add(exact_ ? Json::binary({text.begin(), text.end()}) : Json(value));
+  }
   bool string(std::string& value) { return add(value); }
   bool binary(Json::binary_t&) { return null(); }  // does not occur in text
 
@@ -85,23 +88,32 @@ class BoundedJsonBuilder {
   }
 
   const JsonLimits& limits_;
+  const bool exact_;
   std::vector<Container> open_;  // the first holds the result
   size_t count_ = 0;
   Status status_;
 };
 
-}  // namespace
-
-Result<Json> parse_json(std::string_view text, const JsonLimits& limits) {
+Result<Json> build_json(std::string_view text, const JsonLimits& limits, bool exact) {
   if (text.size() > limits.bytes_max) {
     return Error(ErrorCode::limit_exceeded,
                  fmt::format("the JSON text has more than {} bytes", limits.bytes_max));
   }
   // The library would take it for the end of the text.
   if (text.find('\0') != text.npos) return Error(ErrorCode::parse_error, "invalid JSON: a zero byte");
-  BoundedJsonBuilder builder(limits);
+  BoundedJsonBuilder builder(limits, exact);
   Json::sax_parse(text, &builder, Json::input_format_t::json, true, limits.allow_comments);
   return builder.result();
+}
+
+}  // namespace
+
+Result<Json> parse_json(std::string_view text, const JsonLimits& limits) {
+  return build_json(text, limits, false);
+}
+
+Result<Json> parse_exact(std::string_view text) {
+  return build_json(text, {.members_max = JsonLimits().values_max}, true);
 }
 
 std::string dump_json(const Json& json) {

@@ -35,6 +35,9 @@ struct Incompatibility {
 /// Protobuf's message indexes, which select a message of the file. Empty: the first. Other formats ignore it.
 using MessagePath = std::span<const int32_t>;
 
+struct TaggedEntity;
+struct TagChange;
+
 class ParsedSchema {
  public:
   virtual ~ParsedSchema() = default;
@@ -46,6 +49,18 @@ class ParsedSchema {
   virtual std::string canonical_text() const = 0;
   /// The same for normalize=true.
   virtual std::string normalized_text() const = 0;
+  /// For the registry's parameter `format`, in lower case. An unknown one gives the canonical text.
+  virtual Result<std::string> formatted_text(std::string_view /*format*/) const { return canonical_text(); }
+  /// Whether `stored`, of the same format, is this schema in a spelling that the texts above keep apart.
+  virtual bool resembles(const ParsedSchema& stored, bool normalize) const = 0;
+
+  /// The rules that only new schemas must follow; stored ones may break them. Error: PARSE_ERROR.
+  virtual Status check_new() const { return {}; }
+  virtual bool has_top_level_field(std::string_view name) const = 0;
+  /// The records and fields that have tags in the text (tags.h).
+  virtual std::vector<TaggedEntity> tags() const = 0;
+  /// The text after these changes. Error: INVALID_ARGUMENT.
+  virtual Result<std::string> retagged_text(std::span<const TagChange> changes) const = 0;
 
   /// Why this schema cannot read data that was written with `writer`; empty if it can.
   virtual std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const = 0;

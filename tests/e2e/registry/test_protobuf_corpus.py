@@ -13,8 +13,8 @@ from google.type import date_pb2
 
 ROOTS = [pathlib.Path("/usr/include"), pathlib.Path(date_pb2.__file__).parents[2]]
 # What the two packages do not use.
-RARE = r"""syntax = "proto2"; package rare.google; import public "google/api/field_behavior.proto";
-import weak "google/type/date.proto"; import "google/protobuf/descriptor.proto";
+RARE = r"""syntax = "proto2"; package rare; import public "google/api/field_behavior.proto";
+import "google/protobuf/descriptor.proto";
 extend .google.protobuf.MessageOptions { repeated A.First mark = 5000; }
 message A { message First { optional string s = 1; repeated double d = 2; }
   optional group G = 9 { optional bytes b = 1 [default = "\0\xff\""]; }
@@ -37,8 +37,9 @@ def compile_files(folder, names, roots=()):
     return {f.name: f for f in descriptor_pb2.FileDescriptorSet.FromString((folder / "set").read_bytes()).file}
 
 
-def meaning(file, pool):
-    """The descriptor with its custom options decoded, and sorted wherever order has no effect."""
+def meaning(file, pool, form):
+    """The descriptor with its custom options decoded, and sorted wherever order has no effect. As in Confluent's registry, a
+    file that is sent as a descriptor loses those options, and normalization also moves the first value of an enum."""
 
     def settle(node):
         if isinstance(node, list):
@@ -48,14 +49,21 @@ def meaning(file, pool):
         for field in node.get("field", []):
             if "oneofIndex" in field:
                 field["oneofIndex"] = node["oneofDecl"][field["oneofIndex"]]["name"]
-        for key in {"publicDependency", "weakDependency"} & node.keys():
+        for key in {"publicDependency"} & node.keys():
             node[key] = sorted(node["dependency"][i] for i in node[key])
-        if "nestedType" in node:  # map entries may swap places with each other
-            node["maps"] = [m for m in node["nestedType"] if m.get("options", {}).get("mapEntry")]
-            node["nestedType"] = [None if m in node["maps"] else m for m in node["nestedType"]]
-        if isinstance(node.get("value"), list):
-            node["value"][1:] = sorted(node["value"][1:], key=lambda v: v["number"])
-        for key in {"field", "oneofDecl", "maps", "dependency", "reservedRange", "reservedName"} & node.keys():
+        if "nestedType" in node:  # the indexes of records count only the declared messages
+            groups = {
+                f["typeName"].split(".")[-1]
+                for f in node.get("field", []) + node.get("extension", [])
+                if f["type"] == "TYPE_GROUP"
+            }
+            node["maps"] = [m for m in node["nestedType"] if m.get("options", {}).get("mapEntry") or m["name"] in groups]
+            node["nestedType"] = [m for m in node["nestedType"] if m not in node["maps"]]
+        if isinstance(node.get("value"), list) and form == "normalized":
+            node["value"].sort(key=lambda v: v["name"])
+        if form == "descriptor" and "options" in node:
+            node["options"] = {key: value for key, value in node["options"].items() if not key.startswith("[")}
+        for key in {"field", "extension", "oneofDecl", "maps", "dependency", "reservedRange", "reservedName"} & node.keys():
             node[key].sort(key=str)
         return {key: settle(value) for key, value in node.items() if value != {}}
 
@@ -63,9 +71,9 @@ def meaning(file, pool):
     return settle({**json_format.MessageToDict(kind.FromString(file.SerializeToString())), "name": ""})
 
 
-def round_trip(registry, folder, files, texts, pool, normalize=False):
+def round_trip(registry, folder, files, texts, pool):
     """Registers `texts` in a context of their own."""
-    context = f":.{folder.name}:"
+    context, form = f":.{folder.name}:", folder.name
     for name, file in files.items():
         path = f"/subjects/{urllib.parse.quote(context + name, safe='')}"
         body = {
@@ -73,7 +81,7 @@ def round_trip(registry, folder, files, texts, pool, normalize=False):
             "schema": texts[name],
             "references": [{"name": d, "subject": context + d, "version": 1} for d in file.dependency],
         }
-        status, answer = registry.post(f"{path}/versions?normalize={normalize}", body)
+        status, answer = registry.post(f"{path}/versions?normalize={form == 'normalized'}", body)
         if status != 200:
             raise RuntimeError(f"{name}: {answer}")
         text = registry.get(f"{path}/versions/1")[1]["schema"]
@@ -81,9 +89,9 @@ def round_trip(registry, folder, files, texts, pool, normalize=False):
         (folder / name).write_text(text)
         assert registry.post(path, {**body, "schema": text})[1].get("id") == answer["id"], f"{name} is found by the returned text"
         serialized = base64.b64decode(registry.get(f"{path}/versions/1?format=serialized")[1]["schema"])
-        assert meaning(type(file).FromString(serialized), pool) == meaning(file, pool), f"{name} as a descriptor"
+        assert meaning(type(file).FromString(serialized), pool, form) == meaning(file, pool, form), f"{name} as a descriptor"
     for name, file in compile_files(folder, files).items():
-        assert meaning(file, pool) == meaning(files[name], pool), f"{name} as text"
+        assert meaning(file, pool, form) == meaning(files[name], pool, form), f"{name} as text"
 
 
 def built_in_imports(registry, files):
@@ -116,5 +124,5 @@ def test_every_file_means_the_same_afterwards(folder, node):
         pool.Add(file)
     descriptors = {name: base64.b64encode(file.SerializeToString()).decode() for name, file in files.items()}
     for form, texts in (("source", sources), ("descriptor", descriptors), ("normalized", sources)):
-        round_trip(node.registry, folder / form, files, texts, pool, form == "normalized")
+        round_trip(node.registry, folder / form, files, texts, pool)
     built_in_imports(node.registry, files)

@@ -62,6 +62,18 @@ TEST_CASE("avro: invalid schemas are refused") {
   }
 }
 
+TEST_CASE("avro: a type can be used before its definition") {
+  const std::string id = R"({"type":"fixed","name":"Id","size":2})";
+  const auto fields = [](const std::string& a, const std::string& b) {
+    return avro_record(fmt::format(R"({{"name":"a","type":{}}},{{"name":"b","type":{}}})", a, b));
+  };
+  CHECK(avro_schema(fields("\"Id\"", id))->canonical_text() == fields(id, "\"Id\""));
+  std::string chain = "[";
+  for (int i = 0; i < 300; ++i)
+    chain += avro_record(fmt::format(R"({{"name":"a","type":"T{}"}})", i + 1), fmt::format("T{}", i)) + ",";
+  CHECK(parse_avro(chain + avro_record("", "T300") + "]", {}).code() == ErrorCode::limit_exceeded);
+}
+
 TEST_CASE("avro: an incompatibility names the field and the rule") {
   const auto nested = [](std::string_view fields) {
     return avro_schema(avro_field(fmt::format(R"(["null",{}])", avro_record(fields, "Inner"))));

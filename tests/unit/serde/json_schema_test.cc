@@ -167,11 +167,73 @@ TEST_CASE("JSON Schema: a value that cannot be decided is refused, also under no
   check_mentions(validation_of(doubling("allOf", 20, "true", "'not':{'$ref':'#/$defs/0'}"), "1"),
                  "too many steps");
   check_mentions(validation_of("{'not':{'$ref':'#'}}", "1"), "too deeply");
-  check_mentions(validation_of("{'not':{'pattern':'(?=a)'}}", "'a'"), "RE2");
+  check_mentions(validation_of("{'not':{'pattern':'(?i)(?=a)'}}", "'a'"), "not supported");
+  check_mentions(validation_of("{'not':{'pattern':'^(?!b)(a*)*b'}}", "'" + std::string(60, 'a') + "'"),
+                 "too many steps");
   check_mentions(validation_of("{'required':['a']}", "{'a':1,'a':2}"), "same name");
   const std::string letters = "'" + std::string(100'000, 'a') + "!'";
   check_mentions(validation_of("{'pattern':'^a+$'}", letters), "does not match");
   check_mentions(validation_of("{'pattern':'a.{900}b'}", letters), "too many steps");
+}
+
+TEST_CASE("JSON Schema: patterns that need backtracking") {
+  const std::array<std::string, 3> cases[] = {// a pattern, a match, and a text without one
+                                              {R"(^(?=.*\\d)(?=.*[A-Z]).{4,}$)", "ab1Ü C", "ab1c"},
+                                              {R"((?<!un)lock\\b)", "a lock.", "unlock locks"},
+                                              {R"((?<=^|ä)x+?y)", "äxxy", "axy"},
+                                              {R"(^(a|bc)-\\1$)", "bc-bc", "a-bc"},
+                                              {R"(^(?<q>[#+])\\w*\\k<q>$)", "+a+", "+a#"},
+                                              {"^(?>a+)b|^a++a", "aab", "aaa"},
+                                              {"^(?!x)(a?)*b{2,3}$", "aabb", "aabbbb"},
+                                              {"^a{1001,}$", std::string(1001, 'a'), std::string(1000, 'a')}};
+  for (const auto& [pattern, good, bad] : cases) {
+    INFO(pattern);
+    CHECK(validation_of("{'pattern':'" + pattern + "'}", "'" + good + "'") == "ok");
+    check_mentions(validation_of("{'pattern':'" + pattern + "'}", "'" + bad + "'"), "does not match");
+  }
+}
+
+TEST_CASE("JSON Schema: a record from JSON gets defaults, and its formats are checked") {
+  const auto written = [](const std::string& schema, const std::string& value) {
+    Bytes out;
+    return schema_of(schema)->from_json(requoted(value), out).ok() ? std::string(as_text(out)) : "refused";
+  };
+  const std::string item = "{'type':'object','required':['n'],'properties':{'unit':{'default':'kg'}}}";
+  CHECK(written("{'items':{'anyOf':[" + item + ",{}]}}", "[{}, {'n':1.50}, {'n':1,'unit':null}]") ==
+        requoted("[{},{'n':1.50,'unit':'kg'},{'n':1,'unit':null}]"));
+  const std::array<std::string, 3> formats[] = {
+      {"date-time", "2031-05-06T07:08:09.5+02:00", "2031-05-06 07:08:09"},
+      {"date", "2000-02-29", "2100-02-29"},
+      {"time", "07:08:09Z", "7:08:09Z"},
+      {"email", "a.b+c@mail.example.org", "a@b"},
+      {"hostname", "db-1.example", "db_1"},
+      {"ipv4", "10.0.0.255", "10.0.0.256"},
+      {"ipv6", "fe80::1:10.0.0.1", "1:2:3:4:5:6:7"},
+      {"uri", "https://example.org/a%20b?c#d", "a/b"},
+      {"json-pointer", "/a~1b", "a"},
+      {"regex", "(?=a)", "(a"}};
+  for (const auto& [format, good, bad] : formats) {
+    const std::string keyword = "'format':'" + format + "'}";
+    CHECK(written("{" + keyword, "'" + good + "'") == '"' + good + '"');
+    CHECK(written("{" + keyword, "'" + bad + "'") == "refused");
+    CHECK(validation_of("{" + keyword, "'" + bad + "'") == "ok");
+    CHECK(written("{'$schema':'https://json-schema.org/draft/2020-12/schema'," + keyword, "'" + bad + "'") !=
+          "refused");
+  }
+}
+
+TEST_CASE("JSON Schema: numbers in the stored text, and integer beside number") {
+  const auto schema =
+      schema_of("{'enum':[0.0001,2.50,1e3,0.00000012,-0.0,12345678901234567890123],'const':1,'const':2}");
+  const std::string numbers = "'enum':[0.0001,2.50,1E+3,1.2E-7,0.0,12345678901234567890123]";
+  CHECK(schema->canonical_text() == requoted("{" + numbers + ",'const':2}"));
+  CHECK(schema->normalized_text() == requoted("{'const':2," + numbers + "}"));
+  for (const std::string more : {"", "null"}) {
+    const std::string split = "{'anyOf':[{'type':'number'},{'type':'integer'}" +
+                              (more.empty() ? "" : ",{'type':'" + more + "'}") + "]}";
+    const std::string listed = "{'type':['integer','number'" + (more.empty() ? "" : ",'" + more + "'") + "]}";
+    CHECK(broken_rules(split, listed) + broken_rules(listed, split) == "");
+  }
 }
 
 TEST_CASE("JSON Schema: narrowing breaks a rule, and widening does not") {

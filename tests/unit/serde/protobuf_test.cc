@@ -46,11 +46,13 @@ package shop;
 import "google/type/date.proto";
 
 message Order {
-  reserved 9 to max;
-  reserved 7;
+  reserved 9 to max, 7;
 
-  Size size = 2;
-  optional int32 item_id = 1 [json_name = "n", deprecated = true];
+  Size size = 2 [debug_redact = true];
+  optional int32 item_id = 1 [
+    deprecated = true,
+    json_name = "n"
+  ];
 
   oneof pay {
     string card = 4;
@@ -66,35 +68,36 @@ enum Size {
 )");
   const auto reordered = proto(R"(package shop; import "google/type/date.proto";
       message Order { reserved 7, 9 to max; optional int32 item_id = 1 [deprecated = true, json_name = "n"];
-        shop.Size size = 2; oneof pay { string card = 4; } message Empty {} } enum Size { S = 0; M = 1; L = 2; })");
+        shop.Size size = 2 [debug_redact = true]; oneof pay { string card = 4; } message Empty {} } enum Size { S = 0; M = 1; L = 2; })");
   CHECK(reordered->canonical_text() != schema->canonical_text());
   CHECK(reordered->normalized_text() == schema->normalized_text());
-  CHECK((*parse_protobuf(serialized_protobuf(*schema), {}))->normalized_text() == schema->normalized_text());
+  CHECK((*parse_protobuf(serialized_protobuf(*schema), {}))->resembles(*schema, true));
 }
 
-TEST_CASE("protobuf: messages keep their indexes among map entries") {
+TEST_CASE("protobuf: the indexes of messages do not count the entries of maps") {
   const auto schema = proto(
       "message A {} message B { message X {} map<int32, A> m = 2; message Y {} "
       "map<int32, A> n = 1; message Z {} }");
   for (const auto& form : {schema, proto(schema->normalized_text())}) {
     CHECK(form->name() == "A");
     CHECK(*protobuf_message_path(*form, "B.X") == std::vector{1, 0});
-    CHECK(*protobuf_message_path(*form, "B.Y") == std::vector{1, 2});
-    CHECK(form->name(std::vector{1, 4}) == "B.Z");
+    CHECK(*protobuf_message_path(*form, "B.Y") == std::vector{1, 1});
+    CHECK(form->name(std::vector{1, 2}) == "B.Z");
+    CHECK(form->name(std::vector{1, 4}) == "B.Z");  // as protoc counts
     CHECK(outcome(form->validate({}, std::vector{1, 5})) ==
           "the schema has no message with the indexes [1, 5]");
   }
   // Confluent's registry stores maps from descriptors like this.
   CHECK(proto("message A { repeated .A.MEntry m = 1; message MEntry { option map_entry = true; "
               "string key = 1; int32 value = 2; } }")
-            ->canonical_text() == proto("message A { map<string, int32> m = 1; }")->canonical_text());
+            ->normalized_text() == proto("message A { map<string, int32> m = 1; }")->canonical_text());
 }
 
 TEST_CASE("protobuf: invalid and oversized schemas") {
   const std::pair<std::string, std::string> cases[] = {
       {"message A {\n int32 a; }", "line 2, column 9"},
       {"message A { B b = 1; }", "A.b: \"B\" is not defined"},
-      {"import 'proto/metadata.proto';", "not among the references"},
+      {"import 'b.proto'; message A { p.B b = 1; }", "not defined in the file or its references"},
       {numbered("message M{} {{", 33) + std::string(33, '}'), "levels of nesting"},
       {"option (o) = {" + numbered("a <", 33), "levels of nesting"},
       {"package a" + numbered(".p{}", 65) + ";", "parts in a name"},
@@ -130,6 +133,7 @@ TEST_CASE("protobuf: compatibility") {
       {"repeated int32 a = 1;", "int32 a = 1;", "FIELD_NUMERIC_LABEL_CHANGED #/A/1"},
       {"message N {}", "", "MESSAGE_REMOVED #/A/N"},
       {"oneof o { B a = 1; B b = 2; }", "oneof o { B a = 1; }", "ONEOF_FIELD_REMOVED #/A/2"},
+      {"oneof o { B a = 1; B b = 2; }", "oneof renamed { B a = 1; }", "ONEOF_FIELD_REMOVED #/A/2"},
       {"B a = 1; B b = 2;", "oneof o { B a = 1; B b = 2; }", "MULTIPLE_FIELDS_MOVED_TO_ONEOF #/A/o"},
       {"oneof o { B a = 1; } B b = 2;", "oneof o { B a = 1; B b = 2; }",
        "FIELD_MOVED_TO_EXISTING_ONEOF #/A/o"}};

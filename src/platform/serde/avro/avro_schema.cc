@@ -4,6 +4,7 @@
 #include "platform/serde/avro/json_encoding.h"
 #include "platform/serde/avro/printer.h"
 #include "platform/serde/avro/resolution.h"
+#include "platform/serde/avro/tags.h"
 #include "platform/serde/json_codec.h"
 
 namespace millrace::serde {
@@ -37,6 +38,28 @@ class AvroSchema final : public ParsedSchema {
   std::string name(MessagePath) const override { return root_.name; }
   std::string canonical_text() const override { return avro::registry_text(document_); }
   std::string normalized_text() const override { return avro::normalized_registry_text(document_); }
+  Result<std::string> formatted_text(std::string_view format) const override {
+    return format == "resolved" ? avro::resolved_text(document_, false) : canonical_text();
+  }
+  // The order of properties never counts, nor whether a type is imported or written out.
+  bool resembles(const ParsedSchema& stored, bool) const override {
+    const Result<std::string> own = avro::resolved_text(document_, true);
+    const Result<std::string> other =
+        avro::resolved_text(static_cast<const AvroSchema&>(stored).document_, true);
+    return own.ok() && other.ok() && *own == *other;
+  }
+
+  Status check_new() const override { return document_.flaw; }
+  bool has_top_level_field(std::string_view name) const override {
+    return root_.type == Type::record && root_.find(name).has_value();
+  }
+  std::vector<TaggedEntity> tags() const override {
+    const Result<std::string> text = avro::resolved_text(document_, false);
+    return avro::tags_of(text.ok() ? *text : canonical_text());
+  }
+  Result<std::string> retagged_text(std::span<const TagChange> changes) const override {
+    return avro::with_changed_tags(canonical_text(), changes);
+  }
 
   std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const override {
     return compare_with(writer).errors;

@@ -11,11 +11,11 @@ Status write_json(const Schema& schema, Value value, std::string& out);
 /// The default of a field, in which a union has no wrapper.
 Status write_default(const Schema& schema, Value value, std::string& out);
 
-/// `json` is a value of Type::any; the result can refer to it. Absent fields get their defaults, and unknown
-/// members are an error.
+/// `json` is a value of Type::any; the result can refer to it. Absent fields get their defaults. Unknown
+/// members are ignored, as in Java, unless a field of their record is absent.
 Result<Value> read_json(const Schema& schema, Value json, Arena& arena, ValueBudget& budget);
 /// The same for the default of a field: a union has no wrapper and takes the first branch that fits, and
-/// unknown members are ignored.
+/// unknown members are always ignored.
 Result<Value> read_default(const Schema& schema, Value json, Arena& arena, ValueBudget& budget);
 
 }  // namespace millrace::serde::avro

@@ -21,6 +21,8 @@ namespace {
 constexpr size_t kNameBytesMax = 1024;
 /// Types, fields, symbols, aliases and properties of a schema and its references.
 constexpr size_t kPartsMax = 200'000;
+/// Types can be nested more deeply than the text where they are used before their definition.
+constexpr size_t kTypeDepthMax = 200;
 
 /// `pattern` has one {} for `subject`, which comes from the schema text.
 Error invalid(std::string_view pattern, std::string_view subject) {
@@ -32,6 +34,23 @@ Status check_identifier(std::string_view name) {
   if (!name.empty() && (name[0] < '0' || name[0] > '9') && std::ranges::all_of(name, is_name_character))
     return {};
   return invalid("the name '{}' must start with a letter or _ and have only letters, digits and _", name);
+}
+
+/// Each part of a dotted name must be an identifier of ASCII characters.
+bool is_strict_name(std::string_view name) {
+  if (name.ends_with('.') || std::ranges::any_of(name, [](char c) { return (c & 0x80) != 0; })) return false;
+  do {
+    if (!check_identifier(take_until(name, '.')).ok()) return false;
+  } while (!name.empty());
+  return true;
+}
+
+/// Java takes any string as the default of these types.
+bool takes_any_string(const Schema& type) {
+  if (type.type == Type::variant)
+    return std::ranges::any_of(type.fields,
+                               [](const Field& branch) { return takes_any_string(*branch.schema); });
+  return type.type == Type::bytes || type.type == Type::fixed || type.type == Type::enumeration;
 }
 
 std::string qualified(std::string_view name, std::string_view space) {
@@ -128,6 +147,7 @@ class SchemaParser {
       }
       document_.imported.merge(defined_);
     }
+    document_.flaw = {};  // the references are stored already
     TRY_ASSIGN(document_.root, parse_text(text));
     return std::move(document_);
   }
@@ -141,6 +161,8 @@ class SchemaParser {
 
   Result<const Schema*> parse_text(std::string_view text) {
     TRY_ASSIGN(const Json json, parse_json(text, {.allow_comments = true}));
+    text_ = &json;
+    definitions_.reset();
     TRY_ASSIGN(const Schema* root, parse_type(json, ""));
     // Defaults come last, because they can be of a record that was still incomplete.
     Arena& arena = document_.pool.arena();
@@ -150,8 +172,36 @@ class SchemaParser {
       if (budget_.exhausted()) return Error(ErrorCode::limit_exceeded, "the default values are too large");
       // A default that does not fit its type is no error here. The field then counts as having none.
       if (value) field.default_value = *value;
+      if (!value && document_.flaw.ok() && !(pending.json->is_string() && takes_any_string(*field.schema))) {
+        document_.flaw = in_field(
+            field.name, invalid("the default {} does not fit the field's type", dump_json(*pending.json)));
+      }
     }
     return root;
+  }
+
+  void note_name(const std::string& name) {
+    if (document_.flaw.ok() && !is_strict_name(name))
+      document_.flaw = invalid(
+          "each part of the name '{}' must start with A-Z, a-z or _ and have only those and digits", name);
+  }
+
+  /// Lists the named types that `json` defines.
+  void find_definitions(const Json& json, std::string_view space) {
+    if (json.is_array()) {
+      for (const Json& item : json) find_definitions(item, space);
+    }
+    std::string full;
+    if (find_member(json, "fields") || find_member(json, "symbols") || find_member(json, "size")) {
+      full = qualified(string_member(json, "name").value_or(""),
+                       string_member(json, "namespace").value_or(std::string(space)));
+      if (full.size() > kNameBytesMax || !count_parts(1 + full.size() / 128).ok()) return;
+      definitions_->try_emplace(full, &json, space);
+      space = namespace_of(full);
+    }
+    for (const char* key : {"type", "fields", "items", "values"}) {
+      if (const Json* member = find_member(json, key)) find_definitions(*member, space);
+    }
   }
 
   Status count_parts(size_t count) {
@@ -171,6 +221,14 @@ class SchemaParser {
 
   Result<const Schema*> parse_type(const Json& json, std::string_view space) {
     TRY(count_parts(1));
+    if (depth_ == kTypeDepthMax) return Error(ErrorCode::limit_exceeded, "the types are nested too deeply");
+    ++depth_;
+    Result<const Schema*> type = parse_nested_type(json, space);
+    --depth_;
+    return type;
+  }
+
+  Result<const Schema*> parse_nested_type(const Json& json, std::string_view space) {
     if (json.is_string()) return look_up(json.get_ref<const std::string&>(), space);
     if (json.is_array()) return parse_union(json, space);
     if (!json.is_object()) return invalid("{} is not a type", dump_json(json));
@@ -213,9 +271,15 @@ class SchemaParser {
     auto found = names_.find(full);
     // A name without a dot can also mean a type of the null namespace.
     if (found == names_.end()) found = names_.find(name);
-    if (found == names_.end())
-      return invalid("the type '{}' is not defined before its use or in a reference", name);
-    return found->second;
+    if (found != names_.end()) return found->second;
+    // As in Java, the definition may follow. It is read now, and counts as repeated where it stands.
+    if (!definitions_) {
+      definitions_.emplace();
+      find_definitions(*text_, "");
+    }
+    const auto later = definitions_->extract(definitions_->contains(full) ? full : name);
+    if (later.empty()) return invalid("the type '{}' is not defined in the schema or in a reference", name);
+    return parse_type(*later.mapped().first, later.mapped().second);
   }
 
   Result<const Schema*> parse_union(const Json& json, std::string_view space) {
@@ -237,6 +301,7 @@ class SchemaParser {
     TRY(check_identifier(simple_name(name)));
     TRY_ASSIGN(schema.name, full_name(name, string_member(json, "namespace").value_or(std::string(space))));
     if (primitive_named(schema.name)) return invalid("'{}' is the name of a primitive type", name);
+    note_name(schema.name);
     const Schema* earlier = nullptr;  // in a reference
     // The name is known before the fields are read, so that they can refer to it. A definition replaces that
     // of a reference, but not an earlier one of the same text.
@@ -245,6 +310,7 @@ class SchemaParser {
       defined_.insert(&schema);
     }
     TRY_ASSIGN(schema.aliases, parse_aliases(json, namespace_of(schema.name)));
+    for (const std::string& alias : schema.aliases) note_name(alias);
     if (schema.type == Type::fixed) {
       const int64_t size = integer_member(json, "size").value_or(-1);
       if (size < 0 || size > INT32_MAX) return invalid("the fixed '{}' has no valid \"size\"", name);
@@ -255,6 +321,7 @@ class SchemaParser {
     std::set<std::string_view> seen;
     for (const Field& field : schema.fields) {
       TRY(check_identifier(field.name));
+      note_name(field.name);
       if (!seen.insert(field.name).second)
         return invalid("the field or symbol '{}' occurs twice", field.name);
     }
@@ -336,6 +403,10 @@ class SchemaParser {
   std::vector<PendingDefault> defaults_;
   ValueBudget budget_{0, 5 * kPartsMax};  // of all defaults
   size_t parts_ = 0;
+  size_t depth_ = 0;
+  const Json* text_ = nullptr;
+  /// Those of text_, by name, each with the namespace around it. Made when a name is unknown.
+  std::optional<std::map<std::string, std::pair<const Json*, std::string>>> definitions_;
 };
 
 }  // namespace

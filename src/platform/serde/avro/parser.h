@@ -14,6 +14,8 @@ struct Document {
   SchemaPool pool;
   const Schema* root = nullptr;
   std::set<const Schema*> imported;  ///< the named types that references define
+  /// The first name or default that Java's strict parser refuses, as registries do in new schemas.
+  Status flaw;
 };
 
 /// PARSE_ERROR or LIMIT_EXCEEDED. A default that does not fit its field is accepted, because registries hold

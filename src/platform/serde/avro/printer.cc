@@ -47,19 +47,30 @@ void append_property(const Json& json, bool sorted, std::string& out) {
   }
 }
 
-/// Defines types where the parsed text did, so the depth of that text bounds the recursion.
+/// Defines each type at its first use.
 class RegistryPrinter {
  public:
-  RegistryPrinter(const Document& document, bool normalize)
-      : known_(document.imported), normalize_(normalize) {
+  RegistryPrinter(const Document& document, bool normalize, bool resolve = false) : normalize_(normalize) {
+    if (!resolve) known_ = document.imported;
     for (const Schema* imported : known_) names_.insert(imported->name);
     print(*document.root, "");
   }
 
   std::string text() && { return std::move(out_); }
+  /// Only imported types can make it false, because the parser limits the depth of the others.
+  bool is_complete() const { return complete_; }
 
  private:
+  static constexpr int kDepthMax = 400;
+
   void print(const Schema& schema, std::string_view space) {
+    complete_ = complete_ && depth_ < kDepthMax;
+    ++depth_;
+    if (complete_) print_type(schema, space);
+    --depth_;
+  }
+
+  void print_type(const Schema& schema, std::string_view space) {
     if (is_named(schema.type)) {
       // A named type is defined at its first use. Later uses, and all uses of an imported type, have only its
       // name.
@@ -189,6 +200,8 @@ class RegistryPrinter {
   std::set<const Schema*> known_;
   std::set<std::string_view> names_;  // of known_
   const bool normalize_;
+  int depth_ = 0;
+  bool complete_ = true;
   std::string out_;
 };
 
@@ -228,6 +241,12 @@ std::string registry_text(const Document& document) {
 
 std::string normalized_registry_text(const Document& document) {
   return RegistryPrinter(document, true).text();
+}
+
+Result<std::string> resolved_text(const Document& document, bool normalize) {
+  RegistryPrinter printer(document, normalize, true);
+  if (!printer.is_complete()) return Error(ErrorCode::limit_exceeded, "the references are nested too deeply");
+  return std::move(printer).text();
 }
 
 std::string property_text(const Json& json) {

@@ -10,6 +10,8 @@ namespace millrace::serde::avro {
 std::string registry_text(const Document& document);
 /// The same with sorted aliases and properties, as for normalize=true.
 std::string normalized_registry_text(const Document& document);
+/// Either text with the definitions of the imported types. LIMIT_EXCEEDED if they are nested too deeply.
+Result<std::string> resolved_text(const Document& document, bool normalize);
 /// Compact JSON with Java's escapes and numbers.
 std::string property_text(const Json& json);
 

@@ -317,10 +317,8 @@ class Comparison {
   const SchemaNode* cover_of(const SchemaNode::Object& object, std::string_view name) {
     for (const auto& [pattern, schema] : object.pattern_properties) {
       // A pattern that cannot be evaluated makes the whole comparison too complex, instead of guessing.
-      const size_t steps = pattern->can_match() ? 1 + static_cast<size_t>(pattern->cost(name)) /
-                                                          (kMatchCostMax / kComparisonStepsMax)
-                                                : kComparisonStepsMax;
-      if (!spend(steps) || pattern->is_found_in(name)) return schema;
+      const std::optional<bool> found = pattern->is_found_in(name, match_cost_left_);
+      if (!spend(found ? 1 : kComparisonStepsMax) || found != false) return schema;
     }
     const SchemaNode* rest = rest_of(object.additional, object.unevaluated);
     return allows_none(rest) ? nullptr : rest;
@@ -449,6 +447,7 @@ class Comparison {
 
   const bool strict_;
   size_t steps_ = 0;
+  int64_t match_cost_left_ = kMatchCostMax;
   int depth_ = 0;
   int trials_ = 0;       // the calls of fits() on the stack
   size_t failures_ = 0;  // includes those without a finding

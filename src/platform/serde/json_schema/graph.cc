@@ -227,7 +227,12 @@ class Compiler {
     while (target && take_prefix(fragment, "/")) {
       const std::string_view token = fragment.substr(0, fragment.find('/'));
       fragment.remove_prefix(token.size());
-      target = follow_token(target, decode_pointer_token(token));
+      const Value* parent = std::exchange(target, follow_token(target, decode_pointer_token(token)));
+      // Confluent's registry also finds the "definitions" of a document under "$defs".
+      if (parent == resource->source && token == "$defs" && fragment.starts_with('/')) {
+        const std::string name = decode_pointer_token(fragment.substr(1, fragment.find('/', 1) - 1));
+        if (!target || !follow_token(target, name)) target = follow_token(parent, "definitions");
+      }
       // A pointer can lead into a subschema with its own "$id", which is then the base of further references.
       if (const auto place = places_.find(target); place != places_.end()) resource = place->second.resource;
     }

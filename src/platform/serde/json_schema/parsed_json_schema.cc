@@ -1,8 +1,10 @@
 // JSON Schema behind the interface ParsedSchema.
 #include <mutex>
+#include <nlohmann/json.hpp>
 
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_schema/compatibility.h"
+#include "platform/serde/json_schema/document.h"
 #include "platform/serde/json_schema/model.h"
 #include "platform/serde/json_schema/validation.h"
 
@@ -35,16 +37,33 @@ void append_compact(std::string_view json, std::string& out) {
 // Keeps its buffers between records.
 class TextValidator {
  public:
-  Status check(const Graph& graph, ByteView text) {
+  Status check(const Graph& graph, ByteView text, std::vector<MissingProperty>* missing = nullptr) {
     arena_.reset();
     TRY_ASSIGN(const Value instance, decoder_->decode(text, arena_));
-    return validate_instance(graph, instance, text.size());
+    return validate_instance(graph, instance, text.size(), missing);
   }
 
  private:
   std::unique_ptr<Decoder> decoder_ = schemaless_json_decoder();
   Arena arena_;
 };
+
+// Members are added at the end of their object, so the positions stay valid.
+Result<std::string> with_defaults(const std::string& text, const std::vector<MissingProperty>& missing) {
+  TRY_ASSIGN(Json root, parse_exact(text));
+  for (const MissingProperty& property : missing) {
+    Json* object = &root;
+    for (const size_t position : property.object) {
+      if (!object->is_structured() || position >= object->size())
+        return Error(ErrorCode::invalid_record, "invalid JSON");
+      object = object->is_array() ? &(*object)[position]
+                                  : &object->get_ref<Json::object_t&>().data()[position].second;
+    }
+    TRY_ASSIGN(Json value, parse_exact(text_of(property.value)));
+    if (object->is_object()) object->emplace(std::string(property.name), std::move(value));
+  }
+  return exact_text(root, false);
+}
 
 // The model has only the types, so the other keywords are checked on the text.
 class ValidatingEncoder final : public Encoder {
@@ -71,8 +90,25 @@ class ParsedJsonSchema final : public ParsedSchema {
 
   Format format() const override { return Format::json_schema; }
   std::string name(MessagePath) const override { return std::string(graph_.root->text("title")); }
-  std::string canonical_text() const override { return text_; }
-  std::string normalized_text() const override { return sorted_text_of(*graph_.root->source); }
+  std::string canonical_text() const override { return registry_text(false); }
+  std::string normalized_text() const override { return registry_text(true); }
+  bool resembles(const ParsedSchema& stored, bool normalize) const override {
+    const Graph& other = static_cast<const ParsedJsonSchema&>(stored).graph_;
+    return normalize && sorted_text_of(*graph_.root->source) == sorted_text_of(*other.root->source);
+  }
+
+  bool has_top_level_field(std::string_view name) const override {
+    return graph_.root->object.properties.contains(name);
+  }
+  std::vector<TaggedEntity> tags() const override {
+    const Result<Json> document = parse_exact(text_);
+    return document.ok() ? tags_of(*document) : std::vector<TaggedEntity>();
+  }
+  Result<std::string> retagged_text(std::span<const TagChange> changes) const override {
+    TRY_ASSIGN(Json document, parse_exact(text_));
+    for (const TagChange& change : changes) TRY(change_tags(document, change));
+    return exact_text(document, false);
+  }
 
   std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const override {
     return compare_with(writer, Policy::strict);
@@ -107,14 +143,27 @@ class ParsedJsonSchema final : public ParsedSchema {
   }
 
   Status from_json(std::string_view json, Bytes& out, MessagePath) const override {
-    TRY(validate(as_bytes(json), {}));
+    std::vector<MissingProperty> missing;
+    TRY(TextValidator().check(graph_, as_bytes(json), &missing));
     std::string compact;
     append_compact(json, compact);
+    if (!missing.empty()) {
+      Result<std::string> completed = with_defaults(compact, missing);
+      if (!completed.ok()) return Error(ErrorCode::invalid_record, completed.error().message);
+      compact = std::move(*completed);
+    }
     out.insert(out.end(), compact.begin(), compact.end());
     return {};
   }
 
  private:
+  std::string registry_text(bool sorted) const {
+    const Result<Json> document = parse_exact(text_);  // fails for a number such as 1e999
+    return document.ok() ? exact_text(*document, sorted)
+           : sorted      ? sorted_text_of(*graph_.root->source)
+                         : text_;
+  }
+
   std::vector<Incompatibility> compare_with(const ParsedSchema& writer, Policy policy) const {
     if (writer.format() != format())
       return {{"TYPE_CHANGED", "#/", "the writer's schema is not a JSON Schema"}};

@@ -4,12 +4,14 @@
 #include <re2/re2.h>
 
 #include "base/text.h"
+#include "platform/serde/json_schema/backtracker.h"
 
 namespace millrace::serde::json_schema {
 namespace {
 
 constexpr size_t kPatternBytesMax = 16 << 10;
 constexpr int64_t kUnicodeClassBytes = 32 << 10;  // in RE2's parser, which max_mem does not limit
+constexpr int64_t kBacktrackerBytesPerByte = 256;
 constexpr std::string_view kEcmaSpaces = R"(\t-\r\pZ\x{feff})";
 
 // `rest` starts after the backslash and is not empty.
@@ -80,18 +82,26 @@ Result<Pattern> Pattern::compile(std::string_view text, int64_t& bytes_left) {
     }
     Pattern pattern;
     pattern.text_ = text;
-    if (compiled->ok()) pattern.compiled_ = std::move(compiled);
+    if (compiled->ok()) {
+      pattern.compiled_ = std::move(compiled);
+      return pattern;
+    }
+    bytes_left -= kBacktrackerBytesPerByte * std::ssize(text);
+    pattern.backtracker_ = Backtracker::compile(text, [&](std::string_view part) {
+      const Result<Pattern> one = part == text ? Error(ErrorCode::parse_error) : compile(part, bytes_left);
+      return one.ok() ? one->compiled_ : nullptr;
+    });
     return pattern;
   }
   return too_large;
 }
 
-bool Pattern::is_found_in(std::string_view subject) const {
+std::optional<bool> Pattern::is_found_in(std::string_view subject, int64_t& cost_left) const {
+  if (backtracker_ != nullptr) return backtracker_->is_found_in(subject, cost_left);
+  if (compiled_ == nullptr) return std::nullopt;
+  cost_left -= (std::ssize(subject) + 1) * compiled_->ProgramSize();  // the worst case
+  if (cost_left < 0) return std::nullopt;
   return RE2::PartialMatch(re2::StringPiece(subject.data(), subject.size()), *compiled_);
-}
-
-int64_t Pattern::cost(std::string_view subject) const {
-  return (std::ssize(subject) + 1) * compiled_->ProgramSize();
 }
 
 }  // namespace millrace::serde::json_schema

@@ -1,7 +1,9 @@
-// A regular expression of "pattern" or "patternProperties" (ECMA-262), matched by RE2 in linear time.
+// A regular expression of "pattern" or "patternProperties" (ECMA-262). RE2 matches it in linear time, or else
+// a Backtracker does.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/result.h"
@@ -12,7 +14,9 @@ class RE2;
 
 namespace millrace::serde::json_schema {
 
-/// A bound for the sum of Pattern::cost() in one validation or comparison: a fraction of a second.
+class Backtracker;
+
+/// A bound for the cost of all searches in one validation or comparison: a fraction of a second.
 inline constexpr int64_t kMatchCostMax = 50'000'000;
 
 class Pattern {
@@ -21,18 +25,14 @@ class Pattern {
   static Result<Pattern> compile(std::string_view text, int64_t& bytes_left);
 
   std::string_view text() const { return text_; }
-  /// False for what RE2 lacks: lookaround, backreferences, and counts above 1000. Other registries accept such
-  /// patterns, so they can be registered and compared.
-  bool can_match() const { return compiled_ != nullptr; }
-
-  // These need can_match().
-  bool is_found_in(std::string_view subject) const;
-  /// The steps of is_found_in() in the worst case.
-  int64_t cost(std::string_view subject) const;
+  /// Takes the steps of the search from `cost_left`. No value if that does not suffice, or if neither matcher has
+  /// the pattern's features. Other registries accept such patterns, so they can be registered and compared.
+  std::optional<bool> is_found_in(std::string_view subject, int64_t& cost_left) const;
 
  private:
   std::string_view text_;
   std::shared_ptr<const re2::RE2> compiled_;
+  std::shared_ptr<const Backtracker> backtracker_;
 };
 
 }  // namespace millrace::serde::json_schema

@@ -1,5 +1,7 @@
 #include "platform/serde/json_schema/term.h"
 
+#include <algorithm>
+
 namespace millrace::serde::json_schema {
 namespace {
 
@@ -8,6 +10,11 @@ std::vector<Term> typed_terms(const SchemaNode* node, Types types) {
   for (const Types type : {kNull, kBoolean, kNumber, kString, kArray, kObject}) {
     if (types & type) terms.push_back({node, Form::typed, types & type});
   }
+  // A list of types can have "integer" beside "number". Confluent counts it as an alternative of its own.
+  const Value* listed = node->find("type");
+  if ((types & kFraction) && listed && listed->kind() == Kind::array &&
+      std::ranges::count(listed->items(), Value::string("integer")) > 0)
+    terms.push_back({node, Form::typed, kInteger});
   return terms;
 }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "platform/serde/json_schema/formats.h"
 
 namespace millrace::serde::json_schema {
 namespace {
@@ -20,8 +21,9 @@ using Evaluated = std::vector<bool>;
 
 class Validator {
  public:
-  Validator(const Graph& graph, int64_t text_bytes)
-      : steps_left_(kValidationStepsBase + kStepsPerSubschema * std::ssize(graph.nodes) +
+  Validator(const Graph& graph, int64_t text_bytes, std::vector<MissingProperty>* missing)
+      : missing_(missing),
+        steps_left_(kValidationStepsBase + kStepsPerSubschema * std::ssize(graph.nodes) +
                     kStepsPerByte * text_bytes),
         match_cost_left_(kMatchCostMax + kMatchCostPerByte * text_bytes) {}
 
@@ -57,16 +59,18 @@ class Validator {
 
   bool matches(const Pattern& pattern, std::string_view text) {
     if (!spend(4)) return false;
-    if (!pattern.can_match())
-      return give_up(fmt::format("RE2 does not support the pattern {}", bounded_text(pattern.text())));
-    match_cost_left_ -= pattern.cost(text);
-    return match_cost_left_ >= 0 ? pattern.is_found_in(text) : give_up("the patterns need too many steps");
+    if (const std::optional<bool> found = pattern.is_found_in(text, match_cost_left_)) return *found;
+    return give_up(match_cost_left_ < 0
+                       ? "the patterns need too many steps"
+                       : fmt::format("the pattern {} is not supported", bounded_text(pattern.text())));
   }
 
   // A check whose failure is not the value's error.
   bool attempt(const SchemaNode& node, Value value, Evaluated* outer = nullptr) {
     ++trials_;
+    const size_t missing_before = missing_ ? missing_->size() : 0;
     const bool valid = check(node, value, outer);
+    if (missing_ && !valid) missing_->resize(missing_before);
     --trials_;
     return valid;
   }
@@ -91,12 +95,12 @@ class Validator {
     if (rest || (outer && !outer->empty()))
       evaluated.resize(value.items().size() / (type == kObject ? 2 : 1));
     scopes_.push_back(node.resource);
+    const bool constrained = (node.constrained & type) || (missing_ && type == kString);  // by `format`
     // The unevaluated keywords come last: they apply to what all the others have left.
-    const bool valid = spend(evaluated.size()) && check_constants(node, value) &&
-                       (!(node.constrained & type) || check_content(node, value, evaluated)) &&
-                       check_references(node, value, evaluated) &&
-                       check_combinators(node, value, evaluated) &&
-                       (!rest || check_unevaluated(*rest, value, evaluated));
+    const bool valid =
+        spend(evaluated.size()) && check_constants(node, value) &&
+        (!constrained || check_content(node, value, evaluated)) && check_references(node, value, evaluated) &&
+        check_combinators(node, value, evaluated) && (!rest || check_unevaluated(*rest, value, evaluated));
     scopes_.pop_back();
     for (size_t i = 0; valid && outer && i < outer->size(); ++i) {
       if (evaluated[i]) (*outer)[i] = true;
@@ -107,8 +111,11 @@ class Validator {
   // Checks a member of an object or an item of an array.
   bool check_child(const SchemaNode& node, Value parent, size_t index, Evaluated& evaluated) {
     if (!evaluated.empty()) evaluated[index] = true;
-    if (parent.kind() == Kind::array) return check(node, parent[index]) || refuse_in(std::to_string(index));
-    return check(node, parent[2 * index + 1]) || refuse_in(parent[2 * index].as_string());
+    const bool is_item = parent.kind() == Kind::array;
+    if (missing_) path_.push_back(index);
+    const bool valid = check(node, parent[is_item ? index : 2 * index + 1]);
+    if (missing_) path_.pop_back();
+    return valid || (is_item ? refuse_in(std::to_string(index)) : refuse_in(parent[2 * index].as_string()));
   }
 
   bool check_unevaluated(const SchemaNode& node, Value parent, Evaluated& evaluated) {
@@ -207,6 +214,12 @@ class Validator {
     // A length counts code points, which are the bytes that do not continue one.
     const auto code_points = std::ranges::count_if(text, [](char c) { return (c & 0xc0) != 0x80; });
     if (!check_bounds(node, kString, static_cast<long double>(code_points))) return false;
+    if (missing_ && !node.text("format").empty()) {
+      // A regular expression has to be compiled.
+      if (!spend(node.text("format") == "regex" ? 64 + 8 * text.size() : 1)) return false;
+      if (!has_format(text, node.text("format"), node.resource->draft))
+        return refuse([&] { return fmt::format("does not have the format {}", node.text("format")); });
+    }
     return !node.pattern || matches(*node.pattern, text) || refuse([&] {
       return fmt::format("does not match the pattern {}", bounded_text(node.pattern->text()));
     });
@@ -242,7 +255,17 @@ class Validator {
       if (schema != object.dependent_schemas.end() && !check(*schema->second, value, &evaluated))
         return false;
     }
-    return true;
+    return !missing_ || node.resource->draft > Draft::v7 || note_missing(object, members);
+  }
+
+  bool note_missing(const SchemaNode::Object& object, const std::vector<Member>& members) {
+    for (const auto& [name, property] : object.properties) {
+      const Value* value = property->find("default");
+      if (!value || find_sorted(members, name)) continue;
+      if (!spend(1 + (path_.size() + name.size()) / 16 + weight_of(*value))) return false;
+      missing_->push_back({path_, name, *value});
+    }
+    return spend(object.properties.size() / 64);
   }
 
   bool check_members(const SchemaNode::Object& object, Value value, Evaluated& evaluated) {
@@ -294,6 +317,8 @@ class Validator {
     return check_bounds(node, kArray, static_cast<long double>(matched), true);
   }
 
+  std::vector<MissingProperty>* const missing_;
+  std::vector<size_t> path_;  // of the current value, if there is missing_
   int64_t steps_left_;
   int64_t match_cost_left_;
   int trials_ = 0;                       // the calls of attempt() on the stack
@@ -304,8 +329,9 @@ class Validator {
 
 }  // namespace
 
-Status validate_instance(const Graph& graph, Value instance, size_t text_bytes) {
-  return Validator(graph, static_cast<int64_t>(text_bytes)).run(*graph.root, instance);
+Status validate_instance(const Graph& graph, Value instance, size_t text_bytes,
+                         std::vector<MissingProperty>* missing) {
+  return Validator(graph, static_cast<int64_t>(text_bytes), missing).run(*graph.root, instance);
 }
 
 }  // namespace millrace::serde::json_schema

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/text.h"
+
 namespace millrace::serde::protobuf {
 namespace {
 
@@ -85,16 +87,32 @@ constexpr BuiltInFile kBuiltInFiles[] = {
      "message TimeOfDay { int32 hours = 1; int32 minutes = 2; int32 seconds = 3; int32 nanos = 4; }"},
 };
 
+std::string package_of(const BuiltInFile& file) {
+  std::string package(file.path.substr(0, file.path.rfind('/')));
+  std::replace(package.begin(), package.end(), '/', '.');
+  return package;
+}
+
 }  // namespace
 
 std::optional<std::string> built_in_source(std::string_view path) {
   for (const BuiltInFile& file : kBuiltInFiles) {
     if (file.path != path) continue;
-    std::string package(path.substr(0, path.rfind('/')));
-    std::replace(package.begin(), package.end(), '/', '.');
-    return "syntax = \"proto3\"; package " + package + "; " + std::string(file.declarations);
+    return "syntax = \"proto3\"; package " + package_of(file) + "; " + std::string(file.declarations);
   }
   return std::nullopt;
+}
+
+std::string built_in_path(std::string_view full_name) {
+  for (const BuiltInFile& file : kBuiltInFiles) {
+    std::string_view name = full_name;
+    if (!take_prefix(name, package_of(file) + '.')) continue;
+    const std::string head = std::string(take_until(name, '.')) + " {";
+    for (const char* keyword : {"message ", "enum "}) {
+      if (file.declarations.find(keyword + head) != std::string_view::npos) return std::string(file.path);
+    }
+  }
+  return {};
 }
 
 }  // namespace millrace::serde::protobuf

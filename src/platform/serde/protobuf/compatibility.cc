@@ -90,12 +90,17 @@ class FileComparison {
   }
 
   void messages(const pb::Descriptor& reader, const pb::Descriptor& writer) {
+    // The reader's oneofs by the writer's. A oneof that was renamed is known by a member.
+    std::map<const pb::OneofDescriptor*, const pb::OneofDescriptor*> successors;
     for (int i = 0; i < reader.field_count(); ++i) {
       const pb::FieldDescriptor& read = *reader.field(i);
       const pb::FieldDescriptor* written = writer.FindFieldByNumber(read.number());
       if (read.is_required() && (written == nullptr || !written->is_required()))
         report("REQUIRED_FIELD_ADDED", read, "is required only by the reader");
-      if (written != nullptr) fields(read, *written);
+      if (written == nullptr) continue;
+      fields(read, *written);
+      if (const pb::OneofDescriptor* oneof = read.real_containing_oneof())
+        successors[written->real_containing_oneof()] = oneof;
     }
     for (int i = 0; i < writer.field_count(); ++i) {
       const pb::FieldDescriptor& written = *writer.field(i);
@@ -103,9 +108,12 @@ class FileComparison {
       if (written.is_required())
         report("REQUIRED_FIELD_REMOVED", written, "is required, but the reader lacks it");
       const pb::OneofDescriptor* oneof = written.real_containing_oneof();
-      if (oneof != nullptr && reader.FindOneofByName(oneof->name()) != nullptr)
+      if (oneof == nullptr) continue;
+      const pb::OneofDescriptor* kept = successors[oneof];
+      if (kept == nullptr) kept = reader.FindOneofByName(oneof->name());
+      if (kept != nullptr)
         report("ONEOF_FIELD_REMOVED", written,
-               fmt::format("is missing in the reader's oneof '{}'", oneof->name()));
+               fmt::format("is missing in the reader's oneof '{}'", kept->name()));
     }
     for (int i = 0; i < reader.real_oneof_decl_count(); ++i) exclusive(*reader.oneof_decl(i), writer);
   }

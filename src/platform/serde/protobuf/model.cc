@@ -6,7 +6,6 @@
 
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
-#include "platform/serde/protobuf/printer.h"
 
 namespace millrace::serde::protobuf {
 namespace {
@@ -102,7 +101,7 @@ const Schema* Model::declare(const pb::Descriptor& type) {
 }
 
 Field Model::field_of(const pb::FieldDescriptor& field) {
-  Field out{.name = field.name(),
+  Field out{.name = std::string(declared_name(field)),
             .number = field.number(),
             .doc = ConfluentMeta(field.options()).doc,
             .properties = option_properties(file_, field.options())};

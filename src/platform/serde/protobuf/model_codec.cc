@@ -156,7 +156,7 @@ class MessageDecoder final : public Decoder {
     const std::span<Value> values = arena.values(schema.fields.size());
     for (size_t i = 0; i < values.size(); ++i) {
       const Fd& source = *message.GetDescriptor()->field(static_cast<int>(i));
-      const Projection* inner = wanted.select(source.name());
+      const Projection* inner = wanted.select(declared_name(source));
       if (inner == nullptr) continue;
       // Only a field with presence can be NULL. Any other has its default when it is not in the data.
       if (source.has_presence() && !message.GetReflection()->HasField(message, &source)) continue;

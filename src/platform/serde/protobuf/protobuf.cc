@@ -1,27 +1,30 @@
 #include "platform/serde/protobuf/protobuf.h"
 
-#include <google/protobuf/descriptor.pb.h>
-
 #include <mutex>
 
 #include "platform/serde/protobuf/compatibility.h"
 #include "platform/serde/protobuf/datum.h"
+#include "platform/serde/protobuf/descriptors.h"
 #include "platform/serde/protobuf/model.h"
-#include "platform/serde/protobuf/printer.h"
 #include "security/crypto.h"
 
 namespace millrace::serde {
 namespace protobuf {
 namespace {
 
+void restore_field_names(pb::DescriptorProto& type) {
+  for (pb::FieldDescriptorProto& field : *type.mutable_field())
+    field.set_name(field.name().substr(0, field.name().find(kNamesakeSuffix)));
+  for (pb::DescriptorProto& nested : *type.mutable_nested_type()) restore_field_names(nested);
+}
+
 class ProtobufSchema final : public ParsedSchema {
  public:
-  ProtobufSchema(std::unique_ptr<File> file, std::string text)
-      : file_(std::move(file)), text_(std::move(text)), model_(*file_) {}
+  explicit ProtobufSchema(std::unique_ptr<File> file) : file_(std::move(file)), model_(*file_) {}
 
-  static const pb::FileDescriptor& descriptor_of(const ParsedSchema& schema) {
+  static const File& file_of(const ParsedSchema& schema) {
     ASSERT(schema.format() == Format::protobuf);
-    return static_cast<const ProtobufSchema&>(schema).file_->descriptor();
+    return *static_cast<const ProtobufSchema&>(schema).file_;
   }
 
   Format format() const override { return Format::protobuf; }
@@ -29,16 +32,45 @@ class ProtobufSchema final : public ParsedSchema {
     const Result<const pb::Descriptor*> type = file_->message(message);
     return type.ok() ? (*type)->full_name() : "";
   }
-  std::string canonical_text() const override { return text_; }
+  std::string canonical_text() const override { return print_source(file_->source()); }
   std::string normalized_text() const override {
-    const Result<std::string> text = print_file(*file_, true);
-    return text.ok() ? *text : text_;  // qualified names can make it too large
+    return print_source(normalized_source(file_->source(), file_->symbols(), Normalization::full));
+  }
+  Result<std::string> formatted_text(std::string_view format) const override {
+    if (format == "serialized") return serialized_protobuf(*this);
+    SourceFile source = file_->source();
+    if (format == "ignore_extensions") remove_extensions(source, true);
+    return print_source(source);
+  }
+  bool resembles(const ParsedSchema& stored, bool normalize) const override {
+    const auto neutral = [&](const File& file) {
+      SourceFile source = normalized_source(file.source(), file.symbols(),
+                                            normalize ? Normalization::both : Normalization::layout);
+      if (file_->source().is_from_descriptor) remove_extensions(source, false);
+      return print_source(source);
+    };
+    return neutral(*file_) == neutral(file_of(stored));
+  }
+
+  Status check_new() const override { return file_->flaw(); }
+  bool has_top_level_field(std::string_view name) const override {
+    const pb::FileDescriptor& file = file_->file_of_messages();
+    for (int i = 0; i < file.message_type_count(); ++i) {
+      if (file.message_type(i)->FindFieldByName(std::string(name)) != nullptr) return true;
+    }
+    return false;
+  }
+  std::vector<TaggedEntity> tags() const override { return source_tags(file_->source()); }
+  Result<std::string> retagged_text(std::span<const TagChange> changes) const override {
+    SourceFile source = file_->source();
+    for (const TagChange& change : changes) TRY(change_source_tags(source, change));
+    return print_source(source);
   }
 
   std::vector<Incompatibility> incompatibilities(const ParsedSchema& writer) const override {
     if (writer.format() != format())
       return {{"SCHEMA_TYPE_CHANGED", "#/", "the writer's schema is not Protobuf"}};
-    return compare_files(file_->descriptor(), descriptor_of(writer));
+    return compare_files(file_->descriptor(), file_of(writer).descriptor());
   }
 
   Result<const Schema*> model(MessagePath message) const override {
@@ -74,7 +106,6 @@ class ProtobufSchema final : public ParsedSchema {
   }
 
   const std::unique_ptr<File> file_;
-  const std::string text_;
   mutable std::mutex mutex_;
   mutable Model model_;
 };
@@ -85,28 +116,28 @@ class ProtobufSchema final : public ParsedSchema {
 Result<ParsedSchemaPtr> parse_protobuf(std::string_view text, std::span<const Reference> references) try {
   const google::protobuf::LogSilencer silence;
   TRY_ASSIGN(auto file, protobuf::File::parse(text, references));
-  TRY_ASSIGN(std::string canonical, protobuf::print_file(*file, false));
-  // The registry stores the canonical text, so the schema is what that text says.
-  if (canonical != text) {
-    TRY_ASSIGN(file, protobuf::File::parse(canonical, references));
-  }
-  return ParsedSchemaPtr(std::make_shared<protobuf::ProtobufSchema>(std::move(file), std::move(canonical)));
+  return ParsedSchemaPtr(std::make_shared<protobuf::ProtobufSchema>(std::move(file)));
 } catch (const google::protobuf::FatalException& failure) {
   return Error(ErrorCode::parse_error, failure.message());
 }
 
 std::string serialized_protobuf(const ParsedSchema& schema) {
-  const auto& file = protobuf::ProtobufSchema::descriptor_of(schema);
+  const auto& file = protobuf::ProtobufSchema::file_of(schema).descriptor();
   google::protobuf::FileDescriptorProto descriptor;
   file.CopyTo(&descriptor);
   file.CopyJsonNameTo(&descriptor);  // some clients do not derive these names
+  for (auto& type : *descriptor.mutable_message_type()) protobuf::restore_field_names(type);
   return security::to_base64(as_bytes(protobuf::serialize_datum(descriptor)));
+}
+
+std::string missing_protobuf_import(const ParsedSchema& schema) {
+  return protobuf::ProtobufSchema::file_of(schema).missing_import();
 }
 
 Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, const std::string& full_name) {
   if (schema.format() != Format::protobuf)
     return Error(ErrorCode::invalid_argument, "only a Protobuf schema has messages to choose from");
-  const auto& file = protobuf::ProtobufSchema::descriptor_of(schema);
+  const auto& file = protobuf::ProtobufSchema::file_of(schema).file_of_messages();
   const auto* type = file.pool()->FindMessageTypeByName(full_name);
   if (type == nullptr || type->file() != &file)
     return Error(ErrorCode::invalid_argument, "the schema has no message " + full_name);

@@ -8,6 +8,9 @@ namespace millrace::serde {
 /// The FileDescriptorProto in base64, for the registry's format=serialized. `schema` must be Protobuf.
 std::string serialized_protobuf(const ParsedSchema& schema);
 
+/// A file whose types the schema uses without importing it; empty if there is none. `schema` must be Protobuf.
+std::string missing_protobuf_import(const ParsedSchema& schema);
+
 /// The message indexes of a message of the file. Error: INVALID_ARGUMENT, also for a schema of another format.
 Result<std::vector<int32_t>> protobuf_message_path(const ParsedSchema& schema, const std::string& full_name);
 
