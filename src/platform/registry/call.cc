@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/serde/framing.h"
-#include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
 namespace {
@@ -78,6 +77,27 @@ Checked<const Version*> RegistryCall::version(bool deleted) const {
   return Refusal{Code::version_not_found, fmt::format("Version {} not found.", number)};
 }
 
+Checked<SubjectVersion> RegistryCall::readable_version(bool deleted) const {
+  Checked<const Version*> own = version(deleted);
+  if (own.ok()) return SubjectVersion{subject(), std::move(own).value()->number};
+  TRY_ASSIGN(const int32_t number, version_number());
+  for (const std::string& name : namesakes(subject())) {
+    const Version* found = store.version(name, number);
+    if (found != nullptr && (deleted || !found->deleted)) return SubjectVersion{name, found->number};
+  }
+  return own.error();
+}
+
+std::vector<std::string> RegistryCall::namesakes(const std::string& name) const {
+  std::vector<std::string> names{name};
+  if (split_subject(name).context != kDefaultContext) return names;
+  for (const std::string& context : store.contexts()) {
+    std::string other = qualified_subject(context, name);
+    if (other != name && !store.versions(other).empty()) names.push_back(std::move(other));
+  }
+  return names;
+}
+
 bool RegistryCall::has_subject(const std::string& name, bool deleted) const {
   return deleted ? !store.versions(name).empty() : store.version(name, kLatestVersion) != nullptr;
 }
@@ -91,12 +111,17 @@ Checked<serde::Json> RegistryCall::body() const {
 }
 
 serde::Json RegistryCall::config_of(const std::string& name) const {
-  serde::Json config;
-  config["compatibilityLevel"] = policy.compatibility;
+  const std::string* narrowest = nullptr;
   for (const std::string& owner : scopes_of(name)) {
-    if (const std::string* stored = store.setting(Setting::config, owner)) config.update(object_of(*stored));
+    if (const std::string* stored = store.setting(Setting::config, owner)) narrowest = stored;
   }
-  return config;
+  return with_level(narrowest);
+}
+
+serde::Json RegistryCall::with_level(const std::string* config) const {
+  serde::Json json = object_of(config != nullptr ? *config : "");
+  json.emplace("compatibilityLevel", policy.compatibility);
+  return json;
 }
 
 Mode RegistryCall::mode_of(const std::string& name) const {
@@ -123,22 +148,37 @@ Checked<> RegistryCall::check_storable(const std::string& name) const {
                  "The registry is full: delete schemas permanently, or raise store.max.bytes."};
 }
 
-Checked<ContentPtr> RegistryCall::formatted(const std::string& name, const Version& found) const {
-  if (found.content->format != serde::Format::protobuf || request.query("format") != "serialized")
-    return found.content;
-  const Result<serde::ParsedSchemaPtr> parsed = store.parse(*found.content, name);
+Checked<serde::ParsedSchemaPtr> RegistryCall::parse(const std::string& name, const Version& found) const {
+  Result<serde::ParsedSchemaPtr> parsed = store.parse(*found.content, name);
   if (!parsed.ok())
     return Refusal{Code::invalid_schema, "The stored schema is not valid: " + parsed.error().message};
+  return std::move(*parsed);
+}
+
+Checked<ContentPtr> RegistryCall::formatted(const std::string& name, const Version& found) const {
+  const std::string format = lower_case(trim(request.query("format").value_or("")));
+  const bool qualifies = request.query("referenceFormat") == "qualified";
+  if (format.empty() && !qualifies) return found.content;
   auto content = std::make_shared<SchemaContent>(*found.content);
-  content->text = serde::serialized_protobuf(**parsed);
+  for (SchemaReference& r : content->references) {
+    if (qualifies) r.subject = resolve_subject(r.subject, name);
+  }
+  if (format.empty()) return ContentPtr(std::move(content));
+  TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, parse(name, found));
+  const Result<std::string> text = parsed->formatted_text(format);
+  if (!text.ok())
+    return Refusal{Code::invalid_schema, "The schema cannot be written so: " + text.error().message};
+  content->text = *text;
   return ContentPtr(std::move(content));
 }
 
 Outcome RegistryCall::describe(const std::string& name, const Version& found, std::string_view more) const {
   TRY_ASSIGN(const ContentPtr content, formatted(name, found));
-  return Answer{fmt::format(R"({{"subject":{},"version":{},"id":{},"guid":"{}",{}{}{}}})", json_quoted(name),
-                            found.number, found.id, serde::tag_text(found.guid), more,
-                            content_members(*content), found.deleted ? R"(,"deleted":true)" : "")};
+  return Answer{fmt::format(
+      R"({{"subject":{},"version":{},"id":{},"guid":"{}",{}{}{}{},"deleted":{}}})", json_quoted(name),
+      found.number, found.id, serde::tag_text(found.guid), more,
+      content->format == serde::Format::avro ? R"("schemaType":"AVRO",)" : "", content_members(*content),
+      found.timestamp_ms < 0 ? "" : fmt::format(R"(,"ts":{})", found.timestamp_ms), found.deleted)};
 }
 
 }  // namespace millrace::registry

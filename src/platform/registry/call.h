@@ -11,6 +11,8 @@ namespace millrace::registry {
 struct Policy {
   std::string compatibility = "BACKWARD";
   bool mode_mutable = true;
+  bool validates_new_schemas = true;  ///< the default of the config validateNewSchemas
+  bool validates_fields = false;      ///< and of validateFields
   size_t store_bytes_max = size_t{1} << 30;
   int64_t comparison_ms_max = 5'000;  ///< CPU time for comparing a schema with the versions of its subject
 };
@@ -37,20 +39,28 @@ struct RegistryCall {
   Checked<int32_t> version_number() const;
   /// The version that the path names. `deleted`: it may be soft-deleted.
   Checked<const Version*> version(bool deleted) const;
+  /// The same for reading, with its subject, which can be one of namesakes().
+  Checked<SubjectVersion> readable_version(bool deleted) const;
+  /// `name`, and if it has no context, the subjects of this name that exist in the other contexts.
+  std::vector<std::string> namesakes(const std::string& name) const;
   /// Whether the subject has a version. `deleted`: soft-deleted versions count.
   bool has_subject(const std::string& name, bool deleted) const;
   /// A JSON object.
   Checked<serde::Json> body() const;
 
-  /// Each member comes from the subject, else its context, else the context .__GLOBAL, else the Policy.
+  /// The config of the subject, else that of its context, else that of the context .__GLOBAL. As in Confluent's
+  /// registry they are not merged: if the first one has no level, that of the Policy applies.
   serde::Json config_of(const std::string& name) const;
-  /// Likewise, but READONLY_OVERRIDE of a context or of the whole registry wins.
+  /// A stored config, or null, with the Policy's level if it has none.
+  serde::Json with_level(const std::string* config) const;
+  /// From the same scopes, but READONLY_OVERRIDE of a context or of the whole registry wins.
   Mode mode_of(const std::string& name) const;
   Checked<> check_writable(const std::string& name) const;
   /// Whether something new may be stored under this name: it is valid, and the store is not full.
   Checked<> check_storable(const std::string& name) const;
 
-  /// The schema as the parameter `format` asks for it.
+  Checked<serde::ParsedSchemaPtr> parse(const std::string& name, const Version& found) const;
+  /// The schema as the parameters `format` and `referenceFormat` ask for it.
   Checked<ContentPtr> formatted(const std::string& name, const Version& found) const;
   /// The JSON object for a version. `more` is empty, or further members that end with a comma.
   Outcome describe(const std::string& name, const Version& found, std::string_view more = "") const;

@@ -62,7 +62,6 @@ Verdict check_compatibility(const Store& store, const std::string& subject, cons
     if (!verdict.messages.empty()) {
       verdict.messages.push_back(fmt::format("{{oldSchemaVersion: {}}}", version->number));
       verdict.messages.push_back(fmt::format("{{oldSchema: '{}'}}", version->content->text));
-      verdict.messages.push_back(fmt::format("{{compatibility: '{}'}}", level.name));
     }
     if (!verdict.messages.empty() || !level.transitive || budget.exhausted()) break;
   }

@@ -1,8 +1,6 @@
 // The endpoints that delete. A soft deletion hides a version but keeps its id readable. Only a soft-deleted
-// version can be deleted permanently.
+// version can be deleted permanently. The settings of a subject stay until its last version is deleted permanently.
 #include <fmt/format.h>
-
-#include <algorithm>
 
 #include "platform/registry/endpoints.h"
 
@@ -50,6 +48,7 @@ Outcome delete_version(const RegistryCall& call) {
       return Refusal{Code::version_not_soft_deleted,
                      fmt::format("Version {} of '{}' must be soft deleted first.", found->number, subject)};
     TRY_ASSIGN(answer.records, purge_versions(call.store, places));
+    if (call.store.versions(subject).size() == 1) remove_settings(call.store, subject, answer.records);
     return answer;
   }
   if (found->deleted)
@@ -60,8 +59,6 @@ Outcome delete_version(const RegistryCall& call) {
   Version hidden = *found;
   hidden.deleted = true;
   answer.records.emplace_back(SchemaRecord{subject, hidden});
-  if (std::ranges::count(call.store.versions(subject), false, &Version::deleted) == 1)
-    remove_settings(call.store, subject, answer.records);
   return answer;
 }
 
@@ -88,12 +85,12 @@ Outcome delete_subject(const RegistryCall& call) {
   Answer answer{fmt::format("[{}]", fmt::join(numbers, ","))};
   if (permanent) {
     TRY_ASSIGN(answer.records, purge_versions(call.store, places));
+    remove_settings(call.store, subject, answer.records);
   } else {
     TRY(check_unreferenced(call.store, places, false));
     // Compaction keeps only the subject's last such record, which must therefore cover all versions.
     answer.records.emplace_back(DeleteSubjectRecord{subject, call.store.versions(subject).back().number});
   }
-  remove_settings(call.store, subject, answer.records);
   return answer;
 }
 

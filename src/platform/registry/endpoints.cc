@@ -38,13 +38,13 @@ constexpr Endpoint kEndpoints[] = {
     {"POST", "/subjects/{subject}/versions", Action::add, register_version, "Register a schema",
      "normalize,format"},
     {"GET", "/subjects/{subject}/versions/{version}", Action::get, get_version, "Get a version",
-     "deleted,format,findTags"},
+     "deleted,format,referenceFormat,findTags"},
     {"DELETE", "/subjects/{subject}/versions/{version}", Action::remove, delete_version, "Delete a version",
      "permanent"},
     {"GET", "/subjects/{subject}/versions/{version}/schema", Action::get, get_version_text,
      "The schema text of a version", "deleted,format"},
     {"GET", "/subjects/{subject}/versions/{version}/referencedby", Action::search, list_referrers,
-     "The ids of the schemas that refer to a version", "offset,limit"},
+     "The ids of the schemas that refer to a version", "deleted,offset,limit"},
     {"POST", "/subjects/{subject}/versions/{version}/tags", Action::add, change_tags,
      "Register a copy of a version with other tags or rules"},
 
@@ -52,7 +52,7 @@ constexpr Endpoint kEndpoints[] = {
      "subjectPrefix,aliases,deleted,latestOnly,ruleType,offset,limit"},
     {"GET", "/schemas/types", Action::get, get_types, "List schema types"},
     {"GET", "/schemas/ids/{id}", Action::get, get_by_id, "Get a schema by id",
-     "subject,format,fetchMaxId,findTags"},
+     "subject,format,referenceFormat,fetchMaxId,findTags"},
     {"GET", "/schemas/ids/{id}/schema", Action::get, get_text_by_id, "The schema text of an id",
      "subject,format"},
     {"GET", "/schemas/ids/{id}/subjects", Action::search, list_subjects_of_id, "The subjects with an id",
@@ -67,7 +67,7 @@ constexpr Endpoint kEndpoints[] = {
     {"POST", "/compatibility/subjects/{subject}/versions/{version}", Action::search, test_compatibility,
      "Test a schema against one version", "verbose,normalize"},
 
-    {"GET", "/config", Action::get, get_config, "Get the default config"},
+    {"GET", "/config", Action::get, get_config, "Get the default config", "defaultToGlobal"},
     {"PUT", "/config", Action::administer, put_config, "Change the default config"},
     {"DELETE", "/config", Action::administer, delete_config, "Reset the default config"},
     {"GET", "/config/{subject}", Action::get, get_config, "Get a subject's config", "defaultToGlobal"},
@@ -75,14 +75,14 @@ constexpr Endpoint kEndpoints[] = {
     {"DELETE", "/config/{subject}", Action::configure, delete_config, "Remove a subject's config"},
 
     // The mode IMPORT lets callers choose ids, which all subjects of a context share.
-    {"GET", "/mode", Action::get, get_mode, "Get the default mode"},
+    {"GET", "/mode", Action::get, get_mode, "Get the default mode", "defaultToGlobal"},
     {"PUT", "/mode", Action::administer, put_mode, "Change the default mode", "force"},
     {"DELETE", "/mode", Action::administer, delete_mode, "Reset the default mode", "recursive"},
     {"GET", "/mode/{subject}", Action::get, get_mode, "Get a subject's mode", "defaultToGlobal"},
     {"PUT", "/mode/{subject}", Action::administer, put_mode, "Change a subject's mode", "force"},
     {"DELETE", "/mode/{subject}", Action::administer, delete_mode, "Remove a subject's mode", "recursive"},
 
-    {"GET", "/contexts", Action::search, list_contexts, "List contexts", "offset,limit"},
+    {"GET", "/contexts", Action::search, list_contexts, "List contexts", "contextPrefix,offset,limit"},
     {"DELETE", "/contexts/{context}", Action::administer, delete_context, "Delete an empty context"},
 
     {"GET", "/v1/history", Action::get, get_history, "Whether the topic has lost records"},

@@ -9,6 +9,7 @@
 #include "platform/registry/client/contract.h"
 #include "platform/registry/endpoints.h"
 #include "platform/serde/framing.h"
+#include "platform/serde/tags.h"
 
 namespace millrace::registry {
 namespace {
@@ -53,27 +54,21 @@ std::vector<std::string> query_values(const RegistryCall& call, std::string_view
   return values;
 }
 
-std::string subject_prefix(const RegistryCall& call) {
-  return call.qualified(
-      call.request.query("subjectPrefix").value_or(call.request.param("context").empty() ? ":*:" : ""));
-}
-
 /// The member schemaTags for RegistryCall::describe(), if the parameter findTags asks for it.
-std::string found_tags(const RegistryCall& call, const Version& version) {
+Checked<std::string> found_tags(const RegistryCall& call, const SubjectVersion& place) {
   const std::vector<std::string> wanted = query_values(call, "findTags");
-  if (wanted.empty()) return {};
+  if (wanted.empty()) return std::string();
+  TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, call.parse(place.subject, call.store.at(place)));
   serde::Json found = serde::Json::array();
-  const serde::Json tags = object_of(version.content->metadata)["tags"];
-  for (const auto& entity : tags.items()) {
-    serde::Json entry;
-    entry["schemaEntity"]["entityPath"] = entity.key();
-    entry["schemaEntity"]["entityType"] = "sr_field";
-    for (const serde::Json& tag : entity.value()) {
-      if (contains(wanted, "*") || contains(wanted, tag.get<std::string>())) entry["tags"].push_back(tag);
-    }
-    if (entry.contains("tags")) found.push_back(std::move(entry));
+  for (const serde::TaggedEntity& entity : parsed->tags()) {
+    if (!contains(wanted, "*") && std::ranges::find_first_of(entity.tags, wanted) == entity.tags.end())
+      continue;
+    serde::Json& entry = found.emplace_back();
+    entry["schemaEntity"]["entityPath"] = entity.path;
+    entry["schemaEntity"]["entityType"] = entity.is_field ? "sr_field" : "sr_record";
+    entry["tags"] = entity.tags;
   }
-  return fmt::format(R"("schemaTags":{},)", serde::dump_json(found));
+  return found.empty() ? "" : fmt::format(R"("schemaTags":{},)", serde::dump_json(found));
 }
 
 bool has_rule_of_type(const SchemaContent& content, std::string_view type) {
@@ -110,7 +105,7 @@ Checked<const SubjectVersion*> place_of_id(const RegistryCall& call) {
   const std::string subject = call.follow_alias(call.qualified(call.request.query("subject").value_or("")));
   const SubjectName parts = split_subject(subject);
   if (const SubjectVersion* exact = use_in_subject(uses, subject)) return exact;
-  if (parts.context == kDefaultContext && !subject.empty() && call.store.versions(subject).empty()) {
+  if (parts.context == kDefaultContext && !subject.empty()) {
     for (const std::string& context : call.store.contexts()) {
       if (const SubjectVersion* namesake = use_in_subject(uses, qualified_subject(context, subject)))
         return namesake;
@@ -142,7 +137,9 @@ Checked<const Store::Uses*> places_of_guid(const RegistryCall& call) {
 
 Outcome list_subjects(const RegistryCall& call) {
   Page page(call);
-  for (const std::string& subject : call.store.subjects(subject_prefix(call))) {
+  const std::string_view all = call.request.param("context").empty() ? ":*:" : "";
+  for (const std::string& subject :
+       call.store.subjects(call.qualified(call.request.query("subjectPrefix").value_or(all)))) {
     if (is_listed(call, !call.has_subject(subject, false))) page.add(json_quoted(subject));
   }
   return page.finish();
@@ -152,29 +149,31 @@ Outcome list_versions(const RegistryCall& call) {
   const std::string subject = call.subject();
   if (!call.has_subject(subject, is_listed(call, true))) return subject_not_found(subject);
   Page page(call);
+  const bool signs = call.request.flag("deletedAsNegative");
   for (const Version& v : call.store.versions(subject)) {
-    if (is_listed(call, v.deleted))
-      page.add(std::to_string(v.deleted && call.request.flag("deletedAsNegative") ? -v.number : v.number));
+    if (is_listed(call, v.deleted) || signs)
+      page.add(std::to_string(v.deleted && signs ? -v.number : v.number));
   }
   return page.finish();
 }
 
 Outcome get_version(const RegistryCall& call) {
-  TRY_ASSIGN(const Version* version, call.version(call.request.flag("deleted")));
-  return call.describe(call.subject(), *version, found_tags(call, *version));
+  TRY_ASSIGN(const SubjectVersion place, call.readable_version(call.request.flag("deleted")));
+  TRY_ASSIGN(const std::string tags, found_tags(call, place));
+  return call.describe(place.subject, call.store.at(place), tags);
 }
 
 Outcome get_version_text(const RegistryCall& call) {
-  TRY_ASSIGN(const Version* version, call.version(call.request.flag("deleted")));
-  TRY_ASSIGN(const ContentPtr content, call.formatted(call.subject(), *version));
+  TRY_ASSIGN(const SubjectVersion place, call.readable_version(call.request.flag("deleted")));
+  TRY_ASSIGN(const ContentPtr content, call.formatted(place.subject, call.store.at(place)));
   return Answer{content->text};
 }
 
 Outcome list_referrers(const RegistryCall& call) {
-  TRY_ASSIGN(const Version* version, call.version(true));
+  TRY_ASSIGN(const SubjectVersion target, call.readable_version(true));
   std::set<int32_t> ids;
-  for (const SubjectVersion& place : call.store.referrers({call.subject(), version->number})) {
-    if (!call.store.at(place).deleted) ids.insert(call.store.at(place).id);
+  for (const SubjectVersion& place : call.store.referrers(target)) {
+    if (is_listed(call, call.store.at(place).deleted)) ids.insert(call.store.at(place).id);
   }
   Page page(call);
   for (const int32_t id : ids) page.add(std::to_string(id));
@@ -184,23 +183,24 @@ Outcome list_referrers(const RegistryCall& call) {
 Outcome find_by_metadata(const RegistryCall& call) {
   const std::string subject = call.subject();
   if (!call.has_subject(subject, is_listed(call, true))) return subject_not_found(subject);
-  const std::vector<std::string> keys = query_values(call, "key");
-  const std::vector<std::string> values = query_values(call, "value");
-  if (keys.size() != values.size()) return Refusal{Code::bad_request, "Each key needs one value."};
+  std::vector<std::string> keys = query_values(call, "key"), values = query_values(call, "value");
+  keys.resize(std::min(keys.size(), values.size()));
+  values.resize(keys.size());
   const std::span<const Version> versions = call.store.versions(subject);
   for (auto v = versions.rbegin(); v != versions.rend(); ++v) {
     const serde::Json properties = object_of(v->content->metadata)["properties"];
     const auto holds = [&](const std::string& key, const std::string& value) {
       return serde::string_member(properties, key) == value;
     };
-    if (is_listed(call, v->deleted) && std::ranges::equal(keys, values, holds))
+    if (is_listed(call, v->deleted) && !v->content->metadata.empty() &&
+        std::ranges::equal(keys, values, holds))
       return call.describe(subject, *v);
   }
   return Refusal{Code::schema_not_found, "Schema not found"};
 }
 
 Outcome list_schemas(const RegistryCall& call) {
-  const std::string prefix = subject_prefix(call);
+  const std::string prefix = call.qualified(call.request.query("subjectPrefix").value_or(""));
   std::map<std::string, serde::Json> aliases;  // of each subject to list
   for (std::string& subject : call.store.subjects(prefix))
     aliases.try_emplace(aliases.end(), std::move(subject));
@@ -230,7 +230,7 @@ Outcome list_schemas(const RegistryCall& call) {
 Outcome get_by_id(const RegistryCall& call) {
   TRY_ASSIGN(const SubjectVersion* place, place_of_id(call));
   const Version& version = call.store.at(*place);
-  std::string more = found_tags(call, version);
+  TRY_ASSIGN(std::string more, found_tags(call, *place));
   if (call.request.flag("fetchMaxId"))
     more += fmt::format(R"("maxId":{},)", call.store.highest_id(split_subject(place->subject).context));
   return call.describe(place->subject, version, more);
@@ -267,7 +267,9 @@ Outcome get_by_guid(const RegistryCall& call) {
 }
 
 Outcome list_ids_of_guid(const RegistryCall& call) {
-  TRY_ASSIGN(const Store::Uses* places, places_of_guid(call));
+  Checked<const Store::Uses*> known = places_of_guid(call);
+  if (!known.ok()) return Answer{"[]"};
+  const Store::Uses* places = std::move(known).value();
   std::set<std::pair<std::string_view, int32_t>> ids;
   for (const SubjectVersion& place : *places)
     ids.emplace(split_subject(place.subject).context, call.store.at(place).id);
@@ -279,7 +281,9 @@ Outcome list_ids_of_guid(const RegistryCall& call) {
 
 Outcome list_contexts(const RegistryCall& call) {
   Page page(call);
-  for (const std::string& context : call.store.contexts()) page.add(json_quoted(context));
+  for (const std::string& context : call.store.contexts()) {
+    if (context.starts_with(call.request.query("contextPrefix").value_or(""))) page.add(json_quoted(context));
+  }
   return page.finish();
 }
 

@@ -27,6 +27,7 @@ struct Version {
   bool deleted = false;  ///< soft-deleted
   Uuid guid{};
   ContentPtr content{};
+  int64_t timestamp_ms = -1;  ///< of its record, once that has been read from the topic
 };
 
 struct SchemaRecord {

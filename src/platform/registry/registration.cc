@@ -1,11 +1,12 @@
 // The endpoints that take a schema: registration, lookup and the compatibility test.
 #include <fmt/format.h>
 
-#include <nlohmann/json.hpp>
-
+#include "base/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/compatibility.h"
 #include "platform/registry/endpoints.h"
+#include "platform/registry/proposal.h"
+#include "platform/serde/protobuf/protobuf.h"
 
 namespace millrace::registry {
 namespace {
@@ -13,144 +14,84 @@ namespace {
 constexpr size_t kContextsMax = 1000;
 constexpr size_t kSubjectVersionsMax = 10'000;
 
-/// A schema that a request proposes for a subject.
-struct Proposal {
-  std::optional<serde::CpuBudget> budget;
-  std::string subject;
-  serde::Json config;
-  bool importing = false;
-  bool normalize = false;
-  int32_t id = 0;         // 0: the registry chooses
-  int32_t version = 0;    // 0: the registry chooses; kLatestVersion: also if an older version has this schema
-  SchemaContent sent;     // with canonical text
-  SchemaContent content;  // `sent` with the inherited metadata and rules
-  serde::ParsedSchemaPtr parsed;
-};
-
-Refusal invalid_schema(std::string_view why) {
-  return {Code::invalid_schema, fmt::format("Invalid schema: {}", why)};
+bool is_set(const Proposal& p, std::string_view member, bool otherwise) {
+  return serde::boolean_member(p.config, member).value_or(otherwise);
 }
 
-Checked<SchemaContent> requested_content(const serde::Json& body) {
-  if (const auto rules = canonical_rule_set(serde::find_member(body, "ruleSet")); !rules.ok())
-    return Refusal{Code::invalid_rule_set, "Invalid rule set: " + rules.error().message};
-  Result<SchemaContent> content = content_from_json(body);
-  if (!content.ok()) return invalid_schema(content.error().message);
-  if (content->text.size() > serde::kSchemaBytesMax)
-    return Refusal{Code::schema_too_large, "The schema is too large."};
-  return std::move(*content);
-}
-
-/// A schema without metadata or rules inherits those of the latest version. The config adds its own.
-void inherit_contract(Proposal& p, const Version* latest) {
-  const auto configured = [&](auto canonical, std::string_view name) {
-    const Result<std::string> text = canonical(serde::find_member(p.config, name));
-    return text.ok() ? *text : std::string();
-  };
-  SchemaContent& c = p.content;
-  if (latest != nullptr && c.metadata.empty()) c.metadata = latest->content->metadata;
-  if (latest != nullptr && c.rule_set.empty()) c.rule_set = latest->content->rule_set;
-  c.metadata = merge_metadata(configured(canonical_metadata, "defaultMetadata"), c.metadata);
-  c.metadata = merge_metadata(c.metadata, configured(canonical_metadata, "overrideMetadata"));
-  c.rule_set = merge_rule_sets(configured(canonical_rule_set, "defaultRuleSet"), c.rule_set);
-  c.rule_set = merge_rule_sets(c.rule_set, configured(canonical_rule_set, "overrideRuleSet"));
-}
-
-Checked<Proposal> read_proposal(const RegistryCall& call, const serde::Json& body) {
-  Proposal p;
-  p.budget.emplace(std::chrono::milliseconds(call.policy.comparison_ms_max));
-  p.subject = call.subject();
-  p.config = call.config_of(p.subject);
-  const Mode mode = call.mode_of(p.subject);
-  p.importing = mode == Mode::importing || mode == Mode::forward;
-  p.normalize = call.request.flag("normalize") || serde::boolean_member(p.config, "normalize") == true;
-  const int64_t id = serde::integer_member(body, "id").value_or(0);
-  const int64_t version = serde::integer_member(body, "version").value_or(0);
-  if (id > INT32_MAX) return invalid_schema("the id is too large");
-  if (version < kLatestVersion || version > INT32_MAX)
-    return Refusal{Code::invalid_version, "The version is not valid."};
-  p.id = static_cast<int32_t>(std::max<int64_t>(id, 0));
-  p.version = static_cast<int32_t>(version);
-
-  TRY_ASSIGN(p.sent, requested_content(body));
-  const Version* latest = call.store.version(p.subject, kLatestVersion);
-  // A request with only metadata or rules means the latest schema with these.
-  if (p.sent.text.empty()) {
-    if (latest == nullptr || (p.sent.metadata.empty() && p.sent.rule_set.empty()))
+/// The rules that stored schemas may break.
+Checked<> check_new(const RegistryCall& call, const Proposal& p) {
+  if (p.importing) return {};
+  const bool strict = is_set(p, "validateNewSchemas", call.policy.validates_new_schemas);
+  for (const SchemaReference& r : p.content.references) {
+    const Version* target = call.store.version(resolve_subject(r.subject, p.subject), r.version);
+    if (target == nullptr || (target->deleted && strict))
       return invalid_schema(
-          "the schema is empty: the body needs a field \"schema\" that has the schema as a string");
-    p.sent = {latest->content->format, latest->content->text, latest->content->references, p.sent.metadata,
-              p.sent.rule_set};
+          fmt::format("the referenced subject '{}' has no version {}", r.subject, r.version));
   }
-  // A reference to the latest version is stored with its number, so that it keeps its meaning.
-  for (SchemaReference& r : p.sent.references) {
-    if (const Version* target = call.store.version(resolve_subject(r.subject, p.subject), r.version))
-      r.version = target->number;
+  if (const Status valid = p.parsed->check_new(); strict && !valid.ok())
+    return invalid_schema(valid.error().message + " (the config validateNewSchemas=false allows it)");
+  if (!is_set(p, "validateFields", call.policy.validates_fields)) return {};
+  if (p.content.format == serde::Format::protobuf) {
+    if (const std::string path = serde::missing_protobuf_import(*p.parsed); !path.empty())
+      return invalid_schema(fmt::format("with validateFields the file must import {}", path));
   }
-  const Result<serde::ParsedSchemaPtr> parsed = call.store.parse(p.sent, p.subject);
-  if (!parsed.ok()) return invalid_schema(parsed.error().message);
-  p.parsed = *parsed;
-  p.sent.text = p.normalize ? p.parsed->normalized_text() : p.parsed->canonical_text();
-  p.content = p.sent;
-  if (!p.importing) inherit_contract(p, latest);
-  return p;
+  if (p.content.format != serde::Format::json_schema) return {};
+  for (serde::Json root = object_of(p.content.text); const auto& property : root["properties"].items()) {
+    if (property.key().starts_with("$$"))
+      return invalid_schema(fmt::format("with validateFields the name '{}' cannot start with $$",
+                                        bounded_text(property.key())));
+  }
+  return {};
 }
 
-Checked<> check_budget(const Proposal& p) {
-  if (!p.budget->exhausted()) return {};
-  return Refusal{Code::not_permitted,
-                 "The comparison with the subject's versions takes too long: delete old versions."};
-}
-
-/// Compares all but the text.
-bool same_attributes(const SchemaContent& wanted, const Version& version) {
-  const SchemaContent& stored = *version.content;
-  return wanted.format == stored.format && wanted.rule_set == stored.rule_set &&
-         std::ranges::is_permutation(wanted.references, stored.references) &&
-         (wanted.metadata == stored.metadata ||
-          with_version_property(wanted.metadata, version.number) == stored.metadata);
-}
-
-/// Other registries, and registrations without `normalize`, store the same schema in other spellings.
-bool same_when_parsed(const Store& store, const Proposal& p, const Version& version) {
-  const Result<serde::ParsedSchemaPtr> old = store.parse(*version.content, p.subject);
-  return old.ok() && p.sent.text == (p.normalize ? (*old)->normalized_text() : (*old)->canonical_text());
-}
-
-/// The newest of the subject's versions that has the proposed schema and is `eligible`.
-Checked<const Version*> find_proposed(const Store& store, const Proposal& p,
-                                      const std::function<bool(const Version&)>& eligible) {
-  const std::span<const Version> versions = store.versions(p.subject);
-  std::vector<const Version*> candidates;
-  for (auto v = versions.rbegin(); v != versions.rend(); ++v) {
-    TRY(check_budget(p));
-    if (!eligible(*v) || !(same_attributes(p.sent, *v) || same_attributes(p.content, *v))) continue;
-    if (v->content->text == p.sent.text) return &*v;
-    candidates.push_back(&*v);
+/// The property confluent:reserved lists names that no field may have. A name stays on the list.
+std::vector<std::string> reserved_field_conflicts(const Proposal& p, const Version* previous) {
+  const auto reserved = [](const SchemaContent& content) {
+    const std::string list = property_of(content.metadata, "confluent:reserved").value_or("");
+    const std::vector<std::string_view> names = split_list(list);
+    return std::set<std::string>(names.begin(), names.end());
+  };
+  const std::set<std::string> names = reserved(p.content);
+  std::vector<std::string> messages;
+  for (const std::string& name : previous != nullptr ? reserved(*previous->content) : names) {
+    if (!names.contains(name))
+      messages.push_back(
+          fmt::format("The reserved field {} of the old schema is not reserved in the new one", name));
   }
-  // Parsing is slow, so it comes only after all texts have been compared.
-  for (const Version* v : candidates) {
-    TRY(check_budget(p));
-    if (same_when_parsed(store, p, *v)) return v;
+  for (const std::string& name : names) {
+    if (p.parsed->has_top_level_field(name))
+      messages.push_back(fmt::format("The new schema has the field {}, which is reserved", name));
   }
-  return nullptr;
+  return messages;
 }
 
 /// Checks against the version `only`, or if that is null against the subject.
-Verdict judge_proposal(const Store& store, const Proposal& p, const Version* only) {
-  const std::string property = serde::string_member(p.config, "compatibilityGroup").value_or("");
-  const std::optional<std::string> group =
-      property.empty() ? std::nullopt : property_of(p.content.metadata, property);
+Verdict judge_proposal(const RegistryCall& call, const Proposal& p, const Version* only) {
+  const std::optional<std::string> property = serde::string_member(p.config, "compatibilityGroup");
+  const std::optional<std::string> group = property_of(p.content.metadata, property.value_or(""));
   std::vector<const Version*> earlier;
-  for (const Version& v : store.versions(p.subject)) {
+  for (const Version& v : call.store.versions(p.subject)) {
     if (v.deleted || (only != nullptr && only != &v)) continue;
-    if (!group || group == property_of(v.content->metadata, property)) earlier.push_back(&v);
+    // Versions without the property are a group, too.
+    if (!property || group == property_of(v.content->metadata, *property)) earlier.push_back(&v);
   }
   std::ranges::reverse(earlier);
   const Level* level = find_level(serde::string_member(p.config, "compatibilityLevel").value_or(""));
   if (level == nullptr) return {{"The stored compatibility level is not known"}};
-  return check_compatibility(store, p.subject, *p.parsed, earlier, *level,
-                             serde::string_member(p.config, "compatibilityPolicy") == "LENIENT", *p.budget);
+  const bool lenient =
+      upper_case(serde::string_member(p.config, "compatibilityPolicy").value_or("")) == "LENIENT";
+  Verdict verdict =
+      check_compatibility(call.store, p.subject, *p.parsed, earlier, *level, lenient, *p.budget);
+  const bool fields = is_set(p, "validateFields", call.policy.validates_fields);
+  if (fields) {
+    const auto conflicts =
+        reserved_field_conflicts(p, only != nullptr ? only : call.store.version(p.subject, kLatestVersion));
+    verdict.messages.insert(verdict.messages.begin(), conflicts.begin(), conflicts.end());
+  }
+  if (!verdict.messages.empty())
+    verdict.messages.push_back(
+        fmt::format("{{validateFields: '{}', compatibility: '{}'}}", fields, level->name));
+  return verdict;
 }
 
 Checked<> check_admissible(const RegistryCall& call, const Proposal& p) {
@@ -165,15 +106,10 @@ Checked<> check_admissible(const RegistryCall& call, const Proposal& p) {
   if (const auto& marks = call.store.id_marks().highest;
       !marks.contains(parts.context) && marks.size() >= kContextsMax)
     return Refusal{Code::not_permitted, "There are too many contexts."};
-  for (const SchemaReference& r : p.content.references) {
-    const Version* target = call.store.version(resolve_subject(r.subject, p.subject), r.version);
-    if (target == nullptr || (target->deleted && !p.importing))
-      return invalid_schema(
-          fmt::format("the referenced subject '{}' has no version {}", r.subject, r.version));
-  }
+  TRY(check_new(call, p));
   if (p.importing) return {};
-  const Verdict verdict = judge_proposal(call.store, p, nullptr);
-  if (verdict.messages.empty()) return check_budget(p);
+  const Verdict verdict = judge_proposal(call, p, nullptr);
+  if (verdict.messages.empty()) return p.check_budget();
   return Refusal{
       Code::incompatible_schema,
       fmt::format(
@@ -216,7 +152,10 @@ Checked<int32_t> choose_id(const Store& store, const Proposal& p, const Uuid& gu
     const Version& other = store.at(place);
     if (*other.content == p.content) return other.id;
     if (!p.importing) continue;
-    if (same_attributes(p.content, other) && same_when_parsed(store, p, other)) return other.id;
+    SchemaContent respelled = *other.content;
+    if (const auto parsed = store.parse(respelled, p.subject); parsed.ok())
+      respelled.text = p.normalize ? (*parsed)->normalized_text() : (*parsed)->canonical_text();
+    if (respelled == p.content) return other.id;
     return Refusal{Code::not_permitted, fmt::format("The id {} belongs to another schema.", p.id)};
   }
   if (p.importing && store.is_opaque_id(context, p.id))
@@ -228,23 +167,38 @@ Checked<int32_t> choose_id(const Store& store, const Proposal& p, const Uuid& gu
   return store.highest_id(context) + 1;
 }
 
-Outcome register_proposal(const RegistryCall& call, Proposal p) {
-  const Store& store = call.store;
-  const Version* named = store.version(p.subject, p.version);
+/// The version that a registration need not add.
+Checked<const Version*> find_registered(const RegistryCall& call, const Proposal& p) {
+  // A number without an id asks for a new version.
+  const Version* named = p.version > 0 && p.id == 0 ? nullptr : call.store.version(p.subject, p.version);
   const auto eligible = [&](const Version& v) {
     return !v.deleted && (p.id == 0 || p.id == v.id) && (p.version == 0 || &v == named);
   };
-  // Before the checks: serializers register their schema at every start, also when the subject is read-only.
-  TRY_ASSIGN(const Version* existing, find_proposed(store, p, eligible));
-  if (existing != nullptr) return call.describe(p.subject, *existing);
+  const Search search{eligible, !call.check_writable(p.subject).ok()};
+  // As it was sent, unless the config adds to it; then with what it inherits.
+  const auto configured = [&](const char* member) { return p.config.contains(member); };
+  if (std::ranges::none_of(
+          std::array{"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"},
+          configured)) {
+    TRY_ASSIGN(const Version* found, find_proposed(call.store, p, p.sent, search));
+    if (found != nullptr || p.sent == p.content) return found;
+  }
+  return find_proposed(call.store, p, p.content, search);
+}
 
+Outcome add_version(const RegistryCall& call, Proposal p) {
+  const Store& store = call.store;
   TRY(check_admissible(call, p));
   Version added;
   TRY_ASSIGN(added.number, choose_number(store, p));
   if (!p.importing && (p.version != 0 || property_of(p.content.metadata, kVersionProperty)))
     p.content.metadata = with_version_property(p.content.metadata, added.number);
   // Merging can exceed a limit, and a record that cannot be read back must not be written.
-  TRY(requested_content(object_of(fmt::format("{{{}}}", content_members(p.content)))));
+  if (const auto read = content_from_json(object_of(fmt::format("{{{}}}", content_members(p.content))));
+      !read.ok())
+    return invalid_schema(read.error().message);
+  if (p.content.text.size() > serde::kSchemaBytesMax)
+    return Refusal{Code::schema_too_large, "The schema is too large."};
   added.guid = choose_guid(store, p.content);
   TRY_ASSIGN(added.id, choose_id(store, p, added.guid));
   added.content = std::make_shared<const SchemaContent>(std::move(p.content));
@@ -262,42 +216,94 @@ Outcome register_proposal(const RegistryCall& call, Proposal p) {
   return answer;
 }
 
-/// Applies the list tagsToAdd or tagsToRemove to the tags of metadata.
-Checked<> edit_tags(serde::Json& changes, bool add, serde::Json& tags) {
-  constexpr size_t kChangesMax = 1000;
-  size_t count = 0;
-  for (serde::Json& change : changes) {
-    const auto path =
-        change.is_object() ? serde::string_member(change["schemaEntity"], "entityPath") : std::nullopt;
-    if (!path) return invalid_schema("a change of tags needs schemaEntity.entityPath");
-    auto& list = tags.emplace(*path, serde::Json::array()).first->get_ref<serde::Json::array_t&>();
-    for (const serde::Json& tag : change["tags"]) {
-      if (++count > kChangesMax) return invalid_schema("too many tags");
-      std::erase(list, tag);
-      if (add) list.push_back(tag);
-    }
-    if (list.empty()) tags.erase(*path);
-  }
-  return {};
+Checked<int32_t> requested_version(const serde::Json& body, std::string_view member) {
+  const int64_t version = serde::integer_member(body, member).value_or(0);
+  if (version < kLatestVersion || version > INT32_MAX)
+    return Refusal{Code::invalid_version, "The version is not valid."};
+  return static_cast<int32_t>(version);
+}
+
+/// The tags of the latest version, for a new one that is to keep them.
+Checked<std::vector<serde::TagChange>> latest_tags(const RegistryCall& call) {
+  std::vector<serde::TagChange> changes;
+  const Version* latest = call.store.version(call.subject(), kLatestVersion);
+  if (latest == nullptr) return changes;
+  TRY_ASSIGN(const serde::ParsedSchemaPtr parsed, call.parse(call.subject(), *latest));
+  for (serde::TaggedEntity& entity : parsed->tags()) changes.push_back({std::move(entity), true});
+  if (changes.size() > kTagsMax) return invalid_schema("the latest version has too many tags");
+  return changes;
+}
+
+Checked<Verdict> test_proposal(const RegistryCall& call, const serde::Json& body, const Version* only) {
+  TRY_ASSIGN(SchemaContent sent, requested_content(body));
+  if (trim(sent.text).empty()) return invalid_schema("the schema is empty");
+  TRY_ASSIGN(Proposal proposal, make_proposal(call, call.subject(), std::move(sent)));
+  proposal.content = proposal.sent;  // as in Confluent's registry, nothing is inherited here
+  TRY(check_new(call, proposal));
+  Verdict verdict = judge_proposal(call, proposal, only);
+  TRY(proposal.check_budget());
+  return verdict;
+}
+
+/// The rules of a copy with other tags: those of the request, or else the latest version's with its changes.
+Checked<std::string> changed_rule_set(const RegistryCall& call, const serde::Json& body,
+                                      const std::string& given) {
+  TRY_ASSIGN(const std::string merged, requested_rule_set(serde::find_member(body, "rulesToMerge")));
+  const serde::Json* removed = serde::find_member(body, "rulesToRemove");
+  if (merged.empty() && (removed == nullptr || removed->is_null())) return given;
+  if (!given.empty())
+    return Refusal{Code::invalid_rule_set,
+                   "Invalid rule set: ruleSet cannot be combined with rulesToMerge or rulesToRemove"};
+  const Version* latest = call.store.version(call.subject(), kLatestVersion);
+  return without_rules(merge_rule_sets(latest->content->rule_set, merged), serde::tags_in(removed));
 }
 
 }  // namespace
 
 Outcome register_version(const RegistryCall& call) {
   TRY_ASSIGN(const serde::Json body, call.body());
-  TRY_ASSIGN(Proposal proposal, read_proposal(call, body));
-  return register_proposal(call, std::move(proposal));
+  TRY_ASSIGN(SchemaContent sent, requested_content(body));
+  TRY_ASSIGN(std::vector<serde::TagChange> tags,
+             requested_tags(body, "schemaTagsToAdd", "schemaTagsToRemove"));
+  const bool retags = !tags.empty();
+  if (serde::boolean_member(body, "propagateSchemaTags") == true) {
+    TRY_ASSIGN(const std::vector<serde::TagChange> kept, latest_tags(call));
+    tags.insert(tags.end(), kept.begin(), kept.end());
+  }
+  TRY_ASSIGN(Proposal p, make_proposal(call, call.subject(), std::move(sent), tags));
+  const int64_t id = serde::integer_member(body, "id").value_or(0);
+  if (id > INT32_MAX) return invalid_schema("the id is too large");
+  p.id = static_cast<int32_t>(std::max<int64_t>(id, 0));
+  TRY_ASSIGN(p.version, requested_version(body, "version"));
+  if (retags && !serde::integer_member(body, "version")) p.version = kLatestVersion;
+
+  // Before the checks: serializers register their schema at every start, also when the subject is read-only.
+  TRY_ASSIGN(const Version* existing, find_registered(call, p));
+  return existing != nullptr ? call.describe(p.subject, *existing) : add_version(call, std::move(p));
 }
 
 Outcome look_up_version(const RegistryCall& call) {
   const bool deleted = call.request.flag("deleted");
   TRY_ASSIGN(const serde::Json body, call.body());
-  if (!call.has_subject(call.subject(), deleted)) return subject_not_found(call.subject());
-  TRY_ASSIGN(const Proposal proposal, read_proposal(call, body));
-  const auto eligible = [&](const Version& v) { return deleted || !v.deleted; };
-  TRY_ASSIGN(const Version* found, find_proposed(call.store, proposal, eligible));
-  if (found == nullptr) return Refusal{Code::schema_not_found, "Schema not found"};
-  return call.describe(proposal.subject, *found);
+  TRY_ASSIGN(const SchemaContent sent, requested_content(body));
+  const Search search{[&](const Version& v) { return deleted || !v.deleted; }, true};
+  const std::string subject = call.subject();
+  const serde::CpuBudget budget(std::chrono::milliseconds(call.policy.comparison_ms_max));
+  for (const std::string& name : call.namesakes(subject)) {
+    if (!call.has_subject(name, deleted) || trim(sent.text).empty()) continue;
+    Checked<Proposal> made = make_proposal(call, name, sent);
+    // Another context may lack the references.
+    if (!made.ok() && name != subject && !budget.exhausted()) continue;
+    TRY_ASSIGN(Proposal p, std::move(made));
+    p.budget.emplace(budget);
+    TRY_ASSIGN(const Version* found, find_proposed(call.store, p, p.sent, search));
+    if (found == nullptr && p.sent != p.content) {
+      TRY_ASSIGN(found, find_proposed(call.store, p, p.content, search));
+    }
+    if (found != nullptr) return call.describe(name, *found);
+  }
+  if (!call.has_subject(subject, deleted)) return subject_not_found(subject);
+  return Refusal{Code::schema_not_found, "Schema not found"};
 }
 
 Outcome test_compatibility(const RegistryCall& call) {
@@ -309,12 +315,14 @@ Outcome test_compatibility(const RegistryCall& call) {
       return Refusal{Code::version_not_found, fmt::format("Version {} not found.", number)};
   }
   TRY_ASSIGN(const serde::Json body, call.body());
-  TRY_ASSIGN(const Proposal proposal, read_proposal(call, body));
-  const Verdict verdict = judge_proposal(call.store, proposal, only);
-  TRY(check_budget(proposal));
+  const bool verbose = call.request.flag("verbose");
+  Checked<Verdict> tested = test_proposal(call, body, only);
+  if (verbose && !tested.ok() && tested.error().code == Code::invalid_schema)
+    tested = Verdict{{tested.error().message}};
+  TRY_ASSIGN(const Verdict verdict, std::move(tested));
   serde::Json answer;
   answer["is_compatible"] = verdict.messages.empty();
-  if (call.request.flag("verbose")) {
+  if (verbose) {
     answer["messages"] = verdict.messages;
     if (!verdict.warnings.empty()) answer["warnings"] = verdict.warnings;
   }
@@ -323,28 +331,16 @@ Outcome test_compatibility(const RegistryCall& call) {
 
 Outcome change_tags(const RegistryCall& call) {
   TRY_ASSIGN(const Version* base, call.version(false));
-  TRY_ASSIGN(serde::Json body, call.body());
+  TRY_ASSIGN(const serde::Json body, call.body());
   TRY_ASSIGN(const SchemaContent given, requested_content(body));
-  const Result<std::string> merged = canonical_rule_set(serde::find_member(body, "rulesToMerge"));
-  if (!merged.ok()) return Refusal{Code::invalid_rule_set, "Invalid rule set: " + merged.error().message};
+  TRY_ASSIGN(const std::vector<serde::TagChange> tags, requested_tags(body, "tagsToAdd", "tagsToRemove"));
   SchemaContent content = *base->content;
   if (!given.metadata.empty()) content.metadata = given.metadata;
-  content.rule_set = merge_rule_sets(given.rule_set.empty() ? content.rule_set : given.rule_set, *merged);
-
-  serde::Json copy = object_of(fmt::format("{{{}}}", content_members(content)));
-  copy["version"] = serde::integer_member(body, "newVersion").value_or(kLatestVersion);
-  TRY(edit_tags(body["tagsToAdd"], true, copy["metadata"]["tags"]));
-  TRY(edit_tags(body["tagsToRemove"], false, copy["metadata"]["tags"]));
-  const serde::Json& removed = body["rulesToRemove"];
-  for (serde::Json& rules : copy["ruleSet"]) {
-    if (!rules.is_array()) continue;
-    std::erase_if(rules.get_ref<serde::Json::array_t&>(), [&](const serde::Json& rule) {
-      return std::find(removed.begin(), removed.end(), serde::string_member(rule, "name").value_or("")) !=
-             removed.end();
-    });
-  }
-  TRY_ASSIGN(Proposal proposal, read_proposal(call, copy));
-  return register_proposal(call, std::move(proposal));
+  TRY_ASSIGN(content.rule_set, changed_rule_set(call, body, given.rule_set));
+  content.metadata = with_version_property(content.metadata, 0);  // add_version() sets the number
+  TRY_ASSIGN(Proposal p, make_proposal(call, call.subject(), std::move(content), tags));
+  TRY_ASSIGN(p.version, requested_version(body, "newVersion"));
+  return add_version(call, std::move(p));
 }
 
 }  // namespace millrace::registry

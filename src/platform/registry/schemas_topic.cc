@@ -59,9 +59,10 @@ void SchemasTopic::apply(const client::FetchedBatch& batch) {
   if (!first_offset_) first_offset_ = batch.records.front().offset;
   for (const client::FetchedRecord& r : batch.records) {
     const std::string_view key = r.key ? as_text(*r.key) : "";
-    const Result<Record> decoded =
+    Result<Record> decoded =
         decoder_.decode(r.offset, key, r.value ? std::optional(as_text(*r.value)) : std::nullopt);
     if (decoded.ok()) {
+      if (auto* schema = std::get_if<SchemaRecord>(&*decoded)) schema->version.timestamp_ms = r.timestamp_ms;
       const History* history = loaded ? std::get_if<History>(&*decoded) : nullptr;
       // This instance must not go on serving schemas that the others cannot read.
       if (history != nullptr && history->log_start > *first_offset_) return topic_.restart();

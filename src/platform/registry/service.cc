@@ -40,6 +40,8 @@ Result<RegistrySetup> read_registry_setup(const service::Settings& settings) {
   o.may_lead = options.flag("leader.eligibility");
   TRY_ASSIGN(o.grants, parse_grants(options.text("subject.writers")));
   o.policy.mode_mutable = options.flag("mode.mutability");
+  o.policy.validates_new_schemas = options.flag("schema.validate.new.schemas");
+  o.policy.validates_fields = options.flag("schema.validate.fields");
   o.policy.store_bytes_max = static_cast<size_t>(options.number("store.max.bytes"));
   o.policy.compatibility = options.text("schema.compatibility.level");
   return setup;
@@ -110,7 +112,7 @@ class RegistryService final : public service::Service {
       route.deferred = [this, &endpoint](const http::ExchangePtr& exchange) { serve(endpoint, *exchange); };
       for (const std::string_view name : split_list(endpoint.query)) route.query.emplace_back(name);
       out.routes.push_back(route);
-      if (route.path == "/" || route.path.starts_with("/contexts") || route.path.starts_with("/v1/"))
+      if (route.path == "/" || route.path.starts_with("/contexts/") || route.path.starts_with("/v1/"))
         continue;
       route.path.insert(0, "/contexts/{context}");
       out.routes.push_back(std::move(route));
@@ -148,7 +150,9 @@ class RegistryService final : public service::Service {
   void serve(const Endpoint& endpoint, http::Exchange& exchange) {
     const StorePtr store = snapshot();
     if (!store) return exchange.respond(response_of(still_loading()));
-    if (endpoint.action == Action::get && exchange.request().query("format") != "serialized") {
+    const bool parses =
+        !exchange.request().query("format").value_or("").empty() || exchange.request().query("findTags");
+    if (endpoint.action == Action::get && !parses) {
       Outcome outcome = endpoint.run({*store, setup_.options.policy, exchange.request()});
       if (!is_miss(outcome)) return exchange.respond(response_of(std::move(outcome)));
     }

@@ -3,9 +3,11 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/text.h"
 #include "platform/registry/client/contract.h"
 #include "platform/registry/compatibility.h"
 #include "platform/registry/endpoints.h"
+#include "platform/registry/proposal.h"
 
 namespace millrace::registry {
 namespace {
@@ -47,23 +49,36 @@ Checked<Json> config_value(std::string_view name, ConfigType type, const Json& v
                      "Invalid compatibility level: use NONE, BACKWARD, FORWARD, FULL, or one of the last "
                      "three with _TRANSITIVE."};
     case ConfigType::policy:
-      if (value == "STRICT" || value == "LENIENT") return value;
+      if (const std::string policy = upper_case(value.is_string() ? value.get<std::string>() : "");
+          policy == "STRICT" || policy == "LENIENT")
+        return Json(policy);
       return Refusal{Code::invalid_compatibility, "Invalid compatibility policy: use STRICT or LENIENT."};
     case ConfigType::metadata:
       if (const Result<std::string> text = canonical_metadata(&value); text.ok()) return object_of(*text);
       break;
     case ConfigType::rule_set: {
-      const Result<std::string> text = canonical_rule_set(&value);
-      if (text.ok()) return object_of(*text);
-      return Refusal{Code::invalid_rule_set, "Invalid rule set: " + text.error().message};
+      TRY_ASSIGN(const std::string text, requested_rule_set(&value));
+      return object_of(text);
     }
   }
   return Refusal{Code::bad_request, fmt::format("'{}' has an invalid value.", name)};
 }
 
-bool asks_for_inherited(const RegistryCall& call) {
-  return call.request.param("subject").empty() || call.scope().empty() ||
-         call.request.flag("defaultToGlobal");
+/// A setting that would have no effect here is refused.
+Checked<> check_supported(std::string_view name, const Json& value) {
+  if (name == "validateRules" && value == true)
+    return Refusal{
+        Code::not_permitted,
+        "validateRules is not supported: the form of rules is always checked, their expressions never."};
+  if (name == "aliasForDeks" && value != "")
+    return Refusal{Code::not_permitted,
+                   "aliasForDeks is not supported: this registry has no encryption keys."};
+  return {};
+}
+
+/// These two have the defaults of the registry while nothing is stored for them.
+bool always_has_settings(const std::string& scope) {
+  return scope.empty() || split_subject(scope).context == ".__GLOBAL";
 }
 
 std::string mode_json(Mode mode) {
@@ -75,19 +90,18 @@ Checked<> check_mode_mutable(const RegistryCall& call) {
   return Refusal{Code::not_permitted, "Modes cannot be changed, because mode.mutability is false."};
 }
 
-/// `inherited` is the answer if nothing is stored for a context.
-Outcome delete_setting(const RegistryCall& call, Setting setting, std::string inherited) {
-  const std::string scope = call.scope();
-  if (const std::string* stored = call.store.setting(setting, scope))
-    return Answer{*stored, {SettingRecord{setting, scope, ""}}};
-  if (!split_subject(scope).name.empty()) return subject_not_found(scope);
-  return Answer{std::move(inherited)};
+/// The answer is `before`, the setting that was in force.
+Answer delete_setting(const RegistryCall& call, Setting setting, std::string before) {
+  Answer answer{std::move(before)};
+  if (call.store.setting(setting, call.scope()) != nullptr)
+    answer.records.emplace_back(SettingRecord{setting, call.scope(), ""});
+  return answer;
 }
 
 /// An import starts without schemas: soft-deleted ones are removed, and others prevent it.
 Checked<std::vector<Record>> clear_for_import(const Store& store, const std::string& scope) {
   Store::Uses places;
-  for (const std::string& subject : store.subjects_in(scope)) {
+  for (const std::string& subject : store.subjects_in(scope == ":.__GLOBAL:" ? ":*:" : scope)) {
     for (const Version& v : store.versions(subject)) {
       if (!v.deleted)
         return Refusal{
@@ -103,8 +117,10 @@ Checked<std::vector<Record>> clear_for_import(const Store& store, const std::str
 
 Outcome get_config(const RegistryCall& call) {
   const std::string scope = call.scope();
-  if (asks_for_inherited(call)) return Answer{serde::dump_json(call.config_of(scope))};
-  if (const std::string* stored = call.store.setting(Setting::config, scope)) return Answer{*stored};
+  if (call.request.flag("defaultToGlobal")) return Answer{serde::dump_json(call.config_of(scope))};
+  const std::string* stored = call.store.setting(Setting::config, scope);
+  if (stored != nullptr || always_has_settings(scope))
+    return Answer{serde::dump_json(call.with_level(stored))};
   return Refusal{Code::config_not_set,
                  fmt::format("Subject '{}' does not have subject-level compatibility configured", scope)};
 }
@@ -116,7 +132,6 @@ Outcome put_config(const RegistryCall& call) {
   TRY(call.check_writable(scope));
   const std::string* stored = call.store.setting(Setting::config, scope);
   Json config = object_of(stored != nullptr ? *stored : "");
-  Json accepted = Json::object();
   for (const auto& [name, type] : kConfigMembers) {
     const Json* value = serde::find_member(body, name);
     if (value == nullptr) continue;
@@ -125,23 +140,31 @@ Outcome put_config(const RegistryCall& call) {
       config.erase(stored_name);
       continue;
     }
-    TRY_ASSIGN(accepted[name], config_value(name, type, *value));
-    config[stored_name] = accepted[name];
+    TRY_ASSIGN(config[stored_name], config_value(name, type, *value));
+    TRY(check_supported(name, config[stored_name]));
   }
   const std::string text = config.empty() ? "" : serde::dump_json(config);
   if (text.size() > kConfigBytesMax) return Refusal{Code::schema_too_large, "The config is too large."};
-  return Answer{serde::dump_json(accepted), {SettingRecord{Setting::config, scope, text}}};
+  // The answer has the form of the request.
+  Json answer = Json::object();
+  for (const auto& member : config.items())
+    answer[member.key() == "compatibilityLevel" ? "compatibility" : member.key()] = member.value();
+  return Answer{serde::dump_json(answer), {SettingRecord{Setting::config, scope, text}}};
 }
 
 Outcome delete_config(const RegistryCall& call) {
-  TRY(call.check_writable(call.scope()));
-  return delete_setting(call, Setting::config, serde::dump_json(call.config_of(call.scope())));
+  const std::string scope = call.scope();
+  const std::string* stored = call.store.setting(Setting::config, scope);
+  if (stored == nullptr && !always_has_settings(scope)) return subject_not_found(scope);
+  TRY(call.check_writable(scope));
+  return delete_setting(call, Setting::config, serde::dump_json(call.with_level(stored)));
 }
 
 Outcome get_mode(const RegistryCall& call) {
   const std::string scope = call.scope();
-  if (asks_for_inherited(call) || call.store.setting(Setting::mode, scope) != nullptr)
-    return Answer{mode_json(call.mode_of(scope))};
+  if (call.request.flag("defaultToGlobal")) return Answer{mode_json(call.mode_of(scope))};
+  if (const std::string* stored = call.store.setting(Setting::mode, scope)) return Answer{*stored};
+  if (always_has_settings(scope)) return Answer{mode_json(Mode::read_write)};
   return Refusal{Code::mode_not_set,
                  fmt::format("Subject '{}' does not have subject-level mode configured", scope)};
 }
@@ -150,9 +173,16 @@ Outcome put_mode(const RegistryCall& call) {
   const std::string scope = call.scope();
   TRY_ASSIGN(const Json body, call.body());
   TRY(call.check_storable(scope));
+  if (const Json* given = serde::find_member(body, "mode"); given != nullptr && given->is_null()) {
+    TRY(check_mode_mutable(call));
+    return delete_setting(call, Setting::mode, "{}");
+  }
   const std::optional<Mode> mode = mode_from_name(serde::string_member(body, "mode").value_or(""));
-  if (!mode || (mode == Mode::forward && !split_subject(scope).name.empty()))
+  if (!mode)
     return Refusal{Code::invalid_mode, "Invalid mode: use READWRITE, READONLY, READONLY_OVERRIDE or IMPORT."};
+  if (mode == Mode::forward && scope != ":.__GLOBAL:")
+    return Refusal{Code::invalid_mode,
+                   "Invalid mode: only the context :.__GLOBAL: can have the mode FORWARD."};
   TRY(check_mode_mutable(call));
   Answer answer{mode_json(*mode)};
   if (mode == Mode::importing && call.mode_of(scope) != Mode::importing && !call.request.flag("force")) {
@@ -165,8 +195,14 @@ Outcome put_mode(const RegistryCall& call) {
 Outcome delete_mode(const RegistryCall& call) {
   const std::string scope = call.scope();
   TRY(check_mode_mutable(call));
-  TRY_ASSIGN(Answer answer, delete_setting(call, Setting::mode, mode_json(call.mode_of(scope))));
-  if (!call.request.flag("recursive") || !split_subject(scope).name.empty()) return answer;
+  const std::string* stored = call.store.setting(Setting::mode, scope);
+  const bool recursive = call.request.flag("recursive");
+  if (stored == nullptr && !always_has_settings(scope) && !recursive) return subject_not_found(scope);
+  Answer answer = delete_setting(call, Setting::mode,
+                                 stored != nullptr            ? *stored
+                                 : always_has_settings(scope) ? mode_json(Mode::read_write)
+                                                              : "{}");
+  if (!recursive || !split_subject(scope).name.empty()) return answer;
   for (const std::string& subject : call.store.subjects_with(Setting::mode, scope)) {
     if (subject != scope) answer.records.emplace_back(SettingRecord{Setting::mode, subject, ""});
   }

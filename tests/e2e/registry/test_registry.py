@@ -135,7 +135,7 @@ def basics(ok, no):
     no("POST /subjects/json", 40403, other)
     ok("POST /subjects/json?normalize=true", {"id": 3}, other)
     ok("PUT /config/json", {"normalize": True}, {"normalize": True})
-    ok("POST /subjects/json/versions", {"id": 3}, other)
+    ok("POST /subjects/json", {"id": 3}, other)
 
 
 def compatibility(ok, no):
@@ -204,7 +204,7 @@ def deletion(ok, no):
     ok("PUT /config/d", {}, {"compatibility": "NONE"})
     ok("DELETE /subjects/d", [1, 3])
     no("DELETE /subjects/d", 40404)
-    no("GET /config/d", 40408)
+    ok("GET /config/d", {"compatibilityLevel": "NONE"})
     no("POST /subjects/d", 40401, INT)
     ok("POST /subjects/d?deleted=true", {"version": 1}, INT)
     ok("GET /subjects?deletedOnly=true", ["d"])
@@ -212,6 +212,7 @@ def deletion(ok, no):
     no(f"GET /schemas/ids/{number}", 40403)
     ok("DELETE /subjects/d?permanent=true", [1])
     no("DELETE /subjects/d", 40401)
+    no("GET /config/d", 40408)
     ok("POST /subjects/d/versions", {"version": 1, "id": number + 1}, STRING)
 
 
@@ -283,7 +284,7 @@ def contracts(ok, no):
     ok("GET /subjects/c/versions/5?findTags=PII", {"schemaTags": tags})
     ok(
         "POST /subjects/c/versions/5/tags",
-        {"metadata": {"tags": None, "properties": {"confluent:version": "6"}}},
+        {**STRING, "metadata": {"properties": {"confluent:version": "6"}}},
         {"tagsToRemove": tags, "newVersion": 6},
     )
     ok("POST /subjects/c/versions", {"version": 6}, STRING)

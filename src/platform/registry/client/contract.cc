@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <set>
@@ -30,7 +31,7 @@ constexpr ContractMember kMetadataMembers[] = {
 constexpr ContractMember kRuleSetMembers[] = {{"migrationRules", Shape::rules},
                                               {"domainRules", Shape::rules},
                                               {"encodingRules", Shape::rules},
-                                              {"enableAt", Shape::text}};
+                                              {"enableAt", Shape::text, "ALL,CLIENT,GATEWAY,SERVER,NONE"}};
 constexpr ContractMember kRuleMembers[] = {
     {"name", Shape::text},
     {"doc", Shape::text},
@@ -155,7 +156,59 @@ void append_leaves(const Json& value, bool with_keys, std::string& out) {
   }
 }
 
+/// Empty if the rule is valid in the list with this name.
+std::string_view rule_problem(const Json& rule, std::string_view list) {
+  constexpr size_t kNameBytesMax = 256;
+  const auto text = [&](std::string_view member) { return serde::string_member(rule, member).value_or(""); };
+  const auto is_letter = [](char c) {
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || (c & 0x80) != 0;
+  };
+  const std::string name = text("name"), mode = text("mode");
+  if (name.empty() || name.size() > kNameBytesMax || !is_letter(name[0]) ||
+      !std::ranges::all_of(name, [&](char c) { return is_letter(c) || c == '-' || (c >= '0' && c <= '9'); }))
+    return "needs a name of up to 256 letters, digits, _ and -, which starts with a letter or _";
+  if (!rule.contains("type")) return "needs a type";
+  const bool migrates = mode == "UPGRADE" || mode == "DOWNGRADE" || mode == "UPDOWN";
+  if (migrates != (list == "migrationRules"))
+    return migrates ? "needs the mode WRITE, READ or WRITEREAD"
+                    : "needs the mode UPGRADE, DOWNGRADE or UPDOWN";
+  if (mode != "WRITEREAD" && mode != "UPDOWN" &&
+      (text("onSuccess") + text("onFailure")).find(',') != std::string::npos)
+    return "can have two actions only with the mode WRITEREAD or UPDOWN";
+  return {};
+}
+
 }  // namespace
+
+Status check_rules(const std::string& rule_set) {
+  std::set<std::string> names;
+  for (const Json lists = object_of(rule_set); const auto& list : lists.items()) {
+    if (!list.value().is_array()) continue;
+    for (const Json& rule : list.value()) {
+      const std::string name = serde::string_member(rule, "name").value_or("");
+      const std::string_view problem =
+          names.insert(name).second ? rule_problem(rule, list.key()) : "has the name of another rule";
+      if (!problem.empty())
+        return Error(ErrorCode::invalid_argument,
+                     fmt::format("the rule '{}' of {} {}", bounded_text(name), list.key(), problem));
+    }
+  }
+  return {};
+}
+
+std::string without_rules(const std::string& rule_set, const std::vector<std::string>& names) {
+  if (rule_set.empty()) return {};
+  const std::set<std::string> removed(names.begin(), names.end());
+  Json lists = object_of(rule_set);
+  for (Json& rules : lists) {
+    if (!rules.is_array()) continue;
+    std::erase_if(rules.get_ref<Json::array_t&>(), [&](const Json& rule) {
+      return removed.contains(serde::string_member(rule, "name").value_or(""));
+    });
+  }
+  const Result<std::string> canonical = canonical_rule_set(&lists);
+  return canonical.ok() ? *canonical : serde::dump_json(lists);
+}
 
 Result<std::string> canonical_metadata(const Json* metadata) {
   return canonical_contract(metadata, kMetadataMembers);

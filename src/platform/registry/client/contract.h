@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "platform/serde/json_document.h"
 
@@ -15,6 +16,9 @@ Result<std::string> canonical_rule_set(const serde::Json* rule_set);
 
 // The arguments of the remaining functions are canonical.
 
+/// The rules for a rule set in a request, which stored ones may break. Error: invalid_argument.
+Status check_rules(const std::string& rule_set);
+std::string without_rules(const std::string& rule_set, const std::vector<std::string>& names);
 /// Tags, properties and rules of `over` replace those of `base` that have the same name.
 std::string merge_metadata(const std::string& base, const std::string& over);
 std::string merge_rule_sets(const std::string& base, const std::string& over);
