@@ -1,8 +1,11 @@
 #include "platform/rest/embedded_format.h"
 
+#include <fmt/format.h>
+
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "platform/registry/client/client.h"
 #include "platform/rest/errors.h"
 #include "platform/rest/json_reader.h"
 #include "platform/serde/json_codec.h"
@@ -26,7 +29,7 @@ Error registry_problem(const Error& error) {
     case ErrorCode::parse_error:
     case ErrorCode::not_found:
     case ErrorCode::policy_violation:
-      return problem(Problem::invalid_schema, "Invalid schema: " + error.message);
+      return problem(Problem::unusable_schema, "Schema registry: " + error.message);
     default:
       return problem(Problem::registry, "Schema registry: " + error.message);
   }
@@ -85,6 +88,9 @@ Result<Encoder> Encoder::make(registry::Client& schemas, const std::string& topi
   if (encoding.subject && encoding.strategy)
     return problem(Problem::bad_request, "use only one of subject and subject_name_strategy");
   if (encoding.schema && !encoding.format) return problem(Problem::bad_request, "a schema needs a type");
+  if (encoding.strategy.value_or(serde::SubjectStrategy::topic_name) != serde::SubjectStrategy::topic_name &&
+      !encoding.schema && !encoding.schema_id)
+    return problem(Problem::bad_request, "this subject_name_strategy needs schema or schema_id");
 
   registry::SchemaChoice choice{.topic = topic,
                                 .part = part,
@@ -97,7 +103,23 @@ Result<Encoder> Encoder::make(registry::Client& schemas, const std::string& topi
     if (encoding.format == embedded) choice.format = registered;
   }
   Result<registry::RecordWriter> made = registry::make_record_writer(schemas, choice);
+  if (made.code() == ErrorCode::not_found && choice.version)
+    return problem(Problem::bad_request, made.error().message);
+  if (!made.ok() && choice.text) {
+    if (const auto parsed = serde::parse_schema(*choice.format, *choice.text); !parsed.ok())
+      return problem(Problem::invalid_schema, "Invalid schema: " + message_of(parsed.error()));
+  }
   if (!made.ok()) return registry_problem(made.error());
+  if (choice.id) {
+    // The schema must be a version of the subject, so that the subject's compatibility level holds for the topic.
+    Result<registry::RegisteredSchema> found = schemas.by_id(*choice.id, made->subject);
+    if (found.ok()) found = schemas.look_up(made->subject, *found->content);
+    if (found.code() == ErrorCode::not_found)
+      return problem(Problem::unusable_schema,
+                     fmt::format("Schema {} is not a version of the subject {}.", *choice.id, made->subject));
+    if (!found.ok()) return registry_problem(found.error());
+    made->version = found->version;
+  }
   Encoder out{.writer = std::make_shared<registry::RecordWriter>(std::move(*made))};
   for (const auto& [embedded, registered] : kSchemaFormats) {
     if (out.writer->schema->format() == registered) out.format = embedded;
@@ -105,13 +127,17 @@ Result<Encoder> Encoder::make(registry::Client& schemas, const std::string& topi
   return out;
 }
 
-Status Encoder::encode(std::optional<Bytes>& data) const {
+Status Encoder::encode(std::optional<Bytes>& data, bool allows_null) const {
+  if (!data && writer && !allows_null)
+    return problem(Problem::bad_request,
+                   "a key or value that has a schema cannot be null or missing; for a tombstone "
+                   "leave out the schema, or set null.request.body.always.publishes.empty.record");
   if (!data || format == EmbeddedFormat::json) return {};
   if (writer) {
     Bytes encoded;
     encoded.reserve(data->size());
     if (const Status written = writer->write(as_text(*data), encoded); !written.ok())
-      return problem(Problem::conversion, "The JSON does not fit the schema: " + written.error().message);
+      return problem(Problem::bad_request, "The JSON does not fit the schema: " + written.error().message);
     *data = std::move(encoded);
     return {};
   }

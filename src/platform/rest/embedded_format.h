@@ -44,8 +44,8 @@ struct Encoder {
   /// Blocks on the registry unless `schemas` has cached the answer.
   static Result<Encoder> make(registry::Client& schemas, const std::string& topic, serde::RecordPart part,
                               const Encoding& encoding);
-  /// Replaces compact JSON by the bytes to store. A null stays null.
-  Status encode(std::optional<Bytes>& data) const;
+  /// Replaces compact JSON by the bytes to store. A null stays null; with a schema it needs `allows_null`.
+  Status encode(std::optional<Bytes>& data, bool allows_null) const;
 };
 
 /// Appends the key or the value of a record as JSON. Can block on the registry.

@@ -17,7 +17,7 @@ Problem classify(ErrorCode code, Version version) {
       return Problem::authorization;
     case ErrorCode::unknown_topic_or_partition:
     case ErrorCode::unknown_topic_id:
-      return version == Version::v2 ? Problem::topic_not_found : Problem::v3_topic_not_found;
+      return version == Version::v2 ? Problem::topic_not_found : Problem::missing_topic;
     case ErrorCode::group_id_not_found:
       return Problem::not_found;
     case ErrorCode::message_too_large:

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "platform/rest/errors.h"
 #include "platform/serde/iso_time.h"
+#include "platform/serde/json_codec.h"
 
 namespace millrace::rest {
 namespace {
@@ -56,7 +57,13 @@ bool is_json_number(std::string_view text) {
   return at == text.size();
 }
 
-/// Validates `value` and appends it without white space.
+/// Clients differ in what they escape. An equal key must get the same bytes, and so the same partition.
+void append_string(std::string_view token, std::string_view unescaped, std::string& out) {
+  if (token.size() == unescaped.size() + 2) return (void)out.append(token);
+  serde::append_json_string(unescaped, out);
+}
+
+/// Validates `value` and appends it without white space and needless escapes.
 simdjson::error_code compact(lazy::value& value, size_t depth, std::string& out) {
   if (depth > kJsonDepthMax) return simdjson::DEPTH_ERROR;
   lazy::json_type type{};
@@ -72,7 +79,8 @@ simdjson::error_code compact(lazy::value& value, size_t depth, std::string& out)
       SIMDJSON_TRY(field.unescaped_key().get(unescaped));
       size_t size = 0;
       while (name[size] != '"') size += name[size] == '\\' ? 2 : 1;
-      out.append(name - 1, size + 2) += ':';
+      append_string({name - 1, size + 2}, unescaped, out);
+      out += ':';
       SIMDJSON_TRY(compact(field.value(), depth + 1, out));
     }
     out += '}';
@@ -87,8 +95,12 @@ simdjson::error_code compact(lazy::value& value, size_t depth, std::string& out)
     out += ']';
   } else {
     const std::string_view token = token_of(value);
+    if (type == lazy::json_type::string) {
+      SIMDJSON_TRY(value.get_string().get(unescaped));
+      append_string(token, unescaped, out);
+      return simdjson::SUCCESS;
+    }
     out += token;
-    if (type == lazy::json_type::string) return value.get_string().get(unescaped);
     if (!is_json_number(token) && token != "true" && token != "false" && token != "null")
       return simdjson::TAPE_ERROR;
   }
@@ -216,6 +228,8 @@ class JsonReader::Parser {
     return each_member(object.get_object(), [&](std::string_view name, lazy::value& value) -> Status {
       if (name == "value") return read_part(value, out.value.emplace(), out.record.value);
       if (name == "key") return read_part(value, out.key.emplace(), out.record.key);
+      if (name == "partition_id" && token_of(value).starts_with('-'))
+        return problem(Problem::partition_not_found, "Partition not found.");
       if (name == "partition_id") return read_index(name, value, out.record.partition);
       if (name == "id") return read_text(name, value, out.id);
       if (name == "headers")
@@ -280,7 +294,12 @@ Result<RecordList> JsonReader::record_list(std::string_view text) {
 
 Result<Entry> JsonReader::entry(std::string_view text) {
   Entry out;
-  TRY(parser_->read(text, [&](lazy::value& value) { return parser_->read_entry(value, out); }));
+  const Status read =
+      parser_->read(text, [&](lazy::value& value) { return parser_->read_entry(value, out); });
+  // In a stream, Confluent's proxy reports an unknown member like malformed JSON.
+  if (!read.ok() && code_of(read.error(), Version::v3) == static_cast<int>(Problem::unprocessable))
+    return problem(Problem::bad_request, read.error().message);
+  TRY(read);
   return out;
 }
 

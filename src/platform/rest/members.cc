@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/contains.h"
 #include "base/text.h"
 #include "platform/rest/errors.h"
 
@@ -9,7 +10,7 @@ namespace millrace::rest {
 namespace {
 
 Error unfit_member(std::string_view name, std::string_view expected) {
-  return problem(Problem::unprocessable, fmt::format("{} must be {}", name, expected));
+  return problem(Problem::bad_request, fmt::format("{} must be {}", name, expected));
 }
 
 }  // namespace
@@ -17,6 +18,14 @@ Error unfit_member(std::string_view name, std::string_view expected) {
 bool has_member(const serde::Json& object, std::string_view name) {
   const serde::Json* member = serde::find_member(object, name);
   return member != nullptr && !member->is_null();
+}
+
+Status check_members(const serde::Json& object, std::string_view names) {
+  for (const auto& member : object.items()) {
+    if (!contains(split_list(names), member.key()))
+      return problem(Problem::unprocessable, "Unrecognized field: " + bounded_text(member.key()));
+  }
+  return {};
 }
 
 Result<std::string> text_in(const serde::Json& object, std::string_view name,

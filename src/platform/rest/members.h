@@ -1,5 +1,5 @@
 // Reads the members of a request's JSON. As in Confluent's proxy, null is the same as absent, and numbers and
-// booleans may be quoted. A member that is read without a default is required. Errors have the status 422.
+// booleans may be quoted. A member that is read without a default is required. Errors have the status 400.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -10,6 +10,8 @@
 namespace millrace::rest {
 
 bool has_member(const serde::Json& object, std::string_view name);
+/// Error 422 if `object` has a member that is not among the `names`, which commas separate.
+Status check_members(const serde::Json& object, std::string_view names);
 /// The text fits into a string of Kafka's protocol.
 Result<std::string> text_in(const serde::Json& object, std::string_view name,
                             std::optional<std::string> otherwise = {});

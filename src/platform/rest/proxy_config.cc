@@ -76,6 +76,7 @@ Result<ProxyConfig> proxy_config_of(const service::Settings& settings) {
   TRY(read_producer_settings(options, out.producer));
   out.producer.request_timeout_ms = out.timeout_ms;
   out.buffer_bytes = options.number("producer.buffer.memory");
+  out.allows_null_with_schema = options.flag("null.request.body.always.publishes.empty.record");
   read_consumer_settings(options, out.instance);
   out.instances_max = options.number("consumer.instances.max");
   out.instance_idle_ms = options.number("consumer.instance.timeout.ms");

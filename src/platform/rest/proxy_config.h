@@ -29,6 +29,7 @@ struct ProxyConfig {
   registry::ClientConfig schemas{};
   client::ProducerOptions producer{};
   int64_t buffer_bytes = 0;
+  bool allows_null_with_schema = false;
   InstanceConfig instance{};
   int64_t instances_max = 0;
   int64_t instance_idle_ms = 0;

@@ -36,7 +36,7 @@ Result<client::TopicInfo> ProxyCall::topic() const {
   if (const client::TopicInfo* found = view.topic(name)) return *found;
   const ErrorCode code = view.topic_error(name);
   if (code != ErrorCode::none && code != ErrorCode::unknown_topic_or_partition) return code;
-  return Error(ErrorCode::unknown_topic_or_partition, "Topic not found.");
+  return problem(Problem::missing_topic, "Topic not found.");
 }
 
 Result<client::PartitionInfo> ProxyCall::partition() const {

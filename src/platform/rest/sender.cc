@@ -1,7 +1,5 @@
 #include "platform/rest/sender.h"
 
-#include "platform/rest/errors.h"
-
 namespace millrace::rest {
 namespace {
 
@@ -49,8 +47,6 @@ void Sender::looked_up(const std::string& topic, const Result<client::TopicInfo>
   for (Shipment& shipment : waited.mapped()) {
     if (!info.ok()) {
       shipment.done(info.error());
-    } else if (shipment.needs_all_partitions && !has_partitions_for(*info, shipment)) {
-      shipment.done(problem(Problem::partition_not_found, "Partition not found."));
     } else {
       dispatch(std::move(shipment));
     }

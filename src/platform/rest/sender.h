@@ -23,7 +23,6 @@ using Deliveries = std::vector<Result<client::Delivery>>;
 struct Shipment {
   std::string topic{};
   std::vector<client::ProducerRecord> records{};
-  bool needs_all_partitions = false;  // send nothing if a record names a partition that does not exist
   service::Budget::Lease lease{};
   /// Gets one result for each record, or the reason why none was sent.
   client::Done<Deliveries> done{};

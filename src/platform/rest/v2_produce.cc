@@ -15,7 +15,6 @@ Result<Encoder> v2_encoder(const ProxyCall& call, EmbeddedFormat format, const R
   const bool is_key = part == serde::RecordPart::key;
   Encoding encoding = is_key ? list.key : list.value;
   encoding.format = format;
-  if (encoding.schema_id) encoding.schema.reset();
   if (encoding.schema_id || encoding.schema)
     return Encoder::make(call.caller->schemas(), call.request.param("topic_name"), part, encoding);
   for (const client::ProducerRecord& r : list.records) {
@@ -69,26 +68,30 @@ Status v2_produce(const ProxyCall& call, const http::ExchangePtr& exchange) {
   TRY_ASSIGN(const Encoder keys, v2_encoder(call, *format, list, serde::RecordPart::key));
   TRY_ASSIGN(const Encoder values, v2_encoder(call, *format, list, serde::RecordPart::value));
   size_t bytes = 0;
+  const bool allows_null = call.proxy.config().allows_null_with_schema;
   const serde::CpuBudget budget(kConversionTimeMax);
   for (client::ProducerRecord& r : list.records) {
-    Status encoded = keys.encode(r.key);
-    if (encoded.ok()) encoded = values.encode(r.value);
+    Status encoded = keys.encode(r.key, allows_null);
+    if (encoded.ok()) encoded = values.encode(r.value, allows_null);
     if (!encoded.ok())
       return Error(encoded.code(),
                    fmt::format("records[{}]: {}", &r - list.records.data(), encoded.error().message));
-    if (partition) r.partition = partition;
+    if (!r.partition) r.partition = partition;
     bytes += memory_of(r);
     if (bytes > kShipmentBytesMax) return problem(Problem::too_large, "the encoded records are too large");
     if (has_schema(*format) && budget.exhausted())
       return problem(Problem::too_large, "the conversion of the records takes too long");
   }
-  const auto respond = [exchange, keys, values](const Result<Deliveries>& result) {
-    exchange->respond(result.ok() ? offsets_response(*result, keys, values)
-                                  : response_of(result.error(), Version::v2));
+  const auto respond = [exchange, keys, values,
+                        count = list.records.size()](const Result<Deliveries>& result) {
+    if (result.ok()) return exchange->respond(offsets_response(*result, keys, values));
+    const int status = status_of(code_of(result.error(), Version::v2));
+    exchange->respond(status == 401 || status == 403
+                          ? response_of(result.error(), Version::v2)
+                          : offsets_response(Deliveries(count, result.error()), keys, values));
   };
   call.caller->send({.topic = call.request.param("topic_name"),
                      .records = std::move(list.records),
-                     .needs_all_partitions = true,
                      .lease = call.proxy.unsent().take(bytes),
                      .done = respond});
   return {};

@@ -95,7 +95,7 @@ Result<Resources> topic_resources(const ProxyCall& call) {
 /// `given` maps partition ids to lists of broker ids.
 Status read_assignments(const Json& given, client::NewTopic& topic) {
   const Error wrong =
-      problem(Problem::unprocessable, R"(replicas_assignments must have the form {"0":[1,2],"1":[2,3]})");
+      problem(Problem::bad_request, R"(replicas_assignments must have the form {"0":[1,2],"1":[2,3]})");
   if (!given.is_object()) return wrong;
   for (const auto& item : given.items()) {
     const auto partition = parse_integer(item.key(), 0, INT32_MAX);
@@ -113,7 +113,10 @@ Status read_assignments(const Json& given, client::NewTopic& topic) {
 }
 
 Answer post_topic(const ProxyCall& call) {
+  if (trim(call.request.body).empty()) return problem(Problem::invalid_payload, "The request has no body.");
   TRY_ASSIGN(const Json body, call.body());
+  TRY(check_members(
+      body, "topic_name,partitions_count,replication_factor,replicas_assignments,configs,validate_only"));
   TRY_ASSIGN(const bool validate_only, flag_in(body, "validate_only", false));
   client::NewTopic topic;
   TRY_ASSIGN(topic.name, text_in(body, "topic_name"));
@@ -129,6 +132,8 @@ Answer post_topic(const ProxyCall& call) {
     TRY_ASSIGN(topic.configs[key], text_in(config, "value"));
   }
   TRY_ASSIGN(const auto results, client::create_topics(call.session(), {topic}, validate_only));
+  if (results[0].status.code() == ErrorCode::invalid_topic_exception)
+    return problem(Problem::invalid_payload, "Invalid topic name: " + message_of(results[0].status.error()));
   TRY(results[0].status);
   // The broker reports -1 to a caller that may not describe the topic's configuration.
   const TopicSummary created{topic.name, std::max<int64_t>({results[0].partitions, partitions, 0}),

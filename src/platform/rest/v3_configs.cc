@@ -110,7 +110,7 @@ Answer change_config(const ProxyCall& call) {
 
 Answer alter_configs(const ProxyCall& call) {
   TRY_ASSIGN(const Json body, call.body());
-  if (!has_member(body, "data")) return problem(Problem::unprocessable, "data must be set");
+  if (!has_member(body, "data")) return problem(Problem::bad_request, "data must be set");
   TRY_ASSIGN(const auto items, list_in(body, "data"));
   TRY_ASSIGN(const bool validate_only, flag_in(body, "validate_only", false));
   client::ConfigChanges changes;

@@ -23,7 +23,9 @@ struct Receipt {
   std::string members{};  // of its JSON object, without error_code and id
 
   static Receipt of(const Error& error) {
-    return {code_of(error, Version::v3), "\"message\":" + json_quoted(message_of(error))};
+    // As in Confluent's proxy, the codes that begin with 422 are not told apart here.
+    const int code = code_of(error, Version::v3);
+    return {status_of(code) == 422 ? 422 : code, "\"message\":" + json_quoted(message_of(error))};
   }
 };
 
@@ -86,8 +88,8 @@ class Round {
     if (r.timestamp_ms < 0) r.timestamp_ms = now_ms_;
     std::string members = fmt::format(R"("timestamp":"{}")",
                                       r.timestamp_ms == now_ms_ ? now_ : serde::iso_time(r.timestamp_ms));
-    if (r.key && entry.key) TRY(convert_part(serde::RecordPart::key, *entry.key, r.key, members));
-    if (r.value && entry.value) TRY(convert_part(serde::RecordPart::value, *entry.value, r.value, members));
+    if (entry.key) TRY(convert_part(serde::RecordPart::key, *entry.key, r.key, members));
+    if (entry.value) TRY(convert_part(serde::RecordPart::value, *entry.value, r.value, members));
     bytes_ += memory_of(r);
     records_.push_back(std::move(r));
     receipts_.push_back({.members = std::move(members)});
@@ -96,6 +98,10 @@ class Round {
 
   Status convert_part(serde::RecordPart part, const Encoding& encoding, std::optional<Bytes>& data,
                       std::string& members) {
+    if (!data && encoding == Encoding()) return {};
+    if (encoding.format && has_schema(*encoding.format) && !encoding.schema)
+      return problem(Problem::bad_request,
+                     "this type needs schema; leave the type out to use a registered schema");
     std::optional<Choice>& choice = choices_[static_cast<size_t>(part)];
     if (!choice || choice->encoding != encoding) {
       if (registry_failure_ && (!encoding.format || has_schema(*encoding.format))) return *registry_failure_;
@@ -107,11 +113,10 @@ class Round {
       return error;
     }
     const Encoder& encoder = *choice->encoder;
-    if (const Status encoded = encoder.encode(data); !encoded.ok())
-      return problem(Problem::bad_request, message_of(encoded.error()));
+    TRY(encoder.encode(data, call_.proxy.config().allows_null_with_schema));
     const auto out = std::back_inserter(members);
     fmt::format_to(out, R"(,"{}":{{"type":"{}","size":{})", serde::part_name(part),
-                   format_name(encoder.format), data->size());
+                   format_name(encoder.format), data ? data->size() : 0);
     if (const auto& writer = encoder.writer) {
       fmt::format_to(out, R"(,"subject":{},"schema_id":{})", json_quoted(writer->subject), writer->id);
       if (writer->version) fmt::format_to(out, R"(,"schema_version":{})", *writer->version);
@@ -206,7 +211,7 @@ class RecordStream : public std::enable_shared_from_this<RecordStream> {
       self->converting_ = false;
       self->ended_ = self->needs_input_ && self->input_ended_;
       if (self->ended_ && !self->begun_ && self->rounds_.empty())
-        return self->fail(problem(Problem::unprocessable, "The request has no record."));
+        return self->fail(problem(Problem::invalid_payload, "The request has no record."));
       self->proceed();
     });
     return {};

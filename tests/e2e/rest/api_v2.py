@@ -37,9 +37,11 @@ def metadata(rest):
         "/topics/new/partitions/0/offsets": {"beginning_offset": 0, "end_offset": 1},
     }.items():
         assert rest.get(path) == (200, expected), path
-    assert [code(rest.get(p)) for p in ("/topics/none", "/topics/new/partitions/1")] == [40401, 40402], (
-        "missing topic and partition"
-    )
+    assert [code(rest.get(p)) for p in ("/topics/none", "/topics/none/partitions", "/topics/new/partitions/1")] == [
+        40403,
+        40403,
+        40402,
+    ], "missing topic and partition"
 
 
 def producing(rest):
@@ -61,13 +63,12 @@ def producing(rest):
     for what, answer, expected in (
         ("no records", rest.produce("strict", []), 422),
         ("no base64", rest.produce("strict", [good, {"value": "?"}], "binary"), 400),
-        ("a missing partition", rest.produce("strict", [good, {"partition": 1}]), 40402),
         ("an unknown format", rest.produce("strict", [good], "xml"), 415),
-        ("an invalid topic name", rest.produce("a%20b", [good]), 40002),
         ("no key schema", rest.produce("strict", [{"key": 1}], "avro"), 42201),
         ("no value schema", rest.produce("strict", [good], "avro"), 42202),
         ("an invalid schema", rest.produce("strict", [good], "avro", value_schema="{"), 42205),
-        ("an unknown schema", rest.produce("strict", [good], "avro", value_schema_id=999), 42205),
+        ("an unknown schema", rest.produce("strict", [good], "avro", value_schema_id=999), 42207),
+        ("a schema and an id", rest.produce("strict", [good], "avro", value_schema='"int"', value_schema_id=1), 400),
     ):
         assert code(answer) == expected, what
     assert pick(rest.fill("strict", ["x" * 2000])[1]["offsets"][0], "offset", "error_code") == (None, 50002), (
@@ -75,6 +76,13 @@ def producing(rest):
     )
     rest.fill("strict", [{"a": [1, "b"]}])
     assert [m.value() for m in rest.stored("strict")] == [b'{"a":[1,"b"]}'], "refused requests store nothing"
+    for topic, records, expected in (
+        ("strict", [{"partition": 1}, good], [50003, None]),
+        ("a%20b", [good, good], [50002, 50002]),
+        ("keyed/partitions/9", [{"partition": 2}], [None]),
+    ):
+        status, answer = rest.produce(topic, records)
+        assert (status, [o["error_code"] for o in answer["offsets"]]) == (200, expected), f"{topic}: a result for each record"
 
 
 def schemas(rest):
@@ -82,8 +90,10 @@ def schemas(rest):
         record = {"key": {"n": 3}, "value": {"n": 3}}
         ids = rest.produce(name, [record], name, key_schema=schema, value_schema=schema)[1]
         ids = {key: ids[key] for key in ("key_schema_id", "value_schema_id")}
-        assert code(rest.produce(name, [record, {"value": {"n": "x"}}], name, **ids)) == 42203, f"{name}: unfit JSON"
-        rest.produce(name, [{"key": {"n": 3}}], name, **ids)
+        assert code(rest.produce(name, [record, {"value": {"n": "x"}}], name, **ids)) == 400, f"{name}: unfit JSON"
+        assert code(rest.produce(name, [{"key": {"n": 3}}], name, **ids)) == 400, f"{name}: no value for the schema"
+        assert code(rest.produce("unrelated", [record], name, **ids)) == 42207, f"{name}: ids of other subjects"
+        rest.produce(name, [{"key": {"n": 3}}], name, key_schema_id=ids["key_schema_id"])
         framed = b"\0" + i32(ids["value_schema_id"]) + encoded
         assert [(m.key(), m.value()) for m in rest.stored(name)] == [(framed, framed), (framed, None)], f"{name}: stored"
         uri = rest.instance(name, assigned=name, settings={"format": name})
@@ -91,6 +101,22 @@ def schemas(rest):
             f"{name}: consumed"
         )
         rest.delete(uri)
+
+
+def conversions(rest):
+    def stored(topic, name, schema, *values):
+        """For each value its bytes after the schema id, or the error code."""
+        answers = [rest.produce(topic, [{"value": value}], name, value_schema=json.dumps(schema)) for value in values]
+        messages = iter(rest.stored(topic))
+        return [next(messages).value()[5:] if code(answer) == 200 else code(answer) for answer in answers]
+
+    assert stored("paths", "jsonschema", {"type": "string", "pattern": "^(?!/proc)"}, "/srv", "/proc/1") == [b'"/srv"', 400]
+    assert stored("days", "jsonschema", {"type": "string", "format": "date"}, "2028-02-29", "Friday") == [b'"2028-02-29"', 400]
+    units = {"type": "object", "properties": {"unit": {"type": "string", "default": "kg"}}}
+    assert stored("loads", "jsonschema", units, {"n": 2}, {"unit": "t"}) == [b'{"n":2,"unit":"kg"}', b'{"unit":"t"}']
+    count = {"type": "record", "name": "Count", "fields": [{"name": "n", "type": "int", "default": 0}]}
+    assert stored("counts", "avro", count, {"n": 3, "host": "a"}, {"m": 3}) == [b"\x06", 400]
+    assert code(rest.produce("counts", [{"value": "a"}], "avro", value_schema='"string"')) == 42207, "an incompatible schema"
 
 
 def positions(rest):
@@ -188,4 +214,4 @@ def subscriptions(rest):
     other.close()
 
 
-ALL = metadata, producing, schemas, positions, subscriptions
+ALL = metadata, producing, schemas, conversions, positions, subscriptions

@@ -52,6 +52,8 @@ def topics(rest):
                 rest.post(base, new),
                 rest.post(base, {}),
                 rest.post(base, b"{"),
+                rest.post(base, {"topic_name": "u", "partitions": 2}),
+                rest.post(base, {"topic_name": "u v"}),
                 rest.get("/v3/clusters/other/topics"),
                 rest.get(url + "/partitions/2"),
                 rest.get(rest.cluster + "/brokers/9/configs"),
@@ -59,7 +61,7 @@ def topics(rest):
                 rest.delete(url + "x"),
             )
         ]
-    ) == [40002, 422, 400, 404, 404, 404, 40002, 40403], "refusals"
+    ) == [40002, 400, 400, 422, 42206, 404, 404, 404, 40002, 40403], "refusals"
     assert "WRITE" in rest.ok("GET", url + "?include_authorized_operations=true")["authorized_operations"], (
         "authorized operations"
     )
@@ -234,6 +236,9 @@ def records(rest):
         "unfit": {"data": 1},
         "none": {"subject": "none"},
         "both": {"type": "JSON", "schema_id": 1},
+        "typed": {"type": "AVRO", "schema_version": 1},
+        "later": {"schema_version": 9},
+        "null": {**schema, "data": None},
     }
     status, answer = rest.post(
         path + ":batch", {"entries": [{"id": k, "value": {"data": {"n": 3}, **v}} for k, v in choices.items()]}
@@ -245,8 +250,10 @@ def records(rest):
     ) == (
         207,
         {"latest": "events-value", "id": "events-value", "version": "avro-key", "record": "Count"},
-        {"unfit": 400, "none": 42205, "both": 400},
+        {"unfit": 400, "none": 422, "both": 400, "typed": 400, "later": 400, "null": 400},
     ), "a batch"
+    assert [s["value"]["schema_version"] for s in answer["successes"]] == [1] * 4, "each result has the version"
+    assert rest.ok("POST", path, {"value": {"type": "JSON", "data": None}})["value"] == {"type": "JSON", "size": 0}, "a tombstone"
 
     stream = Stream(rest, "ordered")
     for start in range(0, 1500, 100):

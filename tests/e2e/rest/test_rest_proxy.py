@@ -94,7 +94,7 @@ def test_limits(folder, node, rest):
         assert code(rest.post("/consumers/only")) == 429, "too many instances"
         assert code(rest.produce("flood", [{"value": 1}], "avro", value_schema='"int"')) == 40801, "no registry"
 
-        flood(Stream(rest, "flood"), b'{"%s":1}' % (b"x" * 250))(422)  # nobody reads the results
+        flood(Stream(rest, "flood"), b'{"%s":1}' % (b"x" * 250))(400)  # nobody reads the results
         node.process.send_signal(signal.SIGSTOP)
         try:
             finish = flood(Stream(rest, "flood"), line("x" * 10_000))

@@ -22,8 +22,7 @@ TEST_CASE("JSON data loses its white space and nothing else") {
   REQUIRE(list.ok());
   REQUIRE(list->records.size() == 2);
   CHECK(as_text(*list->records[0].key) == "1.10");
-  const std::string_view expected =
-      R"({"a \" b":[123456789012345678901234567890,-1E+400," \u00e9 ",{},[],null]})";
+  const std::string_view expected = R"({"a \" b":[123456789012345678901234567890,-1E+400," é ",{},[],null]})";
   CHECK(as_text(*list->records[0].value) == expected);
   CHECK(list->records[0].partition == 7);
   CHECK(!list->records[1].value);
@@ -61,6 +60,8 @@ TEST_CASE("requests have limits and known members") {
   for (size_t i = 0; i < kRequestRecordsMax; ++i) many += ",{}";
   CHECK(rest_code(reader.record_list(many + "]}")) == 413);
   CHECK(rest_code(reader.record_list(R"({"records":[{"vaule":1}]})")) == 422);
+  CHECK(rest_code(reader.entry(R"({"vaule":{"data":1}})")) == 400);
+  CHECK(rest_code(reader.entry(R"({"partition_id":-1})")) == 40402);
   CHECK(rest_code(reader.record_list(R"({"records":[{"partition":4294967296}]})")) == 400);
   CHECK(rest_code(reader.batch(R"({"entries":[{"id":"a"},{"id":"a"}]})")) == 42208);
 }
