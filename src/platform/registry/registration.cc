@@ -167,8 +167,8 @@ Checked<int32_t> choose_id(const Store& store, const Proposal& p, const Uuid& gu
   return store.highest_id(context) + 1;
 }
 
-/// The version that a registration need not add.
-Checked<const Version*> find_registered(const RegistryCall& call, const Proposal& p) {
+/// The version that a registration need not add. With `renews`, inheriting a version's metadata does not find it.
+Checked<const Version*> find_registered(const RegistryCall& call, const Proposal& p, bool renews) {
   // A number without an id asks for a new version.
   const Version* named = p.version > 0 && p.id == 0 ? nullptr : call.store.version(p.subject, p.version);
   const auto eligible = [&](const Version& v) {
@@ -181,7 +181,7 @@ Checked<const Version*> find_registered(const RegistryCall& call, const Proposal
           std::array{"defaultMetadata", "overrideMetadata", "defaultRuleSet", "overrideRuleSet"},
           configured)) {
     TRY_ASSIGN(const Version* found, find_proposed(call.store, p, p.sent, search));
-    if (found != nullptr || p.sent == p.content) return found;
+    if (found != nullptr || renews || p.sent == p.content) return found;
   }
   return find_proposed(call.store, p, p.content, search);
 }
@@ -275,10 +275,11 @@ Outcome register_version(const RegistryCall& call) {
   if (id > INT32_MAX) return invalid_schema("the id is too large");
   p.id = static_cast<int32_t>(std::max<int64_t>(id, 0));
   TRY_ASSIGN(p.version, requested_version(body, "version"));
+  const bool renews = p.version == kLatestVersion;
   if (retags && !serde::integer_member(body, "version")) p.version = kLatestVersion;
 
   // Before the checks: serializers register their schema at every start, also when the subject is read-only.
-  TRY_ASSIGN(const Version* existing, find_registered(call, p));
+  TRY_ASSIGN(const Version* existing, find_registered(call, p, renews));
   return existing != nullptr ? call.describe(p.subject, *existing) : add_version(call, std::move(p));
 }
 

@@ -19,10 +19,11 @@ extend .google.protobuf.MessageOptions { repeated A.First mark = 5000; }
 message A { message First { optional string s = 1; repeated double d = 2; }
   optional group G = 9 { optional bytes b = 1 [default = "\0\xff\""]; }
   message Second { option (mark) = { s: "ü" d: [1, 0.1] }; }
-  oneof o { group H = 3 {} float f = 2 [default = -inf]; } map<string, E> m = 1; extensions 100 to max;
+  oneof o { group H = 3 {} float f = 2 [default = -inf]; } map<string, F> m = 1; extensions 100 to max;
   required string s = 4 [default = "ü\n", (.google.api.field_behavior) = REQUIRED, json_name = "S"];
   extend A { repeated group I = 100 {} } message Third {} }
 enum E { option allow_alias = true; Z = 0; Y = -1; X = -1; reserved 5 to max; reserved "W"; }
+enum F { O = 0; }
 service S { rpc R (stream A) returns (stream A); }"""
 
 

@@ -173,3 +173,16 @@ def test_the_nearest_config_applies_as_a_whole(api):
     api.ok("PUT /config/c", {"normalize": True, "compatibility": None}, {"normalize": True})
     api.ok("GET /config/c?defaultToGlobal=true", {"normalize": True, "compatibilityLevel": "BACKWARD"})
     api.ok("PUT /config/c", {"normalize": True, "compatibility": "FULL"}, {"compatibility": "FULL"})
+
+
+def test_version_minus_one_asks_for_a_new_version(api):
+    api.ok("POST /subjects/s/versions", {"version": 1}, {**avro(), **properties(owner="depot")})
+    api.ok("POST /subjects/s/versions", {"version": 1}, avro())
+    api.ok(
+        "POST /subjects/s/versions", {"version": 2, **properties(owner="depot", confluent_version="2")}, {**avro(), "version": -1}
+    )
+
+
+def test_normalized_enum_of_a_map(api):
+    text = 'syntax = "proto2"; message Car { map<string, Gear> gears = 1; } enum Gear { NEUTRAL = 0; REVERSE = -1; }'
+    api.ok("POST /subjects/s/versions?normalize=true", {"version": 1}, {"schemaType": "PROTOBUF", "schema": text})

@@ -65,7 +65,9 @@ def using(kind, name, others):
     return record(name, others) if kind == "AVRO" else {"title": name, "properties": {other: {"$ref": other} for other in others}}
 
 
-def test_invalid_schemas(node):
+def test_invalid_schemas(node, tmp_path):
+    local = tmp_path / "local.proto"
+    local.write_text(PROTO + "message Local {}")
     deep = 250
     for kind, what, schema in [
         ("AVRO", "nested arrays", '{"type":"array","items":' * deep + '"int"' + "}" * deep),
@@ -73,7 +75,7 @@ def test_invalid_schemas(node):
         ("AVRO", "a fixed of 2^40 bytes", {"type": "fixed", "name": "F", "size": 1 << 40}),
         ("PROTOBUF", "nested messages", PROTO + "message M {" * deep + "}" * deep),
         ("PROTOBUF", "nested options", PROTO + "option (o) = " + "{ a " * deep + "}" * deep + ";"),
-        ("PROTOBUF", "an import of a local file", PROTO + 'import "/etc/hostname"; message M {}'),
+        ("PROTOBUF", "a type of a local file", PROTO + f'import "{local}"; message M {{ Local l = 1; }}'),
         ("JSON", "nested subschemas", '{"not":' * deep + "{}" + "}" * deep),
         ("JSON", "too many subschemas", {"anyOf": [{}] * 51_000}),
         ("JSON", "a cycle of $ref", {"$ref": "#/a", "a": {"$ref": "#"}}),

@@ -29,11 +29,11 @@ TEST_CASE("records have Confluent's bytes") {
   {"mode":"READWRITE"}
 {"keytype":"DELETE_SUBJECT","subject":"s","magic":0}
   {"subject":"s","version":1}
-{"keytype":"MODE","subject":"s","magic":0}
-  null
 {"keytype":"NOOP","magic":0  }
   {".":1,".c":1}
 {"keytype":"SCHEMA","subject":"s","version":1,"magic":1}
+  null
+{"keytype":"MODE","subject":"s","magic":0}
   null
 )";
   CHECK(text == expected);

@@ -110,6 +110,13 @@ class DescriptorWriter {
       }
     }
     if (detail_ == Detail::encoding) file.clear_service();
+    // The enum of a map starts with 0, but normalization puts negative numbers before it.
+    for (const auto& [name, type] : enums_) {
+      if (!map_values_.contains(name)) continue;
+      auto& values = *type->mutable_value();
+      std::stable_partition(values.pointer_begin(), values.pointer_end(),
+                            [](const pb::EnumValueDescriptorProto* v) { return v->number() == 0; });
+    }
     TRY(status_);
     return std::move(out_);
   }
@@ -198,6 +205,7 @@ class DescriptorWriter {
       entry.mutable_options()->set_map_entry(true);
       field({.type = f.key_type, .name = "key", .number = 1}, scope, *entry.add_field(), generated);
       field({.type = f.type, .name = "value", .number = 2}, scope, *entry.add_field(), generated);
+      map_values_.insert(entry.field(1).type_name());
       out.set_type(out.TYPE_MESSAGE);
       out.set_type_name('.' + scoped_name(scope, entry.name()));
     } else {
@@ -251,7 +259,9 @@ class DescriptorWriter {
       const Symbol* symbol = use(type.name, scope, type.name);
       const bool wrapped = symbol != nullptr && symbol->linked_name != symbol->name;
       if (wrapped) generated.Add()->set_name(type.name + '_');
-      enumeration(type, wrapped ? *generated.rbegin()->add_enum_type() : *out.add_enum_type());
+      pb::EnumDescriptorProto* added = wrapped ? generated.rbegin()->add_enum_type() : out.add_enum_type();
+      enumeration(type, *added);
+      if (symbol != nullptr) enums_.emplace_back('.' + symbol->linked_name, added);
     }
     for (const SourceBlock& block : given.extends) {
       for (const SourceField& f : block.fields) {
@@ -345,6 +355,8 @@ class DescriptorWriter {
   const Detail detail_;
   bool proto3_ = false;
   Unlinked out_;
+  std::vector<std::pair<std::string, pb::EnumDescriptorProto*>> enums_;  // in `out_`, with their type names
+  std::set<std::string> map_values_;                                     // type names
   Status status_;
 };
 
