@@ -93,12 +93,12 @@ public class TimeCases {
     ZonedDateTime time = Instant.ofEpochMilli(ms).atZone(ZoneId.of(zone));
     String intact = DateTimeFormatter.ofPattern(pattern, Locale.US).format(time);
     String text = random.nextBoolean() ? intact : damaged(intact);
-    ZonedDateTime converted = time.withZoneSameInstant(ZoneOffset.UTC).toLocalDateTime().atZone(ZoneId.of(zone))
-        .withZoneSameInstant(ZoneId.of(other)).withZoneSameLocal(ZoneOffset.UTC);
+    // Both offsets are those of the same instant.
+    long shift = time.withZoneSameInstant(ZoneId.of(other)).getOffset().getTotalSeconds() - time.getOffset().getTotalSeconds();
     return "INSERT INTO given VALUES (%d, %s, '%s', '%s', %s, %s);\nASSERT VALUES found VALUES (%s, %s, %d);\n".formatted(
         ms, literal(() -> layout), zone, other, literal(() -> text), literal(() -> pattern),
         literal(() -> DateTimeFormatter.ofPattern(layout, Locale.US).format(time)), literal(() -> parse(text, pattern, ZoneId.of(other))),
-        converted.toInstant().toEpochMilli());
+        ms + 1000 * shift);
   }
 
   public static void main(String[] arguments) throws Exception {
