@@ -165,5 +165,36 @@ TEST_CASE("protobuf text: tags") {
   CHECK(changed->retagged_text(unknown).code() == ErrorCode::invalid_argument);
 }
 
+TEST_CASE("protobuf text: limits apply before anything is nested or copied") {
+  const auto times = [](size_t count, std::string_view part) {
+    std::string text;
+    for (size_t i = 0; i < count; ++i) text += part;
+    return text;
+  };
+  const std::string name(2000, 'n'), option = " [(a) = '" + std::string(100'000, 'x') + "']; }";
+  const std::pair<std::string, const char*> refused[] = {
+      {"option (a)" + times(500'000, ".b") + " = 1;", "parts in a name"},
+      {"message A { extensions 1" + times(200, ",1") + option, "tokens"},
+      {"message A { reserved 'a'" + times(200, ",'a'") + option, "tokens"},
+      // The missing type would be reported if the descriptor were built.
+      {"enum " + name + " { Z = 0; } message A { optional Missing m = 1; }", "full name"},
+      {"message A { optional Missing m = 1; repeated E " + name +
+           " = 2; message E { option map_entry = true; optional bool key = 1; optional bool value = 2; } }",
+       "full name"},
+      {"message E { option map_entry = true; optional bool key = 1; optional " + name + " value = 1; }",
+       "name of a type"}};
+  for (const auto& [text, reason] : refused)
+    CHECK_THAT(testing::refusal(parse_protobuf(text, {})), Catch::Contains(reason));
+  CHECK(parse_protobuf("message A { extensions 1, 3" + option, {}).ok());
+}
+
+TEST_CASE("protobuf text: the entries of maps have no position") {
+  const ParsedSchemaPtr schema = proto3("message M { map<string, string> m = 1; message A {} message B {} }");
+  const auto name_at = [&](int32_t index) { return schema->name(std::vector<int32_t>{0, index}); };
+  CHECK(name_at(0) == "M.A");
+  CHECK(name_at(1) == "M.B");
+  CHECK(name_at(2) == "M.B");  // as protoc counts
+}
+
 }  // namespace
 }  // namespace millrace::serde::protobuf_text_test

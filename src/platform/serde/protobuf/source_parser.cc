@@ -14,6 +14,8 @@ namespace {
 
 constexpr size_t kSourceDepthMax = 32;
 constexpr size_t kDotsInNameMax = 64;
+constexpr size_t kTypeNameBytesMax = 1025;  // a full name after a dot
+constexpr size_t kCopiedBytesPerToken = 16;
 
 bool is_word_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '-' ||
@@ -51,9 +53,9 @@ class SourceParser {
   void limit(bool exceeded, std::string_view what) {
     if (exceeded) stop({ErrorCode::limit_exceeded, fmt::format("the schema has too many {}", what)});
   }
-  void count_token() {
-    limit(tokens_left_ == 0, "tokens");
-    if (tokens_left_ > 0) --tokens_left_;
+  void count_token(size_t count = 1) {
+    limit(tokens_left_ < count, "tokens");
+    tokens_left_ -= std::min(count, tokens_left_);
   }
 
   // The next character after white space and comments; 0 at the end.
@@ -88,7 +90,7 @@ class SourceParser {
     --depth_;
   }
 
-  // A name, a dotted name or a number.
+  // A name, a dotted name or a number. Empty after an error.
   std::string word() {
     std::string text;
     do {
@@ -104,7 +106,7 @@ class SourceParser {
       // A long name may be wrapped after a dot.
     } while ((text == "-" || (text.ends_with('.') && text.front() > '9')) && is_word_character(peek()));
     limit(static_cast<size_t>(std::ranges::count(text, '.')) > kDotsInNameMax, "parts in a name");
-    return text;
+    return status_.ok() ? text : std::string();
   }
   bool take_word(std::string_view keyword) {
     peek();
@@ -117,7 +119,8 @@ class SourceParser {
   // The name of a type where another name follows; it may be wrapped before a dot.
   std::string type_name() {
     std::string name = word();
-    while (peek() == '.' && name.size() < 4096) name += word();
+    while (peek() == '.' && name.size() <= kTypeNameBytesMax) name += word();
+    limit(name.size() > kTypeNameBytesMax, "bytes in the name of a type");
     return name;
   }
 
@@ -232,6 +235,7 @@ class SourceParser {
     } while (take('.') || (peek() == '(' && !parts.back().is_custom));
     expect('=');
     value(parts.back());
+    if (!status_.ok()) return {};
     for (; parts.size() > 1; parts.pop_back()) {
       SourceOption& outer = parts[parts.size() - 2];
       outer.kind = Kind::path;
@@ -267,7 +271,11 @@ class SourceParser {
       item.first = integer();
       if (take_word("to")) item.last = take_word("max") ? kFieldNumberMax : integer();
     } while (take(','));
+    const size_t tokens_before = tokens_left_, bytes_before = rest_.size();
     statement.options = bracketed_options();
+    // The descriptor and the normal form have a copy of the options for each item.
+    const size_t copy = tokens_before - tokens_left_ + (bytes_before - rest_.size()) / kCopiedBytesPerToken;
+    if (!statement.options.empty()) count_token((statement.items.size() - 1) * copy);
     expect(';');
     return statement;
   }

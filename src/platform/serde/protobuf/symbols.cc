@@ -64,6 +64,7 @@ Status Symbols::add_scope(const SourceMessage& scope, const std::string& name, c
                               user->second->label == "repeated" && users.count(type->name) == 1;
     if (symbol.is_linked_as_map)
       symbol.linked_name = scoped_name(name, camel_case(user->second->name, true) + "Entry");
+    if (symbol.linked_name.size() > kSymbolBytesMax) return too_long;
   }
 
   // For Java the values of an enum are inside it, and for libprotobuf beside it. If a value's name is taken there,
@@ -72,6 +73,7 @@ Status Symbols::add_scope(const SourceMessage& scope, const std::string& name, c
   for (const SourceBlock& type : scope.enums) taken.insert(type.name);
   for (const SourceBlock& type : scope.enums) {
     Symbol& symbol = declare(types_, type.name);
+    if (symbol.name.size() > kSymbolBytesMax) return too_long;
     symbol.is_enum = true;
     if (std::ranges::any_of(type.fields, [&](const SourceField& f) { return taken.contains(f.name); })) {
       symbol.linked_name += "_." + type.name;
