@@ -4,10 +4,13 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <nlohmann/json.hpp>
 
 #include "platform/serde/json_codec.h"
+#include "platform/serde/json_schema/document.h"
 #include "platform/serde/json_schema/model.h"
 #include "platform/serde/json_schema/validation.h"
+#include "platform/serde/tags.h"
 #include "support/catch.h"
 
 namespace millrace::serde::json_schema {
@@ -345,6 +348,38 @@ TEST_CASE("JSON Schema: the types of the model survive") {
     };
     CHECK((essence(**parsed->model()) == essence(*type)));
   }
+}
+
+TEST_CASE("JSON Schema: the search for tags ignores unknown types in unused definitions") {
+  const auto tags = [](const std::string& definition) {
+    return schema_of("{'type':'object','definitions':{'a':" + definition + "}}")->tags().size();
+  };
+  const std::string tagged = "{'type':'object','confluent:tags':['T']}";
+  CHECK(tags("{'type':'combined'}") == 0);
+  CHECK(tags("{'type':['combined']}") == 0);
+  // A second visit would double the work at each level.
+  CHECK(tags("{'type':'not','not':" + tagged + "}") == 1);
+  CHECK(tags("{'type':['conditional'],'if':" + tagged + "}") == 1);
+}
+
+TEST_CASE("JSON Schema: regular expressions and defaults have one limit for the whole record") {
+  const auto array_of = [](const std::string& schema, const std::string& item, int count) {
+    std::string json = '[' + item;
+    for (int i = 1; i < count; ++i) json += ',' + item;
+    Bytes out;
+    return outcome(schema_of("{'items':" + schema + "}")->from_json(requoted(json + ']'), out));
+  };
+  CHECK(array_of("{'format':'regex'}", "'a+'", 1000) == "ok");
+  check_mentions(array_of("{'format':'regex'}", R"('\\pL{999}')", 30), "format regex are too many");
+  // The white space pays for the steps.
+  const std::string filled = "{'properties':{'p':{'default':'" + std::string(100'000, 'x') + "'}}}";
+  const std::string empty = '{' + std::string(300, ' ') + '}';
+  CHECK(array_of(filled, empty, 3) == "ok");
+  check_mentions(array_of(filled, empty, 200), "defaults to add are too large");
+}
+
+TEST_CASE("JSON Schema: a number with a huge exponent keeps its value") {
+  CHECK(exact_text(*parse_exact("[1e-99999999999,1e-7,1.5]"), false) == "[1e-99999999999,1E-7,1.5]");
 }
 
 }  // namespace

@@ -8,13 +8,14 @@
 
 #include "base/text.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/json_schema/instance.h"
 
 namespace millrace::serde::json_schema {
 namespace {
 
 constexpr size_t kTagPathBytesMax = 4096;
 
-/// BigDecimal.toString() of a JSON number.
+/// BigDecimal.toString() of a JSON number. One whose exponent has more than 32 bits stays as it is.
 std::string big_decimal_text(const std::string& number) {
   const std::string lower = lower_case(number);
   std::string_view rest = lower;
@@ -22,7 +23,9 @@ std::string big_decimal_text(const std::string& number) {
   std::string_view fraction = take_until(rest, 'e');
   std::string digits(take_until(fraction, '.'));
   take_prefix(rest, "+");
-  const int64_t scale = std::ssize(fraction) - parse_integer<int32_t>(rest).value_or(0);
+  const std::optional<int32_t> power = rest.empty() ? 0 : parse_integer<int32_t>(rest);
+  if (!power) return number;
+  const int64_t scale = std::ssize(fraction) - *power;
   digits += fraction;
   digits.erase(0, std::min(digits.find_first_not_of('0'), digits.size() - 1));
   const std::string sign = negative && digits != "0" ? "-" : "";
@@ -69,7 +72,8 @@ std::vector<Aspect> aspects_of(const Json& schema) {
   if (has("$ref")) return {{"reference", ""}};
   std::vector<Aspect> aspects;
   if (const auto type = string_member(schema, "type")) {
-    aspects.push_back({*type == "integer" ? "number" : *type, ""});
+    // A definition that nothing refers to has not been checked.
+    if (types_from_name(*type) != 0) aspects.push_back({*type == "integer" ? "number" : *type, ""});
   } else if (has("type")) {
     aspects.push_back({"combined", "type"});
   } else {
@@ -140,6 +144,7 @@ class TagSearch {
   void aspect(const Json& schema, const Aspect& what, const std::string& scope, bool is_property) {
     if (what.keyword == "type") {
       std::vector<std::string> types = tags_in(find_member(schema, "type"));
+      std::erase_if(types, [](const std::string& type) { return types_from_name(type) == 0; });
       std::ranges::replace(types, std::string("integer"), std::string("number"));
       std::ranges::sort(types);
       types.erase(std::unique(types.begin(), types.end()), types.end());

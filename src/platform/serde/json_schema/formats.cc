@@ -6,6 +6,8 @@
 namespace millrace::serde::json_schema {
 namespace {
 
+constexpr int64_t kOneRegexBytesMax = 8 << 20;
+
 struct StringFormat {
   std::string_view name;
   Draft since;
@@ -62,16 +64,18 @@ std::vector<StringFormat> string_formats() {
 
 }  // namespace
 
-bool has_format(std::string_view text, std::string_view format, Draft draft) {
+bool has_format(std::string_view text, std::string_view format, Draft draft, int64_t& regex_bytes_left) {
   if (format.empty() || draft > Draft::v7) return true;
   static const std::vector<StringFormat> kFormats = string_formats();
   for (const StringFormat& known : kFormats) {
     if (known.name == format && draft >= known.since)
       return RE2::FullMatch(re2::StringPiece(text.data(), text.size()), *known.expression);
   }
-  int64_t bytes_left = 8 << 20;
-  return format != "regex" || draft != Draft::v7 ||
-         Pattern::compile(text, bytes_left).code() != ErrorCode::parse_error;
+  if (format != "regex" || draft != Draft::v7) return true;
+  int64_t bytes_left = kOneRegexBytesMax;
+  const bool valid = Pattern::compile(text, bytes_left).code() != ErrorCode::parse_error;
+  regex_bytes_left -= kOneRegexBytesMax - bytes_left;
+  return valid;
 }
 
 }  // namespace millrace::serde::json_schema

@@ -13,6 +13,8 @@ namespace {
 // A step is about the work of applying one subschema to one value.
 constexpr int64_t kValidationStepsBase = 10'000, kStepsPerSubschema = 16, kStepsPerByte = 32;
 constexpr int64_t kMatchCostPerByte = 100;
+constexpr int64_t kRegexFormatBytesMax = 64 << 20;
+constexpr size_t kDefaultsWeightMax = 1 << 20;  // about 16 MB
 constexpr size_t kValidationDepthMax = 4 * kValueDepthMax;
 
 // For each member or item of a value, whether a keyword has applied a subschema to it. Empty unless
@@ -69,8 +71,12 @@ class Validator {
   bool attempt(const SchemaNode& node, Value value, Evaluated* outer = nullptr) {
     ++trials_;
     const size_t missing_before = missing_ ? missing_->size() : 0;
+    const size_t weight_before = defaults_weight_;
     const bool valid = check(node, value, outer);
-    if (missing_ && !valid) missing_->resize(missing_before);
+    if (missing_ && !valid) {
+      missing_->resize(missing_before);
+      defaults_weight_ = weight_before;
+    }
     --trials_;
     return valid;
   }
@@ -217,7 +223,9 @@ class Validator {
     if (missing_ && !node.text("format").empty()) {
       // A regular expression has to be compiled.
       if (!spend(node.text("format") == "regex" ? 64 + 8 * text.size() : 1)) return false;
-      if (!has_format(text, node.text("format"), node.resource->draft))
+      const bool valid = has_format(text, node.text("format"), node.resource->draft, regex_bytes_left_);
+      if (regex_bytes_left_ < 0) return give_up("the values of the format regex are too many or too large");
+      if (!valid)
         return refuse([&] { return fmt::format("does not have the format {}", node.text("format")); });
     }
     return !node.pattern || matches(*node.pattern, text) || refuse([&] {
@@ -262,7 +270,10 @@ class Validator {
     for (const auto& [name, property] : object.properties) {
       const Value* value = property->find("default");
       if (!value || find_sorted(members, name)) continue;
-      if (!spend(1 + (path_.size() + name.size()) / 16 + weight_of(*value))) return false;
+      const size_t weight = 1 + (path_.size() + name.size()) / 16 + weight_of(*value);
+      if (!spend(weight)) return false;
+      defaults_weight_ += weight;
+      if (defaults_weight_ > kDefaultsWeightMax) return give_up("the defaults to add are too large");
       missing_->push_back({path_, name, *value});
     }
     return spend(object.properties.size() / 64);
@@ -321,6 +332,8 @@ class Validator {
   std::vector<size_t> path_;  // of the current value, if there is missing_
   int64_t steps_left_;
   int64_t match_cost_left_;
+  int64_t regex_bytes_left_ = kRegexFormatBytesMax;
+  size_t defaults_weight_ = 0;           // of missing_
   int trials_ = 0;                       // the calls of attempt() on the stack
   std::vector<const Resource*> scopes_;  // of the subschemas on the stack, the outermost first
   Error error_{ErrorCode::invalid_record};
