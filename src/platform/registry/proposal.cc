@@ -29,6 +29,10 @@ Checked<serde::ParsedSchemaPtr> parse_proposed(const Store& store, const Proposa
   return std::move(*parsed);
 }
 
+Refusal too_large() {
+  return {Code::schema_too_large, "The schema is too large."};
+}
+
 /// The property with the version's number may be missing on either side.
 bool same_metadata(const std::string& wanted, const Version& version) {
   const std::string& stored = version.content->metadata;
@@ -68,8 +72,7 @@ Checked<SchemaContent> requested_content(const serde::Json& body) {
   TRY(requested_rule_set(serde::find_member(body, "ruleSet")));
   Result<SchemaContent> content = content_from_json(body);
   if (!content.ok()) return invalid_schema(content.error().message);
-  if (content->text.size() > serde::kSchemaBytesMax)
-    return Refusal{Code::schema_too_large, "The schema is too large."};
+  if (content->text.size() > serde::kSchemaBytesMax) return too_large();
   return std::move(*content);
 }
 
@@ -129,12 +132,18 @@ Checked<Proposal> make_proposal(const RegistryCall& call, const std::string& sub
     p.sent.text = *text;
     TRY_ASSIGN(p.parsed, parse_proposed(call.store, p));
   }
-  p.sent.text = p.normalize ? p.parsed->normalized_text() : p.parsed->canonical_text();
+  const std::string given =
+      std::exchange(p.sent.text, p.normalize ? p.parsed->normalized_text() : p.parsed->canonical_text());
+  if (p.sent.text.size() > serde::kSchemaBytesMax) return too_large();
   if (p.normalize) {
     std::ranges::sort(references);
     references.erase(std::unique(references.begin(), references.end()), references.end());
-    // What is stored must be readable, and sorted references of Avro may precede those that they need.
-    TRY_ASSIGN(p.parsed, parse_proposed(call.store, p));
+  }
+  // What is stored must be readable. The printed text can be nested more deeply than the given one, and sorted
+  // references of Avro may precede those that they need.
+  if (p.normalize || p.sent.text != given) {
+    TRY_ASSIGN(serde::ParsedSchemaPtr stored, parse_proposed(call.store, p));
+    if (p.normalize) p.parsed = std::move(stored);
   }
   p.content = p.sent;
   if (!p.importing) inherit_contract(p, latest);

@@ -197,8 +197,6 @@ Outcome add_version(const RegistryCall& call, Proposal p) {
   if (const auto read = content_from_json(object_of(fmt::format("{{{}}}", content_members(p.content))));
       !read.ok())
     return invalid_schema(read.error().message);
-  if (p.content.text.size() > serde::kSchemaBytesMax)
-    return Refusal{Code::schema_too_large, "The schema is too large."};
   added.guid = choose_guid(store, p.content);
   TRY_ASSIGN(added.id, choose_id(store, p, added.guid));
   added.content = std::make_shared<const SchemaContent>(std::move(p.content));

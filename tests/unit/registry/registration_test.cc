@@ -80,6 +80,17 @@ TEST_CASE("a comparison that runs out of time registers nothing") {
   CHECK(log.run(test_compatibility, {{"subject", "s"}}, R"({"schema":"[]"})") == "42205");
 }
 
+TEST_CASE("a schema whose stored text could not be read is refused") {
+  // Members of one name are printed as a list, which doubles the depth.
+  const auto post = [](int levels) {
+    std::string value = "1";
+    for (int i = 0; i < levels; ++i) value = "{ b: 1 b: " + value + " }";
+    return MemoryLog().post("s", "option (a) = " + value + "; message M {}", R"(,"schemaType":"PROTOBUF")");
+  };
+  CHECK(post(10) == 1);
+  CHECK(post(20) == 42201);
+}
+
 TEST_CASE("grants of subject.writers") {
   const std::vector<Grant> grants = parse_grants("User:CN=a,O=b=com.*, exact; User:root=*;").value();
   const auto allowed = [&](std::string_view user, Action action, const std::string& subject) {
