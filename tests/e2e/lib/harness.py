@@ -99,6 +99,7 @@ def passed_on(settings):
 class Broker:
     """One broker process on its own ports; the directory outlives it."""
 
+    binary = BINARY
     command = "server"
     host = "127.0.0.1"
     tls = None  # the ssl.SSLContext with which connect() connects
@@ -118,7 +119,7 @@ class Broker:
 
     def spawn(self, arguments=None, environment=None, more=(), prefix=()):
         options, variables = passed_on([*self.settings, *more] if arguments is None else [])
-        command = [*prefix, BINARY, self.command, *options, *(arguments or [])]
+        command = [*prefix, self.binary, self.command, *options, *(arguments or [])]
         with self.log_path.open("ab") as log:
             self.process = subprocess.Popen(
                 command, stdout=log, stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, env={**variables, **(environment or {})}
