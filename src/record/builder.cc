@@ -1,6 +1,7 @@
 #include "record/builder.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/crc32c.h"
 #include "base/varint.h"
@@ -12,7 +13,7 @@ namespace {
 constexpr size_t kBatchSizeMax = 0x7fffffff;
 
 size_t zigzag_size(int64_t v) {
-  return varint_size(zigzag(v));
+  return (static_cast<size_t>(std::bit_width(zigzag(v) | 1)) * 9 + 64) / 64;  // bits / 7, rounded up
 }
 
 size_t nullable_size(const OptionalBytes& b) {
@@ -23,15 +24,13 @@ size_t header_size(const Header& h) {
   return nullable_size(h.key) + nullable_size(h.value);
 }
 
-void put_zigzag(Bytes& out, int64_t v) {
-  uint8_t encoded[kMaxVarint64];
-  const size_t n = encode_varint(zigzag(v), encoded);
-  for (size_t i = 0; i < n; ++i) out.push_back(encoded[i]);  // for one or two bytes, faster than insert()
+uint8_t* put_zigzag(uint8_t* at, int64_t v) {
+  return at + encode_varint(zigzag(v), at);
 }
 
-void put_nullable(Bytes& out, const OptionalBytes& b) {
-  put_zigzag(out, b ? static_cast<int64_t>(b->size()) : -1);
-  if (b) out.insert(out.end(), b->begin(), b->end());
+uint8_t* put_nullable(uint8_t* at, const OptionalBytes& b) {
+  if (!b) return put_zigzag(at, -1);
+  return copy_short(put_zigzag(at, static_cast<int64_t>(b->size())), b->data(), b->size());
 }
 
 /// Timestamps come from clients: the difference of two may not fit 64 bits, and then wraps around.
@@ -87,30 +86,30 @@ Bytes assemble_batch(const BatchHeader& header, ByteView records) {
   return batch;
 }
 
-BatchBuilder::BatchBuilder(BatchOptions options) : options_(options), batch_(kBatchHeaderSize) {}
+BatchBuilder::BatchBuilder(BatchOptions options) : options_(options) {
+  clear();
+}
 
 void BatchBuilder::append(int64_t timestamp_ms, OptionalBytes key, OptionalBytes value,
                           std::span<const Header> headers) {
   size_t headers_size = zigzag_size(static_cast<int64_t>(headers.size()));
   for (const Header& h : headers) headers_size += header_size(h);
-  encode(last_delta_ + 1, timestamp_ms, key, value, headers_size);
-  put_zigzag(batch_, static_cast<int64_t>(headers.size()));
-  for (const Header& h : headers) {
-    put_nullable(batch_, h.key);
-    put_nullable(batch_, h.value);
-  }
+  uint8_t* at = encode(last_delta_ + 1, timestamp_ms, key, value, headers_size);
+  at = put_zigzag(at, static_cast<int64_t>(headers.size()));
+  for (const Header& h : headers) at = put_nullable(put_nullable(at, h.key), h.value);
+  batch_.advance_to(at);
 }
 
-void BatchBuilder::append_copy(const Record& record, int32_t offset_delta, int64_t timestamp_ms) {
-  const ByteView headers = record.headers.encoded();
-  encode(offset_delta, timestamp_ms, record.key, record.value,
-         zigzag_size(record.headers.size()) + headers.size());
-  put_zigzag(batch_, record.headers.size());
-  batch_.insert(batch_.end(), headers.begin(), headers.end());
+[[gnu::flatten]] void BatchBuilder::append_at(int32_t offset_delta, int64_t timestamp_ms,
+                                              const OptionalBytes& key, const OptionalBytes& value,
+                                              const HeaderRange& headers) {
+  const ByteView encoded = headers.encoded();
+  uint8_t* at = encode(offset_delta, timestamp_ms, key, value, zigzag_size(headers.size()) + encoded.size());
+  batch_.advance_to(copy_short(put_zigzag(at, headers.size()), encoded.data(), encoded.size()));
 }
 
-void BatchBuilder::encode(int32_t offset_delta, int64_t timestamp_ms, const OptionalBytes& key,
-                          const OptionalBytes& value, size_t headers_size) {
+uint8_t* BatchBuilder::encode(int32_t offset_delta, int64_t timestamp_ms, const OptionalBytes& key,
+                              const OptionalBytes& value, size_t headers_size) {
   ASSERT(offset_delta > last_delta_);
   if (count_ == 0) {
     base_timestamp_ = options_.delete_horizon_ms.value_or(options_.base_timestamp.value_or(timestamp_ms));
@@ -121,14 +120,12 @@ void BatchBuilder::encode(int32_t offset_delta, int64_t timestamp_ms, const Opti
   const size_t length = 1 + zigzag_size(timestamp_delta) + zigzag_size(offset_delta) + nullable_size(key) +
                         nullable_size(value) + headers_size;
   ASSERT(length <= kBatchSizeMax);
-  put_zigzag(batch_, static_cast<int64_t>(length));
-  batch_.push_back(0);  // attributes: none are defined
-  put_zigzag(batch_, timestamp_delta);
-  put_zigzag(batch_, offset_delta);
-  put_nullable(batch_, key);
-  put_nullable(batch_, value);
   last_delta_ = offset_delta;
   ++count_;
+  uint8_t* at = put_zigzag(batch_.room(kMaxVarint32 + length), static_cast<int64_t>(length));
+  *at++ = 0;  // attributes: none are defined
+  at = put_zigzag(put_zigzag(at, timestamp_delta), offset_delta);
+  return put_nullable(put_nullable(at, key), value);
 }
 
 size_t BatchBuilder::record_size_max(const OptionalBytes& key, const OptionalBytes& value,
@@ -142,15 +139,15 @@ size_t BatchBuilder::record_size_max(const OptionalBytes& key, const OptionalByt
 
 Bytes BatchBuilder::build() {
   ASSERT(options_.codec == Codec::none);
-  seal_batch(batch_, header());
-  Bytes built = std::move(batch_);
+  Bytes built = batch_.take();
+  seal_batch(built, header());
   clear();
   return built;
 }
 
 Result<Bytes> BatchBuilder::build(Codecs& codecs) {
   if (options_.codec == Codec::none) return build();
-  const ByteView records = ByteView(batch_).subspan(kBatchHeaderSize);
+  const ByteView records = batch_.view().subspan(kBatchHeaderSize);
   TRY_ASSIGN(const Bytes compressed, codecs.compress(options_.codec, records, options_.level));
   Bytes built = assemble_batch(header(), compressed);
   clear();
@@ -180,7 +177,8 @@ BatchHeader BatchBuilder::header() const {
 }
 
 void BatchBuilder::clear() {
-  batch_.assign(kBatchHeaderSize, 0);
+  batch_.clear();
+  batch_.advance_to(batch_.room(kBatchHeaderSize) + kBatchHeaderSize);
   count_ = 0;
   last_delta_ = -1;
   base_timestamp_ = kNoTimestamp;

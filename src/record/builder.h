@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 
+#include "base/byte_buffer.h"
 #include "record/batch.h"
 #include "record/codec.h"
 #include "record/record.h"
@@ -68,8 +69,18 @@ class BatchBuilder {
   /// Appends a record at the offset after the last one. Timestamp in Unix milliseconds, or kNoTimestamp.
   void append(int64_t timestamp_ms, OptionalBytes key, OptionalBytes value,
               std::span<const Header> headers = {});
+  /// As append(), with headers that are encoded already.
+  void append_encoded(int64_t timestamp_ms, const OptionalBytes& key, const OptionalBytes& value,
+                      const HeaderRange& headers) {
+    append_at(last_delta_ + 1, timestamp_ms, key, value, headers);
+  }
   /// Appends a record from another batch at `offset_delta`, which must be greater than the last one.
-  void append_copy(const Record& record, int32_t offset_delta, int64_t timestamp_ms);
+  void append_copy(const Record& record, int32_t offset_delta, int64_t timestamp_ms) {
+    append_at(offset_delta, timestamp_ms, record.key, record.value, record.headers);
+  }
+
+  /// Avoids copies while the batch grows to this size.
+  void reserve(size_t bytes) { batch_.reserve(bytes); }
 
   int32_t count() const { return count_; }
   bool empty() const { return count_ == 0; }
@@ -87,14 +98,16 @@ class BatchBuilder {
   Result<Bytes> build(Codecs& codecs);
 
  private:
-  /// Encodes a record up to its headers; `headers_size` is the encoded size of the headers.
-  void encode(int32_t offset_delta, int64_t timestamp_ms, const OptionalBytes& key,
-              const OptionalBytes& value, size_t headers_size);
+  void append_at(int32_t offset_delta, int64_t timestamp_ms, const OptionalBytes& key,
+                 const OptionalBytes& value, const HeaderRange& headers);
+  /// Encodes a record up to its headers, and returns their place; `headers_size` is their encoded size.
+  uint8_t* encode(int32_t offset_delta, int64_t timestamp_ms, const OptionalBytes& key,
+                  const OptionalBytes& value, size_t headers_size);
   BatchHeader header() const;
   void clear();
 
   BatchOptions options_;
-  Bytes batch_;  // space for the header, then the records
+  ByteBuffer batch_;  // space for the header, then the records
   int32_t count_ = 0;
   int32_t last_delta_ = -1;
   int64_t base_timestamp_ = kNoTimestamp;
