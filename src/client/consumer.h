@@ -43,6 +43,8 @@ struct ConsumerOptions {
   /// Set by a reader that uses take_fetched() instead of polls. Called when there are new records or offsets, or
   /// an error; it must not use the consumer. A partition is fetched again when its records have been taken.
   std::function<void()> on_fetched{};
+  /// Only for take_fetched(): the records of a batch beyond this many are left in FetchedBatch::rest.
+  size_t views_max = SIZE_MAX;
 };
 
 struct FetchedPartition {

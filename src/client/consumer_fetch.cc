@@ -334,8 +334,8 @@ Status Consumer::read_batches(const TopicPartition& where, Partition& p,
     const bool aborted = options_.read_committed && filter.is_aborted(*batch);
     if (batch->next_offset().v <= p.fetch_offset) continue;
     if (!batch->is_control() && !aborted) {
-      TRY_ASSIGN(FetchedBatch read,
-                 FetchedBatch::read(where, *batch, p.fetch_offset, codecs_, options_.inflated_bytes_max));
+      TRY_ASSIGN(FetchedBatch read, FetchedBatch::read(where, *batch, p.fetch_offset, codecs_,
+                                                       options_.inflated_bytes_max, options_.views_max));
       if (!read.records.empty()) {
         p.ready_bytes += read.storage_bytes;
         p.ready.push_back(std::move(read));

@@ -41,7 +41,7 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"a":01}
 --@produce: s | null | {"ab":1e999}
 --@produce: s | null | {"t":x"y"}
---@rows: [1,2.0,""], [2,0.1,"\n"], [-2147483648,null,"x"]
+--@rows: [1,2.0,""], [2,0.1,"\n"], [-2147483648,null,"x"], [null,"Infinity",null]
 
 --@test: a JSON number loses its fraction in an integer column
 CREATE STREAM s (i INT, l BIGINT, a ARRAY<TIMESTAMP>) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
@@ -62,12 +62,67 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | \xef\xbb\xbf1 | \xef\xbb\xbf{"t":"a"}
 --@produce: s | 2\x00 | {"t":"b"}\x0a\x00\x00
 --@produce: s | 3 | {"\udc00":0,"t":"\ude00\ud83d\ud83d\ude00 \x5c\x5cud83d \uD83D"}
+--@produce: s | 4 5 | {"t":"}c"} and {"t":"d"}
+--@produce: s | 6 | \xff\xfe{\x00"\x00t\x00"\x00:\x00"\x00\xac\x20"\x00}\x00
+--@produce: s | 7 | \xfe\xff\x00{\x00}
 --@logged:
---@produce: s | 4 | {"t":"c"}\x00{"t":"d"}
+--@produce: s | 8x | {}
 --@logged: invalid JSON
 --@produce: s | 5 | {"t":"\ud83d\ud8
 --@logged: invalid JSON
---@rows: [1,"a"], [2,"b"], [3,"��😀 \\ud83d �"]
+--@rows: [1,"a"], [2,"b"], [3,"��😀 \\ud83d �"], [4,"}c"], [6,"€"], [7,null]
+
+--@test: a JSON member with the exact name of a column comes first
+CREATE STREAM s (size INT, `unit` STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | null | {"SIZE":1,"size":2,"unit":"m"}
+--@produce: s | null | {"SIZE":1,"size":2,"unit":"m"}
+--@produce: s | null | {"size":3,"Size":4,"UNIT":"m"}
+--@rows: [1,"m"], [1,"m"], [4,null]
+
+--@test: JSON in a STRING column is laid out as by Java
+CREATE STREAM s (t STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | null | {"t": { "a" : [1.50, "\u0041", null], "b": {} }}
+--@produce: s | null | {"t": ["x",null,[2e3,true],{"y": "z"}]}
+--@produce: s | null | {"t":0.00000012}
+--@produce: s | null | {"t":-12.5e-1}
+--@produce: s | null | {"t":120e1}
+--@rows: ["{\"a\":[1.50,\"A\",null],\"b\":{}}"], ["[x, null, [2E+3, true], {\"y\":\"z\"}]"], ["1.2E-7"], ["-1.25"], ["1.20E+3"]
+
+--@test: times in JSON are numbers or ISO text
+CREATE STREAM s (ts TIMESTAMP, d DATE, t TIME, n BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | null | {"ts":"1970-01-02T01:00:00.5+01:00","d":"1970-02-01","t":"00:01"}
+--@produce: s | null | {"ts":"1970-01-01T00:00:02Z","d":"1971","t":86400000}
+--@logged:
+--@produce: s | null | {"ts":0,"d":0,"t":86400001}
+--@logged: the milliseconds of a day
+--@produce: s | null | {"ts":"1970-02-30"}
+--@logged: field TS
+--@produce: s | null | {"n":"1970-01-01"}
+--@logged: field N
+--@rows: [86400500,31,60000,null], [2000,1971,86400000,null]
+
+--@test: a row has nothing of the record before
+CREATE STREAM s (k STRING KEY, a INT, b STRING) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+SELECT * FROM s EMIT CHANGES;
+--@produce: s | x | {"a":1,"b":"p"}
+--@produce: s | null | {"a":2}
+--@produce: s | y | {"a":null,"b":"q"}
+--@produce: s | null | {"a":3,"b":"\t"}
+--@produce: s | null | {}
+--@rows: ["x",1,"p"], [null,2,null], ["y",null,"q"], [null,3,"\t"], [null,null,null]
+
+--@test: a stream writes its keys from their columns
+CREATE STREAM s (hall STRING KEY, price DECIMAL(4, 2) KEY, n INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
+CREATE STREAM o AS SELECT * FROM s;
+--@produce: s | {"price": 1.5, "row": 9, "hall": "east"} | {"n":1}
+--@consume: O | {"HALL":"east","PRICE":1.50} | {"N":1}
+CREATE STREAM c (a STRING KEY, b INT KEY, n INT) WITH (KAFKA_TOPIC='c', FORMAT='DELIMITED');
+CREATE STREAM p AS SELECT * FROM c;
+--@produce: c | "east","7" | 1
+--@consume: P | east,7 | 1
 
 --@test: equal JSON keys are one group, however they are spelled
 CREATE STREAM s (a INT KEY, b INT KEY, n INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON');

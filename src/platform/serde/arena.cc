@@ -4,16 +4,18 @@
 
 namespace millrace::serde {
 
+Arena& Arena::operator=(Arena&& other) noexcept {
+  full_blocks_ = std::move(other.full_blocks_);
+  block_ = std::move(other.block_);
+  block_bytes_ = std::exchange(other.block_bytes_, 0);
+  used_bytes_ = std::exchange(other.used_bytes_, 0);
+  return *this;
+}
+
 std::span<Value> Arena::copy(std::span<const Value> items) {
   const auto result = values(items.size());
   std::ranges::copy(items, result.begin());
   return result;
-}
-
-Value Arena::bytes(ByteView data) {
-  const auto result = allocate(data.size());
-  std::copy(data.begin(), data.end(), result.begin());
-  return Value::bytes(result);
 }
 
 Value Arena::clone(Value value) {
@@ -41,15 +43,15 @@ Value Arena::clone(Value value) {
   }
 }
 
-void Arena::reset() {
-  if (blocks_.size() > 1) blocks_.erase(blocks_.begin(), blocks_.end() - 1);
-  used_bytes_ = 0;
+void Arena::drop_full_blocks() {
+  full_blocks_.clear();
 }
 
 void Arena::grow(size_t size) {
   constexpr size_t kFirstBlockBytes = 256;
-  block_bytes_ = std::max(size, blocks_.empty() ? kFirstBlockBytes : 2 * block_bytes_);
-  blocks_.push_back(std::make_unique_for_overwrite<uint8_t[]>(block_bytes_));
+  block_bytes_ = std::max({size + alignof(Value), kFirstBlockBytes, 2 * block_bytes_});
+  if (block_) full_blocks_.push_back(std::move(block_));
+  block_ = std::make_unique_for_overwrite<uint8_t[]>(block_bytes_);
   used_bytes_ = 0;
 }
 

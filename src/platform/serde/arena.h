@@ -5,6 +5,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/short_bytes.h"
 #include "platform/serde/value.h"
 
 namespace millrace::serde {
@@ -12,18 +13,23 @@ namespace millrace::serde {
 /// Moving an Arena keeps its Values valid.
 class Arena {
  public:
+  Arena() = default;
+  Arena(Arena&& other) noexcept { *this = std::move(other); }
+  Arena& operator=(Arena&& other) noexcept;
+
   /// Uninitialized, aligned for a Value.
   MutableByteView allocate(size_t size) {
     const size_t padded = (size + alignof(Value) - 1) & ~(alignof(Value) - 1);
-    if (blocks_.empty() || padded > block_bytes_ - used_bytes_) grow(padded);
-    uint8_t* start = blocks_.back().get() + used_bytes_;
-    used_bytes_ += padded;
-    return {start, size};
+    if (padded >= block_bytes_ - used_bytes_) grow(padded);
+    return {block_.get() + std::exchange(used_bytes_, used_bytes_ + padded), size};
   }
   /// `count` nulls, to be filled and passed to Value::record(), array() or map().
   std::span<Value> values(size_t count) {
     auto* first = static_cast<Value*>(static_cast<void*>(allocate(count * sizeof(Value)).data()));
-    std::uninitialized_default_construct_n(first, count);
+    for (size_t i = 0; i < count; ++i) {
+      new (first + i) Value();
+      asm("");  // or else the compiler calls memset(), which is slower for a row
+    }
     return {first, count};
   }
   /// A shallow copy.
@@ -31,7 +37,11 @@ class Arena {
 
   // Like the functions of Value, but the argument is copied (shallowly) into the arena.
   Value string(std::string_view utf8) { return Value::string(bytes(as_bytes(utf8)).as_string()); }
-  Value bytes(ByteView data);
+  Value bytes(ByteView data) {
+    const MutableByteView result = allocate(data.size());
+    copy_short(result.data(), data.data(), data.size());
+    return Value::bytes(result);
+  }
   Value array(std::initializer_list<Value> items) { return Value::array(copy(items)); }
   Value map(std::initializer_list<Value> items) { return Value::map(copy(items)); }
   Value record(std::initializer_list<Value> items) { return Value::record(copy(items)); }
@@ -41,13 +51,18 @@ class Arena {
   Value clone(Value value);
 
   /// Invalidates all Values. The largest block is kept, so steady use does not allocate.
-  void reset();
+  void reset() {
+    if (!full_blocks_.empty()) drop_full_blocks();
+    used_bytes_ = 0;
+  }
 
  private:
-  void grow(size_t size);
+  [[gnu::noinline]] void grow(size_t size);
+  [[gnu::noinline]] void drop_full_blocks();
 
-  std::vector<std::unique_ptr<uint8_t[]>> blocks_;
-  size_t block_bytes_ = 0;  // of the last block
+  std::vector<std::unique_ptr<uint8_t[]>> full_blocks_;
+  std::unique_ptr<uint8_t[]> block_;
+  size_t block_bytes_ = 0;
   size_t used_bytes_ = 0;
 };
 

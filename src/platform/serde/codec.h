@@ -33,6 +33,11 @@ class Decoder {
   virtual ~Decoder() = default;
   /// The result can refer to `data`, `arena` and the schema.
   virtual Result<Value> decode(ByteView data, Arena& arena) = 0;
+  /// A short cut for a record: sets the fields that are read, which must be null before. After false they can have
+  /// any value, and decode() gives the result.
+  virtual bool decode_fields(ByteView /*data*/, Arena& /*arena*/, std::span<Value> /*fields*/) {
+    return false;
+  }
 };
 
 class Encoder {

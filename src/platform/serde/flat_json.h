@@ -1,89 +1,53 @@
-// FlatJson: reads the tokens of a JSON object whose values are scalars without escapes, in one pass and without
-// a copy. For such short records the set-up of simdjson costs more than the parsing. It accepts only valid
-// JSON and reports no errors: after any `false` the caller gives the whole text to simdjson.
+// FlatJson: reads JSON objects of scalars that have the members of an earlier one, in the same order and spelling, in
+// one pass and without a copy. For such short records the set-up of simdjson costs more than the parsing. It accepts
+// only valid JSON and reports no errors: after `false` the caller gives the whole text to simdjson.
 #pragma once
 
-#include <bit>
-#include <cstring>
-#include <string_view>
+#include <functional>
+#include <optional>
+#include <string>
 
-#include "base/utf8.h"
+#include "platform/serde/schema.h"
 
 namespace millrace::serde {
 
+/// The end of the number (RFC 8259, section 6) at the start of `text`; 0 if there is none.
+size_t json_number_size(std::string_view text);
+
 class FlatJson {
  public:
-  explicit FlatJson(std::string_view text) : at_(text.data()), end_(text.data() + text.size()) {}
+  /// Where the value of a member goes.
+  struct Target {
+    size_t field = 0;
+    Type type = Type::null;  ///< null: the member is skipped; any: each value needs the Converter
+    bool nullable = false;
+  };
+  /// Converts a JSON scalar without escapes, a string with its quotes, for a field. Plain strings, short integers and
+  /// null do not need it.
+  using Converter = std::function<bool(std::string_view token, size_t field, Value& out)>;
 
-  bool at_end() const { return at_ == end_; }
-  const char* position() const { return at_; }
+  explicit FlatJson(Converter convert) : convert_(std::move(convert)) {}
 
-  /// Takes a structural character and one blank after it.
-  bool punctuation(char wanted) {
-    if (!take(wanted)) return false;
-    take(' ');
-    return true;
-  }
-  bool take(char wanted) {
-    if (at_end() || *at_ != wanted) return false;
-    ++at_;
-    return true;
-  }
-  bool take(std::string_view wanted) {
-    if (left() < wanted.size() || std::memcmp(at_, wanted.data(), wanted.size()) != 0) return false;
-    at_ += wanted.size();
-    return true;
-  }
-
-  /// Takes a string whose opening quote was taken.
-  bool rest_of_string() {
-    const char* start = at_;
-    skip_plain_words();
-    bool ascii = true;
-    for (; !at_end() && *at_ != '"'; ++at_) {
-      const auto byte = static_cast<uint8_t>(*at_);
-      if (byte < ' ' || byte == '\\') return false;
-      ascii = ascii && byte < 0x80;
-    }
-    return (ascii || is_utf8(as_bytes(std::string_view(start, at_)))) && take('"');
-  }
-
-  /// Takes a number (RFC 8259, section 6).
-  bool number() {
-    take('-');
-    if (!take('0') && !digits()) return false;
-    if (take('.') && !digits()) return false;
-    if (!take('e') && !take('E')) return true;
-    if (!take('+')) take('-');
-    return digits();
-  }
+  /// Takes `text`, which is valid JSON, as the model. Afterwards there is none if it is not such an object, or if
+  /// `target_of` has no answer for the name of a member.
+  void learn(std::string_view text,
+             const std::function<std::optional<Target>(std::string_view name)>& target_of);
+  bool has_model() const { return !members_.empty(); }
+  /// Sets the fields of the members that `text` has; the last ones of the model may be missing. Strings refer to `text`.
+  bool read(std::string_view text, std::span<Value> fields) const;
 
  private:
-  size_t left() const { return static_cast<size_t>(end_ - at_); }
+  struct Member {
+    std::string lead;  // all text since the previous value, such as ,"name":
+    Target target;
+  };
 
-  bool digits() {
-    const char* start = at_;
-    while (!at_end() && *at_ >= '0' && *at_ <= '9') ++at_;
-    return at_ != start;
-  }
+  /// Reads any scalar at `at`, and returns its end or nullptr.
+  const char* read_token(const char* at, const char* end, const Target& target,
+                         std::span<Value> fields) const;
 
-  /// Advances by eight bytes at a time, at most to the first quote, backslash, control or non-ASCII byte.
-  void skip_plain_words() {
-    constexpr uint64_t kOnes = 0x0101010101010101;
-    for (uint64_t word = 0; left() >= sizeof(word); at_ += sizeof(word)) {
-      std::memcpy(&word, at_, sizeof(word));
-      // A subtraction that goes below 0 sets the highest bit of its byte.
-      const uint64_t special = (word | (word - kOnes * ' ') | ((word ^ (kOnes * '"')) - kOnes) |
-                                ((word ^ (kOnes * '\\')) - kOnes)) &
-                               (kOnes * 0x80);
-      if (special == 0) continue;
-      if (std::endian::native == std::endian::little) at_ += std::countr_zero(special) / 8;
-      return;
-    }
-  }
-
-  const char* at_;
-  const char* end_;
+  Converter convert_;
+  std::vector<Member> members_;
 };
 
 }  // namespace millrace::serde

@@ -14,9 +14,12 @@ namespace millrace::serde {
 struct JsonOptions {
   bool ignore_case = false;  ///< of ASCII letters in field names
   bool coerce = false;       ///< read numbers and booleans from strings, and any JSON as a string
-  /// With `coerce`: cut off the fraction of a number for an integer. Also ignore a byte order mark and zero bytes
-  /// at the end, and read the escape of half a surrogate pair as U+FFFD.
+  /// With both others, reads as ksqlDB does. A number loses its fraction for an integer. A member fills the field
+  /// with its own name, or else with that name in upper case. JSON that becomes a string is laid out as by Java.
+  /// Text that is not valid gets a second try (json_repair.h).
   bool lenient = false;
+  /// With `coerce`: the value of a date, time or timestamp from a string that is not a number.
+  std::optional<int64_t> (*parse_time)(Logical, std::string_view) = nullptr;
 };
 
 /// Unknown members are skipped. An absent field has its default, or is null if it is nullable. A variant

@@ -1,6 +1,7 @@
 // The decoder of json_codec.h, on simdjson's On Demand interface: members that are not asked for are skipped
 // without being converted, and decimals are read from their text.
 
+#include <fmt/format.h>
 #include <simdjson.h>
 
 #include <algorithm>
@@ -11,6 +12,7 @@
 #include "platform/serde/decimal.h"
 #include "platform/serde/flat_json.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/json_repair.h"
 #include "platform/serde/scalar_text.h"
 #include "platform/serde/value_budget.h"
 
@@ -26,35 +28,22 @@ Error malformed_json(simdjson::error_code code) {
 
 /// The number at the start of `token` (RFC 8259, section 6); empty unless only white space follows it.
 std::string_view json_number_in(std::string_view token) {
-  FlatJson json(token);
-  if (!json.number()) return {};
-  const auto end = static_cast<size_t>(json.position() - token.data());
+  const size_t end = json_number_size(token);
   return token.find_first_not_of(" \t\r\n", end) == token.npos ? token.substr(0, end) : std::string_view();
 }
 
-/// The UTF-16 unit of the escape at the start of `text`; 0 if there is none.
-unsigned escaped_unit(std::string_view text) {
-  unsigned unit = 0;
-  if (!take_prefix(text, "\\u") || text.size() < 4) return 0;
-  return std::from_chars(text.data(), text.data() + 4, unit, 16).ptr == text.data() + 4 ? unit : 0;
-}
-
-/// Without the flaws of text that JsonOptions::lenient names.
-std::string repaired_json(std::string_view text) {
-  constexpr size_t kEscapeBytes = 6;
-  take_prefix(text, "\xef\xbb\xbf");
-  while (text.ends_with('\0')) text.remove_suffix(1);
-  std::string repaired(text);
-  for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
-    const unsigned unit = escaped_unit(text.substr(at));
-    if (unit < 0xd800 || unit > 0xdfff) continue;
-    if (unit < 0xdc00 && (escaped_unit(text.substr(at + kEscapeBytes)) & 0xfc00) == 0xdc00) {
-      at += kEscapeBytes;
-    } else {
-      repaired.replace(at, kEscapeBytes, "\\ufffd");
-    }
-  }
-  return repaired;
+/// As BigDecimal.toString() of Java: with an exponent if the scale is negative or the number is below 10^-6.
+void append_java_number(std::string_view number, Arena& arena, std::string& out) {
+  const Result<Value> decimal = decimal_from_text(number, arena);
+  if (!decimal) return void(out += number);
+  const std::string plain = decimal_to_text(*decimal);
+  std::string digits = plain.substr(std::min(plain.find_first_of("123456789"), plain.size() - 1));
+  std::erase(digits, '.');
+  for (int zeros = -decimal->scale(); zeros > 0 && digits.size() > 1; --zeros) digits.pop_back();
+  const int64_t exponent = std::ssize(digits) - 1 - decimal->scale();
+  if (decimal->scale() >= 0 && exponent >= -6) return void(out += plain);
+  out += fmt::format("{}{}{}{}E{:+}", plain[0] == '-' ? "-" : "", digits[0], digits.size() > 1 ? "." : "",
+                     digits.substr(1), exponent);
 }
 
 class PlainJsonDecoder final : public Decoder {
@@ -67,18 +56,18 @@ class PlainJsonDecoder final : public Decoder {
 
   Result<Value> decode(ByteView data, Arena& arena) override {
     arena_ = &arena;
-    if (flat_pause_ > 0) {
-      --flat_pause_;
-    } else if (!root_->members.empty()) {
-      if (Value row; read_flat(as_text(data), row)) return row;
-      flat_pause_ = kFlatPause;
+    if (flat_.has_model()) {
+      const auto values = arena.values(root_->children.size());
+      if (decode_fields(data, arena, values)) return Value::record(values);
     }
-    Result<Value> value = read_root(as_text(data));
-    if (!value && options_.lenient) {
-      if (const std::string text = repaired_json(as_text(data)); text != as_text(data))
-        value = read_root(text);
-    }
-    return value;
+    return read_any(as_text(data));
+  }
+
+  bool decode_fields(ByteView data, Arena& arena, std::span<Value> fields) override {
+    arena_ = &arena;
+    if (!flat_.read(as_text(data), fields)) return false;
+    flat_misses_ = 0;
+    return true;
   }
 
  private:
@@ -99,9 +88,11 @@ class PlainJsonDecoder final : public Decoder {
   struct KnownMember {
     std::string spelling{};
     std::optional<size_t> field{};
+    bool exact = false;  // the field has this very name
   };
   static constexpr size_t kKnownMembersMax = 256;
-  static constexpr int kFlatPause = 4;  // records that go to simdjson directly after one that was not flat
+  /// To learn a model costs more than to read a record. After this many misses in a row, only every 64th is tried.
+  static constexpr size_t kFlatTries = 2;
 
   /// A schema with a projection. It is expanded at its first use, because schemas can be deep and cyclic.
   struct Node {
@@ -133,70 +124,53 @@ class PlainJsonDecoder final : public Decoder {
       if (schema.type == Type::variant) node.children.push_back(node_for(*field.schema, node.projection));
       if (schema.type != Type::record) continue;
       node.indexes[field.name] = node.children.size();
-      if (options_.ignore_case) node.indexes.try_emplace(upper_case(field.name), node.children.size());
+      if (options_.ignore_case && !options_.lenient)
+        node.indexes.try_emplace(upper_case(field.name), node.children.size());
       node.children.push_back(node_for(*field.schema, node.projection->select(field.name)));
       if (const Node* child = node.children.back())
         node.absent_is_null &= field.default_value ? field.default_value->is_null() : child->nullable;
     }
   }
 
-  /// A short cut for an object of scalars that has the members of an earlier one, in the same order.
-  bool read_flat(std::string_view text, Value& row) {
+  [[gnu::noinline]] Result<Value> read_any(std::string_view text) {
+    Result<Value> value = read_root(text);
+    if (value && value->kind() == Kind::record && (++flat_misses_ <= kFlatTries || flat_misses_ % 64 == 0))
+      learn_flat(text);
+    if (!value && options_.lenient) {
+      if (const std::string repaired = repaired_json(text); repaired != text) value = read_root(repaired);
+    }
+    return value;
+  }
+
+  void learn_flat(std::string_view text) {
     const Node& node = *root_;
-    FlatJson json(text);
-    if (!node.absent_is_null || node.children.size() > kKnownMembersMax || !json.punctuation('{'))
-      return false;
-    const auto values = arena_->values(node.children.size());
-    for (const KnownMember& member : node.members) {
-      if (member.spelling.empty() || !json.take('"') || !json.take(member.spelling) || !json.punctuation(':'))
-        return false;
-      Token token{};
-      if (!take_flat_token(json, token)) return false;
-      Node* child = member.field ? node.children[*member.field] : nullptr;
-      if (child != nullptr && !convert_flat(token, *child, values[*member.field])) return false;
-      if (json.punctuation(',')) continue;
-      row = Value::record(values);
-      return json.punctuation('}') && json.at_end();
-    }
-    return false;
+    if (node.schema->type != Type::record || !node.absent_is_null || node.children.size() > kKnownMembersMax)
+      return;
+    std::vector<bool> taken(node.children.size());
+    flat_.learn(text, [&](std::string_view name) -> std::optional<FlatJson::Target> {
+      const std::optional<size_t> field = member_named(node, name).field;
+      if (!field || node.children[*field] == nullptr) return FlatJson::Target();
+      const Node& child = *node.children[*field];
+      // A variant needs the budget.
+      if (taken[*field] || child.schema->type == Type::variant) return std::nullopt;
+      taken[*field] = true;
+      const bool plain = child.schema->type != Type::null && !has_time_range(*child.schema);
+      return FlatJson::Target{*field, plain ? child.schema->type : Type::any, child.nullable};
+    });
   }
 
-  static bool take_flat_token(FlatJson& json, Token& token) {
-    const char* start = json.position();
-    if (json.take('"')) {
-      if (!json.rest_of_string()) return false;
-      token = {Shape::string, {start + 1, json.position() - 1}};
-      return true;
-    }
-    if (json.at_end()) return false;
-    token.shape = *start == 'n'                    ? Shape::null
-                  : *start == 't' || *start == 'f' ? Shape::boolean
-                                                   : Shape::number;
-    const bool taken = token.shape == Shape::number
-                           ? json.number()
-                           : json.take("null") || json.take("true") || json.take("false");
-    token.text = {start, json.position()};
-    return taken;
-  }
-
-  bool convert_flat(Token token, Node& node, Value& value) {
-    const Type type = node.schema->type;
-    if (token.shape == Shape::string && type == Type::string) {
-      value = Value::string(token.text);
-      return true;
-    }
-    if (token.shape == Shape::number &&
-        (type == Type::int32 ? token.text.size() <= 9 : type == Type::int64 && token.text.size() <= 18)) {
-      int64_t integer = 0;
-      const char *at = token.text.data(), *end = at + token.text.size();
-      for (; at != end && *at >= '0' && *at <= '9'; ++at) integer = integer * 10 + (*at - '0');
-      value = Value::integer(integer);
-      if (at == end) return true;
-    }
-    if (type == Type::variant) return false;  // it needs the budget
-    const Result<Value> converted = convert(token, node, options_.coerce, 1);
+  bool convert_flat(std::string_view text, size_t field, Value& value) {
+    const Token token = text[0] == '"'   ? Token{Shape::string, text.substr(1, text.size() - 2)}
+                        : text[0] == 'n' ? Token{Shape::null, text}
+                        : text[0] == 't' || text[0] == 'f' ? Token{Shape::boolean, text}
+                                                           : Token{Shape::number, text};
+    const Result<Value> converted = convert(token, *root_->children[field], options_.coerce, 1);
     if (converted) value = *converted;
     return converted.ok();
+  }
+
+  bool has_time_range(const Schema& schema) const {
+    return options_.lenient && schema.logical == Logical::time_millis;
   }
 
   /// The result does not refer to `text`.
@@ -239,6 +213,11 @@ class PlainJsonDecoder final : public Decoder {
     if (!budget_.take(1, depth)) return ValueBudget::error();
     if (!node.expanded) expand(node);
     const Type type = node.schema->type;
+    if (options_.lenient && type == Type::string && has_elements(Type::any, token.shape)) {
+      std::string text;
+      TRY(append_java_text(std::move(json), false, depth, text));
+      return arena_->string(text);
+    }
     if (!has_elements(type, token.shape)) {
       if (auto code = read_text(json, token)) return malformed_json(code);
       return convert(token, node, options_.coerce, depth);
@@ -247,6 +226,42 @@ class PlainJsonDecoder final : public Decoder {
     ondemand::object object;
     if (auto code = json.get_object().get(object)) return malformed_json(code);
     return type == Type::record ? read_record(object, node, depth + 1) : read_map(object, node, depth + 1);
+  }
+
+  /// An object becomes compact JSON. An array outside of objects becomes the text of a Java list: [a, b].
+  Status append_java_text(simdjson::simdjson_result<ondemand::value> item, bool in_object, int depth,
+                          std::string& out) {
+    ondemand::value json;
+    Token token{};
+    if (auto code = std::move(item).get(json)) return malformed_json(code);
+    if (auto code = json.type().get(token.shape)) return malformed_json(code);
+    if (!budget_.take(1, depth)) return ValueBudget::error();
+    std::string_view separator;
+    if (token.shape == Shape::array) {
+      out += '[';
+      for (auto element : json.get_array()) {
+        out += std::exchange(separator, in_object ? "," : ", ");
+        TRY(append_java_text(element, in_object, depth + 1, out));
+      }
+      out += ']';
+    } else if (token.shape == Shape::object) {
+      out += '{';
+      for (auto member : json.get_object()) {
+        if (auto code = member.unescaped_key().get(token.text)) return malformed_json(code);
+        append_json_string(token.text, out += std::exchange(separator, ","));
+        TRY(append_java_text(member.value(), true, depth + 1, out += ':'));
+      }
+      out += '}';
+    } else if (auto code = read_text(json, token)) {
+      return malformed_json(code);
+    } else if (token.shape == Shape::number) {
+      append_java_number(token.text, *arena_, out);
+    } else if (token.shape == Shape::string && in_object) {
+      append_json_string(token.text, out);
+    } else {
+      out += token.text;
+    }
+    return {};
   }
 
   static bool has_elements(Type type, Shape shape) {
@@ -283,14 +298,17 @@ class PlainJsonDecoder final : public Decoder {
     for (auto found : object) {
       ondemand::field member;
       std::optional<size_t> index;
+      bool exact = false;
       if (auto code = std::move(found).get(member)) return malformed_json(code);
-      if (auto code = find_field(node, member, position++, index)) return malformed_json(code);
+      if (auto code = find_field(node, member, position++, index, exact)) return malformed_json(code);
       if (!index) {
         ++unknown_members_;
         continue;
       }
-      if (node.children[*index] == nullptr) continue;
-      seen[*index] = 1;
+      // Of two members for a field the last one counts, unless only the first has its exact name.
+      const uint8_t rank = exact ? 2 : 1;
+      if (node.children[*index] == nullptr || seen[*index] > rank) continue;
+      seen[*index] = rank;
       if (read_plain_scalar(member.value(), *node.children[*index]->schema, values[*index])) continue;
       const auto value = read(ondemand::value(member.value()), *node.children[*index], depth);
       if (!value) return in_field(fields[*index].name, value.error());
@@ -308,28 +326,37 @@ class PlainJsonDecoder final : public Decoder {
 
   /// The objects of a topic usually have the same members in the same order, so most names need no lookup.
   simdjson::error_code find_field(Node& node, ondemand::field& member, size_t position,
-                                  std::optional<size_t>& field) const {
+                                  std::optional<size_t>& field, bool& exact) const {
     const char* raw = member.key().raw();
     if (position < node.members.size()) {
       const KnownMember& known = node.members[position];
       field = known.field;
+      exact = known.exact;
       // The padding of the document is at least as long as a spelling.
       if (!known.spelling.empty() && known.spelling == std::string_view(raw, known.spelling.size()))
         return simdjson::SUCCESS;
     }
     std::string_view name;
     if (auto code = member.unescaped_key().get(name)) return code;
-    auto found = node.indexes.find(name);
-    if (found == node.indexes.end() && options_.ignore_case) found = node.indexes.find(upper_case(name));
-    field = found == node.indexes.end() ? std::nullopt : std::optional(found->second);
+    KnownMember found = member_named(node, name);
+    field = found.field;
+    exact = found.exact;
     const std::string_view spelling(raw, name.size() + 1);
     if (position < kKnownMembersMax && spelling.size() <= simdjson::SIMDJSON_PADDING &&
         spelling.find('\\') == spelling.npos) {
       node.members.resize(std::max(node.members.size(), position + 1));
-      node.members[position].spelling = spelling;
-      node.members[position].field = field;
+      found.spelling = spelling;
+      node.members[position] = std::move(found);
     }
     return simdjson::SUCCESS;
+  }
+
+  /// Without its spelling.
+  KnownMember member_named(const Node& node, std::string_view name) const {
+    auto found = node.indexes.find(name);
+    if (found == node.indexes.end() && options_.ignore_case) found = node.indexes.find(upper_case(name));
+    if (found == node.indexes.end()) return {};
+    return {.field = found->second, .exact = node.schema->fields[found->second].name == name};
   }
 
   /// A short cut of read() for the most common values. After false, read() gets the same token.
@@ -350,7 +377,7 @@ class PlainJsonDecoder final : public Decoder {
       return true;
     }
     const bool in_its_range = schema.type == Type::int32
-                                  ? token.size() <= 9
+                                  ? token.size() <= 9 && !has_time_range(schema)
                                   : schema.type == Type::int64 && schema.logical != Logical::uint64;
     int64_t integer = 0;
     if (!in_its_range || json.get_int64().get(integer)) return false;
@@ -410,15 +437,35 @@ class PlainJsonDecoder final : public Decoder {
   }
 
   Result<Value> convert_scalar(Token token, const Schema& schema, bool coerce) {
-    Result<Value> value = scalar_from_text(schema, token.text, *arena_);
-    if (!value && coerce && options_.lenient && token.shape == Shape::number &&
-        schema.kind() == Kind::integer) {
-      if (const Result<Value> exact = decimal_from_text(token.text, *arena_)) {
-        const std::string digits = decimal_to_text(*exact);
-        value = scalar_from_text(schema, std::string_view(digits).substr(0, digits.find('.')), *arena_);
-      }
+    const bool lenient = coerce && options_.lenient;
+    if (lenient && token.shape == Shape::number && schema.type == Type::string) {
+      std::string text;
+      append_java_number(token.text, *arena_, text);
+      return arena_->string(text);
     }
+    Result<Value> value = scalar_from_text(schema, token.text, *arena_);
+    if (!value && coerce) value = second_reading(token, schema, std::move(value));
+    constexpr int64_t kDayMs = 86'400'000;
+    if (value && has_time_range(schema) && (value->as_integer() < 0 || value->as_integer() > kDayMs))
+      return Error(ErrorCode::invalid_record,
+                   "expected the milliseconds of a day, found " + std::to_string(value->as_integer()));
     return value;
+  }
+
+  /// For a token that is not in the usual form of its type.
+  Result<Value> second_reading(Token token, const Schema& schema, Result<Value> refusal) {
+    if (token.shape == Shape::string) {
+      const auto time = options_.parse_time ? options_.parse_time(schema.logical, token.text) : std::nullopt;
+      return time ? Value::integer(*time) : refusal;
+    }
+    if (token.shape != Shape::number || !options_.lenient) return refusal;
+    // Too large or too small: infinity or zero.
+    if (schema.type == Type::float64)
+      return Value::real(std::strtod(std::string(token.text).c_str(), nullptr));
+    const Result<Value> exact = decimal_from_text(token.text, *arena_);
+    if (!exact || schema.kind() != Kind::integer) return refusal;
+    const std::string digits = decimal_to_text(*exact);
+    return scalar_from_text(schema, std::string_view(digits).substr(0, digits.find('.')), *arena_);
   }
 
   static bool converts(Token token, Kind kind, bool coerce) {
@@ -478,7 +525,8 @@ class PlainJsonDecoder final : public Decoder {
   std::map<std::pair<const Schema*, const Projection*>, Node> nodes_;
   Node* root_;
   Parser parser_;
-  int flat_pause_ = 0;
+  FlatJson flat_{std::bind_front(&PlainJsonDecoder::convert_flat, this)};
+  size_t flat_misses_ = 0;  // in a row
 
   // The state of one call.
   Arena* arena_ = nullptr;

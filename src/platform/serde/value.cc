@@ -13,7 +13,7 @@ std::string_view kind_name(Kind kind) {
 }
 
 const Value* Value::find(std::string_view key) const {
-  ASSERT(kind_ == Kind::map);
+  ASSERT(kind() == Kind::map);
   const auto entries = items();
   for (size_t i = entries.size(); i > 0; i -= 2) {
     if (entries[i - 2].kind() == Kind::string && entries[i - 2].as_string() == key) return &entries[i - 1];
@@ -22,8 +22,8 @@ const Value* Value::find(std::string_view key) const {
 }
 
 bool Value::operator==(const Value& other) const {
-  if (kind_ != other.kind_ || scale_ != other.scale_ || size_ != other.size_) return false;
-  switch (kind_) {
+  if (head_ != other.head_) return false;
+  switch (kind()) {
     case Kind::null:
     case Kind::boolean:
     case Kind::integer:

@@ -52,14 +52,14 @@ class Value {
   /// unscaled * 10^-scale. decimal.h has the functions for any number of digits.
   static Value decimal(int64_t unscaled, int16_t scale) {
     Value value(Kind::decimal, unscaled);
-    value.scale_ = scale;
+    value.head_ |= uint64_t{static_cast<uint16_t>(scale)} << 16;
     return value;
   }
   /// `unscaled` is the shortest big-endian two's complement of a number that needs more than 64 bits.
   static Value wide_decimal(ByteView unscaled, int16_t scale) {
     ASSERT(unscaled.size() > sizeof(int64_t));
     Value value(Kind::decimal, unscaled.data(), unscaled.size());
-    value.scale_ = scale;
+    value.head_ |= uint64_t{static_cast<uint16_t>(scale)} << 16;
     return value;
   }
   static Value string(std::string_view utf8) { return {Kind::string, utf8.data(), utf8.size()}; }
@@ -75,52 +75,52 @@ class Value {
   /// See Type::variant; Arena::variant() also stores the content.
   static Value variant(size_t branch, const Value* content) { return {Kind::variant, content, branch}; }
 
-  Kind kind() const { return kind_; }
-  bool is_null() const { return kind_ == Kind::null; }
-  bool is_wide_decimal() const { return kind_ == Kind::decimal && size_ != 0; }
+  Kind kind() const { return static_cast<Kind>(head_ & 0xff); }
+  bool is_null() const { return kind() == Kind::null; }
+  bool is_wide_decimal() const { return kind() == Kind::decimal && size() != 0; }
 
   // Each accessor asserts the kind.
   bool as_boolean() const {
-    ASSERT(kind_ == Kind::boolean);
+    ASSERT(kind() == Kind::boolean);
     return integer_ != 0;
   }
   int64_t as_integer() const {
-    ASSERT(kind_ == Kind::integer);
+    ASSERT(kind() == Kind::integer);
     return integer_;
   }
   double as_real() const {
-    ASSERT(kind_ == Kind::real);
+    ASSERT(kind() == Kind::real);
     return real_;
   }
   int64_t unscaled() const {
-    ASSERT(kind_ == Kind::decimal && size_ == 0);
+    ASSERT(kind() == Kind::decimal && size() == 0);
     return integer_;
   }
   int16_t scale() const {
-    ASSERT(kind_ == Kind::decimal);
-    return scale_;
+    ASSERT(kind() == Kind::decimal);
+    return static_cast<int16_t>(head_ >> 16);
   }
   /// Of a string, bytes or a wide decimal.
   ByteView as_bytes() const {
-    ASSERT(kind_ == Kind::string || kind_ == Kind::bytes || is_wide_decimal());
-    return {static_cast<const uint8_t*>(data_), size_};
+    ASSERT(kind() == Kind::string || kind() == Kind::bytes || is_wide_decimal());
+    return {static_cast<const uint8_t*>(data_), size()};
   }
   std::string_view as_string() const { return as_text(as_bytes()); }
   /// Of an array, a map or a record.
   std::span<const Value> items() const {
-    ASSERT(kind_ == Kind::array || kind_ == Kind::map || kind_ == Kind::record);
-    return {static_cast<const Value*>(data_), size_};
+    ASSERT(kind() == Kind::array || kind() == Kind::map || kind() == Kind::record);
+    return {static_cast<const Value*>(data_), size()};
   }
   Value operator[](size_t index) const {
-    ASSERT(index < size_);
+    ASSERT(index < size());
     return items()[index];
   }
   size_t branch() const {
-    ASSERT(kind_ == Kind::variant);
-    return size_;
+    ASSERT(kind() == Kind::variant);
+    return size();
   }
   /// The content of a variant; any other value is returned unchanged.
-  Value content() const { return kind_ == Kind::variant ? *static_cast<const Value*>(data_) : *this; }
+  Value content() const { return kind() == Kind::variant ? *static_cast<const Value*>(data_) : *this; }
   /// The value of the last entry of a map with this string key, or nullptr. Linear.
   const Value* find(std::string_view key) const;
 
@@ -128,15 +128,16 @@ class Value {
   bool operator==(const Value& other) const;
 
  private:
-  Value(Kind kind, int64_t number) : kind_(kind), integer_(number) {}
+  Value(Kind kind, int64_t number) : head_(static_cast<uint64_t>(kind)), integer_(number) {}
   Value(Kind kind, const void* data, size_t size)
-      : kind_(kind), size_(static_cast<uint32_t>(size)), data_(data) {
+      : head_(static_cast<uint64_t>(kind) | size << 32), data_(data) {
     ASSERT(size <= UINT32_MAX);
   }
+  size_t size() const { return head_ >> 32; }
 
-  Kind kind_ = Kind::null;
-  int16_t scale_ = 0;
-  uint32_t size_ = 0;
+  /// The kind, the scale from bit 16 and the size from bit 32. As separate members they would be stored one by
+  /// one, and a copy of the Value would have to wait until those stores have reached the cache.
+  uint64_t head_ = 0;
   union {
     int64_t integer_ = 0;
     double real_;

@@ -42,6 +42,12 @@ class Serde {
   virtual Result<Value> decode(ByteView data, serde::Arena& arena) = 0;
   /// Appends to `out`.
   virtual Status encode(Value value, Bytes& out) = 0;
+  /// As encode(), for bytes that are needed only until the next call. They are in `spare` or in the Serde.
+  virtual Result<ByteView> encode_view(Value value, Bytes& spare) {
+    spare.clear();
+    TRY(encode(value, spare));
+    return ByteView(spare);
+  }
 };
 
 struct Format {
@@ -109,9 +115,9 @@ using Joiner = std::function<Value(const Record& left, Value right, ProcessorCon
 using TimestampExtractor = std::function<Result<int64_t>(const Record&, ProcessorContext&)>;
 
 /// Sets the key and the value of `out`, and may change its timestamp; the other members are set. `key` is without
-/// its window. The error INVALID_RECORD skips the record; any other fails the task.
-using SourceReader =
-    std::function<Status(OptionalBytes key, OptionalBytes value, Record& out, ProcessorContext&)>;
+/// its window. The results need only last until the next call. The error INVALID_RECORD skips the record; any other fails the task.
+using SourceReader = std::function<Status(const OptionalBytes& key, const OptionalBytes& value, Record& out,
+                                          ProcessorContext&)>;
 
 /// Folds the records of a key into a state. A null state deletes the key.
 struct Aggregator {

@@ -14,6 +14,8 @@
 namespace millrace::streams {
 namespace {
 
+constexpr size_t kViewsMax = 128;
+
 /// The queued records of one input partition.
 struct InputQueue {
   std::string_view topic;
@@ -22,6 +24,9 @@ struct InputQueue {
   bool expects_more = false;
 
   std::deque<client::FetchedBatch> batches;
+  std::vector<client::FetchedRecord> views;        // for FetchedBatch::rest
+  std::span<const client::FetchedRecord> records;  // the next ones of the first batch
+  size_t announced = 0;                            // of `records`; see Operator::expect()
   size_t bytes = 0;
   int64_t position = -1;
 
@@ -31,25 +36,36 @@ struct InputQueue {
   Event head;
   serde::Arena arena;
 
-  const client::FetchedRecord& front() const { return batches.front().records.front(); }
+  const client::FetchedRecord& front() const { return records.front(); }
   /// A rejected record is removed first, since it has no timestamp.
   std::pair<int64_t, bool> rank() const { return {valid ? head.timestamp_ms : -1, !wins_ties}; }
 
   void push(client::FetchedBatch batch) {
     if (batch.records.empty()) return;
     bytes += sizeof(batch) + batch.storage_bytes;
+    if (records.empty()) records = batch.records;
     batches.push_back(std::move(batch));
   }
 
   void pop() {
-    client::FetchedBatch& batch = batches.front();
     position = front().offset + 1;
     decoded = false;
+    --announced;
     arena.reset();
-    batch.records = batch.records.subspan(1);
-    if (!batch.records.empty()) return;
-    bytes -= sizeof(batch) + batch.storage_bytes;
+    records = {records.data() + 1, records.size() - 1};
+  }
+
+  /// Call it when `records` is empty. Error: corrupt.
+  [[gnu::noinline]] Status refill() {
+    if (client::UnreadRecords& rest = batches.front().rest; !rest.empty()) {
+      views.resize(kViewsMax);
+      TRY_ASSIGN(records, rest.read(views));
+      if (!records.empty()) return {};
+    }
+    bytes -= sizeof(client::FetchedBatch) + batches.front().storage_bytes;
     batches.pop_front();
+    if (!batches.empty()) records = batches.front().records;
+    return {};
   }
 };
 
@@ -82,11 +98,13 @@ class GraphTask final : public Task, private OperatorContext {
   size_t queued_bytes(size_t input) const override { return inputs_[input].bytes; }
   void expect_more(size_t input, bool expected) override { inputs_[input].expects_more = expected; }
 
-  Result<size_t> process(size_t records_max) override {
+  [[gnu::flatten]] Result<size_t> process(size_t records_max) override {
+    InputQueue* const only = inputs_.size() == 1 ? inputs_.data() : nullptr;
     size_t count = 0;
     for (; count < records_max; ++count) {
       if (count % 8 == 7 && state_.full()) break;  // one record can write to thousands of windows
-      InputQueue* input = oldest_input();
+      if (!status_) break;
+      InputQueue* input = only != nullptr ? ready(*only) : oldest_input();
       if (!input || !status_) break;
       process_front(*input);
     }
@@ -133,14 +151,20 @@ class GraphTask final : public Task, private OperatorContext {
   InputQueue* oldest_input() {
     InputQueue* oldest = nullptr;
     for (InputQueue& input : inputs_) {
-      if (input.batches.empty()) {
+      if (!ready(input)) {
         if (input.expects_more) return nullptr;
         continue;
       }
-      if (!input.decoded) decode_front(input, *input.sources.front());
       if (!oldest || input.rank() < oldest->rank()) oldest = &input;
     }
     return oldest;
+  }
+
+  /// The input with its first record decoded, or null if it is empty.
+  InputQueue* ready(InputQueue& input) {
+    if (input.records.empty()) return nullptr;
+    if (!input.decoded) decode_front(input, *input.sources.front());
+    return &input;
   }
 
   void select(InputQueue& input) {
@@ -151,16 +175,22 @@ class GraphTask final : public Task, private OperatorContext {
   void decode_front(InputQueue& input, SourceOperator& source) {
     select(input);
     const client::FetchedRecord& raw = input.front();
-    input.head = {{.timestamp_ms = raw.timestamp_ms,
-                   .partition = partition_,
-                   .offset = raw.offset,
-                   .headers = raw.headers}};
+    Event& head = input.head;  // nothing sets its old value
+    head.key = {};
+    head.value = {};
+    head.timestamp_ms = raw.timestamp_ms;
+    head.window = {};
+    head.partition = partition_;
+    head.offset = raw.offset;
+    head.headers = raw.headers;
+    head.key_format = nullptr;
     input.valid = source.read(raw.key, raw.value, input.head);
     input.decoded = true;
   }
 
   void process_front(InputQueue& input) {
     select(input);
+    if (input.announced < std::min(2 * kExpectedMax, input.records.size())) announce(input);
     for (SourceOperator* source : input.sources) {
       // Several sources can read one topic, as in a self-join, and each decodes the record in its own way.
       if (source != input.sources.front()) decode_front(input, *source);
@@ -169,6 +199,24 @@ class GraphTask final : public Task, private OperatorContext {
       source->forward(input.head);
     }
     input.pop();
+    if (input.records.empty()) refill(input);
+  }
+
+  [[gnu::noinline]] static void announce(InputQueue& input) {
+    while (input.announced < std::min(2 * kExpectedMax, input.records.size())) {
+      const auto next = input.records.subspan(input.announced,
+                                              std::min(input.records.size() - input.announced, kExpectedMax));
+      for (SourceOperator* source : input.sources) source->expect(next);
+      input.announced += next.size();
+    }
+    if (input.announced < input.records.size()) return;
+    for (SourceOperator* source : input.sources) source->expect({});
+  }
+
+  [[gnu::noinline]] void refill(InputQueue& input) {
+    if (const Status read = input.refill(); !read && status_)
+      status_ = Error(read.code(), fmt::format("{}-{} behind offset {}: {}", input.topic, partition_,
+                                               input.position - 1, read.error().message));
   }
 
   void send(const OutputRecord& output) override {
@@ -184,7 +232,7 @@ class GraphTask final : public Task, private OperatorContext {
   }
 
   // An invalid_record is a problem of one record, which the output may skip. Any other error ends the task.
-  void reject(ProblemKind kind, std::string_view step, const Error& error) override {
+  [[gnu::noinline]] void reject(ProblemKind kind, std::string_view step, const Error& error) override {
     if (error.code == ErrorCode::invalid_record) return pass_on(kind, step, error);
     if (!status_) return;
     status_ = !current_ ? error

@@ -28,7 +28,8 @@ struct OutputRecord {
   record::HeaderRange headers{};
 };
 
-enum class ProblemKind : uint8_t { deserialization, processing, serialization };
+/// `placement`: the record is processed, but its key belongs in another partition.
+enum class ProblemKind : uint8_t { deserialization, processing, serialization, placement };
 
 /// A record that was skipped, or a ProcessorContext::report(). The views are valid during TaskOutput::report().
 struct Problem {

@@ -4,6 +4,7 @@
 //   session                      key | end i64 | start i64
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 
 namespace millrace::streams {
@@ -15,6 +16,11 @@ inline constexpr int64_t kDurationMsMax = INT64_MAX / 32;
 inline constexpr int64_t kWindowsPerRecordMax = 100'000;
 
 enum class WindowKind : uint8_t { none, tumbling, hopping, sliding, session };
+
+/// The bytes that a window adds to a key.
+constexpr size_t key_suffix_bytes(WindowKind kind) {
+  return kind == WindowKind::none ? 0 : kind == WindowKind::session ? 16 : 8;
+}
 
 struct Windows {
   WindowKind kind = WindowKind::none;

@@ -16,6 +16,7 @@ import threading
 
 import pytest
 
+from lib.connect import produce
 from lib.harness import assert_becomes, eventually
 from lib.services import await_services, millrace
 from lib.sql_client import DELIMITED, SqlError, SqlServer, websocket
@@ -251,6 +252,25 @@ def test_push_queries(node, sums):
         SELECT message->deserializationError->`topic`, message->deserializationError->target, message->deserializationError->recordB64
         FROM ksql_processing_log WHERE logger LIKE '%SUMS%' AND message->type = 0 EMIT CHANGES LIMIT 1;""")
     ) == [["s", "value", None]], "the processing log has an unreadable record"
+
+
+def test_keys_in_the_wrong_partition_are_named(node):
+    node.sql.run(CREATE.format("s", "s") + "CREATE STREAM placed AS SELECT * FROM s;")
+    node.sql.run(
+        "CREATE TABLE bad AS SELECT k, COUNT(*) FROM s GROUP BY k; CREATE TABLE good AS SELECT k, COUNT(*) FROM placed GROUP BY k;"
+    )
+    keys = [f"till-{n}" for n in range(12)]
+    produce(f"127.0.0.1:{node.port}", "s", [{"key": key, "value": "{}"} for key in keys])  # librdkafka hashes with CRC-32
+    for table in ("bad", "good"):
+        assert_becomes(lambda table=table: len(node.sql.table(f"SELECT * FROM {table};") or []), 12, "no record is left out")
+    missed = lambda table: {key for key in keys if not node.sql.rows(f"SELECT * FROM {table} WHERE k = '{key}';")}  # noqa: E731
+    assert missed("bad") and not missed("good")
+    entries = lambda: node.sql.rows("SELECT logger, message->recordProcessingError->errorMessage FROM ksql_processing_log;")  # noqa: E731
+    assert_becomes(
+        lambda: {text.split("'")[1] for _, text in entries()}, missed("bad"), "the log names the keys that lookups miss"
+    )
+    assert all("CTAS_BAD" in logger for logger, _ in entries()), "and only for the query that depends on them"
+    assert "partitioner=murmur2_random" in node.log()
 
 
 def test_connectors(node, sums):

@@ -3,6 +3,7 @@
 
 #include "platform/serde/delimited.h"
 #include "platform/serde/json_document.h"
+#include "platform/serde/json_scalars.h"
 #include "platform/serde/primitive.h"
 #include "unit/serde/results.h"
 
@@ -81,6 +82,37 @@ TEST_CASE_METHOD(PlainRow, "plain json: the short cut for known members changes 
     check(usual.substr(0, i).append("}"));
     for (const char c : std::string_view("\"\\{}[,: \n\xff-.e09n"))
       for (const size_t replaced : {0u, 1u}) check(std::string(usual).replace(i, replaced, 1, c));
+  }
+}
+
+TEST_CASE("plain json: integers and strings of any length are written and read by the short cuts") {
+  SchemaPool pool;
+  const Schema& row = *pool.record("Row", {{"n", pool.optional(pool.primitive(Type::int64))},
+                                           {"s", pool.optional(pool.primitive(Type::string))}});
+  const auto decoder = json_decoder(row);
+  std::array<uint8_t, 128> buffer{};
+  const auto written = [&](const uint8_t* end) { return std::string(buffer.cbegin(), end); };
+  for (int64_t power = 1; power <= INT64_MAX / 10; power *= 10) {
+    for (const int64_t number : {power - 1, power, 7 * power + power / 3, -power}) {
+      const std::string digits = std::to_string(number);
+      CHECK(written(put_json_integer(buffer.data(), number)) == digits);
+      CHECK(decoded(*decoder, "{\"n\":" + digits + "}") == "[" + digits + ",null]");
+    }
+  }
+  for (int64_t number = 0; number < 100'000'000; number += 9'973)
+    REQUIRE(written(put_json_integer(buffer.data(), number)) == std::to_string(number));
+  for (std::string text; text.size() < 80; text += static_cast<char>('0' + text.size() % 40)) {
+    REQUIRE(written(put_plain_json_string(buffer.data(), text)) == '"' + text + '"');
+    REQUIRE(decoded(*decoder, R"({"s":")" + text + "\"}") == "[null,\"" + text + "\"]");
+    REQUIRE(equal_short(text.data(), std::string(text).data(), text.size()));
+    for (size_t i = 0; i < text.size(); ++i) {
+      for (const char special : {'"', '\\', '\x1f', '\0', '\x80'}) {
+        const std::string other = std::string(text).replace(i, 1, 1, special);
+        REQUIRE(put_plain_json_string(buffer.data(), other) == nullptr);
+        REQUIRE(!equal_short(text.data(), other.data(), text.size()));
+        REQUIRE(is_ascii(other) == (special != '\x80'));
+      }
+    }
   }
 }
 

@@ -2,6 +2,7 @@
 
 #include "client/fetched_batch.h"
 #include "platform/streams/state/task_state.h"
+#include "record/builder.h"
 #include "support/catch.h"
 #include "unit/streams/text_topology.h"
 
@@ -35,6 +36,29 @@ struct LoneTask final : TaskOutput {
   Status verdict;
   int64_t offset = 0;
 };
+
+TEST_CASE("task: reads the records of a batch that have no views yet, and fails at a malformed one") {
+  record::BatchBuilder builder;
+  for (int i = 0; i < 300; ++i) builder.append(i, as_bytes("k"), as_bytes(std::to_string(i)));
+  const Bytes whole = builder.build();
+  const record::BatchView view = *record::BatchView::parse(whole);
+  const Bytes cut =
+      record::assemble_batch(record::BatchHeader::of(view), view.records().first(view.records().size() - 1));
+  record::Codecs codecs;
+  // From 28 on, the views of the rest end exactly with the batch.
+  for (const int64_t from : {0, 28, 290}) {
+    Builder b;
+    LoneTask t(b.show(b.events("s")));
+    std::string expected;
+    for (int64_t i = from; i < 300; ++i) expected += fmt::format("k={};", i);
+    t.task->add(0, *client::FetchedBatch::read({}, view, from, codecs, 0, 16));
+    CHECK(*t.task->process(1000) == static_cast<size_t>(300 - from));
+    CHECK(t.seen == expected);
+    CHECK((t.task->position(0) == 300 && t.task->stream_time_ms() == 299 && t.task->queued_bytes(0) == 0));
+    t.task->add(0, *client::FetchedBatch::read({}, *record::BatchView::parse(cut), 0, codecs, 0, 16));
+    CHECK(t.task->process(1000).code() == ErrorCode::corrupt);
+  }
+}
 
 TEST_CASE("task: merges its inputs by timestamp, a table first, and waits for an input that lags") {
   Builder b;

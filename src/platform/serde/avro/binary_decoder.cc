@@ -32,6 +32,14 @@ class BinaryDecoder final : public Decoder {
     return value;
   }
 
+  [[gnu::flatten]] bool decode_fields(ByteView data, Arena& arena, std::span<Value> fields) override {
+    if (root_->action != Action::record) return false;
+    BinaryInput in(data, ValueBudget(data.size()));
+    arena_ = &arena;
+    if (in.spend(std::max(fields.size(), root_->steps.size()), 1)) read_fields(in, *root_, fields, 1);
+    return in.ok() && in.rest.empty();
+  }
+
  private:
   enum class Action : uint8_t {
     prepare,
@@ -60,6 +68,9 @@ class BinaryDecoder final : public Decoder {
     size_t target = 0;
     Plan* plan = nullptr;
     bool again = false;  // the step before has the same source, by an alias
+    // The commonest fields need no call: int32, int64 or string, which may be in a union with null.
+    Type plain = Type::null;
+    int8_t null_branch = -1;
   };
 
   /// How to read one pair of types. It is prepared at its first use, because schemas can be deep and cyclic.
@@ -144,9 +155,21 @@ class BinaryDecoder final : public Decoder {
       if (by_source[i].empty()) plan.steps.push_back({.source = i});
       plan.steps.insert(plan.steps.end(), by_source[i].begin(), by_source[i].end());
     }
+    for (FieldStep& step : plan.steps) {
+      const Schema &written = *plan.writer->fields[step.source].schema, &type = written.non_null();
+      const bool optional = written.type == Type::variant && written.fields.size() == 2;
+      if (type.type != Type::int32 && type.type != Type::int64 && type.type != Type::string) continue;
+      if (written.type == Type::variant && !optional) continue;
+      if (step.plan != nullptr) {
+        const Schema& wanted = *plan.reader->fields[step.target].schema;
+        if (wanted.non_null().type != type.type || (optional && !wanted.nullable())) continue;
+      }
+      step.plain = type.type;
+      if (optional) step.null_branch = written.fields[0].schema == &type ? 1 : 0;
+    }
   }
 
-  Value read(BinaryInput& in, Plan& plan, int depth) {
+  [[gnu::noinline]] Value read(BinaryInput& in, Plan& plan, int depth) {
     switch (plan.action) {
       case Action::prepare:
         return read_first(in, plan, depth);
@@ -235,31 +258,48 @@ class BinaryDecoder final : public Decoder {
     return is_map ? Value::map(items.first(used)) : Value::array(items.first(used));
   }
 
-  Value read_record(BinaryInput& in, const Plan& plan, int depth) {
+  static Value read_plain(BinaryInput& in, const Schema& writer, const FieldStep& step) {
+    if (step.null_branch >= 0 &&
+        in.read_index(*writer.fields[step.source].schema) == static_cast<size_t>(step.null_branch))
+      return {};
+    if (step.plain == Type::string) return Value::string(as_text(in.read_bytes()));
+    return Value::integer(step.plain == Type::int32 ? in.read_int() : in.read_long());
+  }
+
+  [[gnu::flatten, gnu::noinline]] Value read_record(BinaryInput& in, const Plan& plan, int depth) {
     const auto& fields = plan.reader->fields;
     if (!in.spend(std::max(fields.size(), plan.steps.size()), depth)) return {};
     const auto values = arena_->values(fields.size());
-    ByteView field_start;
+    read_fields(in, plan, values, depth);
+    return Value::record(values);
+  }
+
+  void read_fields(BinaryInput& in, const Plan& plan, std::span<Value> values, int depth) {
+    const uint8_t* field_start = nullptr;
     for (const FieldStep& step : plan.steps) {
-      if (step.again) in.rest = field_start;
-      field_start = in.rest;
-      if (step.plan != nullptr) {
+      if (step.again) in.rest = {field_start, in.rest.data() + in.rest.size()};
+      field_start = in.rest.data();
+      if (step.plain != Type::null) {
+        const Value value = read_plain(in, *plan.writer, step);
+        if (step.plan != nullptr) values[step.target] = value;
+      } else if (step.plan != nullptr) {
         values[step.target] = read(in, *step.plan, depth);
       } else {
         in.skip(*plan.writer->fields[step.source].schema, false, depth);
       }
-      if (!in.ok()) {
-        in.failed_in(plan.writer->fields[step.source]);
-        return {};
-      }
+      if (!in.ok()) return in.failed_in(plan.writer->fields[step.source]);
     }
+    if (!plan.absent.empty()) fill_absent(in, plan, values, depth);
+  }
+
+  [[gnu::noinline]] static void fill_absent(BinaryInput& in, const Plan& plan, std::span<Value> values,
+                                            int depth) {
     for (const size_t index : plan.absent) {
-      const Field& field = fields[index];
+      const Field& field = plan.reader->fields[index];
       if (!field.default_value) in.fail(in_field(field.name, type_mismatch(*field.schema, "nothing")));
       values[index] = field.default_value.value_or(Value());
       if (!in.budget.take_default(values[index], depth)) in.fail(ValueBudget::error());
     }
-    return Value::record(values);
   }
 
   const Projection projection_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "base/byte_buffer.h"
 #include "base/varint.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/decimal.h"
@@ -12,32 +13,70 @@ namespace millrace::serde::avro {
 
 namespace {
 
-void put_long(int64_t number, Bytes& out) {
-  uint8_t bytes[kMaxVarint64];
-  const size_t size = encode_varint(zigzag(number), bytes);
-  for (size_t i = 0; i < size; ++i) out.push_back(bytes[i]);
+void put_long(int64_t number, ByteBuffer& out) {
+  uint8_t* at = out.room(kMaxVarint64);
+  out.advance_to(at + encode_varint(zigzag(number), at));
 }
 
-void put_size(size_t size, Bytes& out) {
+void put_size(size_t size, ByteBuffer& out) {
   put_long(static_cast<int64_t>(size), out);
 }
 
 template <class Bits>
-void put_little_endian(Bits bits, Bytes& out) {
-  for (size_t i = 0; i < sizeof(Bits); ++i) out.push_back(static_cast<uint8_t>(bits >> (8 * i)));
+void put_little_endian(Bits bits, ByteBuffer& out) {
+  static_assert(std::endian::native == std::endian::little);
+  out.append(std::bit_cast<std::array<uint8_t, sizeof(Bits)>>(bits));
 }
 
 class BinaryEncoder final : public Encoder {
  public:
-  explicit BinaryEncoder(const Schema& root) : root_(root) {}
+  explicit BinaryEncoder(const Schema& root) : root_(root) {
+    for (size_t i = 0; root.type == Type::record && i < root.fields.size(); ++i) {
+      const Schema &declared = *root.fields[i].schema, &type = declared.non_null();
+      const bool is_plain = type.type == Type::int32 || type.type == Type::int64 || type.type == Type::string;
+      const auto branch = std::ranges::find(declared.fields, &type, &Field::schema) - declared.fields.begin();
+      plain_.push_back({is_plain ? type.type : Type::null, &type == &declared ? -1 : branch});
+    }
+  }
 
   Status encode(Value value, Bytes& out) override {
     scratch_.reset();
-    return write(root_, value, out, 0);
+    buffer_.clear();
+    const bool is_row =
+        !plain_.empty() && value.kind() == Kind::record && value.items().size() == plain_.size();
+    TRY(is_row ? write_row(value.items(), buffer_) : write(root_, value, buffer_, 0));
+    out.insert(out.end(), buffer_.view().begin(), buffer_.view().end());
+    return {};
   }
 
  private:
-  Status write(const Schema& schema, Value value, Bytes& out, int depth) {
+  /// A field of the root that is an int32, an int64 or a string, perhaps optional; else its type is null.
+  struct PlainField {
+    Type type;
+    int64_t branch;  // -1 without a union
+  };
+
+  [[gnu::flatten]] Status write_row(std::span<const Value> row, ByteBuffer& out) {
+    for (size_t i = 0; const PlainField& field : plain_) {
+      const Value& value = row[i++];
+      const bool fits = value.kind() == Kind::string
+                            ? field.type == Type::string
+                            : value.kind() == Kind::integer &&
+                                  (field.type == Type::int64 ||
+                                   (field.type == Type::int32 && std::in_range<int32_t>(value.as_integer())));
+      if (!fits) {
+        const Status status = write(*root_.fields[i - 1].schema, value, out, 1);
+        if (!status) return in_field(root_.fields[i - 1].name, status.error());
+        continue;
+      }
+      if (field.branch >= 0) put_long(field.branch, out);
+      put_long(field.type == Type::string ? std::ssize(value.as_bytes()) : value.as_integer(), out);
+      if (field.type == Type::string) out.append(value.as_bytes());
+    }
+    return {};
+  }
+
+  [[gnu::noinline]] Status write(const Schema& schema, Value value, ByteBuffer& out, int depth) {
     if (depth > kValueDepthMax) return ValueBudget::error();
     if (schema.type == Type::variant) {
       const auto branch = branch_of(schema, value);
@@ -48,7 +87,7 @@ class BinaryEncoder final : public Encoder {
     TRY(check_shape(schema, value));
     switch (schema.type) {
       case Type::boolean:
-        out.push_back(value.as_boolean() ? 1 : 0);
+        put_little_endian(uint8_t{value.as_boolean()}, out);
         break;
       case Type::int32:
       case Type::int64:
@@ -65,7 +104,7 @@ class BinaryEncoder final : public Encoder {
       case Type::fixed: {
         TRY_ASSIGN(const ByteView content, content_of_value(schema, value, scratch_));
         if (schema.type != Type::fixed) put_size(content.size(), out);
-        out.insert(out.end(), content.begin(), content.end());
+        out.append(content);
         break;
       }
       case Type::enumeration: {
@@ -89,7 +128,7 @@ class BinaryEncoder final : public Encoder {
     return {};
   }
 
-  Status write_items(const Schema& schema, std::span<const Value> items, Bytes& out, int depth) {
+  Status write_items(const Schema& schema, std::span<const Value> items, ByteBuffer& out, int depth) {
     const bool is_map = schema.type == Type::map;
     if (!items.empty()) put_size(is_map ? items.size() / 2 : items.size(), out);
     for (size_t i = 0; i < items.size(); ++i) {
@@ -100,6 +139,8 @@ class BinaryEncoder final : public Encoder {
   }
 
   const Schema& root_;
+  std::vector<PlainField> plain_;
+  ByteBuffer buffer_;
   Arena scratch_;
 };
 

@@ -4,6 +4,14 @@
 
 namespace millrace::serde::avro {
 
+int64_t BinaryInput::read_wide_long() {
+  uint64_t bits = 0;
+  const size_t size = decode_varint(rest, kMaxVarint64, bits);
+  if (size == 0) fail("a number is cut off or too long");
+  rest = rest.subspan(size);
+  return unzigzag(bits);
+}
+
 size_t BinaryInput::read_block(int depth) {
   const int64_t written = read_long();
   auto count = static_cast<size_t>(written);
@@ -86,9 +94,9 @@ void BinaryInput::failed_in(const Field& field) {
   error_ = in_field(field.name, std::move(*error_));
 }
 
-Status BinaryInput::finish() {
+Status BinaryInput::failure() {
   if (!rest.empty()) fail("there are bytes after the end of the value");
-  return ok() ? Status() : Status(std::move(*error_));
+  return std::move(*error_);
 }
 
 }  // namespace millrace::serde::avro

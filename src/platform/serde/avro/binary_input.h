@@ -16,11 +16,17 @@ class BinaryInput {
   BinaryInput(ByteView data, ValueBudget limit) : rest(data), budget(limit) {}
 
   int64_t read_long() {
+    // The first 8 bytes hold 56 bits, which cannot overflow.
+    const uint8_t* const bytes = rest.data();
+    const size_t usable = std::min<size_t>(rest.size(), 8);
     uint64_t bits = 0;
-    const size_t size = decode_varint(rest, kMaxVarint64, bits);
-    if (size == 0) fail("a number is cut off or too long");
-    rest = rest.subspan(size);
-    return unzigzag(bits);
+    for (size_t i = 0; i < usable; ++i) {
+      bits |= uint64_t{bytes[i] & 0x7fu} << 7 * i;
+      if (bytes[i] >= 0x80) continue;
+      rest = {bytes + i + 1, rest.size() - i - 1};
+      return unzigzag(bits);
+    }
+    return read_wide_long();
   }
   int64_t read_int() {
     const int64_t number = read_long();
@@ -46,7 +52,9 @@ class BinaryInput {
       fail("the data ends too early");
       return {};
     }
-    return std::exchange(rest, rest.subspan(size)).first(size);
+    const uint8_t* const bytes = rest.data();
+    rest = {bytes + size, rest.size() - size};
+    return {bytes, size};
   }
   /// The index of a branch or symbol of `schema`; valid only if ok().
   size_t read_index(const Schema& schema) {
@@ -57,26 +65,30 @@ class BinaryInput {
   /// The number of items in the next block of an array or map; 0 at the end.
   size_t read_block(int depth);
   /// Passes over a value and checks its structure.
-  void skip(const Schema& schema, bool check_utf8, int depth);
+  [[gnu::noinline]] void skip(const Schema& schema, bool check_utf8, int depth);
 
   /// Takes `count` values from the budget, and returns ok().
   bool spend(size_t count, int depth) {
-    if (!budget.take(count, depth)) fail(ValueBudget::error());
+    if (!budget.take(count, depth)) exhaust();
     return ok();
   }
 
   bool ok() const { return !error_; }
-  [[gnu::cold]] void fail(const char* message);
-  [[gnu::cold]] void fail(Error error);
+  [[gnu::cold, gnu::noinline]] void fail(const char* message);
+  [[gnu::cold, gnu::noinline]] void fail(Error error);
   /// Adds the enclosing field to the error.
-  [[gnu::cold]] void failed_in(const Field& field);
+  [[gnu::cold, gnu::noinline]] void failed_in(const Field& field);
   /// The first error. Unread bytes are an error, too.
-  Status finish();
+  Status finish() { return ok() && rest.empty() ? Status() : failure(); }
 
   ByteView rest;
   ValueBudget budget;
 
  private:
+  [[gnu::noinline]] int64_t read_wide_long();
+  [[gnu::cold, gnu::noinline]] void exhaust() { fail(ValueBudget::error()); }
+  [[gnu::cold, gnu::noinline]] Status failure();
+
   std::optional<Error> error_;
 };
 

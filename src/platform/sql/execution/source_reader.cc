@@ -17,7 +17,7 @@ class TimestampColumn {
     if (!source.timestamp_format.empty()) pattern_ = *TimePattern::compile(source.timestamp_format);
   }
 
-  Result<int64_t> read(Value column) const {
+  [[gnu::noinline]] Result<int64_t> read(Value column) const {
     if (column.is_null()) return failure("it is NULL");
     // A negative time stays negative, and so invalid.
     if (!pattern_)
@@ -27,7 +27,7 @@ class TimestampColumn {
   }
 
  private:
-  Error failure(std::string_view reason) const {
+  [[gnu::cold, gnu::noinline]] Error failure(std::string_view reason) const {
     return {is_required_ ? ErrorCode::invalid_timestamp : ErrorCode::invalid_record,
             fmt::format("Failed to extract the timestamp from `{}`: {}", name_, reason)};
   }
@@ -53,13 +53,13 @@ Value header_column(const Column& column, record::HeaderRange headers, Arena& ar
 class InputReader {
  public:
   InputReader(const PlanInput& input, const SchemasPtr& schemas)
-      : source_(input.source), width_(input.used.size()), timestamp_(*source_, input.needs_valid_time) {
+      : source_(input.source), row_(input.used.size()), timestamp_(*source_, input.needs_valid_time) {
     std::vector<bool> used = input.used;
     if (!source_->timestamp_column.empty()) {
       timestamp_slot_ = find_slot(*source_, source_->timestamp_column);
       used[*timestamp_slot_] = true;
     }
-    for (size_t slot = 0; slot < width_; ++slot) {
+    for (size_t slot = 0; slot < row_.size(); ++slot) {
       if (!used[slot]) continue;
       if (slot < kFirstColumnSlot) {
         pseudo_slots_.push_back(slot);
@@ -70,38 +70,43 @@ class InputReader {
     const Encoding& key = source_->key;
     value_codec_ = make_codec(source_->value, schemas, select(serde::RecordPart::value, used, value_copies_));
     select(serde::RecordPart::key, used, key_copies_);
+    for (const auto* copies : {&key_copies_, &value_copies_}) {
+      for (const Copy& copy : *copies) decoded_slots_.push_back(copy.slot);
+    }
+    const std::vector<size_t> slots = slots_of(*source_, serde::RecordPart::value);
+    if (!slots.empty() && slots.back() - slots.front() + 1 == slots.size())
+      value_columns_ = std::span(row_).subspan(slots.front(), slots.size());
+    has_metadata_ = !pseudo_slots_.empty() || !header_slots_.empty();
     has_key_ = !key.columns.empty();
     if (!has_key_) return;
     const bool is_primitive = key.format == DataFormat::kafka;
     // Any bytes are a STRING, so such a key needs no check.
     if (!is_primitive || key.columns[0].type.id() != TypeId::string || !key_copies_.empty())
       key_codec_ = make_codec(key, schemas);
-    if (key.registry_format() || (input.keyed && !is_primitive))
-      normal_key_codec_ = make_codec(input.key, nullptr);
+    // Equal keys must have equal bytes, however their producers spell them.
+    if (!is_primitive) normal_key_codec_ = make_codec(input.key, nullptr);
   }
 
-  Status read(record::OptionalBytes key, record::OptionalBytes value, streams::Record& out, Arena& arena) {
-    const std::span<Value> row = arena.values(width_);
+  /// The row is valid until the next call: a task has finished a record before it reads the next one.
+  Status read(const record::OptionalBytes& key, const record::OptionalBytes& value, streams::Record& out,
+              Arena& arena) {
+    const std::span<Value> row = row_;
+    for (const size_t slot : decoded_slots_) row[slot] = Value();
     out.key = key && has_key_ ? Value::bytes(*key) : Value();
-    out.value = Value();
     if (key && key_codec_) TRY(read_key(out, row, arena));
-    if (value) {
-      const Result<Value> columns = value_codec_->decode_record(*value, out.headers, arena);
-      if (!columns) return unreadable(source_->value, columns.error());
-      if (!columns->is_null()) {
-        for (const Copy& copy : value_copies_) row[copy.slot] = (*columns)[copy.column];
-        if (timestamp_slot_) {
-          TRY_ASSIGN(out.timestamp_ms, timestamp_.read(row[*timestamp_slot_]));
-        }
-        add_metadata(out, row, arena);
-        out.value = Value::record(row);
-      }
+    const bool names_schema = !out.headers.empty() && has_schema_header(out.headers);
+    bool has_row = value && !names_schema && !value_columns_.empty() &&
+                   value_codec_->decode_columns(*value, arena, value_columns_);
+    if (value && !has_row) {
+      TRY_ASSIGN(has_row, read_value(*value, out.headers, arena));
     }
+    if (has_row && timestamp_slot_) {
+      TRY_ASSIGN(out.timestamp_ms, timestamp_.read(row[*timestamp_slot_]));
+    }
+    if (has_row && has_metadata_) add_metadata(out, row, arena);
+    out.value = has_row ? Value::record(row) : Value();
     // The results inherit the headers, but they have other schemas.
-    if (!out.headers.empty() &&
-        (last_header(out.headers, serde::schema_header_name(serde::RecordPart::key)) ||
-         last_header(out.headers, serde::schema_header_name(serde::RecordPart::value))))
-      out.headers = {};
+    if (names_schema) out.headers = {};
     return {};
   }
 
@@ -122,7 +127,21 @@ class InputReader {
     return wanted;
   }
 
-  Status read_key(streams::Record& out, std::span<Value> row, Arena& arena) {
+  [[gnu::noinline]] static bool has_schema_header(record::HeaderRange headers) {
+    return last_header(headers, serde::schema_header_name(serde::RecordPart::key)) ||
+           last_header(headers, serde::schema_header_name(serde::RecordPart::value));
+  }
+
+  /// False for the format's own null.
+  [[gnu::noinline]] Result<bool> read_value(ByteView value, record::HeaderRange headers, Arena& arena) {
+    const Result<Value> columns = value_codec_->decode_record(value, headers, arena);
+    if (!columns) return unreadable(source_->value, columns.error());
+    if (columns->is_null()) return false;
+    for (const Copy& copy : value_copies_) row_[copy.slot] = (*columns)[copy.column];
+    return true;
+  }
+
+  [[gnu::noinline]] Status read_key(streams::Record& out, std::span<Value> row, Arena& arena) {
     const Result<Value> columns = key_codec_->decode_record(out.key.as_bytes(), out.headers, arena);
     if (!columns) return unreadable(source_->key, columns.error());
     if (columns->is_null() || is_null_row(source_->key, columns->items())) {
@@ -131,13 +150,12 @@ class InputReader {
     }
     for (const Copy& copy : key_copies_) row[copy.slot] = (*columns)[copy.column];
     if (!normal_key_codec_) return {};
-    buffer_.clear();
-    TRY(normal_key_codec_->encode(*columns, buffer_));
-    out.key = arena.bytes(buffer_);
+    TRY_ASSIGN(const ByteView normal, normal_key_codec_->encode_view(*columns, buffer_));
+    out.key = arena.bytes(normal);
     return {};
   }
 
-  void add_metadata(const streams::Record& from, std::span<Value> row, Arena& arena) const {
+  [[gnu::noinline]] void add_metadata(const streams::Record& from, std::span<Value> row, Arena& arena) const {
     const int64_t pseudo[kFirstColumnSlot] = {from.timestamp_ms, from.partition, from.offset,
                                               from.window.start_ms, from.window.end_ms};
     for (const size_t slot : pseudo_slots_) row[slot] = Value::integer(pseudo[slot]);
@@ -145,16 +163,19 @@ class InputReader {
       row[slot] = header_column(source_->columns[slot - kFirstColumnSlot], from.headers, arena);
   }
 
-  static Error unreadable(const Encoding& encoding, const Error& error) {
+  [[gnu::cold, gnu::noinline]] static Error unreadable(const Encoding& encoding, const Error& error) {
     return {error.code, fmt::format("Failed to deserialize the {} as {}: {}", serde::part_name(encoding.part),
                                     format_name(encoding.format), error.message)};
   }
 
   const SourcePtr source_;
-  const size_t width_;
+  std::vector<Value> row_;
+  std::span<Value> value_columns_;     // in `row_`; empty if other columns are between them
+  std::vector<size_t> decoded_slots_;  // of the key's and the value's columns that are used
   const TimestampColumn timestamp_;
   std::optional<size_t> timestamp_slot_;
   bool has_key_ = false;
+  bool has_metadata_ = false;
   std::unique_ptr<RowCodec> key_codec_;
   std::unique_ptr<RowCodec> normal_key_codec_;
   std::unique_ptr<RowCodec> value_codec_;
@@ -169,8 +190,9 @@ class InputReader {
 
 streams::SourceReader make_source_reader(const PlanInput& input, const SchemasPtr& schemas) {
   return [reader = std::make_shared<InputReader>(input, schemas)](
-             record::OptionalBytes key, record::OptionalBytes value, streams::Record& out,
-             streams::ProcessorContext& task) { return reader->read(key, value, out, task.arena()); };
+             const record::OptionalBytes& key, const record::OptionalBytes& value, streams::Record& out,
+             streams::ProcessorContext& task)
+             __attribute__((flatten)) { return reader->read(key, value, out, task.arena()); };
 }
 
 streams::TimestampExtractor make_sink_timestamp(const QueryPlan& plan) {

@@ -26,18 +26,25 @@ void report_formula(const Formula& formula, std::string_view step, const Error& 
                                              error.message)});
 }
 
-Value compute_formula(Formula& formula, std::string_view step, RowContext& row,
-                      streams::ProcessorContext& task) {
-  row.confines_failures = true;
-  const Result<Value> result = formula.expression.evaluate(row);
+/// The result of a formula that has failed, or in which a part has.
+[[gnu::cold, gnu::noinline]] Value after_failure(const Formula& formula, std::string_view step, Value value,
+                                                 RowContext& row, streams::ProcessorContext& task) {
+  const Result<Value> result = row.finish(value);
   if (row.has_confined_failure()) report_formula(formula, step, row.take_confined_failure(), task);
   if (result) return *result;
   report_formula(formula, step, result.error(), task);
   return {};
 }
 
-std::span<Value> compute_formulas(std::span<Formula> formulas, std::string_view step, Value input,
-                                  streams::ProcessorContext& task) {
+[[gnu::always_inline]] inline Value compute_formula(Formula& formula, std::string_view step, RowContext& row,
+                                                    streams::ProcessorContext& task) {
+  row.confines_failures = true;
+  const Value value = formula.expression.evaluate_unchecked(row);
+  return row.failed() || row.has_confined_failure() ? after_failure(formula, step, value, row, task) : value;
+}
+
+[[gnu::flatten]] std::span<Value> compute_formulas(std::span<Formula> formulas, std::string_view step,
+                                                   Value input, streams::ProcessorContext& task) {
   RowContext row(input.items(), task.arena());
   const std::span<Value> results = task.arena().values(formulas.size());
   for (size_t i = 0; i < formulas.size(); ++i) results[i] = compute_formula(formulas[i], step, row, task);
@@ -54,9 +61,8 @@ class KeyBytes {
     if (columns.empty() || (columns.size() == 1 && columns[0].is_null())) return {};
     // In the format KAFKA a string is its own encoding, so no copy is needed.
     if (primitive_ && columns[0].kind() == serde::Kind::string) return Value::bytes(columns[0].as_bytes());
-    buffer_.clear();
-    const Status written = codec_->encode(Value::record(columns), buffer_);
-    return written ? task.arena().bytes(buffer_) : value_or_report(written.error(), "Key", task);
+    const Result<ByteView> written = codec_->encode_view(Value::record(columns), buffer_);
+    return written ? task.arena().bytes(*written) : value_or_report(written.error(), "Key", task);
   }
 
   /// Empty for NULL.
@@ -108,10 +114,19 @@ void scatter_columns(std::span<const Value> columns, const std::vector<size_t>& 
   for (size_t i = 0; i < columns.size(); ++i) row[slots[i]] = columns[i];
 }
 
+/// Most slots of a row are not used by the query, and stay NULL.
+void copy_present(std::span<const Value> from, std::span<Value> to) {
+  ASSERT(from.size() <= to.size());
+  for (Value* next = to.data(); const Value& value : from) {
+    if (!value.is_null()) *next = value;
+    ++next;
+  }
+}
+
 streams::Aggregator::Step make_aggregate_step(std::vector<Aggregate> aggregates,
                                               Result<Value> (Aggregate::*update)(Value, RowContext&)) {
-  return
-      [aggregates, update](const streams::Record& in, Value state, streams::ProcessorContext& task) mutable {
+  return [aggregates, update](const streams::Record& in, Value state, streams::ProcessorContext& task) mutable
+      __attribute__((flatten)) {
         RowContext row(in.value.items(), task.arena());
         row.offset = in.offset;
         row.confines_failures = true;
@@ -198,12 +213,17 @@ Value key_text(std::span<const SqlField> columns, std::span<const Value> values,
 }
 
 streams::Predicate make_filter(const Formula& condition) {
-  return [formula = condition](const streams::Record& in, streams::ProcessorContext& task) mutable {
-    if (in.value.is_null()) return false;
-    RowContext row(in.value.items(), task.arena());
-    const Value result = compute_formula(formula, "Filter", row, task);
-    return !result.is_null() && result.as_boolean();
-  };
+  return [formula = condition](const streams::Record& in, streams::ProcessorContext& task) mutable
+      __attribute__((flatten)) {
+        if (in.value.is_null()) return false;
+        RowContext row(in.value.items(), task.arena());
+        const Value result = compute_formula(formula, "Filter", row, task);
+        return !result.is_null() && result.as_boolean();
+      };
+}
+
+streams::Predicate make_value_filter() {
+  return [](const streams::Record& in, streams::ProcessorContext&) { return !in.value.is_null(); };
 }
 
 streams::Mapper make_projection(const QueryPlan& plan) {
@@ -292,8 +312,8 @@ streams::Joiner make_joiner(const PlanJoin& join, size_t left_width, size_t righ
     const Value left = exchanged ? other : in.value;
     const Value right = exchanged ? in.value : other;
     const std::span<Value> row = task.arena().values(left_width + right_width + 1);
-    if (!left.is_null()) std::ranges::copy(left.items(), row.begin());
-    if (!right.is_null()) std::ranges::copy(right.items(), &row[left_width]);
+    if (!left.is_null()) copy_present(left.items(), row.first(left_width));
+    if (!right.is_null()) copy_present(right.items(), row.subspan(left_width));
     if (fills_key) std::ranges::copy(key.read(in.key, task), &row.back());
     return Value::record(row);
   };

@@ -14,6 +14,8 @@ streams::TimestampExtractor make_sink_timestamp(const QueryPlan& plan);
 
 /// False for a null row.
 streams::Predicate make_filter(const Formula& condition);
+/// False only for a null row.
+streams::Predicate make_value_filter();
 /// A null row stays null.
 streams::Mapper make_projection(const QueryPlan& plan);
 /// The functions run in lock-step; shorter results are padded with NULL.

@@ -20,7 +20,7 @@ Error RowContext::take_confined_failure() {
   return {ErrorCode::invalid_record, std::move(*message)};
 }
 
-bool RowContext::charge_for(Value value) {
+bool RowContext::charge_for_content(Value value) {
   constexpr size_t kWideDecimalByteCost = 64;  // its arithmetic and its text are quadratic
   switch (value.kind()) {
     case serde::Kind::string:

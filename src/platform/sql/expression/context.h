@@ -29,7 +29,7 @@ class RowContext {
   void confine_failure();
   bool has_confined_failure() const { return confined_ != nullptr; }
   /// The first confined failure as INVALID_RECORD. All of them are then forgotten.
-  Error take_confined_failure();
+  [[gnu::cold, gnu::noinline]] Error take_confined_failure();
 
   /// False, and the expression fails, if the row has exceeded its limit.
   bool charge(size_t cost) {
@@ -38,7 +38,9 @@ class RowContext {
     return true;
   }
   /// Charges for `value` and everything in it.
-  bool charge_for(Value value);
+  bool charge_for(Value value) {
+    return value.kind() <= serde::Kind::real ? charge(sizeof(Value)) : charge_for_content(value);
+  }
   size_t cost_left() const { return cost_left_; }
 
   std::span<const Value> row;
@@ -51,8 +53,9 @@ class RowContext {
   bool confines_failures = false;
 
  private:
-  Error take_error();
-  bool exhaust();
+  bool charge_for_content(Value value);
+  [[gnu::cold, gnu::noinline]] Error take_error();
+  [[gnu::cold, gnu::noinline]] bool exhaust();
 
   bool exhausted_ = false;  // the limit is a cause of the current failure
   size_t cost_left_;

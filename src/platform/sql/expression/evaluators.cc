@@ -11,7 +11,7 @@
 namespace millrace::sql::evaluators {
 namespace {
 
-Value operand(ExpressionNode& node, size_t i, RowContext& context) {
+[[gnu::always_inline]] inline Value operand(ExpressionNode& node, size_t i, RowContext& context) {
   return node.operands[i].evaluate(context);
 }
 
@@ -37,7 +37,7 @@ size_t outcome_of_numbers(T a, T b) {
 }
 
 /// 0 if a value is NULL, so that every comparison is false.
-size_t outcome(Value a, Value b, RowContext& context) {
+[[gnu::always_inline]] inline size_t outcome(Value a, Value b, RowContext& context) {
   if (a.is_null() || b.is_null()) return 0;
   if (a.kind() == serde::Kind::integer) return outcome_of_numbers(a.as_integer(), b.as_integer());
   if (a.kind() == serde::Kind::real) return outcome_of_numbers(a.as_real(), b.as_real());

@@ -40,7 +40,7 @@ bool Aggregate::can_merge() const {
   return steps_of(call_.root_).merge != nullptr;
 }
 
-Result<Value> Aggregate::add(Value state, RowContext& context) {
+[[gnu::flatten]] Result<Value> Aggregate::add(Value state, RowContext& context) {
   return update(state, context, true);
 }
 

@@ -43,9 +43,11 @@ class Expression {
 
   /// The value can refer to the row, the arena and this object. After an error (INVALID_RECORD) the caller
   /// logs it and continues with NULL; `context` stays usable.
-  Result<Value> evaluate(RowContext& context) {
+  Result<Value> evaluate(RowContext& context) { return context.finish(evaluate_unchecked(context)); }
+  /// The caller must test RowContext::failed(), and then call RowContext::finish().
+  Value evaluate_unchecked(RowContext& context) {
     context.variables = variables_;
-    return context.finish(root_.evaluate(context));
+    return root_.evaluate(context);
   }
 
  private:

@@ -40,7 +40,7 @@ struct ExpressionNode {
   ExpressionNode& operator=(ExpressionNode&& other) noexcept;
   ~ExpressionNode();
 
-  Value evaluate(RowContext& context) {
+  [[gnu::always_inline]] Value evaluate(RowContext& context) {
     if (evaluator != nullptr) return evaluator(*this, context);
     if (is_constant) return constant;
     ASSERT(index < context.row.size());

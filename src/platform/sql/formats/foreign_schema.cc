@@ -122,6 +122,15 @@ bool gives_scalars_of(const SqlType& type, const serde::Schema& schema) {
          (type.id() == TypeId::real && schema.kind() == serde::Kind::decimal);
 }
 
+bool has_same_values(const SqlType& type, const serde::Schema& schema) {
+  using serde::Type;
+  return (type.id() == TypeId::string && schema.type == Type::string) ||
+         (type.id() == TypeId::integer && schema.type == Type::int32) ||
+         (type.id() == TypeId::bigint && schema.type == Type::int64) ||
+         (type.id() == TypeId::real && schema.type == Type::float64) ||
+         (type.id() == TypeId::boolean && schema.type == Type::boolean);
+}
+
 class TypeInference {
  public:
   TypeInference(serde::Format format, bool keep_case) : format_(format), keep_case_(keep_case) {}
@@ -294,9 +303,18 @@ void SchemaMapping::match_fields() {
     if (found == indexes.end() || (found->second == kOneof && field.type.id() != TypeId::structure)) continue;
     SchemaMapping& part = parts_.emplace_back(
         field.type, found->second == kOneof ? *schema_ : *schema_->fields[found->second].schema);
+    part.same_values_ = has_same_values(field.type, *part.schema_) && schema_->type == serde::Type::record;
     part.sql_index_ = i;
     part.schema_index_ = found->second;
   }
+}
+
+bool SchemaMapping::is_identity() const {
+  return schema_->type == serde::Type::record && type_.id() == TypeId::structure &&
+         parts_.size() == schema_->fields.size() && parts_.size() == type_.fields().size() &&
+         std::ranges::all_of(parts_, [](const SchemaMapping& part) {
+           return part.same_values_ && part.sql_index_ == part.schema_index_;
+         });
 }
 
 bool SchemaMapping::complete() const {
@@ -404,6 +422,10 @@ Result<Value> SchemaMapping::struct_to_sql(Value value, Arena& arena) const {
   if (!is_union && value.kind() != serde::Kind::record) return mismatch();
   const std::span<Value> fields = arena.values(type_.fields().size());
   for (const SchemaMapping& part : parts_) {
+    if (part.same_values_) {
+      fields[part.sql_index_] = value[part.schema_index_];
+      continue;
+    }
     if (is_union && value.branch() != part.schema_index_) continue;
     const bool is_oneof = part.schema_index_ == kOneof;
     const Result<Value> field = part.to_sql(is_oneof   ? value

@@ -29,6 +29,9 @@ class SchemaMapping {
   Result<Value> to_sql(Value value, Arena& arena) const;
   Result<Value> from_sql(Value value, Arena& arena) const;
 
+  /// Whether both are records with the same fields in the same order, and no value needs a conversion. Text must
+  /// still be made UTF-8, and a NULL may stand for a default.
+  bool is_identity() const;
   /// Whether the schema has a place for each field of the type, at all levels.
   bool complete() const;
   /// Whether the JSON of the schema has another shape than that of the type: a map as an array, or a union.
@@ -63,6 +66,7 @@ class SchemaMapping {
   const serde::Schema* schema_;       // T for an optional T
   std::vector<SchemaMapping> parts_;  // the element, the key and the value, or the fields that match
   // If this is a field of a STRUCT:
+  bool same_values_ = false;  // no value needs a conversion or a check, except text for being UTF-8
   size_t sql_index_ = 0;
   size_t schema_index_ =
       0;  // kOneof: a STRUCT of the members of a oneof, which are fields of the same record

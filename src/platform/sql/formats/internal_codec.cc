@@ -11,6 +11,7 @@
 
 #include <bit>
 
+#include "base/byte_buffer.h"
 #include "base/endian.h"
 #include "base/varint.h"
 #include "platform/serde/decimal.h"
@@ -26,9 +27,42 @@ class InternalReader {
 
   bool succeeded() const { return !failed_ && rest_.empty(); }
 
-  Value read(const SqlType& type) { return varint() == 0 ? Value() : read_content(type); }
+  [[gnu::noinline]] Value read(const SqlType& type) { return varint() == 0 ? Value() : read_content(type); }
+
+  /// A STRUCT that is not NULL.
+  Value read_row(std::span<const SqlField> fields) { return varint() == 0 ? Value() : read_fields(fields); }
 
  private:
+  Value read_fields(std::span<const SqlField> fields) {
+    const uint64_t count = varint();
+    if (failed_ || count > fields.size() || !budget_.take(fields.size(), 0)) return fail();
+    const std::span<Value> items = arena_.values(fields.size());
+    // The commonest values are read through local pointers, which can stay in registers.
+    const uint8_t *at = rest_.data(), *const end = at + rest_.size();
+    for (size_t i = 0; i < count; ++i) {
+      const TypeId id = fields[i].type.id();
+      uint64_t number = 0;
+      const size_t size = at != end && *at == 1 ? decode_varint({at + 1, end}, kMaxVarint64, number) : 0;
+      if (at != end && *at == 0) {
+        ++at;
+      } else if (size != 0 && (id == TypeId::bigint || id == TypeId::integer)) {
+        items[i] =
+            Value::integer(id == TypeId::bigint ? unzigzag(number) : static_cast<int32_t>(unzigzag(number)));
+        at += 1 + size;
+      } else if (size != 0 && id == TypeId::string && number < static_cast<size_t>(end - at) - size) {
+        items[i] = Value::string(as_text({at + 1 + size, number}));
+        at += 1 + size + number;
+      } else {
+        rest_ = {at, end};
+        items[i] = read(fields[i].type);
+        if (failed_) return {};
+        at = rest_.data();
+      }
+    }
+    rest_ = {at, end};
+    return Value::record(items);
+  }
+
   Value read_content(const SqlType& type) {
     switch (type.id()) {
       case TypeId::null:
@@ -56,6 +90,8 @@ class InternalReader {
         const Result<Value> decimal = serde::decimal_from_bytes(take(varint()), static_cast<int16_t>(scale));
         return decimal ? *decimal : fail();
       }
+      case TypeId::structure:
+        return read_fields(type.fields());
       default:
         return read_items(type);
     }
@@ -63,20 +99,21 @@ class InternalReader {
 
   Value read_items(const SqlType& type) {
     const std::span<const SqlField> fields = type.fields();
-    const bool is_struct = type.id() == TypeId::structure;
     const uint64_t count = varint();
-    if (count > rest_.size() || (is_struct ? count > fields.size() : count % fields.size() != 0))
-      return fail();
-    const size_t size = is_struct ? fields.size() : count;
-    if (!budget_.take(size, 0)) return fail();
-    const std::span<Value> items = arena_.values(size);
-    for (size_t i = 0; i < count; ++i) items[i] = read(fields[is_struct ? i : i % fields.size()].type);
-    return is_struct                  ? Value::record(items)
-           : type.id() == TypeId::map ? Value::map(items)
-                                      : Value::array(items);
+    if (count > rest_.size() || count % fields.size() != 0 || !budget_.take(count, 0)) return fail();
+    const std::span<Value> items = arena_.values(count);
+    for (size_t i = 0; i < count; ++i) items[i] = read(fields[i % fields.size()].type);
+    return type.id() == TypeId::map ? Value::map(items) : Value::array(items);
   }
 
-  uint64_t varint() {
+  [[gnu::always_inline]] uint64_t varint() {
+    if (rest_.empty() || rest_[0] >= 0x80) return long_varint();
+    const uint8_t* const byte = rest_.data();
+    rest_ = {byte + 1, rest_.size() - 1};
+    return *byte;
+  }
+
+  [[gnu::noinline]] uint64_t long_varint() {
     uint64_t number = 0;
     const size_t size = decode_varint(rest_, kMaxVarint64, number);
     if (size == 0) fail();
@@ -103,65 +140,83 @@ class InternalReader {
   bool failed_ = false;
 };
 
-class InternalCodec final : public RowCodec {
+[[gnu::cold, gnu::noinline]] Error foreign_data() {
+  return {ErrorCode::invalid_record, "the data of an internal topic does not belong to this query"};
+}
+
+class InternalCodec final : public BufferedRowCodec {
  public:
   explicit InternalCodec(SqlType type) : type_(std::move(type)) {}
 
-  Result<Value> decode(ByteView data, Arena& arena) override {
+  [[gnu::flatten]] Result<Value> decode(ByteView data, Arena& arena) override {
     InternalReader reader(data, arena);
-    const Value row = reader.read(type_);
+    const Value row = type_.id() == TypeId::structure ? reader.read_row(fields_) : reader.read(type_);
     if (reader.succeeded() && !row.is_null()) return row;
-    return Error(ErrorCode::invalid_record, "the data of an internal topic does not belong to this query");
+    return foreign_data();
   }
 
-  Status encode(Value row, Bytes& out) override {
-    write(row, out);
-    if (out.size() > kEncodedBytesMax) return row_too_large();
-    return {};
+  [[gnu::flatten]] Result<ByteView> encode_view(Value row, Bytes&) override {
+    out_.clear();
+    if (row.kind() == serde::Kind::record) {
+      write_varint(1);
+      write_items(row);
+    } else {
+      write(row);
+    }
+    if (out_.size() > kEncodedBytesMax) return row_too_large();
+    return out_.view();
   }
 
  private:
-  void write(Value value, Bytes& out) {
-    out.push_back(value.is_null() ? 0 : 1);
-    if (!value.is_null() && out.size() <= kEncodedBytesMax) write_content(value, out);
+  [[gnu::always_inline]] void write(const Value& value) {
+    uint8_t* at = out_.room(1 + kMaxVarint64);
+    *at++ = value.is_null() ? 0 : 1;
+    if (value.kind() == serde::Kind::integer) at += encode_varint(zigzag(value.as_integer()), at);
+    out_.advance_to(at);
+    if (!value.is_null() && value.kind() != serde::Kind::integer && out_.size() <= kEncodedBytesMax)
+      write_content(value);
   }
 
-  void write_content(Value value, Bytes& out) {
+  [[gnu::noinline]] void write_content(const Value& value) {
     switch (value.kind()) {
       case serde::Kind::boolean:
-        return write_varint(zigzag(value.as_boolean() ? 1 : 0), out);
-      case serde::Kind::integer:
-        return write_varint(zigzag(value.as_integer()), out);
+        return write_varint(zigzag(value.as_boolean() ? 1 : 0));
       case serde::Kind::real:
-        out.resize(out.size() + sizeof(double));
-        return store_be(&out[out.size() - sizeof(double)], std::bit_cast<uint64_t>(value.as_real()));
+        return out_.append(
+            std::bit_cast<std::array<uint8_t, 8>>(swapped_be(std::bit_cast<uint64_t>(value.as_real()))));
       case serde::Kind::string:
       case serde::Kind::bytes:
-        return write_bytes(value.as_bytes(), out);
+        return write_bytes(value.as_bytes());
       case serde::Kind::decimal:
         scratch_.reset();
-        write_varint(zigzag(value.scale()), out);
-        return write_bytes(serde::decimal_to_bytes(value, scratch_), out);
+        write_varint(zigzag(value.scale()));
+        return write_bytes(serde::decimal_to_bytes(value, scratch_));
       default:
-        std::span<const Value> items = value.items();
-        while (value.kind() == serde::Kind::record && !items.empty() && items.back().is_null())
-          items = items.first(items.size() - 1);
-        write_varint(items.size(), out);
-        for (const Value item : items) write(item, out);
+        write_items(value);
     }
   }
 
-  static void write_varint(uint64_t number, Bytes& out) {
-    for (; number >= 0x80; number >>= 7) out.push_back(static_cast<uint8_t>(number | 0x80));
-    out.push_back(static_cast<uint8_t>(number));
+  void write_items(const Value& value) {
+    std::span<const Value> items = value.items();
+    while (value.kind() == serde::Kind::record && !items.empty() && items.back().is_null())
+      items = items.first(items.size() - 1);
+    write_varint(items.size());
+    for (const Value& item : items) write(item);
   }
 
-  static void write_bytes(ByteView bytes, Bytes& out) {
-    write_varint(bytes.size(), out);
-    out.insert(out.end(), bytes.begin(), bytes.end());
+  void write_varint(uint64_t number) {
+    uint8_t* at = out_.room(kMaxVarint64);
+    out_.advance_to(at + encode_varint(number, at));
   }
 
+  void write_bytes(ByteView bytes) {
+    write_varint(bytes.size());
+    out_.append(bytes);
+  }
+
+  ByteBuffer out_;
   const SqlType type_;
+  const std::span<const SqlField> fields_ = type_.fields();
   Arena scratch_;
 };
 

@@ -1,11 +1,13 @@
 #include "platform/sql/formats/row_codec.h"
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/byte_buffer.h"
 #include "platform/serde/delimited.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/json_scalars.h"
 #include "platform/serde/primitive.h"
+#include "platform/sql/expression/temporal.h"
 #include "platform/sql/formats/foreign_schema.h"
 
 namespace millrace::sql {
@@ -71,13 +73,22 @@ class FlatCodec final : public RowCodec {
   std::unique_ptr<serde::Encoder> encoder_;
 };
 
-class JsonRowCodec final : public RowCodec {
+std::optional<int64_t> parse_json_time(serde::Logical logical, std::string_view text) {
+  if (logical == serde::Logical::none || logical == serde::Logical::decimal) return std::nullopt;
+  return parse_temporal(logical == serde::Logical::date          ? TypeId::date
+                        : logical == serde::Logical::time_millis ? TypeId::time
+                                                                 : TypeId::timestamp,
+                        text);
+}
+
+class JsonRowCodec final : public BufferedRowCodec {
  public:
   JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted, bool lenient)
       : schema_(*type.to_schema(pool_)),
         fields_(schema_.non_null().fields),
-        decoder_(serde::json_decoder(schema_, SchemaMapping(type, schema_).projection(wanted),
-                                     {.ignore_case = true, .coerce = true, .lenient = lenient})) {
+        decoder_(serde::json_decoder(
+            schema_, SchemaMapping(type, schema_).projection(wanted),
+            {.ignore_case = true, .coerce = true, .lenient = lenient, .parse_time = parse_json_time})) {
     for (const serde::Field& field : fields_) {
       std::string prefix = prefixes_.empty() ? "{" : ",";
       serde::append_json_string(field.name, prefix);
@@ -86,41 +97,51 @@ class JsonRowCodec final : public RowCodec {
   }
 
   Result<Value> decode(ByteView data, Arena& arena) override {
-    // No JSON text starts with this byte: it is the schema id of JSON_SR.
+    // No JSON text in UTF-8 starts with this byte: it is the schema id of JSON_SR.
     constexpr size_t kTagBytes = 5;
     return decoder_->decode(data.size() > kTagBytes && data[0] == 0 ? data.subspan(kTagBytes) : data, arena);
   }
+  bool decode_columns(ByteView data, Arena& arena, std::span<Value> columns) override {
+    return decoder_->decode_fields(data, arena, columns);
+  }
 
-  Status encode(Value value, Bytes& out) override {
-    text_.clear();
-    TRY(prefixes_.empty() || value.is_null() ? serde::append_json(schema_, value, text_)
-                                             : append_columns(value));
-    const ByteView bytes = as_bytes(text_);
-    out.insert(out.end(), bytes.begin(), bytes.end());
-    return {};
+  [[gnu::flatten]] Result<ByteView> encode_view(Value row, Bytes&) override {
+    if (prefixes_.empty() || row.is_null()) return any_value(schema_, row);
+    out_.clear();
+    const std::span<const Value> columns = row.items();
+    for (size_t i = 0; const std::string& prefix : prefixes_) {
+      // The types of the columns are known, so the common ones need none of the checks of append_json().
+      const Value& column = columns[i++];
+      const bool is_string = column.kind() == serde::Kind::string;
+      const size_t size =
+          prefix.size() + (is_string ? column.as_bytes().size() + 2 : serde::kJsonIntegerBytesMax);
+      uint8_t* at = copy_short(out_.room(size), prefix.data(), prefix.size());
+      if (column.kind() == serde::Kind::integer) {
+        out_.advance_to(serde::put_json_integer(at, column.as_integer()));
+      } else if (uint8_t* end = is_string ? serde::put_plain_json_string(at, column.as_string()) : nullptr) {
+        out_.advance_to(end);
+      } else {
+        out_.advance_to(at);
+        TRY_ASSIGN(const ByteView text, any_value(*fields_[i - 1].schema, column));
+        out_.append(text);
+      }
+      if (out_.size() > kEncodedBytesMax) return row_too_large();
+    }
+    out_.append(as_bytes("}"));
+    return out_.view();
   }
 
  private:
-  /// The types of the columns are known, so the common ones need none of the checks of append_json().
-  Status append_columns(Value row) {
-    for (size_t i = 0; i < prefixes_.size(); ++i) {
-      const Value column = row[i];
-      text_ += prefixes_[i];
-      if (column.kind() == serde::Kind::string) {
-        serde::append_json_string(column.as_string(), text_);
-      } else if (column.kind() == serde::Kind::integer) {
-        char digits[24];
-        const char* end = std::to_chars(digits, std::end(digits), column.as_integer()).ptr;
-        text_.append(digits, static_cast<size_t>(end - digits));
-      } else if (column.kind() == serde::Kind::real) {
-        serde::append_json_real(column.as_real(), serde::Type::float64, text_);
-      } else {
-        TRY(serde::append_json(*fields_[i].schema, column, text_));
-      }
-      if (text_.size() > kEncodedBytesMax) return row_too_large();
+  [[gnu::noinline]] Result<ByteView> any_value(const serde::Schema& schema, Value value) {
+    text_.clear();
+    if (value.kind() == serde::Kind::string) {
+      serde::append_json_string(value.as_string(), text_);
+    } else if (value.kind() == serde::Kind::real) {
+      serde::append_json_real(value.as_real(), serde::Type::float64, text_);
+    } else {
+      TRY(serde::append_json(schema, value, text_));
     }
-    text_ += '}';
-    return {};
+    return as_bytes(text_);
   }
 
   serde::SchemaPool pool_;
@@ -128,6 +149,7 @@ class JsonRowCodec final : public RowCodec {
   const std::vector<serde::Field>& fields_;
   const std::unique_ptr<serde::Decoder> decoder_;
   std::vector<std::string> prefixes_;  // {"A": and ,"B":
+  ByteBuffer out_;
   std::string text_;
 };
 
@@ -148,6 +170,13 @@ std::unique_ptr<RowCodec> make_format_codec(const Encoding& encoding, const Sche
 }
 
 }  // namespace
+
+Status BufferedRowCodec::encode(Value value, Bytes& out) {
+  Bytes unused;
+  TRY_ASSIGN(const ByteView bytes, encode_view(value, unused));
+  out.insert(out.end(), bytes.begin(), bytes.end());
+  return {};
+}
 
 std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr& schemas,
                                      const std::vector<bool>& wanted) {

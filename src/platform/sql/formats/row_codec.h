@@ -14,6 +14,17 @@ class RowCodec : public streams::Serde {
   virtual Result<Value> decode_record(ByteView data, record::HeaderRange /*headers*/, Arena& arena) {
     return decode(data, arena);
   }
+  /// As serde::Decoder::decode_fields(), for a record without a header that names its schema.
+  virtual bool decode_columns(ByteView /*data*/, Arena& /*arena*/, std::span<Value> /*columns*/) {
+    return false;
+  }
+};
+
+/// A RowCodec that writes to a buffer of its own, which is faster than to append to a vector.
+class BufferedRowCodec : public RowCodec {
+ public:
+  Result<ByteView> encode_view(Value value, Bytes& spare) override = 0;
+  Status encode(Value value, Bytes& out) final;
 };
 
 /// `encoding` has passed check(). If `wanted` is not empty, it says for each column whether it must be decoded;
@@ -29,7 +40,7 @@ bool is_null_row(const Encoding& encoding, std::span<const Value> row);
 
 /// Many columns can share one large value, so the size of the input does not bound that of a row.
 inline constexpr size_t kEncodedBytesMax = 128 << 20;
-Error row_too_large();
+[[gnu::cold, gnu::noinline]] Error row_too_large();
 
 /// The index in `within` of the field that `type` has at `index`. Fields match by name, and by position if they
 /// have none.

@@ -31,6 +31,43 @@ class SchemaRowCodec final : public RowCodec {
   Result<Value> decode(ByteView data, Arena& arena) override { return decode_record(data, {}, arena); }
 
   Result<Value> decode_record(ByteView data, record::HeaderRange headers, Arena& arena) override {
+    if (headers.empty() && begins_like_last(data)) return read(*last_, data.subspan(last_tag_.size()), arena);
+    return decode_any(data, headers, arena);
+  }
+
+  bool decode_columns(ByteView data, Arena& arena, std::span<Value> columns) override {
+    if (!needs_schema_)
+      return data.size() > kTagBytes && data[0] == 0 &&
+             json_->decode_columns(data.subspan(kTagBytes), arena, columns);
+    return last_ != nullptr && last_->in_place && begins_like_last(data) &&
+           last_->decoder->decode_fields(data.subspan(last_tag_.size()), arena, columns);
+  }
+
+  Status encode(Value value, Bytes& out) override {
+    if (writer_ && meaning_of(writer_->id, *writer_->schema, writer_->check_at_ms) != Meaning::same)
+      writer_.reset();
+    if (!writer_) TRY(make_writer());
+    for (const uint8_t byte : writer_->tag) out.push_back(byte);
+    const auto is_plain = [](const Value& column) {
+      return column.kind() == serde::Kind::string ? is_ascii(column.as_string()) : !column.is_null();
+    };
+    if (writer_->as_it_is && !value.is_null() && std::ranges::all_of(value.items(), is_plain))
+      return writer_->encoder->encode(value, out);
+    scratch_.reset();
+    TRY_ASSIGN(const Value converted, writer_->mapping.from_sql(value, scratch_));
+    return writer_->encoder->encode(converted, out);
+  }
+
+ private:
+  bool begins_like_last(ByteView data) const {
+    return last_ != nullptr && data.size() >= last_tag_.size() &&
+           equal_short(data.data(), last_tag_.data(), last_tag_.size()) &&
+           schemas_->mono_ms() < last_->check_at_ms;
+  }
+
+  [[gnu::noinline]] Result<Value> decode_any(ByteView data, record::HeaderRange headers, Arena& arena) {
+    const ByteView whole = data;
+    last_ = nullptr;
     serde::SchemaTag tag;
     if (const std::optional<serde::Format> format = encoding_.registry_format()) {
       TRY_ASSIGN(const serde::Frame frame,
@@ -43,7 +80,12 @@ class SchemaRowCodec final : public RowCodec {
     for (Reader& reader : readers_) {
       if (reader.replaced || reader.tag != tag || reader.message != message_) continue;
       reader.replaced = meaning_of(tag, *reader.schema, reader.check_at_ms) == Meaning::changed;
-      if (!reader.replaced) return read(reader, data, arena);
+      if (reader.replaced) continue;
+      if (headers.empty() && tagged_) {
+        last_ = &reader;
+        last_tag_.assign(whole.data(), data.data());
+      }
+      return read(reader, data, arena);
     }
     TRY_ASSIGN(Reader reader, make_reader(tag));
     if (readers_.size() < kReadersMax) return read(readers_.emplace_back(std::move(reader)), data, arena);
@@ -52,19 +94,9 @@ class SchemaRowCodec final : public RowCodec {
     return arena.clone(value);
   }
 
-  Status encode(Value value, Bytes& out) override {
-    if (writer_ && meaning_of(writer_->id, *writer_->schema, writer_->check_at_ms) != Meaning::same)
-      writer_.reset();
-    if (!writer_) TRY(make_writer());
-    scratch_.reset();
-    TRY_ASSIGN(const Value converted, writer_->mapping.from_sql(value, scratch_));
-    out.insert(out.end(), writer_->tag.begin(), writer_->tag.end());
-    return writer_->encoder->encode(converted, out);
-  }
-
- private:
   enum class Meaning : uint8_t { same, changed, gone };
 
+  static constexpr size_t kTagBytes = 5;  // with an id
   static constexpr size_t kReadersMax = 256;
   static constexpr int64_t kCheckIntervalMs = 1'000;
 
@@ -75,6 +107,7 @@ class SchemaRowCodec final : public RowCodec {
     SchemaMapping mapping;
     std::unique_ptr<serde::Decoder> decoder;
     bool is_plain_json = false;
+    bool in_place = !is_plain_json && mapping.is_identity();
     int64_t check_at_ms = 0;
     bool replaced = false;  // it is kept, because values can refer to its schema
   };
@@ -85,6 +118,7 @@ class SchemaRowCodec final : public RowCodec {
     SchemaMapping mapping;
     std::unique_ptr<serde::Encoder> encoder;
     int32_t id = 0;
+    bool as_it_is = mapping.is_identity();
     int64_t check_at_ms = 0;
   };
 
@@ -98,7 +132,12 @@ class SchemaRowCodec final : public RowCodec {
   /// are answered by the client's cache.
   Meaning meaning_of(const serde::SchemaTag& tag, const serde::ParsedSchema& schema,
                      int64_t& check_at_ms) const {
-    if (!encoding_.registry_format() || schemas_->mono_ms() < check_at_ms) return Meaning::same;
+    if (!tagged_ || schemas_->mono_ms() < check_at_ms) return Meaning::same;
+    return checked_meaning(tag, schema, check_at_ms);
+  }
+
+  [[gnu::noinline]] Meaning checked_meaning(const serde::SchemaTag& tag, const serde::ParsedSchema& schema,
+                                            int64_t& check_at_ms) const {
     const Result<KnownSchema> known = registered(tag);
     check_at_ms = schemas_->mono_ms() + kCheckIntervalMs;
     if (!known) return known.code() == ErrorCode::not_found ? Meaning::gone : Meaning::same;
@@ -141,7 +180,7 @@ class SchemaRowCodec final : public RowCodec {
     return Reader{tag, message_, known->parsed, std::move(mapping), std::move(*decoder), is_plain_json};
   }
 
-  Status make_writer() {
+  [[gnu::noinline]] Status make_writer() {
     TRY_ASSIGN(const KnownSchema known, own_schema());
     TRY_ASSIGN(const std::vector<int32_t> message, message_path(*known.parsed, encoding_.schema_name));
     TRY_ASSIGN(const serde::Schema* model, known.parsed->model(message));
@@ -154,11 +193,14 @@ class SchemaRowCodec final : public RowCodec {
   }
 
   const Encoding encoding_;
+  const bool tagged_ = encoding_.registry_format().has_value();
   const SchemasPtr schemas_;
   const std::vector<bool> wanted_;
   std::unique_ptr<RowCodec> json_;  // JSON is read without its schema, if that has the shape of the columns
   bool needs_schema_ = true;
   std::vector<Reader> readers_;
+  Reader* last_ = nullptr;  // of the last record, if that had no headers
+  Bytes last_tag_;
   std::unique_ptr<Writer> writer_;
   std::vector<int32_t> message_;  // of the current record
   Arena scratch_;

@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "io/posix_clock.h"
 #include "platform/registry/client/client.h"
 
 namespace millrace::sql {
@@ -33,7 +32,12 @@ class RemoteSchemas final : public Schemas {
     return find(static_cast<int32_t>(serde::integer_member(added, "id").value_or(0)));
   }
 
-  int64_t mono_ms() const override { return io::PosixClock().mono_ns() / 1'000'000; }
+  /// It is read for each record. The coarse clock is a few milliseconds behind, and much cheaper.
+  int64_t mono_ms() const override {
+    timespec now{};
+    ::clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1'000'000;
+  }
 
  private:
   static Result<KnownSchema> known(const Result<registry::RegisteredSchema>& found) {

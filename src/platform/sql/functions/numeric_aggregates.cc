@@ -39,8 +39,9 @@ Value add_to_sum(FunctionCall& call, Value sum, Value number) {
 }
 
 template <int kWeight>
-Value count_row(FunctionCall& call, Value count) {
-  return add_to_sum<kWeight>(call, count, Value::integer(1));
+Value count_row(FunctionCall&, Value count) {
+  return Value::integer(static_cast<int64_t>(static_cast<uint64_t>(count.is_null() ? 0 : count.as_integer()) +
+                                             static_cast<uint64_t>(kWeight)));
 }
 
 template <int kWeight>

@@ -91,12 +91,7 @@ class PlanTranslator {
     return flow;
   }
 
-  streams::Stream with_values(streams::Stream input) {
-    return builder_.filter(input,
-                           streams::each_task([](const streams::Record& in, streams::ProcessorContext&) {
-                             return !in.value.is_null();
-                           }));
-  }
+  streams::Stream with_values(streams::Stream input) { return builder_.filter(input, make_value_filter); }
 
   streams::Stream with_whole_keys(streams::Stream input) {
     return builder_.filter(input, [key = plan_->key] {

@@ -73,11 +73,14 @@ std::function<Status(const streams::Problem&)> ProcessingLog::reporter(const std
 
 void ProcessingLog::report(const std::string& query_id, const streams::Problem& problem) {
   const std::string_view message = problem.message.substr(0, kLoggedBytesMax);
+  const bool misplaced = problem.kind == streams::ProblemKind::placement;
+  const bool in_processing = misplaced || problem.kind == streams::ProblemKind::processing;
   {
     const std::lock_guard lock(mutex_);
     if (uint64_t held_back = 0; warnings_.admit(session_.mono_ms(), held_back))
-      trace_.warn("query {} could not process offset {} of {}-{}: {}", query_id, problem.offset,
-                  problem.topic, problem.partition, json_quoted(message.substr(0, 300)));
+      trace_.warn("query {} {} offset {} of {}-{}: {}", query_id,
+                  misplaced ? "has processed" : "could not process", problem.offset, problem.topic,
+                  problem.partition, json_quoted(message.substr(0, 300)));
   }
   // A query that fails on the entries of this log would otherwise feed itself.
   if (problem.topic == config_.topic) return;
@@ -88,14 +91,13 @@ void ProcessingLog::report(const std::string& query_id, const streams::Problem& 
                {"topic", problem.topic},
                {"partition", problem.partition},
                {"offset", problem.offset}};
-  if (problem.kind != streams::ProblemKind::processing) details["target"] = in_key ? "key" : "value";
+  if (!in_processing) details["target"] = in_key ? "key" : "value";
   if (const auto& data = in_key ? problem.key : problem.value; data && config_.include_rows) {
     const ByteView shown = data->first(std::min(data->size(), kLoggedBytesMax));
     details[unreadable ? "recordB64" : "record"] =
         unreadable ? security::to_base64(shown) : std::string(as_text(shown));
   }
-  const EntryType otherwise =
-      problem.kind == streams::ProblemKind::processing ? kProcessingEntry : kSerializationEntry;
+  const EntryType otherwise = in_processing ? kProcessingEntry : kSerializationEntry;
   write(fmt::format("{}.{}", query_id, problem.step), unreadable ? kDeserializationEntry : otherwise,
         details);
 }

@@ -134,7 +134,9 @@ class TestRun {
     return "";
   }
 
-  static bool is_assertion(const TestStep& step) { return upper_case(step.statement.text).starts_with("ASSERT"); }
+  static bool is_assertion(const TestStep& step) {
+    return upper_case(step.statement.text).starts_with("ASSERT");
+  }
 
   static Status expect_error(std::string_view part, const Status& status) {
     if (status) return refusal({}, "Expected an error, but there was none.");
@@ -228,7 +230,8 @@ class TestRun {
     }
     for (const auto& [schema, known] : sandbox_.schemas().versions()) {
       printed_ += fmt::format("schema | {} | {} | {} | {}\n", known.id, schema.subject,
-                              serde::format_name(schema.format), directive_text(Bytes(schema.text.begin(), schema.text.end())));
+                              serde::format_name(schema.format),
+                              directive_text(Bytes(schema.text.begin(), schema.text.end())));
     }
     for (const streams::TestRecord& written : sandbox_.records()) {
       if (!written.topic.empty()) printed_ += fmt::format("record | {}\n", directive_text(written));

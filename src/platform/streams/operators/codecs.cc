@@ -31,66 +31,33 @@ ValueCodec::ValueCodec(const Setup& setup, const FormatPtr& format, const std::s
       serde_(format ? format->make(topic) : nullptr),
       raw_(format == bytes_format()) {}
 
-bool ValueCodec::encode(Value value, OptionalBytes& out) {
-  if (value.is_null() || !serde_) {
-    out.reset();
-  } else if (raw_) {
-    out = value.as_bytes();
-  } else {
-    buffer_.clear();
-    if (const Status encoded = serde_->encode(value, buffer_); !encoded) {
-      context_.reject(ProblemKind::serialization, step_, encoded.error());
-      return false;
-    }
-    out = ByteView(buffer_);
-  }
-  return true;
-}
-
-bool ValueCodec::decode(OptionalBytes data, Value& out) {
-  out = {};
-  if (!data || !serde_) return true;
-  const Result<Value> decoded = serde_->decode(*data, context_.arena());
-  if (!decoded) {
-    context_.reject(ProblemKind::deserialization, step_, decoded.error());
-    return false;
-  }
-  out = *decoded;
-  return true;
-}
-
-Value ValueCodec::load(ByteView stored) {
-  Value value;
-  // A decoded value can be a view of its bytes, and those of a store last only until its next use.
-  decode(concatenate(context_, {stored}), value);
-  return value;
+bool ValueCodec::reject(ProblemKind kind, const Error& error) {
+  context_.reject(kind, step_, error);
+  return false;
 }
 
 KeyCodec::KeyCodec(const Setup& setup, const FormatPtr& format, const std::string& topic)
     : context_(setup.context), node_(setup.node), format_(format.get()), codec_(setup, format, topic) {}
 
-bool KeyCodec::encode_again(Event& event) {
+bool KeyCodec::encode_again(Value key, ByteView& out) {
   OptionalBytes bytes;
-  if (!codec_.encode(event.key, bytes)) return false;
+  if (!codec_.encode(key, bytes)) return false;
   ASSERT(bytes.has_value());
-  event.key_bytes = codec_.is_raw() ? *bytes : concatenate(context_, {*bytes});
-  event.key_format = format_;
+  out = concatenate(context_, {*bytes});
   return true;
 }
 
 // The windowed keys of Kafka Streams: the key, then a session's end, then the start. Other windows have no
 // end in the key; it follows from their size.
-ByteView KeyCodec::with_window(const Event& event) {
-  if (node_.windows.kind == WindowKind::none) return event.key_bytes;
-  const auto start = big_endian(event.window.start_ms);
-  if (node_.windows.kind != WindowKind::session) return concatenate(context_, {event.key_bytes, start});
-  return concatenate(context_, {event.key_bytes, big_endian(event.window.end_ms), start});
+ByteView KeyCodec::append_window(ByteView key, Window window) {
+  const auto start = big_endian(window.start_ms);
+  if (node_.windows.kind != WindowKind::session) return concatenate(context_, {key, start});
+  return concatenate(context_, {key, big_endian(window.end_ms), start});
 }
 
-bool KeyCodec::take_window(ByteView& key, Window& out) {
-  if (node_.windows.kind == WindowKind::none) return true;
+bool KeyCodec::split_window(ByteView& key, Window& out) {
   const bool session = node_.windows.kind == WindowKind::session;
-  const size_t size = session ? 16 : 8;
+  const size_t size = key_suffix_bytes(node_.windows.kind);
   if (key.size() >= size) {
     const auto start_ms = load_be<int64_t>(key.last(8).data());
     const auto first_ms = load_be<int64_t>(key.last(size).data());
@@ -121,7 +88,7 @@ ByteView concatenate(ProcessorContext& context, std::initializer_list<ByteView> 
   for (const ByteView part : parts) size += part.size();
   const MutableByteView result = context.arena().allocate(size);
   uint8_t* next = result.data();
-  for (const ByteView part : parts) next = std::copy_n(part.data(), part.size(), next);
+  for (const ByteView part : parts) next = copy_short(next, part.data(), part.size());
   return result;
 }
 

@@ -2,6 +2,7 @@
 // processed completely before the next one starts.
 #pragma once
 
+#include "client/fetched_batch.h"
 #include "platform/streams/graph.h"
 #include "platform/streams/task.h"
 
@@ -89,6 +90,15 @@ class Operator {
   virtual void process(const Event& event, size_t /*side*/) { forward(event); }
   /// For tables: the current row with the key and window of `probe`.
   virtual TableRow lookup(const Event& /*probe*/) { return {}; }
+
+  /// A hint that these input records, at most kExpectedMax, come after those of the last call. A store then loads the entries of their keys
+  /// into the processor's cache together, instead of waiting for each. None: those of the last call are
+  /// needed now. No result depends on it.
+  virtual void expect(std::span<const client::FetchedRecord> records) {
+    for (const Child& child : children_) {
+      if (!child.target->node_.rekeyed) child.target->expect(records);
+    }
+  }
 
   void forward(const Event& event) {
     for (const Child& child : children_) child.target->process(event, child.side);

@@ -32,42 +32,65 @@ void StoredTable::process(const Event& event, size_t) {
   put(update, event);
 }
 
-TableRow StoredTable::lookup(const Event& probe) {
-  Event keyed = probe;
-  return !keyed.key.is_null() && keys_.encode(keyed) ? get(keyed) : TableRow{};
+[[gnu::flatten]] TableRow StoredTable::lookup(const Event& probe) {
+  ByteView key;
+  return !probe.key.is_null() && keys_.bytes_of(probe, key) ? get(key, probe.window) : TableRow{};
 }
 
-bool StoredTable::prepare(Event& event) {
-  if (!event.key.is_null()) return keys_.encode(event);
-  count_dropped();
-  return false;
+// The guess is that the key's bytes are stored as they are, and that the record's timestamp is its time.
+void StoredTable::expect(std::span<const client::FetchedRecord> records) {
+  if (sessions_ || node_.windows.kind == WindowKind::sliding) return;
+  size_t count = 0;
+  const int64_t time_ms = records.empty() ? 0 : std::max<int64_t>(records.back().timestamp_ms, 0);
+  const int64_t start_ms = windows_ ? time_ms - time_ms % std::max<int64_t>(node_.windows.advance_ms, 1) : 0;
+  for (const client::FetchedRecord& record : records) {
+    if (record.key) probes_[count++] = {{record.key->data(), record.key->size()}, start_ms};
+  }
+  (rows_ ? static_cast<StateStore*>(rows_) : windows_)->prefetch({probes_.data(), count});
 }
 
-TableRow StoredTable::get(const Event& probe) {
-  const auto [start_ms, end_ms] = probe.window;
-  const std::optional<StoredValue> found = rows_      ? rows_->get(probe.key_bytes)
-                                           : windows_ ? windows_->get(probe.key_bytes, start_ms)
-                                                      : sessions_->get(probe.key_bytes, start_ms, end_ms);
+[[gnu::flatten]] TableRow StoredTable::get(ByteView key, Window window) {
+  const auto [start_ms, end_ms] = window;
+  const std::optional<StoredValue> found = rows_      ? rows_->get(key)
+                                           : windows_ ? windows_->get(key, start_ms)
+                                                      : sessions_->get(key, start_ms, end_ms);
   if (!found) return {};
   return {values_.load(found->value), node_.timed_by_end ? end_ms : found->timestamp};
 }
 
 void StoredTable::put(const Event& update, const Event& cause) {
-  OptionalBytes value;
-  if (context_.failed() || !values_.encode(update.value, value)) return;
-  // Kafka Streams logs tombstones and sessions with the timestamp of the input.
-  const int64_t time_ms = (value && !node_.timed_by_end ? update : cause).timestamp_ms;
-  if (rows_) {
-    rows_->put(update.key_bytes, value, time_ms);
-  } else if (windows_) {
-    windows_->put(update.key_bytes, update.window.start_ms, value, time_ms);
-  } else {
-    sessions_->put(update.key_bytes, update.window.start_ms, update.window.end_ms, value, time_ms);
-  }
-  if (forwards_at_once_) forward(update);
+  if (store(update.key_bytes, update.window, update.value, update.timestamp_ms, cause.timestamp_ms) &&
+      forwards_at_once_)
+    forward(update);
 }
 
-void StoredTable::forward_entry(const StoreEntry& entry, const Event& cause) {
+[[gnu::flatten]] void StoredTable::replace(const Event& cause, ByteView key, Window window,
+                                           const TableRow& next, const Value& before) {
+  if (!store(key, window, next.value, next.timestamp_ms, cause.timestamp_ms) || !forwards_at_once_) return;
+  Event update = cause.with_value(next.value);
+  update.timestamp_ms = next.timestamp_ms;
+  update.window = window;
+  update.old_value = before;
+  forward(update);
+}
+
+bool StoredTable::store(ByteView key, Window window, const Value& row, int64_t timestamp_ms,
+                        int64_t cause_ms) {
+  OptionalBytes value;
+  if (context_.failed() || !values_.encode(row, value)) return false;
+  // Kafka Streams logs tombstones and sessions with the timestamp of the input.
+  const int64_t time_ms = value && !node_.timed_by_end ? timestamp_ms : cause_ms;
+  if (rows_) {
+    rows_->put(key, value, time_ms);
+  } else if (windows_) {
+    windows_->put(key, window.start_ms, value, time_ms);
+  } else {
+    sessions_->put(key, window.start_ms, window.end_ms, value, time_ms);
+  }
+  return true;
+}
+
+[[gnu::flatten]] void StoredTable::forward_entry(const StoreEntry& entry, const Event& cause) {
   const Scratch scratch(*this);
   Event update = cause.with_value(entry.deleted ? Value() : values_.load(entry.value));
   if (!keys_.load(entry.key, update)) return;

@@ -15,13 +15,19 @@ class StoredTable : public Operator {
 
   void process(const Event& event, size_t side) override;
   TableRow lookup(const Event& probe) override;
+  void expect(std::span<const client::FetchedRecord> records) override;
 
  protected:
   /// Encodes the key for get() and put(). False: skip the event.
-  bool prepare(Event& event);
-  TableRow get(const Event& probe);
+  bool prepare(Event& event) { return has_key(event) && keys_.encode(event); }
+  /// The same without changing the event.
+  bool prepare(const Event& event, ByteView& key) { return has_key(event) && keys_.bytes_of(event, key); }
+  TableRow get(ByteView key, Window window);
+  TableRow get(const Event& probe) { return get(probe.key_bytes, probe.window); }
   /// Stores the row, and forwards the update now or later.
   void put(const Event& update, const Event& cause);
+  /// As put(), for an update that is `cause` with this key and window, and with `next` in place of `before`.
+  void replace(const Event& cause, ByteView key, Window window, const TableRow& next, const Value& before);
   TableRow row_of(const StoreEntry& entry) { return {values_.load(entry.value), entry.timestamp}; }
   /// Forwards a stored row with the position and headers of `cause`.
   void forward_entry(const StoreEntry& entry, const Event& cause);
@@ -32,9 +38,16 @@ class StoredTable : public Operator {
   SessionStore* sessions_ = nullptr;
 
  private:
+  bool has_key(const Event& event) {
+    if (event.key.is_null()) count_dropped();
+    return !event.key.is_null();
+  }
+  bool store(ByteView key, Window window, const Value& row, int64_t timestamp_ms, int64_t cause_ms);
+
   KeyCodec keys_;
   ValueCodec values_;
   bool forwards_at_once_;
+  std::array<StateStore::Probe, kExpectedMax> probes_{};
 };
 
 }  // namespace millrace::streams

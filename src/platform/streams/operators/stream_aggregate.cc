@@ -15,11 +15,18 @@ class StreamAggregate : public StoredTable {
 
   void process(const Event& event, size_t) override {
     if (event.value.is_null()) return count_dropped();
-    Event keyed = event;
-    if (prepare(keyed)) put(added_to(get(keyed), keyed), event);
+    if (ByteView key; prepare(event, key)) add_to_row(event, key, event.window);
   }
 
  protected:
+  void add_to_row(const Event& event, ByteView key, Window window) {
+    const TableRow row = get(key, window);
+    const Value state = row.value.is_null() ? aggregator_.initial(context_) : row.value;
+    replace(event, key, window,
+            {aggregator_.add(event, state, context_), std::max(event.timestamp_ms, row.timestamp_ms)},
+            row.value);
+  }
+
   /// The update that adds `event` to `row`.
   Event added_to(TableRow row, const Event& event) {
     const Value state = row.value.is_null() ? aggregator_.initial(context_) : row.value;
@@ -133,9 +140,10 @@ class HoppingAggregate final : public WindowedAggregate {
     const bool overlapping = advance_ms < size_ms_;
     // The quarter allows for the hash table of a large cache, which any record can make grow.
     const size_t cached_max = (overlapping ? task_state_.cached_bytes() / 4 * 5 : 0) + kRecordStateBytesMax;
-    const int64_t first_ms =
-        std::max<int64_t>(0, event.timestamp_ms - size_ms_ + advance_ms) / advance_ms * advance_ms;
-    for (int64_t start_ms = first_ms; start_ms <= event.timestamp_ms; start_ms += advance_ms) {
+    const int64_t earliest_ms = std::max<int64_t>(0, event.timestamp_ms - size_ms_ + advance_ms);
+    if (earliest_ms < first_ms_ || earliest_ms >= first_ms_ + advance_ms)
+      first_ms_ = earliest_ms / advance_ms * advance_ms;
+    for (int64_t start_ms = first_ms_; start_ms <= event.timestamp_ms; start_ms += advance_ms) {
       if (overlapping && task_state_.cached_bytes() > cached_max)
         return context_.report(
             node_.name, Error(ErrorCode::limit_exceeded,
@@ -143,11 +151,12 @@ class HoppingAggregate final : public WindowedAggregate {
       if (!admit(start_ms)) continue;
       const Scratch scratch(*this);
       event.window = {start_ms, start_ms + size_ms_};
-      put(added_to(get(event), event), event);
+      add_to_row(event, event.key_bytes, {start_ms, start_ms + size_ms_});
     }
   }
 
   const TaskState& task_state_;
+  int64_t first_ms_ = 0;  // the start of the last record's first window, which saves a division
 };
 
 /// A record and all sessions within the gap become one session. The merged sessions get tombstones.

@@ -38,7 +38,7 @@ class StreamJoin final : public Operator {
     Event event = input;
     OptionalBytes value;
     if (!keys_.encode(event) || !own.values.encode(event.value, value)) return;
-    const ByteView key = keys_.with_window(event);
+    const ByteView key = keys_.with_window(event.key_bytes, event.window);
     if (value) {
       if (unjoined_ && time_ms == stream_time_ms_ && is_closed(trigger_ms_, side)) release_closed(event);
       const bool alone = !join_partners(event, key, side) && own.outer;

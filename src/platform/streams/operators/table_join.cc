@@ -20,6 +20,8 @@ class StreamTableJoin final : public Operator {
     if (!inner_ || !right.is_null()) forward(event.with_value(joiner_(event, right, context_)));
   }
 
+  void expect(std::span<const client::FetchedRecord> records) override { table_.expect(records); }
+
  private:
   Operator& table_;
   Joiner joiner_;

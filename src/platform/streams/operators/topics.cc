@@ -17,7 +17,7 @@ class SinkOperator final : public Operator {
         writes_keys_(sink.formats.key != nullptr),
         keep_partition_(keep_partition) {}
 
-  void process(const Event& event, size_t) override {
+  [[gnu::flatten]] void process(const Event& event, size_t) override {
     OutputRecord output{.topic = *node_.topic,
                         .partition = keep_partition_ ? event.partition : -1,
                         .timestamp_ms = event.timestamp_ms,
@@ -29,11 +29,9 @@ class SinkOperator final : public Operator {
       output.timestamp_ms = *time_ms;
     }
     if (writes_keys_ && !event.key.is_null()) {
-      Event keyed = event;
-      if (!keys_.encode(keyed)) return;
       // Without the window, so that all windows of a key are in one partition.
-      output.partition_key = keyed.key_bytes;
-      output.key = keys_.with_window(keyed);
+      if (!keys_.bytes_of(event, output.partition_key)) return;
+      output.key = keys_.with_window(output.partition_key, event.window);
     }
     if (values_.encode(event.value, output.value)) context_.send(output);
   }
@@ -65,20 +63,15 @@ SourceOperator::SourceOperator(const Setup& setup)
       values_(setup, node_.source->formats.value, topic_name_of(setup)),
       reader_(node_.source->reader ? node_.source->reader() : nullptr) {}
 
-bool SourceOperator::read(OptionalBytes key, OptionalBytes value, Event& event) {
+[[gnu::flatten]] bool SourceOperator::decode(OptionalBytes key, const OptionalBytes& value, Event& event) {
   if (key && !keys_.take_window(*key, event.window)) return false;
-  if (reader_) {
-    if (!accept(reader_(key, value, event, context_))) return false;
-  } else {
-    if (key && !keys_.decode(*key, node_.writer.has_value(), event)) return false;
-    if (!values_.decode(value, event.value)) return false;
-  }
-  return is_valid_time(event.timestamp_ms) || accept(invalid_time(event.timestamp_ms));
+  if (reader_) return read_by_reader(key, value, event);
+  return (!key || keys_.decode(*key, node_.writer.has_value(), event)) && values_.decode(value, event.value);
 }
 
-bool SourceOperator::accept(const Status& status) {
-  if (!status) context_.reject(ProblemKind::deserialization, node_.name, status.error());
-  return status.ok();
+bool SourceOperator::reject(const Error& error) {
+  context_.reject(ProblemKind::deserialization, node_.name, error);
+  return false;
 }
 
 size_t Graph::add_source(size_t topic, Source source) {

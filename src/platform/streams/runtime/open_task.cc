@@ -50,9 +50,11 @@ Result<std::unique_ptr<OpenTask>> OpenTask::open(Instance& instance, const Topic
   const SubTopology& sub = task->sub_topology_;
   for (size_t i = 0; i < sub.inputs.size(); ++i) {
     const Topic& topic = topology.topics[sub.inputs[i]];
-    if (id.partition < layout.partitions[sub.inputs[i]])
-      task->inputs_.push_back(
-          {{topic.name, id.partition}, layout.ids[sub.inputs[i]], i, topic.role == TopicRole::repartition});
+    const int32_t partitions = layout.partitions[sub.inputs[i]];
+    if (id.partition >= partitions) continue;
+    task->inputs_.push_back(
+        {{topic.name, id.partition}, layout.ids[sub.inputs[i]], i, topic.role == TopicRole::repartition});
+    task->inputs_.back().placement = KeyPlacement(topology, sub.inputs[i], partitions);
   }
   // `origin` ties the files to these changelog topics: state of a deleted topic of the same name is not
   // reused.
@@ -221,6 +223,7 @@ Status OpenTask::add(TaskFeed& input, client::FetchedPartition fetched) {
   input.exhausted = fetched.batches.empty() && fetched.end_offset >= 0 && input.next >= input.end;
   if (!fetched.batches.empty()) input.first = fetched.batches.front().records.front().offset;
   for (client::FetchedBatch& batch : fetched.batches) {
+    TRY(input.placement.check(batch, outbox_));
     if (batch.records.front().offset < input.stop) task_->add(input.index, std::move(batch));
   }
   return {};
@@ -245,14 +248,19 @@ Status OpenTask::restore(TaskFeed& changelog, const client::FetchedPartition& fe
   changelog.next = fetched.next_offset;
   unsaved_ = true;
   int64_t restored = 0;
+  std::array<client::FetchedRecord, 32> views;
   for (const client::FetchedBatch& batch : fetched.batches) {
-    for (const client::FetchedRecord& r : batch.records) {
-      // The first record was read again only for the comparison above.
-      if (r.offset <= mark.offset) continue;
-      if (r.key) state_->restore(changelog.index, *r.key, r.value, r.timestamp_ms);
-      ++restored;
+    client::UnreadRecords rest = batch.rest;
+    for (std::span<const client::FetchedRecord> records = batch.records; !records.empty();) {
+      for (const client::FetchedRecord& r : records) {
+        // The first record was read again only for the comparison above.
+        if (r.offset <= mark.offset) continue;
+        if (r.key) state_->restore(changelog.index, *r.key, r.value, r.timestamp_ms);
+        ++restored;
+      }
+      mark = mark_of(records.back());
+      TRY_ASSIGN(records, rest.read(views));
     }
-    mark = mark_of(batch.records.back());
   }
   instance_.count(&ApplicationStatus::restored, restored);
   if (mark.complete_ms == 0 || changelog.next >= changelog.end) mark.complete_ms = wall_ms;

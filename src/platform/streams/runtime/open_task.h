@@ -6,6 +6,7 @@
 #include "client/admin/group_description.h"
 #include "client/consumer.h"
 #include "platform/streams/runtime/committed_state.h"
+#include "platform/streams/runtime/key_placement.h"
 #include "platform/streams/runtime/outbox.h"
 #include "platform/streams/state/task_state.h"
 
@@ -31,6 +32,7 @@ struct TaskFeed {
   std::string metadata{};   ///< committed by the previous owner
   bool unverified = false;  ///< the first record of the changelog must match the saved state's ChangelogMark
   int64_t last_timestamp_ms = 0;  ///< of the last record that was sent to the changelog
+  KeyPlacement placement{};
 };
 
 /// Whether the only input of `sub` is one of ApplicationOptions::whole_topics.

@@ -21,6 +21,10 @@ size_t framed_size(const OutputRecord& output) {
          output.headers.encoded().size() + kRecordFramingMax;
 }
 
+[[gnu::cold, gnu::noinline]] Error no_such_partition(const std::string& topic, size_t partition) {
+  return {ErrorCode::invalid_partitions, fmt::format("topic {} has no partition {}", topic, partition)};
+}
+
 }  // namespace
 
 Outbox::Outbox(blocking::Session& session, const Instance& instance, const TopicLayout& layout,
@@ -79,14 +83,17 @@ Status Outbox::open() {
 
 // The size of a compressed batch is not known in advance.
 Status Outbox::admit(const OutputRecord& output) {
-  const size_t bytes_max = batch_bytes_max_[output.topic];
   // The estimate is an upper bound. Only a record near the limit is encoded to learn its exact size.
-  if (record::kBatchHeaderSize + framed_size(output) <= bytes_max ||
+  if (record::kBatchHeaderSize + framed_size(output) <= batch_bytes_max_[output.topic] ||
       instance_.options.codec != record::Codec::none)
     return {};
+  return admit_large(output);
+}
+
+Status Outbox::admit_large(const OutputRecord& output) {
+  const size_t bytes_max = batch_bytes_max_[output.topic];
   record::BatchBuilder alone;
-  alone.append_copy({.key = output.key, .value = output.value, .headers = output.headers, .encoded = {}}, 0,
-                    0);
+  alone.append_encoded(0, output.key, output.value, output.headers);
   if (alone.size() <= bytes_max) return {};
   const std::string what =
       fmt::format("a record of {} bytes cannot be written to {}, whose max.message.bytes is {}", alone.size(),
@@ -105,9 +112,8 @@ void Outbox::send(const OutputRecord& output) {
                                                                           static_cast<int32_t>(lanes.size())))
                            : keyless_turn_ % lanes.size();
   }
-  if (partition >= lanes.size())  // a foreign-key join reads the number from a record
-    return note(Error(ErrorCode::invalid_partitions,
-                      fmt::format("topic {} has no partition {}", lanes[0].where.topic, partition)));
+  // A foreign-key join reads the number from a record.
+  if (partition >= lanes.size()) return note(no_such_partition(lanes[0].where.topic, partition));
   Lane& lane = lanes[partition];
   if (lane.follows_results && held_bytes_ > kHeldBytesMax) release_held();
   const size_t bytes_max =
@@ -116,9 +122,9 @@ void Outbox::send(const OutputRecord& output) {
     hand_over(lane);
     transmit();
   }
+  if (lane.batch.empty()) lane.batch.reserve(std::min(lane.last_bytes + lane.last_bytes / 8, bytes_max));
   const size_t before = lane.batch.size();
-  lane.batch.append_copy({.key = output.key, .value = output.value, .headers = output.headers, .encoded = {}},
-                         lane.batch.count(), output.timestamp_ms);
+  lane.batch.append_encoded(output.timestamp_ms, output.key, output.value, output.headers);
   gathered_bytes_ += lane.batch.size() - before;
   if (gathered_bytes_ > kGatheredBytesMax) hand_over_gathered(true);
 }
@@ -143,6 +149,7 @@ void Outbox::hand_over(Lane& lane) {
   } else {
     in_flight_bytes_ += lane.batch.size();
   }
+  lane.last_bytes = lane.batch.size();
   auto& queue = lane.follows_results ? held_ : handed_over_;
   queue.emplace_back(&lane,
                      std::exchange(lane.batch, record::BatchBuilder({.codec = instance_.options.codec})));

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <array>
-#include <deque>
 
 #include "client/fetched_batch.h"
 #include "client/offsets.h"
@@ -62,10 +61,12 @@ class Outbox final : public TaskOutput {
     bool local = false;
     bool follows_results = false;
     record::BatchBuilder batch;
+    size_t last_bytes = 0;  // of the batch before, which the next one probably resembles
     std::atomic<int> in_flight{0};
     std::atomic<int64_t> end{0};
   };
 
+  [[gnu::noinline]] Status admit_large(const OutputRecord& output);
   void hand_over(Lane& lane);
   /// Hands over the batches of all lanes or of the idle ones, then calls transmit().
   void hand_over_gathered(bool all);
@@ -85,9 +86,9 @@ class Outbox final : public TaskOutput {
   std::array<uint8_t, 7> writer_tag_{2, 'w', 8};  // the sizes 1 and 4 as zigzag varints
   bool opened_ = false;
   std::optional<int64_t> transaction_began_ms_;
-  std::vector<size_t> batch_bytes_max_;  // by topic: max.message.bytes, if it is known
-  std::deque<std::vector<Lane>> lanes_;  // by topic and partition
-  size_t keyless_turn_ = 0;              // chooses the partition of records without a key
+  std::vector<size_t> batch_bytes_max_;   // by topic: max.message.bytes, if it is known
+  std::vector<std::vector<Lane>> lanes_;  // by topic and partition
+  size_t keyless_turn_ = 0;               // chooses the partition of records without a key
   size_t gathered_bytes_ = 0;
   std::atomic<size_t> in_flight_bytes_{0};
   std::vector<std::pair<Lane*, record::BatchBuilder>> handed_over_;

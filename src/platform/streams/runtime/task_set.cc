@@ -29,6 +29,7 @@ TaskSet::TaskSet(blocking::Session& session, Instance& instance, const TopicLayo
   options.fetch_bytes_max = 1 << 20;
   options.partition_bytes_max = 256 << 10;
   options.buffered_bytes_max = 2 << 20;
+  options.views_max = 16;
   options.read_committed = true;
   options.start = client::StartAt::beginning;
   options.on_fetched = [this] { wakeup_.notify(); };

@@ -41,16 +41,18 @@ void CachedMap::reset(bool stored) {
 std::optional<StoredValue> CachedMap::get(ByteView key) {
   const EntryCache::Found found = cache_.find_or_add(key);
   CacheEntry& entry = cache_[found.id];
-  if (found.added && !complete_) {
-    if (const std::optional<ByteView> bytes = backend_.get(with_number(buffers_[0], number_, key))) {
-      const StoredValue stored = from_backend(*bytes);
-      cache_.set_value(entry, stored.value);
-      entry.timestamp = stored.timestamp;
-      entry.exists = true;
-    }
-  }
+  if (found.added && !complete_) load(entry);
   if (!entry.exists) return std::nullopt;
   return StoredValue{cache_.value(entry), entry.timestamp};
+}
+
+void CachedMap::load(CacheEntry& entry) {
+  const std::optional<ByteView> bytes = backend_.get(with_number(buffers_[0], number_, entry.key()));
+  if (!bytes) return;
+  const StoredValue stored = from_backend(*bytes);
+  cache_.set_value(entry, stored.value);
+  entry.timestamp = stored.timestamp;
+  entry.exists = true;
 }
 
 std::optional<StoredValue> CachedMap::peek(ByteView key, Bytes& buffer) {
@@ -78,10 +80,14 @@ void CachedMap::put(ByteView key, std::optional<ByteView> value, int64_t timesta
     entry.unstored = true;
     unstored_.add(found.id);
   }
-  if (value && !entry.exists && (!first_key_ || as_text(key) < *first_key_)) first_key_ = as_text(key);
+  if (value && !entry.exists) note_new_key(key);
   entry.exists = value.has_value();
   entry.timestamp = timestamp;
   cache_.set_value(entry, value.value_or(ByteView()));
+}
+
+void CachedMap::note_new_key(ByteView key) {
+  if (!first_key_ || as_text(key) < *first_key_) first_key_ = as_text(key);
 }
 
 StoreEntry CachedMap::view(const CacheEntry& entry) const {

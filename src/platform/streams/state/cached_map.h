@@ -3,6 +3,8 @@
 // In the backend a key is preceded by the number of the map (uint16), and a value by its timestamp (int64).
 #pragma once
 
+#include <array>
+
 #include "platform/streams/state/sorted_entries.h"
 #include "platform/streams/state/state_backend.h"
 
@@ -19,6 +21,15 @@ class CachedMap {
   std::optional<StoredValue> get(ByteView key);
   /// Like get(), but adds nothing to the cache. The value may be a view of `buffer`.
   std::optional<StoredValue> peek(ByteView key, Bytes& buffer);
+  /// See StateStore::prefetch(). `key_of` returns the key of a probe, valid until its next call.
+  template <class KeyOf>
+  void prefetch(std::span<const StateStore::Probe> probes, const KeyOf& key_of) {
+    if (cache_.size() <= kHotEntriesMax) return;
+    for (size_t i = 0; i < prefetched_count_; ++i) cache_.prefetch_entry(prefetched_[i]);
+    prefetched_count_ = 0;
+    for (const StateStore::Probe& probe : probes)
+      prefetched_[prefetched_count_++] = cache_.prefetch_slot(key_of(probe));
+  }
   /// With `unlogged`, the next flush() reports the entry.
   void put(ByteView key, std::optional<ByteView> value, int64_t timestamp, bool unlogged);
   /// Visits from <= key < to. The bounds must stay valid. Returns false if `visit` has ended the scan.
@@ -37,6 +48,11 @@ class CachedMap {
   }
 
  private:
+  /// So few stay in the processor's cache.
+  static constexpr size_t kHotEntriesMax = 500;
+
+  [[gnu::noinline]] void load(CacheEntry& entry);
+  [[gnu::noinline]] void note_new_key(ByteView key);
   StoreEntry view(const CacheEntry& entry) const;
   bool merge(BackendCursor* cursor, ByteView from, std::optional<ByteView> to, ScanOrder order,
              StoreVisitor visit);
@@ -54,6 +70,8 @@ class CachedMap {
   Bytes erased_before_;
   std::vector<std::unique_ptr<BackendCursor>> idle_cursors_;
   Bytes buffers_[2];
+  std::array<uint32_t, kExpectedMax> prefetched_{};  // hashes whose slots are being loaded
+  size_t prefetched_count_ = 0;
 };
 
 }  // namespace millrace::streams

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "base/endian.h"
+#include "base/short_bytes.h"
 
 namespace millrace::streams {
 namespace {
@@ -18,16 +18,17 @@ uint32_t cache_hash(ByteView key, uint64_t seed) {
   if (key.size() < 8) {
     for (const uint8_t byte : key) tail = tail << 8 | byte;
   } else {
-    for (size_t i = 0; i + 8 < key.size(); i += 8) hash = folded_product(hash ^ load_be<uint64_t>(&key[i]));
-    tail = load_be<uint64_t>(&key[key.size() - 8]);
+    for (size_t i = 0; i + 8 < key.size(); i += 8)
+      hash = folded_product(hash ^ load_native<uint64_t>(key.data() + i));
+    tail = load_native<uint64_t>(key.data() + key.size() - 8);
   }
   return static_cast<uint32_t>(folded_product(folded_product(hash ^ tail)));
 }
 
 }  // namespace
 
-EntryCache::Found EntryCache::find_or_add(ByteView wanted) {
-  if (last_ != 0 && key(last_) == as_text(wanted)) return {last_, false};
+[[gnu::flatten]] EntryCache::Found EntryCache::find_or_add(ByteView wanted) {
+  if (last_ != 0 && has_key(last_, wanted)) return {last_, false};
   if (count_ * 5 >= slots_.size() * 4) grow();
   const uint32_t hash = cache_hash(wanted, seed_);
   const size_t i = slot_of(wanted, hash);
@@ -35,7 +36,7 @@ EntryCache::Found EntryCache::find_or_add(ByteView wanted) {
   if (last_ != 0) return {last_, false};
   last_ = allocate(sizeof(CacheEntry) + wanted.size());
   new (at(last_)) CacheEntry{.value = last_, .key_size = static_cast<uint32_t>(wanted.size())};
-  std::copy(wanted.begin(), wanted.end(), at(last_) + sizeof(CacheEntry));
+  copy_short(at(last_) + sizeof(CacheEntry), wanted.data(), wanted.size());
   slots_[i] = {hash, last_};
   ++count_;
   return {last_, true};
@@ -45,11 +46,31 @@ EntryId EntryCache::find(ByteView wanted) const {
   return slots_.empty() ? 0 : slots_[slot_of(wanted, cache_hash(wanted, seed_))].id;
 }
 
+uint32_t EntryCache::prefetch_slot(ByteView key) const {
+  const uint32_t hash = cache_hash(key, seed_);
+  __builtin_prefetch(slots_.data() + (hash & (slots_.size() - 1)));
+  return hash;
+}
+
+void EntryCache::prefetch_entry(uint32_t hash) const {
+  const size_t mask = slots_.size() - 1;
+  size_t i = hash & mask;
+  while (slots_[i].id != 0 && slots_[i].hash != hash) i = (i + 1) & mask;
+  if (slots_[i].id == 0) return;
+  const uint8_t* entry = at(slots_[i].id);
+  __builtin_prefetch(entry);
+  __builtin_prefetch(entry + 56);  // the value usually follows the key
+}
+
+bool EntryCache::has_key(EntryId id, ByteView wanted) const {
+  const ByteView key = (*this)[id].key();
+  return key.size() == wanted.size() && equal_short(key.data(), wanted.data(), key.size());
+}
+
 size_t EntryCache::slot_of(ByteView wanted, uint32_t hash) const {
   const size_t mask = slots_.size() - 1;
   size_t i = hash & mask;
-  while (slots_[i].id != 0 && (slots_[i].hash != hash || key(slots_[i].id) != as_text(wanted)))
-    i = (i + 1) & mask;
+  while (slots_[i].id != 0 && (slots_[i].hash != hash || !has_key(slots_[i].id, wanted))) i = (i + 1) & mask;
   return i;
 }
 
@@ -61,7 +82,12 @@ void EntryCache::set_value(CacheEntry& entry, ByteView bytes) {
     capacity = (capacity + kUnitBytes - 1) / kUnitBytes * kUnitBytes;
     entry.value = allocate(capacity);
   }
-  if (!bytes.empty()) std::memmove(at(entry.value), bytes.data(), bytes.size());
+  uint8_t* place = at(entry.value);
+  if (reinterpret_cast<uintptr_t>(bytes.data()) - reinterpret_cast<uintptr_t>(place) < capacity) {
+    std::memmove(place, bytes.data(), bytes.size());
+  } else {
+    copy_short(place, bytes.data(), bytes.size());
+  }
   entry.value_size = static_cast<uint32_t>(bytes.size());
   entry.spare_bytes = static_cast<uint16_t>(std::min<size_t>(capacity - bytes.size(), UINT16_MAX));
 }

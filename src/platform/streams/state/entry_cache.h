@@ -34,6 +34,11 @@ class EntryCache {
   };
 
   Found find_or_add(ByteView key);
+  /// Loading entries into the processor's cache takes two steps, so that many keys can wait for memory at once: the
+  /// first returns what the second needs.
+  uint32_t prefetch_slot(ByteView key) const;
+  void prefetch_entry(uint32_t hash) const;
+  size_t size() const { return count_; }
   /// 0 if there is no such entry.
   EntryId find(ByteView key) const;
   CacheEntry& operator[](EntryId id) const { return *std::launder(reinterpret_cast<CacheEntry*>(at(id))); }
@@ -59,9 +64,10 @@ class EntryCache {
   }
   /// The slot that has the key, or the free one in which it belongs.
   size_t slot_of(ByteView key, uint32_t hash) const;
+  bool has_key(EntryId id, ByteView key) const;
   EntryId allocate(size_t size);
-  EntryId add_chunk(size_t size);
-  void grow();
+  [[gnu::noinline]] EntryId add_chunk(size_t size);
+  [[gnu::noinline]] void grow();
 
   std::vector<Slot> slots_;  // open addressing with linear probing; the size is a power of two
   size_t count_ = 0;

@@ -12,9 +12,12 @@ class LoggedKeyValueStore final : public KeyValueStore, public LoggedStore {
     return listen(std::move(listener));
   }
 
-  std::optional<StoredValue> get(ByteView key) override { return entries_.get(key); }
-  void put(ByteView key, std::optional<ByteView> value, int64_t timestamp) override {
+  [[gnu::flatten]] std::optional<StoredValue> get(ByteView key) override { return entries_.get(key); }
+  [[gnu::flatten]] void put(ByteView key, std::optional<ByteView> value, int64_t timestamp) override {
     write(key, value, timestamp);
+  }
+  [[gnu::flatten]] void prefetch(std::span<const Probe> probes) override {
+    entries_.prefetch(probes, [](const Probe& probe) { return probe.key; });
   }
   void restore(ByteView key, std::optional<ByteView> value, int64_t timestamp) override {
     entries_.put(key, value, timestamp, false);

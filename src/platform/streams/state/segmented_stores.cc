@@ -12,6 +12,7 @@
 
 #include "base/endian.h"
 #include "base/saturating.h"
+#include "base/short_bytes.h"
 #include "platform/streams/state/logged_store.h"
 
 namespace millrace::streams {
@@ -29,17 +30,17 @@ class SegmentKey {
     return *this;
   }
   SegmentKey& bytes(ByteView part) {
-    std::copy(part.begin(), part.end(), extend(part.size()));
+    copy_short(extend(part.size()), part.data(), part.size());
     return *this;
   }
   ByteView view() const { return {buffer_.data(), buffer_.size()}; }
-
- private:
+  void clear() { buffer_.clear(); }
   uint8_t* extend(size_t size) {
     buffer_.resize(buffer_.size() + size);
     return buffer_.end() - size;
   }
 
+ private:
   fmt::basic_memory_buffer<uint8_t, 128> buffer_;
 };
 
@@ -75,6 +76,14 @@ class SegmentedStore : public LoggedStore {
     if (id.time < earliest_time() || id.time > progress_.latest_time) return std::nullopt;
     SegmentKey key;
     return entries_.get(encode(key, id));
+  }
+
+  [[gnu::flatten]] void prefetch_windows(std::span<const StateStore::Probe> probes) {
+    SegmentKey key;
+    entries_.prefetch(probes, [&](const StateStore::Probe& probe) {
+      key.clear();
+      return encode(key, {probe.key, probe.start, 0});
+    });
   }
 
   /// An expired entry is written, too, because it is published. Reads do not return it.
@@ -135,7 +144,12 @@ class SegmentedStore : public LoggedStore {
     to = std::min(to, progress_.latest_time);
     return from <= to;
   }
-  int64_t segment_of(int64_t time) const { return time < 0 ? 0 : time - time % segment_ms_; }
+  int64_t segment_of(int64_t time) const {
+    if (time < 0) return 0;
+    if (time < last_segment_ || time - last_segment_ >= segment_ms_)
+      last_segment_ = time - time % segment_ms_;
+    return last_segment_;
+  }
   Bytes first_kept() const override {
     const int64_t segment = segment_of(earliest_time());
     return segment == 0 ? Bytes() : to_bytes(SegmentKey().number(segment).view());
@@ -146,8 +160,14 @@ class SegmentedStore : public LoggedStore {
     return out.number(segment).number(static_cast<uint32_t>(key.size())).bytes(key);
   }
   ByteView encode(SegmentKey& out, const Id& id) const {
-    add_head(out, segment_of(id.time), id.key).number(id.time);
-    return (sessions_ ? out.number(id.suffix) : out.number(static_cast<int32_t>(id.suffix))).view();
+    uint8_t* at = out.extend(kSegmentHeadBytes + id.key.size() + tail_bytes());
+    store_be(at, segment_of(id.time));
+    store_be(at + sizeof(int64_t), static_cast<uint32_t>(id.key.size()));
+    at = copy_short(at + kSegmentHeadBytes, id.key.data(), id.key.size());
+    store_be(at, id.time);
+    sessions_ ? store_be(at + sizeof(int64_t), id.suffix)
+              : store_be(at + sizeof(int64_t), static_cast<int32_t>(id.suffix));
+    return out.view();
   }
   Id parse(ByteView changelog_key) const {
     const ByteView tail = changelog_key.last(tail_bytes());
@@ -167,7 +187,10 @@ class SegmentedStore : public LoggedStore {
     encode(key, id);
     if (exists || setting_.spec.retain_duplicates)
       progress_.latest_time = std::max(progress_.latest_time, id.time);
-    if (!setting_.spec.time_ordered || id.time < earliest_time()) return;
+    if (setting_.spec.time_ordered && id.time >= earliest_time()) order_by_time(key, id, exists);
+  }
+
+  [[gnu::noinline]] void order_by_time(const SegmentKey& key, const Id& id, bool exists) {
     SegmentKey ordered;
     ordered.number(id.time);
     for (const uint8_t byte : id.key) byte == 0 ? ordered.number(uint16_t{0xff}) : ordered.number(byte);
@@ -186,6 +209,7 @@ class SegmentedStore : public LoggedStore {
 
   const bool sessions_ = setting_.spec.kind == StoreKind::session;
   const int64_t segment_ms_ = std::max(setting_.spec.retention_ms / 2, kSegmentMsMin);
+  mutable int64_t last_segment_ = 0;  // saves a division
   /// A flush logs them last. Without transactions, a crash can cut it short, and a deleted session would be lost
   /// if the one into which it was merged were not logged yet.
   std::vector<StoreEntry> deleted_sessions_;
@@ -200,8 +224,12 @@ class SegmentedWindowStore final : public WindowStore, public SegmentedStore {
     return listen(std::move(listener));
   }
 
-  std::optional<StoredValue> get(ByteView key, int64_t start) override { return get_entry({key, start, 0}); }
-  void put(ByteView key, int64_t start, std::optional<ByteView> value, int64_t timestamp) override {
+  [[gnu::flatten]] std::optional<StoredValue> get(ByteView key, int64_t start) override {
+    return get_entry({key, start, 0});
+  }
+  void prefetch(std::span<const Probe> probes) override { prefetch_windows(probes); }
+  [[gnu::flatten]] void put(ByteView key, int64_t start, std::optional<ByteView> value,
+                            int64_t timestamp) override {
     if (setting_.spec.retain_duplicates) progress_.sequence = (progress_.sequence + 1) & INT32_MAX;
     put_entry({key, start, progress_.sequence}, value, timestamp);
   }

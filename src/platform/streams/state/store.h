@@ -65,6 +65,8 @@ class StoreVisitor {
 
 enum class ScanOrder : uint8_t { ascending, descending };
 
+inline constexpr size_t kExpectedMax = 16;
+
 class StateStore {
  public:
   virtual ~StateStore() = default;
@@ -73,6 +75,13 @@ class StateStore {
   /// `listener` once for each entry that was written since the last flush. The listener may use all stores.
   /// Returns false, and never calls it, if the state does not coalesce writes.
   virtual bool on_flush(std::function<void(const StoreEntry&)> listener) = 0;
+
+  struct Probe {
+    ByteView key;
+    int64_t start;  ///< of a window
+  };
+  /// A hint that these entries, at most kExpectedMax, are read after those of the call before.
+  virtual void prefetch(std::span<const Probe> /*probes*/) {}
 };
 
 class KeyValueStore : public StateStore {

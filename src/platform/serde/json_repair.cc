@@ -1,0 +1,76 @@
+#include "platform/serde/json_repair.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "base/text.h"
+
+namespace millrace::serde {
+namespace {
+
+/// A text begins with ASCII, so a zero byte shows UTF-16 even without a mark (RFC 4627, section 3). Characters
+/// outside ASCII can only be in strings, and become escapes.
+std::string without_utf16(std::string_view text) {
+  const bool big = take_prefix(text, "\xfe\xff") || (text.size() >= 2 && text[0] == 0);
+  if (!big && !take_prefix(text, "\xff\xfe") && !(text.size() >= 4 && text[1] == 0 && text[2] != 0))
+    return std::string(text);
+  std::string converted;
+  for (size_t i = 0; i + 1 < text.size(); i += 2) {
+    const int unit =
+        static_cast<uint8_t>(text[big ? i : i + 1]) << 8 | static_cast<uint8_t>(text[big ? i + 1 : i]);
+    converted += unit < 0x80 ? std::string(1, static_cast<char>(unit)) : fmt::format("\\u{:04x}", unit);
+  }
+  return converted;
+}
+
+size_t end_of_first_value(std::string_view text) {
+  constexpr std::string_view kEndsOfScalar(" \t\r\n\0", 5);
+  size_t depth = 0;
+  bool in_string = false;
+  for (size_t i = text.find_first_not_of(" \t\r\n"); i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '"') {
+      in_string = !in_string;
+    } else if (in_string) {
+      i += c == '\\' ? 1 : 0;
+    } else if (c == '{' || c == '[') {
+      ++depth;
+    } else if (depth == 0) {
+      return text.find_first_of(kEndsOfScalar, i);
+    } else if (c == '}' || c == ']') {
+      --depth;
+    }
+    if (depth == 0 && !in_string) return i + 1;
+  }
+  return text.size();
+}
+
+/// The UTF-16 unit of the escape at the start of `text`; 0 if there is none.
+unsigned escaped_unit(std::string_view text) {
+  unsigned unit = 0;
+  if (!take_prefix(text, "\\u") || text.size() < 4) return 0;
+  return std::from_chars(text.data(), text.data() + 4, unit, 16).ptr == text.data() + 4 ? unit : 0;
+}
+
+}  // namespace
+
+std::string repaired_json(std::string_view given) {
+  constexpr size_t kEscapeBytes = 6;
+  take_prefix(given, "\xef\xbb\xbf");
+  std::string repaired = without_utf16(given);
+  repaired.resize(std::min(end_of_first_value(repaired), repaired.size()));
+  const std::string_view text = repaired;
+  for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {
+    const unsigned unit = escaped_unit(text.substr(at));
+    if (unit < 0xd800 || unit > 0xdfff) continue;
+    if (unit < 0xdc00 && (escaped_unit(text.substr(at + kEscapeBytes)) & 0xfc00) == 0xdc00) {
+      at += kEscapeBytes;
+    } else {
+      std::string_view("\\ufffd").copy(&repaired[at], kEscapeBytes);
+    }
+  }
+  return repaired;
+}
+
+}  // namespace millrace::serde
