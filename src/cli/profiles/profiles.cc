@@ -7,11 +7,11 @@
 
 #include "base/contains.h"
 #include "base/properties.h"
+#include "base/similar_names.h"
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
 #include "cli/security/credential_files.h"
-#include "cli/similar_names.h"
 #include "client/addresses.h"
 #include "io/local_file.h"
 

@@ -270,7 +270,7 @@ Result<client::ProducerOptions> producer_options(const Produce& options, const C
 Result<client::ProducerRecord> record_of_line(const Produce& options, std::string_view line) {
   client::ProducerRecord r = bare_record(options);
   if (options.input == "json") {
-    TRY_ASSIGN(client::ProducerRecord read, record_of_json(line));
+    TRY_ASSIGN(client::ProducerRecord read, record_of_line(line));
     if (options.keep_partition && !read.partition)
       return Error(ErrorCode::invalid_argument, "--keep-partition needs the field \"partition\"");
     if (options.keep_partition) r.partition = read.partition;

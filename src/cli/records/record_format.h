@@ -39,7 +39,7 @@ struct JsonParts {
 /// in base64, with "key_encoding" or "value_encoding" set. An embedded string or null has the encoding "json".
 std::string record_json(const client::ConsumedRecord& record, JsonParts embedded = {});
 /// The reverse. Only "value" is required; topic and offset are not used. Error: invalid_argument.
-Result<client::ProducerRecord> record_of_json(std::string_view line);
+Result<client::ProducerRecord> record_of_line(std::string_view line);
 /// Whether record_json() has written this line.
 bool is_record_json(std::string_view line);
 

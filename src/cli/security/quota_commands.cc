@@ -5,9 +5,9 @@
 #include <charconv>
 
 #include "base/contains.h"
+#include "base/similar_names.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
-#include "cli/similar_names.h"
 #include "cli/units.h"
 #include "client/admin/quotas.h"
 

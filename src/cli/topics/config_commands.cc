@@ -4,10 +4,10 @@
 
 #include <algorithm>
 
+#include "base/similar_names.h"
 #include "base/text.h"
 #include "cli/arguments.h"
 #include "cli/output/table.h"
-#include "cli/similar_names.h"
 #include "cli/units.h"
 #include "client/admin/cluster_state.h"
 #include "meta/options.h"

@@ -92,6 +92,14 @@ def test_an_export_can_be_imported_here_and_by_the_command_line(site):
     site.api("POST", "topics/copy/records", {"records": [json.loads(line) for line in text.splitlines()]})
     assert millrace(site.node, "produce", "copy", "--input", "json", given=text)[0] == 0
     read = lambda topic: [(m.key(), m.value(), m.headers(), m.timestamp()) for m in consume(site.servers, topic)]  # noqa: E731
+    for line, complaint in [
+        ({"value": "a", "heders": []}, "did you mean headers?"),
+        ({"value": "a", "headers": [{"key": "h", "valeu": "1"}]}, 'the field "value"'),
+        ({"value": "a", "timestamp_ms": "noon"}, "not a valid number"),
+        ({"value": {"decoded": 1}}, "decoded JSON"),
+        ({"value": "a", "partition": 1}, "no such partition"),
+    ]:
+        assert complaint in site.api("POST", "topics/copy/records", {"records": [line]}, 400)["message"]
     assert read("copy") == 2 * read("original")
     assert site.text("topics/original/export?format=csv").splitlines()[1].endswith(""","","'=1+1\"""")
 

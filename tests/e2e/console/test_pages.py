@@ -266,12 +266,17 @@ def test_from_a_query_through_the_processing_log_to_the_record(tab, dev):
 
 def test_transactions_log_levels_and_quotas(tab, dev):
     dev.console.api("POST", "topics/ledger", {})
+    dev.console.api("POST", "topics/ledger/records", {"records": [{"value": f"entry {n}"} for n in range(101)]})
     producer = confluent_kafka.Producer({"bootstrap.servers": dev.servers, "transactional.id": "pay"})
     producer.init_transactions(60)
     producer.begin_transaction()
     producer.produce("ledger", "open")
     producer.flush(60)
-    tab.go("/topics/ledger", "behind an open transaction")
+    tab.go("/topics/ledger", "1 offset behind an open transaction")
+    tab.page.get_by_role("button", name="Load more").click()
+    tab.page.get_by_role("button", name="Load more").wait_for(state="detached")
+    tab.sees("101 records")
+    tab.sees("1 offset behind an open transaction")
     tab.go("/brokers?tab=transactions", "ledger-0")
     commands = [tab.form("Abort", "Abort", {CONFIRM: "pay"})]
     tab.sees("No transaction that you may see is open")

@@ -119,9 +119,7 @@ Answer get_moves(const Call& call) {
       rows.push_back(move_json({where.topic, where.partition, from, move.target()}));
   }
   const std::lock_guard lock(call.console.moves.mutex);
-  return json_answer({{"rows", std::move(rows)},
-                      {"report", call.console.moves.report},
-                      {"running", call.console.moves.running}});
+  return json_answer({{"rows", std::move(rows)}, {"report", call.console.moves.report}});
 }
 
 struct MovePlan {

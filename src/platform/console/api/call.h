@@ -24,7 +24,6 @@ struct Call {
   /// nullopt if it is absent or empty. Error: invalid_argument.
   Result<std::optional<int64_t>> query_number(std::string_view key, int64_t max = INT64_MAX) const;
   std::string text(std::string_view key) const { return serde::string_member(body, key).value_or(""); }
-  bool flag(std::string_view key) const { return serde::boolean_member(body, key).value_or(false); }
   /// `otherwise` if it is absent or null. Error: invalid_argument.
   Result<int64_t> number(std::string_view key, std::optional<int64_t> otherwise, int64_t min = 0,
                          int64_t max = INT32_MAX) const;

@@ -9,6 +9,7 @@
 #include "platform/console/records/record_filter.h"
 #include "platform/console/records/scan.h"
 #include "platform/registry/client/record_codec.h"
+#include "platform/registry/client/record_of_json.h"
 #include "platform/serde/iso_time.h"
 #include "security/crypto.h"
 
@@ -333,57 +334,38 @@ Status export_records(const Call& call, Stream& stream) {
       "The export is incomplete: it has reached scan.max.bytes or scan.max.ms. Use millrace consume.");
 }
 
-/// Reads a member of an exported line. The encoding "schema" is JSON for the latest schema of the topic's subject.
+/// Reads exported lines. The encoding "schema" is JSON for the latest schema of the topic's subject.
 class RecordParser {
  public:
   explicit RecordParser(const Call& call) : call_(call) {}
 
   Result<client::ProducerRecord> parse(const Json& json, const client::TopicInfo& topic) {
-    if (serde::find_member(json, "value") == nullptr)
-      return bad_request("the member 'value' is missing; null is a tombstone");
-    client::ProducerRecord out;
+    // `millrace consume` writes such lines with a schema option. To store their text would lose the schema.
+    for (const std::string field : {"key", "value"}) {
+      const Json& part = member(json, field);
+      if (member(json, field + "_encoding") == "json" || !(part.is_null() || part.is_string()))
+        return bad_request("this line has decoded JSON; export the records without decoding them");
+    }
+    TRY_ASSIGN(client::ProducerRecord out,
+               registry::record_of_json(json, std::bind_front(&RecordParser::encode, this)));
+    if (out.partition >= std::ssize(topic.partitions)) return bad_request("the topic has no such partition");
     out.topic = topic.name;
-    if (!member(json, "partition").is_null()) {
-      const int64_t partition = serde::integer_member(json, "partition").value_or(-1);
-      if (partition < 0 || partition >= std::ssize(topic.partitions))
-        return bad_request("the topic has no such partition");
-      out.partition = static_cast<int32_t>(partition);
-    }
-    out.timestamp_ms = std::max<int64_t>(serde::integer_member(json, "timestamp_ms").value_or(-1), -1);
-    TRY_ASSIGN(out.key, bytes_of(json, "key"));
-    TRY_ASSIGN(out.value, bytes_of(json, "value"));
-    for (const Json& header : member(json, "headers")) {
-      TRY_ASSIGN(const std::optional<Bytes> key, bytes_of(header, "key"));
-      TRY_ASSIGN(std::optional<Bytes> value, bytes_of(header, "value"));
-      if (!key) return bad_request("a header needs a key");
-      out.headers.emplace_back(as_text(*key), std::move(value));
-    }
     return out;
   }
 
  private:
-  Result<std::optional<Bytes>> bytes_of(const Json& object, const std::string& field) {
-    if (member(object, field).is_null()) return std::optional<Bytes>();
-    const std::optional<std::string> text = serde::string_member(object, field);
-    const std::string encoding = serde::string_member(object, field + "_encoding").value_or("");
-    if (!text) return bad_request(fmt::format("the {} must be a string or null", field));
-    if (encoding == "json")
-      return bad_request("this line has decoded JSON; export the records without decoding them");
-    if (encoding.empty()) return std::optional(to_bytes(*text));
-    if (auto decoded = security::from_base64(*text); encoding == "base64" && decoded) return decoded;
-    if (encoding != "schema") return bad_request(fmt::format("the {} is not valid base64", field));
+  Result<Bytes> encode(RecordPart part, std::string_view json) {
     if (call_.visitor->schemas() == nullptr) return bad_request("the console has no schema registry");
-    const registry::SchemaChoice choice{.topic = call_.name(),
-                                        .part = field == "key" ? RecordPart::key : RecordPart::value};
-    registry::RecordWriter& writer = writers_[static_cast<size_t>(choice.part)];
+    registry::RecordWriter& writer = writers_[static_cast<size_t>(part)];
     if (!writer.schema) {
-      TRY_ASSIGN(writer, registry::make_record_writer(*call_.visitor->schemas(), choice));
+      TRY_ASSIGN(writer, registry::make_record_writer(*call_.visitor->schemas(),
+                                                      {.topic = call_.name(), .part = part}));
     }
     Bytes encoded;
-    if (const Status fits = writer.write(*text, encoded); !fits.ok())
-      return bad_request(
-          fmt::format("the {} does not fit schema {}: {}", field, writer.id, fits.error().message));
-    return std::optional(std::move(encoded));
+    if (const Status fits = writer.write(json, encoded); !fits.ok())
+      return bad_request(fmt::format("the {} does not fit schema {}: {}", serde::part_name(part), writer.id,
+                                     fits.error().message));
+    return encoded;
   }
 
   const Call& call_;
@@ -400,7 +382,8 @@ Answer produce_records(const Call& call) {
   for (RecordParser parser(call); const Json& json : member(call.body, "records")) {
     Result<client::ProducerRecord> record = parser.parse(json, topic);
     if (!record.ok())
-      return Error(record.code(), fmt::format("Record {}: {}.", records.size() + 1, record.error().message));
+      return Error(record.code(), fmt::format("Record {}: {}{}", records.size() + 1, record.error().message,
+                                              record.error().message.ends_with('?') ? "" : "."));
     records.push_back(std::move(*record));
   }
   if (records.empty()) return bad_request("There is no record to send.");

@@ -52,7 +52,7 @@ function useSearch(path: string, live: boolean) {
         if (record) pending.push(record);
         if (end) update({ end });
         if (!progress) continue;
-        for (const key of ["records", "bytes", "skipped", "failed", "undecided"] as const) progress[key] += before?.[key] ?? 0;
+        for (const key of ["records", "bytes", "skipped", "failed"] as const) progress[key] += before?.[key] ?? 0;
         progress.failure ||= before?.failure ?? "";
         if (before) progress.unavailable = before.unavailable;
         const old = state.current.records;

@@ -1,11 +1,11 @@
-#include "cli/similar_names.h"
+#include "base/similar_names.h"
 
 #include <fmt/format.h>
 
 #include "base/edit_distance.h"
 #include "base/text.h"
 
-namespace millrace::cli {
+namespace millrace {
 
 std::vector<std::string> similar_names(std::string_view word, const std::vector<std::string>& names) {
   constexpr size_t kSuggestionsMax = 3;
@@ -39,4 +39,4 @@ std::string did_you_mean(const std::vector<std::string>& names) {
   return names.empty() ? "" : fmt::format("; did you mean {}?", fmt::join(names, " or "));
 }
 
-}  // namespace millrace::cli
+}  // namespace millrace
