@@ -68,6 +68,8 @@ SELECT * FROM s EMIT CHANGES;
 --@logged:
 --@produce: s | 8x | {}
 --@logged: invalid JSON
+--@produce: s | \x001\x002\x003\x004\x005 | {}
+--@logged: invalid JSON
 --@produce: s | 5 | {"t":"\ud83d\ud8
 --@logged: invalid JSON
 --@rows: [1,"a"], [2,"b"], [3,"��😀 \\ud83d �"], [4,"}c"], [6,"€"], [7,null]
@@ -113,6 +115,13 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"a":3,"b":"\t"}
 --@produce: s | null | {}
 --@rows: ["x",1,"p"], [null,2,null], ["y",null,"q"], [null,3,"\t"], [null,null,null]
+
+--@test: a source of plan version 1 keeps its keys and its reading of JSON
+SET 'plan.version'='1';
+CREATE STREAM s (k STRUCT<a INT> KEY, `unit` STRING, t TIME) WITH (KAFKA_TOPIC='s', FORMAT='JSON');
+CREATE STREAM o AS SELECT * FROM s;
+--@produce: s | { "a": 1 } | {"Unit":["m",1],"t":-1}
+--@consume: O | { "a": 1 } | {"unit":"[\"m\",1]","T":-1}
 
 --@test: a stream writes its keys from their columns
 CREATE STREAM s (hall STRING KEY, price DECIMAL(4, 2) KEY, n INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON');

@@ -124,7 +124,7 @@ class PlainJsonDecoder final : public Decoder {
       if (schema.type == Type::variant) node.children.push_back(node_for(*field.schema, node.projection));
       if (schema.type != Type::record) continue;
       node.indexes[field.name] = node.children.size();
-      if (options_.ignore_case && !options_.lenient)
+      if (options_.ignore_case && !options_.as_ksqldb)
         node.indexes.try_emplace(upper_case(field.name), node.children.size());
       node.children.push_back(node_for(*field.schema, node.projection->select(field.name)));
       if (const Node* child = node.children.back())
@@ -170,7 +170,7 @@ class PlainJsonDecoder final : public Decoder {
   }
 
   bool has_time_range(const Schema& schema) const {
-    return options_.lenient && schema.logical == Logical::time_millis;
+    return options_.as_ksqldb && schema.logical == Logical::time_millis;
   }
 
   /// The result does not refer to `text`.
@@ -213,7 +213,7 @@ class PlainJsonDecoder final : public Decoder {
     if (!budget_.take(1, depth)) return ValueBudget::error();
     if (!node.expanded) expand(node);
     const Type type = node.schema->type;
-    if (options_.lenient && type == Type::string && has_elements(Type::any, token.shape)) {
+    if (options_.as_ksqldb && type == Type::string && has_elements(Type::any, token.shape)) {
       std::string text;
       TRY(append_java_text(std::move(json), false, depth, text));
       return arena_->string(text);
@@ -306,7 +306,7 @@ class PlainJsonDecoder final : public Decoder {
         continue;
       }
       // Of two members for a field the last one counts, unless only the first has its exact name.
-      const uint8_t rank = exact ? 2 : 1;
+      const uint8_t rank = exact && options_.as_ksqldb ? 2 : 1;
       if (node.children[*index] == nullptr || seen[*index] > rank) continue;
       seen[*index] = rank;
       if (read_plain_scalar(member.value(), *node.children[*index]->schema, values[*index])) continue;
@@ -437,8 +437,7 @@ class PlainJsonDecoder final : public Decoder {
   }
 
   Result<Value> convert_scalar(Token token, const Schema& schema, bool coerce) {
-    const bool lenient = coerce && options_.lenient;
-    if (lenient && token.shape == Shape::number && schema.type == Type::string) {
+    if (coerce && options_.as_ksqldb && token.shape == Shape::number && schema.type == Type::string) {
       std::string text;
       append_java_number(token.text, *arena_, text);
       return arena_->string(text);

@@ -12,6 +12,7 @@ namespace {
 /// A text begins with ASCII, so a zero byte shows UTF-16 even without a mark (RFC 4627, section 3). Characters
 /// outside ASCII can only be in strings, and become escapes.
 std::string without_utf16(std::string_view text) {
+  if (text.size() % 2 != 0) return std::string(text);
   const bool big = take_prefix(text, "\xfe\xff") || (text.size() >= 2 && text[0] == 0);
   if (!big && !take_prefix(text, "\xff\xfe") && !(text.size() >= 4 && text[1] == 0 && text[2] != 0))
     return std::string(text);

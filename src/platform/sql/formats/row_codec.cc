@@ -83,12 +83,15 @@ std::optional<int64_t> parse_json_time(serde::Logical logical, std::string_view 
 
 class JsonRowCodec final : public BufferedRowCodec {
  public:
-  JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted, bool lenient)
+  JsonRowCodec(const SqlType& type, const std::vector<bool>& wanted, bool lenient, bool as_ksqldb)
       : schema_(*type.to_schema(pool_)),
         fields_(schema_.non_null().fields),
-        decoder_(serde::json_decoder(
-            schema_, SchemaMapping(type, schema_).projection(wanted),
-            {.ignore_case = true, .coerce = true, .lenient = lenient, .parse_time = parse_json_time})) {
+        decoder_(serde::json_decoder(schema_, SchemaMapping(type, schema_).projection(wanted),
+                                     {.ignore_case = true,
+                                      .coerce = true,
+                                      .lenient = lenient,
+                                      .as_ksqldb = as_ksqldb,
+                                      .parse_time = parse_json_time})) {
     for (const serde::Field& field : fields_) {
       std::string prefix = prefixes_.empty() ? "{" : ",";
       serde::append_json_string(field.name, prefix);
@@ -160,7 +163,7 @@ std::unique_ptr<RowCodec> make_format_codec(const Encoding& encoding, const Sche
       if (encoding.stored_type) return make_reordering_codec(encoding.type(), *encoding.stored_type);
       return make_internal_codec(encoding.type());
     case DataFormat::json:
-      return make_json_codec(encoding.type(), wanted);
+      return make_json_codec(encoding, wanted);
     case DataFormat::kafka:
     case DataFormat::delimited:
       return std::make_unique<FlatCodec>(encoding, wanted);
@@ -186,12 +189,12 @@ std::unique_ptr<RowCodec> make_codec(const Encoding& encoding, const SchemasPtr&
   return std::make_unique<UnwrappedCodec>(make_format_codec(encoding, schemas, {}));
 }
 
-std::unique_ptr<RowCodec> make_json_codec(const SqlType& type, const std::vector<bool>& wanted) {
-  return std::make_unique<JsonRowCodec>(type, wanted, true);
+std::unique_ptr<RowCodec> make_json_codec(const Encoding& encoding, const std::vector<bool>& wanted) {
+  return std::make_unique<JsonRowCodec>(encoding.type(), wanted, true, !encoding.first_version);
 }
 
 std::unique_ptr<RowCodec> make_strict_json_codec(const SqlType& type) {
-  return std::make_unique<JsonRowCodec>(type, std::vector<bool>(), false);
+  return std::make_unique<JsonRowCodec>(type, std::vector<bool>(), false, false);
 }
 
 bool is_null_row(const Encoding& encoding, std::span<const Value> row) {

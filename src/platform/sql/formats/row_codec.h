@@ -52,7 +52,7 @@ record::OptionalBytes last_header(record::HeaderRange headers, std::string_view 
 // The codecs behind make_codec(). Their values have Encoding::type().
 std::unique_ptr<RowCodec> make_internal_codec(SqlType type);
 std::unique_ptr<RowCodec> make_reordering_codec(const SqlType& type, const SqlType& stored_type);
-std::unique_ptr<RowCodec> make_json_codec(const SqlType& type, const std::vector<bool>& wanted);
+std::unique_ptr<RowCodec> make_json_codec(const Encoding& encoding, const std::vector<bool>& wanted);
 std::unique_ptr<RowCodec> make_schema_codec(const Encoding& encoding, const SchemasPtr& schemas,
                                             const std::vector<bool>& wanted);
 

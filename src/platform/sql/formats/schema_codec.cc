@@ -24,7 +24,7 @@ class SchemaRowCodec final : public RowCodec {
  public:
   SchemaRowCodec(Encoding encoding, SchemasPtr schemas, std::vector<bool> wanted)
       : encoding_(std::move(encoding)), schemas_(std::move(schemas)), wanted_(std::move(wanted)) {
-    if (encoding_.format == DataFormat::json_sr) json_ = make_json_codec(encoding_.type(), wanted_);
+    if (encoding_.format == DataFormat::json_sr) json_ = make_json_codec(encoding_, wanted_);
     needs_schema_ = !json_ || can_be_reshaped(encoding_.type());
   }
 

@@ -115,6 +115,9 @@ Result<std::vector<std::string>> grouping_key_names(const Json& group_by,
                                                     const std::vector<ast::SelectItem>& input) {
   const std::vector<std::string> expressions = plan_texts(group_by, "groupByExpressions");
   if (expressions.empty()) return plan_texts(plan_member(group_by, "source"), "keyColumnNames");
+  constexpr size_t kGroupingKeysMax = 1000;  // finding free names takes quadratic time
+  if (expressions.size() > kGroupingKeysMax)
+    return Error(ErrorCode::invalid_argument, "its GROUP BY has too many expressions");
   std::set<std::string> taken;
   for (const ast::SelectItem& item : input) taken.insert(item.alias);
   for (const std::string& name : plan_texts(plan_member(group_by, "source"), "keyColumnNames"))
