@@ -115,9 +115,18 @@ class SqlCommandLine {
 
     migrate_ = sql_->add_subcommand("migrate",
                                     "Take over the streams, tables and queries of a stopped ksqlDB service");
-    migrate_->footer("Exit codes: 0 ok, 1 failed, 2 usage, 3 no server reachable, 5 something was refused");
+    migrate_->footer(
+        "-o json and the options for the login are those of \"millrace sql\".\n"
+        "Exit codes: 0 ok, 1 failed, 2 usage, 3 no server reachable, 5 something was refused");
     migrate_->fallthrough();  // to the options for the login
-    migrate_->add_option("url", options_.url, "Millrace's SQL server (default: as for \"millrace sql\")");
+    CLI::Option* url =
+        migrate_->add_option("url", options_.url, "Millrace's SQL server (default: as for \"millrace sql\")");
+    // A second argument falls through, too. It is probably a service id, and must not be ignored.
+    migrate_->callback([this, url] {
+      if (url->count() + sql_->count("url") > 1)
+        throw CLI::ValidationError(
+            "only one argument is expected, the URL. Name ksqlDB's service with --service-id");
+    });
     migrate_
         ->add_option("--service-id", migration_.service_id,
                      "The ksql.service.id of ksqlDB (default: default_)")

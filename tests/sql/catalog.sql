@@ -121,7 +121,7 @@ CREATE OR REPLACE STREAM a AS SELECT k, m FROM s;
 CREATE OR REPLACE STREAM a AS SELECT k AS id, n FROM s;
 --@refused: key columns cannot change
 CREATE OR REPLACE STREAM a WITH (KAFKA_TOPIC='x') AS SELECT k, n FROM s;
---@refused: topic cannot change
+--@refused: topic cannot change: write KAFKA_TOPIC='A'
 CREATE OR REPLACE STREAM a WITH (VALUE_FORMAT='AVRO') AS SELECT k, n FROM s;
 --@refused: formats cannot change
 CREATE OR REPLACE STREAM a AS SELECT k, n FROM b;

@@ -101,7 +101,7 @@ SELECT * FROM s EMIT CHANGES;
 --@produce: s | null | {"ts":0,"d":0,"t":86400001}
 --@logged: the milliseconds of a day
 --@produce: s | null | {"ts":"1970-02-30"}
---@logged: field TS
+--@logged: field TS: expected a number or a valid ISO 8601 text
 --@produce: s | null | {"n":"1970-01-01"}
 --@logged: field N
 --@rows: [86400500,31,60000,null], [2000,1971,86400000,null]

@@ -30,6 +30,7 @@ void print_migration_step(const Json& step) {
 Result<std::string> follow_migration(const SqlOptions& server, const MigrateOptions& options) {
   const std::atomic<bool> cancelled{false};  // Ctrl-C ends the process, and the server then stops
   TRY_ASSIGN(const SqlConnection connection, SqlConnection::open(server, cancelled));
+  fmt::print(stderr, "Reading the ksqlDB service '{}'.\n", options.service_id);
   std::string outcome;
   TRY(connection.post_for_lines("/ksql/migrate",
                                 {{"serviceId", options.service_id}, {"execute", options.execute}},

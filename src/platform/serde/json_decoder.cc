@@ -455,7 +455,11 @@ class PlainJsonDecoder final : public Decoder {
   Result<Value> second_reading(Token token, const Schema& schema, Result<Value> refusal) {
     if (token.shape == Shape::string) {
       const auto time = options_.parse_time ? options_.parse_time(schema.logical, token.text) : std::nullopt;
-      return time ? Value::integer(*time) : refusal;
+      if (time) return Value::integer(*time);
+      if (!options_.parse_time || schema.logical < Logical::date) return refusal;
+      return Error(
+          ErrorCode::invalid_record,
+          "expected a number or a valid ISO 8601 text, as CAST reads it, found " + bounded_text(token.text));
     }
     if (token.shape != Shape::number || !options_.lenient) return refusal;
     // Too large or too small: infinity or zero.

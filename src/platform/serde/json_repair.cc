@@ -26,7 +26,6 @@ std::string without_utf16(std::string_view text) {
 }
 
 size_t end_of_first_value(std::string_view text) {
-  constexpr std::string_view kEndsOfScalar(" \t\r\n\0", 5);
   size_t depth = 0;
   bool in_string = false;
   for (size_t i = text.find_first_not_of(" \t\r\n"); i < text.size(); ++i) {
@@ -38,7 +37,7 @@ size_t end_of_first_value(std::string_view text) {
     } else if (c == '{' || c == '[') {
       ++depth;
     } else if (depth == 0) {
-      return text.find_first_of(kEndsOfScalar, i);
+      return text.find_first_of(" \t\r\n", i);
     } else if (c == '}' || c == ']') {
       --depth;
     }
@@ -60,6 +59,7 @@ std::string repaired_json(std::string_view given) {
   constexpr size_t kEscapeBytes = 6;
   take_prefix(given, "\xef\xbb\xbf");
   std::string repaired = without_utf16(given);
+  repaired.resize(repaired.find_last_not_of('\0') + 1);
   repaired.resize(std::min(end_of_first_value(repaired), repaired.size()));
   const std::string_view text = repaired;
   for (size_t at = text.find('\\'); at != text.npos; at = text.find('\\', at + 2)) {

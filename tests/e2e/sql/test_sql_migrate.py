@@ -273,6 +273,8 @@ def test_refusals_and_a_second_attempt(old, node):
     old.derive("CSAS_OTHER_2", "`K` STRING KEY, `N` BIGINT", "SELECT S.K K, S.N N FROM SALES S EMIT CHANGES", reading(sales))
     changelog = old.internal("CTAS_COUNTS_1", STORE, ("a", variables(41)), ("b", "{"))
     assert "no topic _confluent-ksql-none_command_topic" in old.run(service="none").stderr
+    assert "the cluster has 'old_'." in old.run(service="old").stderr
+    assert (extra := old.run("other_", "--execute")).returncode == 2 and "--service-id" in extra.stderr
     assert "Give it another one" in old.run(service="default_").stderr
 
     member = Consumer({**old.client, "group.id": group_of("CTAS_COUNTS_1")})
@@ -286,6 +288,7 @@ def test_refusals_and_a_second_attempt(old, node):
     done = old.migrate("--execute")
     assert f"offset 1 of {changelog}-0 cannot be read" in done["CTAS_COUNTS_1"]
     assert "`N` INTEGER here, but `K` STRING KEY, `N` BIGINT in ksqlDB" in done["CSAS_OTHER_2"]
+    assert "SELECT S.K K, S.N N FROM SALES S" in done["CSAS_OTHER_2"]
     assert not [topic for topic in old.admin.list_topics(timeout=30).topics if "-ksqldb-" in topic]
 
     old.admin.delete_topics([changelog])[changelog].result()

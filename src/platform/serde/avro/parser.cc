@@ -160,6 +160,8 @@ class SchemaParser {
   };
 
   Result<const Schema*> parse_text(std::string_view text) {
+    if (trim(text).starts_with("syntax"))
+      return Error(ErrorCode::parse_error, "this is not Avro: a .proto file needs the schemaType PROTOBUF");
     TRY_ASSIGN(const Json json, parse_json(text, {.allow_comments = true}));
     text_ = &json;
     definitions_.reset();

@@ -76,7 +76,8 @@ class CommandRun {
 
   Status check_upgrade(std::string_view obstacle) const {
     if (obstacle.empty()) return {};
-    return refusal(name_.position, "Cannot upgrade {}. {}. Drop it and create it again.",
+    return refusal(name_.position,
+                   "Cannot upgrade {}. {}. To make such a change, drop it and create it again.",
                    quote_name(name_.text), obstacle);
   }
 

@@ -118,11 +118,15 @@ std::string source_obstacle(const Source& before, const Source& after) {
   const auto same_format = [](const Encoding& a, const Encoding& b) {
     return a.format == b.format && a.wrapped == b.wrapped && a.delimiter == b.delimiter && a.nulls == b.nulls;
   };
-  if (before.topic != after.topic) return "The topic cannot change";
+  if (before.topic != after.topic)
+    return fmt::format("The topic cannot change: write KAFKA_TOPIC='{}' in WITH to keep it", before.topic);
   if (before.key.columns != after.key.columns) return "The key columns cannot change";
   if ((!after.key.columns.empty() && !same_format(before.key, after.key)) ||
       !same_format(before.value, after.value))
-    return "The formats cannot change";
+    return fmt::format(
+        "The formats cannot change: repeat them in WITH to keep them; they are {} for the key and {} for the "
+        "value",
+        format_name(before.key.format), format_name(before.value.format));
   const auto keeps_role = [&](const Column& column) {
     const Column& same = after.columns[*after.find(column.name)];
     return same.role == column.role && same.header_key == column.header_key;

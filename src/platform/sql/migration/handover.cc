@@ -76,7 +76,8 @@ class HandoverPlanner {
       input_ranges_.push_back(ranges);
     }
     out_.report.push_back(
-        fmt::format("It continues where ksqlDB stopped, {} offsets before the end of its inputs.", behind));
+        fmt::format("It continues where ksqlDB stopped, {} offset{} before the end of its inputs.", behind,
+                    behind == 1 ? "" : "s"));
     return {};
   }
 

@@ -23,13 +23,25 @@
 namespace millrace::sql {
 namespace {
 
+constexpr std::string_view kCommandTopicSuffix = "_command_topic";
+
 Result<KsqldbService> read_ksqldb_service(ClientCall& call, const std::string& id) {
   KsqldbService service{.id = id};
-  const std::string topic = service.prefix() + "_command_topic";
+  const std::string topic = service.prefix().append(kCommandTopicSuffix);
   TRY_ASSIGN(const std::vector<LogRange> ranges, ranges_of_topic(call.caller->session(), topic));
-  if (ranges.empty())
+  if (ranges.empty()) {
+    TRY_ASSIGN(const client::ClusterView view, call.caller->session().metadata(std::nullopt));
+    std::vector<std::string> ids;
+    for (const auto& entry : view.topics()) {
+      std::string_view name = entry.first;
+      if (!take_prefix(name, "_confluent-ksql-") || !name.ends_with(kCommandTopicSuffix)) continue;
+      name.remove_suffix(kCommandTopicSuffix.size());
+      if (name != call.engine.config.service_id && ids.size() < 20) ids.push_back(quote_string(name));
+    }
     return refusal(Refusal::not_found,
-                   fmt::format("There is no topic {}. Check ksql.service.id of ksqlDB.", topic));
+                   fmt::format("There is no topic {}. Check ksql.service.id of ksqlDB; the cluster has {}.",
+                               topic, ids.empty() ? "no other service" : comma_list(ids)));
+  }
   if (ranges.size() != 1 || ranges[0].start > 0)
     return bad_statement(fmt::format(
         "{} has several partitions or has lost its first commands. Restore it from a backup.", topic));
@@ -89,7 +101,8 @@ class Migration {
       }
       if (query.inserts) declare(query.sink);
       // Without its query the stream or table is still declared, so that those who read it can go on.
-      if (!attempt("query", query.id, [&](Lines& lines) { return start(query, lines); })) declare(query.sink);
+      if (!attempt("query", query.id, [&](Lines& lines) { return start(query, lines); }, query.text))
+        declare(query.sink);
       seen_.insert(query.sink);
     }
   }
@@ -108,7 +121,9 @@ class Migration {
   using Facts = std::map<std::string, std::string>;
   using Created = Result<bool>;  // false: it exists
 
-  bool attempt(std::string_view kind, const std::string& name, const std::function<Created(Lines&)>& step) {
+  /// `statement` is shown with a refusal, because the user must write it anew and ksqlDB is stopped.
+  bool attempt(std::string_view kind, const std::string& name, const std::function<Created(Lines&)>& step,
+               std::string_view statement = {}) {
     if (call_.job.stopped()) return false;
     Lines lines;
     bool created = false;
@@ -122,6 +137,7 @@ class Migration {
     });
     if (!done)
       lines = {done.error().message.empty() ? std::string(error_name(done.code())) : done.error().message};
+    if (!done && !statement.empty()) lines.push_back(fmt::format("Its statement in ksqlDB: {}", statement));
     tell(kind, name, !done ? "refused" : !created ? "exists" : executes_ ? "done" : "planned", lines);
     return done.ok();
   }
@@ -206,8 +222,11 @@ class Migration {
 
   Result<Prepared> prepare_query(const KsqldbQuery& theirs, const ast::Statement& statement, Lines& lines) {
     if (!theirs.inserts && state_.catalog.creator(theirs.sink))
-      return bad_statement(fmt::format(
-          "another query fills {} here. Drop that, or use another ksql.service.id", quote_name(theirs.sink)));
+      return bad_statement(
+          fmt::format("another query fills {} here. If you have written it in place of this one, nothing is "
+                      "left to do. Otherwise "
+                      "drop it, or use another ksql.service.id",
+                      quote_name(theirs.sink)));
     call_.overrides = {{kDialectKey, theirs.has_plan ? "current" : "5"}};
     for (const auto& [key, value] : theirs.properties) {
       if (!override_property(call_.overrides, key, value))

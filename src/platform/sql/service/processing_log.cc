@@ -77,10 +77,11 @@ void ProcessingLog::report(const std::string& query_id, const streams::Problem& 
   const bool in_processing = misplaced || problem.kind == streams::ProblemKind::processing;
   {
     const std::lock_guard lock(mutex_);
-    if (uint64_t held_back = 0; warnings_.admit(session_.mono_ms(), held_back))
-      trace_.warn("query {} {} offset {} of {}-{}: {}", query_id,
+    if (uint64_t held_back = 0; (misplaced ? placements_ : warnings_).admit(session_.mono_ms(), held_back))
+      trace_.warn("query {} {} offset {} of {}-{}: {}{}", query_id,
                   misplaced ? "has processed" : "could not process", problem.offset, problem.topic,
-                  problem.partition, json_quoted(message.substr(0, 300)));
+                  problem.partition, json_quoted(message.substr(0, 400)),
+                  held_back > 0 ? fmt::format(" ({} more are only in the processing log)", held_back) : "");
   }
   // A query that fails on the entries of this log would otherwise feed itself.
   if (problem.topic == config_.topic) return;

@@ -34,8 +34,10 @@ class ProcessingLog {
   const Trace trace_;
   std::atomic<int64_t> dropped_{0};
   std::atomic<int64_t> in_flight_{0};
-  std::mutex mutex_;  // guards warnings_
+  std::mutex mutex_;  // guards the limits
   TraceLimit warnings_{5, 60'000};
+  TraceLimit placements_{
+      5, 60'000};  // a misplaced key is named only once, so other warnings must not crowd it out
   blocking::Producer producer_;
 };
 

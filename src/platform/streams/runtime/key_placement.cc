@@ -42,9 +42,10 @@ Status KeyPlacement::check(const client::FetchedBatch& batch, TaskOutput& output
     if (expected == batch.where.partition || contains(reported_, client::murmur2(key))) continue;
     reported_.push_back(client::murmur2(key));
     const std::string message = fmt::format(
-        "the key '{}' is in partition {}, but belongs in {}. Lookups by key and joins can miss its row. Set "
-        "partitioner=murmur2_random in librdkafka's producers, or read a copy of the topic that a query has "
-        "written",
+        "the key '{}' is in partition {}, but belongs in {}. Lookups by key and joins can miss its row. "
+        "Create the "
+        "query again on a copy of the topic that another query writes. Setting partitioner=murmur2_random in "
+        "librdkafka's producers helps only new topics: here it would split each key in two",
         printable_key(key), batch.where.partition, expected);
     TRY(output.report({.kind = ProblemKind::placement,
                        .step = "Source",
