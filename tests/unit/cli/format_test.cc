@@ -68,9 +68,9 @@ TEST_CASE("records as JSON") {
   r.key.reset();
   CHECK(Json::parse(record_json(r))["key"].is_null());
   r.headers = {{"\xff", Bytes()}};  // Millrace's broker refuses such a name, but another may have stored it
-  CHECK(record_of_json(record_json(r))->headers == r.headers);
+  CHECK(record_of_line(record_json(r))->headers == r.headers);
   r.value = to_bytes("null");
-  CHECK(record_of_json(record_json(r, {.value = true}))->value == r.value);
+  CHECK(record_of_line(record_json(r, {.value = true}))->value == r.value);
 }
 
 TEST_CASE("tables") {
