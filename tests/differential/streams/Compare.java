@@ -69,7 +69,9 @@ public class Compare {
         if (response.matches()) deletions.add(response.group(1) + "-changelog " + response.group(2) + " null ");
       }
       mine.removeIf(NO_PARTNER.asMatchPredicate());
-      if (mine.stream().anyMatch(line -> !kafkas.contains(line) && deletions.stream().anyMatch(line::startsWith)))
+      // By their number, because Kafka Streams can write an equal deletion for another reason.
+      if (mine.stream().anyMatch(line -> deletions.stream().anyMatch(line::startsWith)
+          && Collections.frequency(mine, line) > Collections.frequency(kafkas, line)))
         return new Outcome(i, records, null);
       if (!theirs.get(i).equals(ours.get(i)))
         return new Outcome(i, records, "after input #" + i + "\n  Kafka Streams " + theirs.get(i) + "\n  Millrace      " + ours.get(i));
