@@ -22,6 +22,9 @@ struct SourceBatch {
   std::vector<SourceOffset> offsets;
   /// False in the middle of a unit that transaction.boundary=connector must not split.
   bool ends_transaction = true;
+  /// For a source that acknowledges to a sender: the worker waits until this batch and all before it are in the log and
+  /// their offsets are stored, whatever the intervals are. Then it calls SourceTask::confirmed(), before the next poll().
+  bool wants_confirmation = false;
   std::optional<int64_t>
       lag;  ///< records that are left, if the task knows or can estimate it; -1 withdraws it
   // For the metrics of a task that reads a database's log. Each holds until a batch has a new value.
@@ -59,6 +62,8 @@ class SourceTask {
   virtual Status poll(SourceBatch& batch) = 0;
   /// These offsets have been stored, so the source system may discard what lies before them.
   virtual Status committed(std::span<const SourceOffset>) { return {}; }
+  /// See SourceBatch::wants_confirmation. If the batch cannot be written, the task is destroyed without this call.
+  virtual Status confirmed() { return {}; }
 };
 
 class SinkContext : public virtual Context {

@@ -114,6 +114,7 @@ class SourceRun final : public Run {
     batch_.records.clear();
     batch_.offsets.clear();
     batch_.ends_transaction = true;
+    batch_.wants_confirmation = false;
     batch_.lag = batch_.delay_ms = batch_.unread_bytes = batch_.retained_bytes = std::nullopt;
     TRY(task_->poll(batch_));
     if (Status written = write_records(); !written.ok()) {
@@ -139,11 +140,22 @@ class SourceRun final : public Run {
       sent_.emplace_back(round, std::move(changes));
     }
     TRY(writer_.check());
+    if (batch_.wants_confirmation) return confirm();
     const bool is_due = context_.mono_ms() - stored_ms_ >= interval_ms_;
     if (!exactly_once()) return is_due ? store_offsets() : Status();
     committable_ = boundary_ != "connector" || batch_.ends_transaction;
     return in_transaction_ && committable_ && (boundary_ != "interval" || is_due) ? commit_transaction()
                                                                                   : Status();
+  }
+
+  Status confirm() {
+    if (!exactly_once()) {
+      TRY(writer_.flush());
+      TRY(store_offsets());
+    } else if (in_transaction_) {
+      TRY(commit_transaction());
+    }
+    return task_->confirmed();
   }
 
   Status write_records() {
