@@ -32,6 +32,11 @@ class Connect(Http):
         """The message with which the settings are refused."""
         return self.expect((400,), "PUT", self.path("refused", "/config"), config)["message"]
 
+    def example(self, plugin):
+        """The settings of a plug-in's example in the catalogue. `plugin` is the last part of its class."""
+        [entry] = [each for each in self.expect((200,), "GET", "/connector-plugins") if each["class"].split(".")[-1] == plugin]
+        return {"connector.class": entry["class"], **dict(line.split("=", 1) for line in entry["example"].splitlines())}
+
     def remove(self, name):
         self.expect((204,), "DELETE", self.path(name))
 

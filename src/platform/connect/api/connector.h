@@ -64,6 +64,9 @@ class SourceTask {
   virtual Status committed(std::span<const SourceOffset>) { return {}; }
   /// See SourceBatch::wants_confirmation. If the batch cannot be written, the task is destroyed without this call.
   virtual Status confirmed() { return {}; }
+  /// This record of the latest batch can never be written. True if the task has told its sender; otherwise
+  /// errors.tolerance decides.
+  virtual bool hand_back(size_t /*index*/, std::string_view /*why*/) { return false; }
 };
 
 class SinkContext : public virtual Context {

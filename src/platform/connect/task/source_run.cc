@@ -170,6 +170,10 @@ class SourceRun final : public Run {
         if (*kept && view.topic != used_topic) context_.signals().use_topic(used_topic = view.topic);
         continue;
       }
+      const auto index = static_cast<size_t>(&record - batch_.records.data());
+      if (added.code() == ErrorCode::invalid_record &&
+          task_->hand_back(index, config_.secrets.remove_from(added.error().message)))
+        continue;
       TRY(pipeline_.tolerate(kept.ok() ? Stage{"KAFKA_PRODUCE"} : pipeline_.stage(), added.error(),
                              fmt::format("a record for topic {}", record.topic), view.key, view.value));
     }
