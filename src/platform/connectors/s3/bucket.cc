@@ -39,9 +39,10 @@ std::string element_of(std::string_view xml, std::string_view name) {
   return std::string(take_element(xml, name));
 }
 
-Status status_of(const http::Response& response) {
+Status status_of(const http::Response& response, std::string_view method) {
   // CompleteMultipartUpload can fail after it has sent the status 200.
-  const bool failed_late = response.status == 200 && response.body.find("<Error>") != std::string::npos;
+  const bool failed_late =
+      method != "GET" && response.status == 200 && response.body.find("<Error>") != std::string::npos;
   if (response.status / 100 == 2 && !failed_late) return {};
   const std::string code = element_of(response.body, "Code");
   std::string message = fmt::format("HTTP {} {}: {}", response.status, bounded_text(code),
@@ -54,29 +55,30 @@ Status status_of(const http::Response& response) {
       code == "RequestTimeout" || code == "BadDigest")
     return connect::unavailable(std::move(message));
   if (code == "NoSuchBucket") return wrong_setting("s3.bucket.name", message);
+  if (code == "NoSuchKey") return Error(ErrorCode::not_found, std::move(message));
   // Garage has this code for wrong credentials, too.
   const bool lacks_right =
       code == "AccessDenied" && !RE2::PartialMatch(message, "No such key|Invalid signature");
   return Error(lacks_right ? ErrorCode::permission_denied : ErrorCode::invalid_request, std::move(message));
 }
 
-Result<Endpoint> endpoint_of(const service::Options& options, const std::string& url) {
-  Endpoint endpoint{.scheme = "https", .region = options.text("s3.region")};
-  const std::string bucket = options.text("s3.bucket.name");
+Result<Endpoint> endpoint_of(const Address& address, const std::string& url) {
+  Endpoint endpoint{.scheme = "https", .region = address.region.value};
+  const std::string& bucket = address.bucket.value;
   // Both can become part of a host name, so they must not be able to change the domain.
   if (!RE2::FullMatch(bucket, "[A-Za-z0-9][A-Za-z0-9._-]{0,254}"))
-    return wrong_setting("s3.bucket.name",
+    return wrong_setting(address.bucket.key,
                          "this is not the name of a bucket; folders belong into topics.dir");
   if (!RE2::FullMatch(endpoint.region, url.empty() ? "[a-z]+(-[a-z]+)+-[0-9]+" : "[A-Za-z0-9_-]+"))
-    return wrong_setting("s3.region", "this is not the name of a region, such as eu-west-1");
+    return wrong_setting(address.region.key, "this is not the name of a region, such as eu-west-1");
   if (url.empty()) {
     endpoint.host = fmt::format("s3.{}.amazonaws.com{}", endpoint.region,
                                 endpoint.region.starts_with("cn-") ? ".cn" : "");
   } else if (!RE2::FullMatch(url, R"((https?)://([\w.:\[\]-]+)((?:/[\w.~-]+)*)/?)", &endpoint.scheme,
                              &endpoint.host, &endpoint.path)) {
-    return wrong_setting("store.url", "expected http://HOST:PORT or https://HOST:PORT, without a login");
+    return wrong_setting(address.url.key, "expected http://HOST:PORT or https://HOST:PORT, without a login");
   }
-  if (options.flag("s3.path.style.access.enabled")) {
+  if (address.path_style) {
     endpoint.path += "/" + bucket;
   } else {
     endpoint.host = bucket + "." + endpoint.host;
@@ -84,34 +86,41 @@ Result<Endpoint> endpoint_of(const service::Options& options, const std::string&
   return endpoint;
 }
 
-Result<AccessKey> access_key_of(const service::Options& options, bool worker_chose_address) {
-  AccessKey key{options.text("aws.access.key.id"), options.text("aws.secret.access.key"),
-                options.text("aws.session.token")};
-  if (key.id.empty() && key.secret.empty() && worker_chose_address)
-    key = {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN")};
-  if (key.id.empty() || key.secret.empty()) {
-    return wrong_setting(
-        key.id.empty() ? "aws.access.key.id" : "aws.secret.access.key",
-        "a value is required. The worker's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY apply only "
-        "if store.url is not set or equals its AWS_ENDPOINT_URL");
-  }
-  return key;
-}
-
 }  // namespace
 
-Result<BucketConfig> BucketConfig::of(const service::Options& options, connect::Context& context) {
-  BucketConfig config{.retries = options.number("s3.part.retries"),
-                      .backoff_ms = options.number("s3.retry.backoff.ms")};
+AccessKey worker_access_key() {
+  return {variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN")};
+}
+
+Result<BucketConfig> BucketConfig::at(const Address& address) {
+  BucketConfig config{.key = {address.key_id.value, address.secret.value, address.session_token},
+                      .http = {.timeout_ms = kRequestTimeoutMs}};
   const std::string own_url = variable("AWS_ENDPOINT_URL");
-  const std::string url = options.text("store.url").empty() ? own_url : options.text("store.url");
-  TRY_ASSIGN(config.endpoint, endpoint_of(options, url));
-  // A request shows the key's id and the session token to the server, and the server can replay it. So the worker's
-  // own credentials go to no host that the connector's settings name, not even to BUCKET.HOST outside AWS.
-  const bool own_host = url.empty() || (url == own_url && options.flag("s3.path.style.access.enabled"));
-  TRY_ASSIGN(config.key, access_key_of(options, own_host));
+  const std::string url = address.url.value.empty() ? own_url : address.url.value;
+  TRY_ASSIGN(config.endpoint, endpoint_of(address, url));
+  // Outside AWS, BUCKET.HOST is a host that the settings have chosen.
+  const bool own_host = url.empty() || (url == own_url && address.path_style);
+  if (config.key.id.empty() && config.key.secret.empty() && own_host) config.key = worker_access_key();
+  if (config.key.id.empty() || config.key.secret.empty()) {
+    return wrong_setting(
+        config.key.id.empty() ? address.key_id.key : address.secret.key,
+        fmt::format(
+            "a value is required. The worker's AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY apply only "
+            "if {} is not set or equals its AWS_ENDPOINT_URL",
+            address.url.key));
+  }
+  return config;
+}
+
+Result<BucketConfig> BucketConfig::of(const service::Options& options, connect::Context& context) {
+  const auto setting = [&](std::string_view key) { return Address::Setting{key, options.text(key)}; };
+  TRY_ASSIGN(BucketConfig config,
+             at({setting("store.url"), setting("s3.region"), setting("s3.bucket.name"),
+                 setting("aws.access.key.id"), setting("aws.secret.access.key"),
+                 options.text("aws.session.token"), options.flag("s3.path.style.access.enabled")}));
+  config.retries = options.number("s3.part.retries");
+  config.backoff_ms = options.number("s3.retry.backoff.ms");
   TRY_ASSIGN(config.http.tls, tls_of(options, "s3.", context));
-  config.http.timeout_ms = kRequestTimeoutMs;
 
   if (const std::string text = options.text("s3.sse.customer.key"); !text.empty()) {
     const std::optional<Bytes> key = security::from_base64(text);
@@ -150,7 +159,7 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
     request.headers = headers;
     sign(request, config_.endpoint, object, query, config_.key, context_.wall_ms());
     Result<http::Response> response = client_.send(request);
-    const Status status = response ? status_of(*response) : Status(transport_error(response.error()));
+    const Status status = response ? status_of(*response, method) : Status(transport_error(response.error()));
     if (status) return response;
     Error error = status.error();
     error.message +=
@@ -167,7 +176,7 @@ Status Bucket::probe() {
        context_.wall_ms());
   const Result<http::Response> response = impatient_client_.send(request);
   if (!response) return transport_error(response.error(), config_.endpoint.host);
-  const Status status = status_of(*response);
+  const Status status = status_of(*response, request.method);
   // A user who may only write cannot list.
   return status.code() == ErrorCode::permission_denied ? Status() : status;
 }
@@ -206,6 +215,19 @@ Status Bucket::tag(const std::string& object, const http::Fields& tags) {
   for (const auto& [key, value] : tags)
     xml += fmt::format("<Tag><Key>{}</Key><Value>{}</Value></Tag>", key, value);
   TRY(send("PUT", object, {{"tagging", ""}}, xml + "</TagSet></Tagging>"));
+  return {};
+}
+
+Result<std::string> Bucket::read(const std::string& object, uint64_t position, uint64_t size) {
+  http::Fields headers = config_.part_headers;
+  if (size > 0) headers.emplace_back("range", fmt::format("bytes={}-{}", position, position + size - 1));
+  TRY_ASSIGN(http::Response response, send("GET", object, {}, "", std::move(headers)));
+  if (size == 0 || response.status == 206) return std::move(response.body);
+  return response.body.substr(std::min<size_t>(position, response.body.size()), size);
+}
+
+Status Bucket::remove(const std::string& object) {
+  TRY(send("DELETE", object, {}));
   return {};
 }
 

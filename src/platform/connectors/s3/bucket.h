@@ -1,4 +1,4 @@
-// The requests of the S3 API that the sink needs. None is conditional, because Garage ignores conditions, and none
+// The requests of the S3 API that the S3 sink and the Iceberg sink need. None is conditional, because Garage ignores conditions, and none
 // depends on the order of a listing, because SeaweedFS has its own.
 //
 // Errors: unavailable() if the store does not answer, is overloaded or has lost an upload; all others fail the task.
@@ -12,6 +12,25 @@ namespace millrace::connectors::s3 {
 /// Each part of an upload but the last has at least this size.
 inline constexpr size_t kPartBytesMin = 5 << 20;
 
+/// The variables AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. A request shows the id and the token to
+/// the server, and the server can replay it. So they must go to no host that a connector's settings have chosen.
+AccessKey worker_access_key();
+
+/// Where a bucket is, as a connector's settings have it.
+struct Address {
+  struct Setting {
+    std::string_view key;  ///< for messages
+    std::string value;
+  };
+  Setting url;  ///< empty for the worker's AWS_ENDPOINT_URL, or else AWS
+  Setting region;
+  Setting bucket;
+  Setting key_id;  ///< empty for worker_access_key(), if the worker has chosen the host
+  Setting secret;
+  std::string session_token;
+  bool path_style;
+};
+
 struct BucketConfig {
   Endpoint endpoint{};
   AccessKey key{};
@@ -21,7 +40,8 @@ struct BucketConfig {
   int64_t retries = 0;
   int64_t backoff_ms = 0;
 
-  /// Error: wrong_setting().
+  /// Without TLS settings, headers and retries. Error of both: wrong_setting().
+  static Result<BucketConfig> at(const Address& address);
   static Result<BucketConfig> of(const service::Options& options, connect::Context& context);
 };
 
@@ -43,6 +63,9 @@ class Bucket {
   /// Makes the object visible, with `rest` at its end, and replaces any object of its name.
   Status complete(Upload& upload, std::string rest);
   Status tag(const std::string& object, const http::Fields& tags);
+  /// The whole object if `size` is 0, else at most that range. Errors also: not_found.
+  Result<std::string> read(const std::string& object, uint64_t position = 0, uint64_t size = 0);
+  Status remove(const std::string& object);
 
   // These two only free space, so they report no errors.
 

@@ -49,9 +49,16 @@ void sign(http::ClientRequest& request, const Endpoint& endpoint, std::string_vi
     names += (names.empty() ? "" : ";") + name;
   }
 
+  // All other services encode the path a second time.
+  if (endpoint.service != "s3") {
+    const std::string once = std::exchange(path, "");
+    for (std::string_view rest = std::string_view(once).substr(1); !rest.empty();)
+      path += "/" + http::percent_encode(take_until(rest, '/'));
+  }
   const std::string canonical =
       fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, parameters, lines, names, body_hash);
-  const std::string scope = fmt::format("{}/{}/s3/aws4_request", time.substr(0, 8), endpoint.region);
+  const std::string scope =
+      fmt::format("{}/{}/{}/aws4_request", time.substr(0, 8), endpoint.region, endpoint.service);
   Bytes secret = to_bytes("AWS4" + key.secret);
   for (std::string_view rest = scope; !rest.empty();)
     secret = security::hmac(security::Hash::sha256, secret, as_bytes(take_until(rest, '/')));

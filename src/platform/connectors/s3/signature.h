@@ -1,4 +1,4 @@
-// AWS Signature Version 4 for S3. libcurl 7.88 has one, but signs `?uploads` and unsorted queries wrongly.
+// AWS Signature Version 4. libcurl 7.88 has one, but signs `?uploads` and unsorted queries wrongly.
 #pragma once
 
 #include "platform/http/client.h"
@@ -16,6 +16,7 @@ struct Endpoint {
   std::string host{};  ///< with the port, if the URL has one
   std::string path{};  ///< of the bucket, encoded, without a slash at the end
   std::string region{};
+  std::string service = "s3";
 };
 
 /// Sets the URL of `request` and adds the headers of the signature, which covers its method, headers and body. The
