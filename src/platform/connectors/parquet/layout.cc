@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "base/endian.h"
 #include "base/utf8.h"
 #include "platform/connectors/parquet/thrift.h"
 #include "platform/serde/codec.h"
@@ -41,7 +42,7 @@ Annotation annotation_of(const serde::Schema& type) {
     case Logical::time_millis:
       return {7, 7, 1};
     case Logical::time_micros:
-      return {8, 7, 2};
+      return {8, 7, 2, false};
     case Logical::timestamp_millis:
       return {9, 8, 1};
     case Logical::timestamp_micros:
@@ -54,6 +55,9 @@ Annotation annotation_of(const serde::Schema& type) {
       return {10, 8, 2, false};
     case Logical::local_timestamp_nanos:
       return {-1, 8, 3, false};
+    case Logical::uuid:
+      if (type.type == Type::fixed) return {-1, 14};
+      break;
     case Logical::uint64:
       return {.converted = 14, .logical = 10, .bits = 64};
     default:
@@ -167,6 +171,28 @@ Result<Value> stored_decimal(const Column& column, Value decimal, serde::Arena& 
   return Value::bytes(padded);
 }
 
+int64_t largest_number(const serde::Schema& type) {
+  if (type.logical == Logical::decimal && type.precision <= 18) {
+    int64_t nines = 0;
+    for (int32_t digit = 0; digit < type.precision; ++digit) nines = nines * 10 + 9;
+    return nines;
+  }
+  if (type.type == Type::int8) return INT8_MAX;
+  return type.type == Type::int16 ? INT16_MAX : type.type == Type::int32 ? INT32_MAX : INT64_MAX;
+}
+
+bool is_ascii(ByteView text) {
+  uint64_t bits = 0;
+  if (text.size() < sizeof(bits)) {
+    for (const uint8_t byte : text) bits |= byte;
+  } else {
+    const uint8_t* last = text.data() + text.size() - sizeof(bits);
+    for (const uint8_t* at = text.data(); at < last; at += sizeof(bits)) bits |= load_be<uint64_t>(at);
+    bits |= load_be<uint64_t>(last);
+  }
+  return (bits & 0x8080'8080'8080'8080) == 0;
+}
+
 }  // namespace
 
 Result<Layout> Layout::of(const serde::Schema& schema) {
@@ -198,6 +224,9 @@ Result<Layout::Node> Layout::add(const serde::Schema& schema, bool optional, int
   if (group) {
     TRY(add_children(node, place));
   } else {
+    if (type != Type::fixed && place.type.kind() == node.schema->kind()) node.kind = place.type.kind();
+    node.most = largest_number(place.type);
+    place.field_id = field_id;
     columns_.push_back(std::move(place));
   }
   node.end_column = static_cast<uint32_t>(columns_.size());
@@ -234,13 +263,39 @@ Status Layout::add_children(Node& node, const Column& place) {
     element.binary(4, inner.path.back());
     element.i32(5, map ? 2 : 1);
   }
-  if (map) TRY(add_child("key", *schema.key, false, 0));
-  return add_child(map ? "value" : "element", *schema.element, schema.element->nullable(), 0);
+  const bool has_ids = !schema.fields.empty();
+  if (map) TRY(add_child("key", *schema.key, false, has_ids ? schema.fields.front().number : 0));
+  return add_child(map ? "value" : "element", *schema.element, schema.element->nullable(),
+                   has_ids ? schema.fields.back().number : 0);
 }
 
 Status Layout::split(Value row, serde::Arena& arena, std::vector<Cell>& cells) const {
   cells.clear();
   return split(root_, row, {}, arena, cells);
+}
+
+/// The usual scalars. False leaves `value` to the complete checks.
+[[gnu::always_inline]] inline bool Layout::store_directly(const Node& node, Value& value,
+                                                          serde::Arena& arena) const {
+  const serde::Kind kind = value.kind();
+  if (kind == serde::Kind::null) return node.optional && node.children.empty();
+  if (kind != node.kind) return false;
+  if (kind == serde::Kind::integer)
+    return value.as_integer() <= node.most && value.as_integer() >= -node.most;
+  if (kind == serde::Kind::string) return is_ascii(value.as_bytes());
+  if (kind != serde::Kind::decimal) return true;
+  const Column& column = columns_[node.first_column];
+  if (value.is_wide_decimal() || value.scale() != column.type.scale) return false;
+  const int64_t unscaled = value.unscaled();
+  if (unscaled > node.most || unscaled < -node.most) return false;
+  value = Value::integer(unscaled);
+  if (column.physical == Physical::fixed) {
+    const MutableByteView wide = arena.allocate(16);
+    store_be(wide.data(), unscaled >> 63);
+    store_be(wide.data() + 8, unscaled);
+    value = Value::bytes(wide.last(column.fixed_bytes));
+  }
+  return true;
 }
 
 Status Layout::split(const Node& node, Value value, Cell at, serde::Arena& arena,
@@ -270,8 +325,16 @@ Status Layout::split(const Node& node, Value value, Cell at, serde::Arena& arena
   const std::span<const Value> items = value.items();
   if (node.schema->type == Type::record) {
     for (size_t i = 0; i < items.size(); ++i) {
-      if (Status status = split(node.children[i], items[i], at, arena, cells); !status)
+      const Node& child = node.children[i];
+      if (Value item = items[i]; store_directly(child, item, arena)) {
+        Cell& cell = cells.emplace_back();
+        cell.column = child.first_column;
+        cell.repetition = at.repetition;
+        cell.definition = static_cast<uint8_t>(at.definition + (child.optional && !item.is_null()));
+        cell.value = item;
+      } else if (Status status = split(child, item, at, arena, cells); !status) {
         return serde::in_field(node.schema->fields[i].name, status.error());
+      }
     }
     return {};
   }

@@ -5,7 +5,7 @@
 //                reads more digits as doubles and polars not at all. Text if the scale is unknown or above 38
 //   enumeration  text; pyarrow reads ENUM as bytes
 //   array, map   LIST and MAP with three levels
-//   field id     Field::number, unless that is 0
+//   field id     Field::number, unless that is 0. An array or a map may have Schema::fields for the ids of its parts
 //
 // Each type has its logical type and, for old readers, its converted type.
 #pragma once
@@ -30,6 +30,7 @@ struct Column {
   std::vector<std::string> path{};
   Physical physical = Physical::bytes;
   uint32_t fixed_bytes = 0;
+  int32_t field_id = 0;
   serde::Schema type{};  ///< only the type, the logical type, and the precision and scale in the file
   uint8_t repetition_max = 0;
   uint8_t definition_max = 0;
@@ -66,10 +67,14 @@ class Layout {
     uint32_t first_column = 0;
     uint32_t end_column = 0;
     std::vector<Node> children{};
+    // For the short way of a scalar: its kind, or else null, and the range of an integer or an unscaled decimal.
+    serde::Kind kind = serde::Kind::null;
+    int64_t most = INT64_MAX;
   };
 
   Result<Node> add(const serde::Schema& schema, bool optional, int32_t field_id, Column place);
   Status add_children(Node& node, const Column& place);
+  bool store_directly(const Node& node, serde::Value& value, serde::Arena& arena) const;
   Status split(const Node& node, serde::Value value, Cell at, serde::Arena& arena,
                std::vector<Cell>& cells) const;
 

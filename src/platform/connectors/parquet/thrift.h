@@ -1,9 +1,12 @@
-// Writes structs in Thrift's compact protocol, in which Parquet has its page headers and its footer.
+// Writes and reads structs in Thrift's compact protocol, in which Parquet has its page headers and its footer.
 #pragma once
 
 #include <string>
+#include <vector>
 
+#include "base/assert.h"
 #include "base/varint.h"
+#include "platform/connectors/byte_input.h"
 
 namespace millrace::connectors::parquet {
 
@@ -15,7 +18,7 @@ inline void append_varint(uint64_t number, std::string& out) {
 /// One struct, which ends when this object is destroyed. Field ids must rise, by at most 15 at a time.
 class ThriftStruct {
  public:
-  enum Type : uint8_t { kTrue = 1, kFalse, kI8, kI32 = 5, kI64, kBinary = 8, kList, kStruct = 12 };
+  enum Type : uint8_t { kTrue = 1, kFalse, kI8, kI16, kI32, kI64, kDouble, kBinary, kList, kStruct = 12 };
 
   explicit ThriftStruct(std::string& out) : out_(out) {}
   ThriftStruct(const ThriftStruct&) = delete;
@@ -49,6 +52,19 @@ class ThriftStruct {
 
   std::string& out_;
   int last_id_ = 0;
+};
+
+/// A value that was read. It refers to the input.
+struct ThriftValue {
+  int64_t id = 0;      ///< as a field
+  int64_t number = 0;  ///< also 0 or 1 for a boolean
+  std::string_view bytes{};
+  std::vector<ThriftValue> items{};  ///< the fields of a struct, or the elements of a list
+
+  /// Reads a struct. Sets and maps, which Parquet does not use, make `input` fail, as do more than four million values.
+  static ThriftValue read(ByteInput& input);
+  /// A field of a struct. One that is absent has the id 0 and no content.
+  const ThriftValue& operator[](int64_t field) const;
 };
 
 }  // namespace millrace::connectors::parquet

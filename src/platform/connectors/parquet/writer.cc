@@ -3,89 +3,16 @@
 #include <lz4.h>
 #include <snappy.h>
 
-#include <bit>
-#include <cmath>
-
 #include "platform/connectors/parquet/thrift.h"
 
 namespace millrace::connectors::parquet {
 namespace {
 
-constexpr std::string_view kMagic = "PAR1";
 constexpr size_t kPageBytes = 256 << 10;
-/// A column whose minimum or maximum is longer has neither in the footer.
-constexpr size_t kBoundBytesMax = 256;
-constexpr int32_t kPlain = 0;
-constexpr int32_t kRle = 3;
+/// The first page has at least this room. It doubles, so that a file with few rows takes little memory.
+constexpr size_t kRoomBytesMin = 32;
 
-void append_le(uint64_t bits, size_t size, std::string& out) {
-  char bytes[8];
-  for (size_t i = 0; i < sizeof(bytes); ++i) bytes[i] = static_cast<char>(bits >> (8 * i));
-  out.append(bytes, size);
-}
-
-/// PLAIN, but with a byte for a boolean, and without the length of a byte array.
-void append_plain(Physical physical, serde::Value value, std::string& out) {
-  switch (physical) {
-    case Physical::boolean:
-      return append_le(value.as_boolean(), 1, out);
-    case Physical::int32:
-      return append_le(static_cast<uint64_t>(value.as_integer()), 4, out);
-    case Physical::int64:
-      return append_le(static_cast<uint64_t>(value.as_integer()), 8, out);
-    case Physical::float32:
-      return append_le(std::bit_cast<uint32_t>(static_cast<float>(value.as_real())), 4, out);
-    case Physical::float64:
-      return append_le(std::bit_cast<uint64_t>(value.as_real()), 8, out);
-    case Physical::bytes:
-    case Physical::fixed:
-      out += value.as_string();
-  }
-}
-
-/// Packs numbers of `width` bits, the lowest bit first, and fills up to a multiple of eight numbers.
-void append_packed(std::string_view numbers, size_t width, std::string& out) {
-  for (size_t first = 0; first < numbers.size(); first += 8) {
-    uint64_t bits = 0;
-    for (size_t i = 0; i < 8 && first + i < numbers.size(); ++i)
-      bits |= uint64_t{static_cast<uint8_t>(numbers[first + i])} << (i * width);
-    append_le(bits, width, out);
-  }
-}
-
-/// The hybrid of run lengths and packed bits, with a single run of either kind.
-void append_levels(std::string_view levels, uint8_t level_max, std::string& out) {
-  if (level_max == 0) return;
-  std::string run;
-  if (levels.find_first_not_of(levels[0]) == std::string_view::npos) {
-    append_varint(levels.size() << 1, run);
-    run += levels[0];
-  } else {
-    append_varint((levels.size() + 7) / 8 << 1 | 1, run);
-    append_packed(levels, static_cast<size_t>(std::bit_width(level_max)), run);
-  }
-  append_le(run.size(), 4, out);
-  out += run;
-}
-
-/// The order that the format defines for the column's type.
-bool is_less(const Column& column, serde::Value a, serde::Value b) {
-  switch (a.kind()) {
-    case serde::Kind::boolean:
-      return !a.as_boolean() && b.as_boolean();
-    case serde::Kind::real:
-      return a.as_real() < b.as_real();
-    case serde::Kind::integer:
-      if (column.type.logical != serde::Logical::uint64) return a.as_integer() < b.as_integer();
-      return static_cast<uint64_t>(a.as_integer()) < static_cast<uint64_t>(b.as_integer());
-    default:
-      if (column.type.logical == serde::Logical::decimal && (a.as_bytes()[0] ^ b.as_bytes()[0]) & 0x80)
-        return (a.as_bytes()[0] & 0x80) != 0;
-      return a.as_string() < b.as_string();
-  }
-}
-
-Result<std::string> compress_page(std::string page, record::Codec codec, record::Codecs& codecs) {
+Result<std::string> compress_page(std::string_view page, record::Codec codec, record::Codecs& codecs) {
   std::string out;
   // Kafka frames these two, and Parquet does not.
   if (codec == record::Codec::snappy) {
@@ -99,7 +26,7 @@ Result<std::string> compress_page(std::string page, record::Codec codec, record:
     TRY_ASSIGN(const Bytes bytes, codecs.compress(codec, as_bytes(page)));
     out = as_text(bytes);
   } else {
-    return page;
+    out = page;
   }
   return out;
 }
@@ -121,63 +48,43 @@ int32_t codec_number(record::Codec codec) {
 
 }  // namespace
 
-/// A minimum or a maximum.
-struct Bound {
-  serde::Value number{};
-  std::optional<std::string> bytes{};  // cut one byte after kBoundBytesMax
-
-  serde::Value get() const { return bytes ? serde::Value::string(*bytes) : number; }
-  void set(serde::Value value) {
-    if (value.kind() == serde::Kind::string || value.kind() == serde::Kind::bytes) {
-      bytes = value.as_string().substr(0, kBoundBytesMax + 1);
-    } else {
-      number = value;
-    }
-  }
-  /// The format demands -0.0 for a minimum of zero, and +0.0 for such a maximum.
-  std::string encoded(Physical physical, double zero) const {
-    std::string out;
-    const bool is_zero = number.kind() == serde::Kind::real && number.as_real() == 0;
-    append_plain(physical, is_zero ? serde::Value::real(zero) : get(), out);
-    return out;
-  }
-};
-
 /// One column of the open row group.
 struct Writer::Chunk {
-  // The open page, with a byte for each level.
+  // The open page: a byte for each level, and PLAIN values with a byte for a boolean. The strings are room, of which
+  // `entries` and `value_bytes` are used.
   std::string repetitions;
   std::string definitions;
   std::string values;
+  size_t entries = 0;
+  size_t value_bytes = 0;
+  Physical physical = Physical::bytes;
 
+  Dictionary dictionary;
   std::string pages;
   int64_t inflated_bytes = 0;
-  int64_t entries = 0;
-  int64_t nulls = 0;
-  Bound min;
-  Bound max;
-  bool has_nan = false;
+  Statistics statistics;
 
-  size_t page_bytes() const { return repetitions.size() + definitions.size() + values.size(); }
   size_t held_bytes() const {
-    return repetitions.capacity() + definitions.capacity() + values.capacity() + pages.capacity();
+    return repetitions.capacity() + definitions.capacity() + values.capacity() + pages.capacity() +
+           dictionary.held_bytes();
   }
 
-  void add(const Column& column, const Cell& cell) {
-    ++entries;
-    if (column.repetition_max > 0) repetitions += static_cast<char>(cell.repetition);
-    definitions += static_cast<char>(cell.definition);
-    const serde::Value value = cell.value;
-    if (value.is_null()) {
-      ++nulls;
-      return;
-    }
-    if (column.physical == Physical::bytes) append_le(value.as_bytes().size(), 4, values);
-    append_plain(column.physical, value, values);
-    has_nan = has_nan || (value.kind() == serde::Kind::real && std::isnan(value.as_real()));
-    const bool first = entries == nulls + 1;
-    if (first || is_less(column, value, min.get())) min.set(value);
-    if (first || is_less(column, max.get(), value)) max.set(value);
+  /// There is room for eight bytes more than a byte array has.
+  void add(serde::Value value) {
+    char* const start = values.data() + value_bytes;
+    const auto put = [&](auto number) {
+      std::memcpy(start, &number, sizeof(number));
+      value_bytes += sizeof(number);
+    };
+    if (physical == Physical::int64) return put(value.as_integer());
+    if (physical == Physical::int32) return put(static_cast<int32_t>(value.as_integer()));
+    if (physical == Physical::float64) return put(value.as_real());
+    if (physical == Physical::float32) return put(static_cast<float>(value.as_real()));
+    if (physical == Physical::boolean) return put(value.as_boolean());
+    const ByteView bytes = value.as_bytes();
+    if (physical == Physical::bytes) put(static_cast<uint32_t>(bytes.size()));
+    copy_short(reinterpret_cast<uint8_t*>(values.data()) + value_bytes, bytes.data(), bytes.size());
+    value_bytes += bytes.size();
   }
 };
 
@@ -189,78 +96,112 @@ Writer::~Writer() = default;
 Status Writer::add(std::span<const Cell> row) {
   if (chunks_.empty()) {
     chunks_.resize(layout_.columns().size());
+    for (size_t i = 0; i < chunks_.size(); ++i) chunks_[i].physical = layout_.columns()[i].physical;
     held_bytes_ = chunks_.size() * sizeof(Chunk);
   }
   for (const Cell& cell : row) {
-    const Column& column = layout_.columns()[cell.column];
     Chunk& chunk = chunks_[cell.column];
-    const size_t before = chunk.held_bytes();
-    // A page ends only between rows.
-    if (cell.repetition == 0 && chunk.page_bytes() >= kPageBytes) TRY(end_page(column, chunk));
-    chunk.add(column, cell);
-    held_bytes_ += chunk.held_bytes() - before;
+    const serde::Value value = cell.value;
+    const size_t bytes = 8 + (value.kind() >= serde::Kind::string ? value.as_bytes().size() : 0);
+    if (chunk.entries >= std::min(chunk.definitions.size(), kPageBytes) ||
+        chunk.value_bytes + bytes > std::min(chunk.values.size(), kPageBytes))
+      TRY(make_room(layout_.columns()[cell.column], chunk, cell, bytes));
+    const size_t entry = chunk.entries++;
+    if (!chunk.repetitions.empty()) chunk.repetitions[entry] = static_cast<char>(cell.repetition);
+    chunk.definitions[entry] = static_cast<char>(cell.definition);
+    if (value.is_null()) {
+      ++chunk.statistics.nulls;
+    } else {
+      chunk.add(value);
+    }
   }
   ++group_rows_;
   return {};
 }
 
-Status Writer::end_page(const Column& column, Chunk& chunk) {
+Status Writer::make_room(const Column& column, Chunk& chunk, const Cell& cell, size_t bytes) {
+  const size_t before = chunk.held_bytes();
+  // A page ends only between rows.
+  if (cell.repetition == 0 && chunk.entries > 0 &&
+      std::max(chunk.entries + 1, chunk.value_bytes + bytes) > kPageBytes)
+    TRY(end_page(column, chunk, false));
+  const auto grow = [](std::string& room, size_t needed) {
+    if (room.size() < needed) room.resize(std::bit_ceil(std::max(needed, kRoomBytesMin)));
+  };
+  grow(chunk.values, chunk.value_bytes + bytes);
+  grow(chunk.definitions, chunk.entries + 1);
+  if (column.repetition_max > 0) grow(chunk.repetitions, chunk.entries + 1);
+  held_bytes_ += chunk.held_bytes() - before;
+  return {};
+}
+
+Status Writer::end_page(const Column& column, Chunk& chunk, bool last) {
+  const std::string_view values(chunk.values.data(), std::exchange(chunk.value_bytes, 0));
+  const size_t entries = std::exchange(chunk.entries, 0);
+  chunk.statistics.entries += static_cast<int64_t>(entries);
   std::string page;
-  append_levels(chunk.repetitions, column.repetition_max, page);
-  append_levels(chunk.definitions, column.definition_max, page);
+  if (column.repetition_max > 0)
+    append_levels({chunk.repetitions.data(), entries}, column.repetition_max, page);
+  if (column.definition_max > 0)
+    append_levels({chunk.definitions.data(), entries}, column.definition_max, page);
+  if (chunk.dictionary.append_indices(column, values, last, page))
+    return append_page(page, kDataPage, entries, kRleDictionary, chunk, chunk.pages);
+  chunk.statistics.widen(column, values);
   if (column.physical == Physical::boolean) {
-    append_packed(chunk.values, 1, page);
-  } else {
-    page += chunk.values;
+    append_booleans(values, page);
+  } else if (!page.empty()) {
+    page += values;
   }
+  return append_page(page.empty() ? values : page, kDataPage, entries, kPlain, chunk, chunk.pages);
+}
+
+Status Writer::append_page(std::string_view page, int32_t type, size_t count, int32_t encoding, Chunk& chunk,
+                           std::string& out) {
   if (page.size() > LZ4_MAX_INPUT_SIZE)
     return Error(ErrorCode::limit_exceeded, "a row is too large for Parquet");
-  const auto inflated = static_cast<int32_t>(page.size());
-  TRY_ASSIGN(page, compress_page(std::move(page), codec_, codecs_));
-  const size_t start = chunk.pages.size();
+  TRY_ASSIGN(const std::string compressed, compress_page(page, codec_, codecs_));
+  const size_t start = out.size();
   {
-    ThriftStruct header(chunk.pages);
-    header.i32(1, 0);  // DATA_PAGE
-    header.i32(2, inflated);
-    header.i32(3, static_cast<int32_t>(page.size()));
-    ThriftStruct data = header.child(5);
-    data.i32(1, static_cast<int32_t>(chunk.definitions.size()));
-    data.i32(2, kPlain);
-    data.i32(3, kRle);
-    data.i32(4, kRle);
+    ThriftStruct header(out);
+    header.i32(1, type);
+    header.i32(2, static_cast<int32_t>(page.size()));
+    header.i32(3, static_cast<int32_t>(compressed.size()));
+    ThriftStruct details = header.child(type == kDataPage ? 5 : 7);
+    details.i32(1, static_cast<int32_t>(count));
+    details.i32(2, encoding);
+    if (type == kDataPage) {
+      details.i32(3, kRle);
+      details.i32(4, kRle);
+    }
   }
-  chunk.inflated_bytes += static_cast<int64_t>(chunk.pages.size() - start) + inflated;
-  chunk.pages += page;
-  chunk.repetitions.clear();
-  chunk.definitions.clear();
-  chunk.values.clear();
+  chunk.inflated_bytes += static_cast<int64_t>(out.size() - start + page.size());
+  out += compressed;
   return {};
 }
 
 /// The ColumnChunk for pages that begin at position_.
-void Writer::describe(const Column& column, const Chunk& chunk) {
+void Writer::describe(const Column& column, const Chunk& chunk, size_t dictionary_bytes) {
+  const Statistics& counted = chunk.statistics;
   ThriftStruct outer(row_groups_);
   outer.i64(2, 0);
   ThriftStruct metadata = outer.child(3);
   metadata.i32(1, static_cast<int32_t>(column.physical));
-  metadata.list(2, ThriftStruct::kI32, 2);
+  metadata.list(2, ThriftStruct::kI32, dictionary_bytes > 0 ? 3 : 2);
   for (const int32_t encoding : {kPlain, kRle}) append_varint(zigzag(encoding), row_groups_);
+  if (dictionary_bytes > 0) append_varint(zigzag(kRleDictionary), row_groups_);
   metadata.list(3, ThriftStruct::kBinary, column.path.size());
   for (const std::string& name : column.path) ThriftStruct::append_binary(name, row_groups_);
   metadata.i32(4, codec_number(codec_));
-  metadata.i64(5, chunk.entries);
+  metadata.i64(5, counted.entries);
   metadata.i64(6, chunk.inflated_bytes);
-  metadata.i64(7, static_cast<int64_t>(chunk.pages.size()));
-  metadata.i64(9, position_);
+  metadata.i64(7, counted.bytes);
+  metadata.i64(9, position_ + static_cast<int64_t>(dictionary_bytes));
+  if (dictionary_bytes > 0) metadata.i64(11, position_);
   ThriftStruct statistics = metadata.child(12);
-  statistics.i64(3, chunk.nulls);
-  // Readers disagree on where NaN is in the order, and would skip row groups that have it.
-  if (chunk.nulls == chunk.entries || chunk.has_nan) return;
-  const std::string max = chunk.max.encoded(column.physical, 0.0);
-  const std::string min = chunk.min.encoded(column.physical, -0.0);
-  if (max.size() > kBoundBytesMax || min.size() > kBoundBytesMax) return;
-  statistics.binary(5, max);
-  statistics.binary(6, min);
+  statistics.i64(3, counted.nulls);
+  if (!counted.has_bounds() || std::max(counted.min->size(), counted.max->size()) > kBoundBytesMax) return;
+  statistics.binary(5, *counted.max);
+  statistics.binary(6, *counted.min);
 }
 
 void Writer::emit(std::string_view bytes, std::string& out) {
@@ -273,11 +214,21 @@ Status Writer::end_row_group(std::string& out) {
   if (group_rows_ == 0) return {};
   ThriftStruct group(row_groups_);
   group.list(1, ThriftStruct::kStruct, chunks_.size());
+  statistics_.resize(chunks_.size());
   int64_t inflated_bytes = 0;
   for (size_t i = 0; i < chunks_.size(); ++i) {
     Chunk chunk = std::move(chunks_[i]);
-    TRY(end_page(layout_.columns()[i], chunk));
-    describe(layout_.columns()[i], chunk);
+    const Column& column = layout_.columns()[i];
+    TRY(end_page(column, chunk, true));
+    std::string first_page;
+    if (const Dictionary& dictionary = chunk.dictionary; dictionary.size() > 0) {
+      TRY(append_page(dictionary.values(), kDictionaryPage, dictionary.size(), kPlain, chunk, first_page));
+      chunk.statistics.widen(column, dictionary.values());
+    }
+    chunk.statistics.bytes = static_cast<int64_t>(first_page.size() + chunk.pages.size());
+    statistics_[i].add(column, chunk.statistics);
+    describe(column, chunk, first_page.size());
+    emit(first_page, out);
     emit(chunk.pages, out);
     inflated_bytes += chunk.inflated_bytes;
   }
@@ -305,7 +256,7 @@ Status Writer::finish(std::string& out) {
     footer.list(7, ThriftStruct::kStruct, layout_.columns().size());
     for (size_t i = 0; i < layout_.columns().size(); ++i) ThriftStruct(out).child(1);
   }
-  append_le(out.size() - start, 4, out);
+  out += plain_of(static_cast<uint32_t>(out.size() - start));
   out += kMagic;
   return {};
 }

@@ -3,11 +3,12 @@
 //   "PAR1" | row group* | FileMetaData | its length, 4 bytes | "PAR1"
 //   row group: the pages of each column      page: PageHeader | repetition levels | definition levels | values
 //
-// Pages are of version 1, with PLAIN values and without dictionaries. Each column of a row group has its minimum, its
-// maximum and its count of nulls. Debian 12 has no library for this format.
+// Pages are of version 1. A column of a row group begins with a dictionary, and goes on with PLAIN values if that grows
+// too large or saves nothing. It has its minimum, its maximum and its count of nulls. Debian 12 has no library for
+// this format.
 #pragma once
 
-#include "platform/connectors/parquet/layout.h"
+#include "platform/connectors/parquet/encoding.h"
 #include "record/codec.h"
 
 namespace millrace::connectors::parquet {
@@ -27,12 +28,17 @@ class Writer {
   Status end_row_group(std::string& out);
   /// Appends the rest of the file.
   Status finish(std::string& out);
+  /// For each column, of all row groups that have ended.
+  const std::vector<Statistics>& statistics() const { return statistics_; }
 
  private:
   struct Chunk;
 
-  Status end_page(const Column& column, Chunk& chunk);
-  void describe(const Column& column, const Chunk& chunk);
+  Status make_room(const Column& column, Chunk& chunk, const Cell& cell, size_t bytes);
+  Status end_page(const Column& column, Chunk& chunk, bool last);
+  Status append_page(std::string_view page, int32_t type, size_t count, int32_t encoding, Chunk& chunk,
+                     std::string& out);
+  void describe(const Column& column, const Chunk& chunk, size_t dictionary_bytes);
   void emit(std::string_view bytes, std::string& out);
 
   const Layout& layout_;
@@ -40,6 +46,7 @@ class Writer {
   record::Codecs& codecs_;
   std::vector<Chunk> chunks_;  // of the open row group; empty if it has no rows
   std::string row_groups_;     // the elements of FileMetaData.row_groups
+  std::vector<Statistics> statistics_;
   size_t row_group_count_ = 0;
   size_t held_bytes_ = 0;
   int64_t position_ = 0;
