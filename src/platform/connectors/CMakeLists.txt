@@ -1,7 +1,7 @@
 millrace_module(connectors HOT cdc/column_rules cdc/recorder cdc/snapshot cdc/type_modes
   cdc/mysql/binlog/ cdc/mysql/binlog_change_log cdc/mysql/dump cdc/mysql/emitter
   cdc/mysql/tables/charset cdc/mysql/tables/column_format cdc/mysql/tables/key_scan
-  elasticsearch/ file/ parquet/ s3/
+  elasticsearch/ file/ avro_file parquet/ s3/
   cdc/postgres/pgoutput cdc/postgres/relation cdc/postgres/row_decoder cdc/postgres/scan cdc/postgres/stream cdc/postgres/text_format
   database/postgres database/mysql database/sqlite database/sql_time jdbc/change jdbc/field_encoder jdbc/row_ jdbc/sink.cc
   jdbc/target_tables

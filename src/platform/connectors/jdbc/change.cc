@@ -2,25 +2,12 @@
 
 #include "base/contains.h"
 #include "base/text.h"
+#include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::jdbc {
 namespace {
 
 using connect::Datum;
-
-/// Debezium's placeholder is a string or bytes; in an array the only item, or a number for each byte; in a map the only entry.
-bool is_placeholder(serde::Value value, std::span<const std::string> forms) {
-  using enum serde::Kind;
-  const auto is_text = [&](serde::Value text) {
-    return (text.kind() == string || text.kind() == bytes) && contains(forms, text.as_string());
-  };
-  if (value.kind() != array && value.kind() != map) return is_text(value);
-  const auto is_letter = [](serde::Value item, char c) {
-    return item.kind() == integer && item.as_integer() == static_cast<int8_t>(c);
-  };
-  return (value.items().size() == (value.kind() == map ? 2 : 1) && is_text(value[0])) ||
-         (!forms.empty() && std::ranges::equal(value.items(), forms[0], is_letter));
-}
 
 Error bad_record(std::string message) {
   return Error(ErrorCode::invalid_record, std::move(message));

@@ -2,9 +2,8 @@
 
 #include <fmt/ranges.h>
 
-#include "base/json_string.h"
 #include "base/text.h"
-#include "security/crypto.h"
+#include "platform/connectors/placeholder.h"
 
 namespace millrace::connectors::jdbc {
 namespace {
@@ -52,12 +51,7 @@ Result<SinkSettings> SinkSettings::read(const service::Options& options, bool is
                                    : Operation::insert;
   s.deletes = options.flag("delete.enabled");
   s.truncates = options.flag("truncate.enabled");
-  if (const std::string text = options.text("unavailable.value.placeholder"); !text.empty()) {
-    const std::string url = security::to_base64(as_bytes(text), security::Base64::url);
-    s.placeholders = {
-        text, security::to_base64(as_bytes(text)), url + std::string((4 - url.size() % 4) % 4, '='),
-        fmt::format("{:02x}", fmt::join(as_bytes(text), "")), fmt::format("{{{0}:{0}}}", json_quoted(text))};
-  }
+  s.placeholders = placeholder_forms(options.text("unavailable.value.placeholder"));
   if (is_debezium) read_debezium_keys(options, s);
   if (!is_debezium) TRY(read_confluent_keys(options, s));
 

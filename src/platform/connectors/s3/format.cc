@@ -1,13 +1,9 @@
 #include "platform/connectors/s3/format.h"
 
-#include <snappy.h>
-#include <zlib.h>
-
-#include "base/endian.h"
 #include "base/text.h"
-#include "base/varint.h"
-#include "io/posix_random.h"
 #include "platform/connect/converters/registry_schemas.h"
+#include "platform/connectors/avro_file.h"
+#include "platform/connectors/deflate.h"
 #include "platform/connectors/parquet/writer.h"
 #include "platform/serde/avro/binary.h"
 #include "platform/serde/avro/parser.h"
@@ -27,29 +23,6 @@ constexpr size_t kBlockBytes = 256 << 10;
 Error no_schema(std::string_view format) {
   return {ErrorCode::invalid_record,
           fmt::format("{} needs a schema: use a converter that has schemas", format)};
-}
-
-uint32_t crc32_of(std::string_view bytes, uint32_t crc = 0) {
-  return static_cast<uint32_t>(crc32_z(crc, as_bytes(bytes).data(), bytes.size()));
-}
-
-/// Appends blocks of RFC 1951. Unless they are the `last`, they end at a byte, and another call can continue the stream.
-Status append_deflated(std::string_view bytes, int level, bool last, std::string& out) {
-  z_stream stream{};
-  if (deflateInit2_(&stream, level, Z_DEFLATED, -MAX_WBITS, 8, Z_DEFAULT_STRATEGY, ZLIB_VERSION,
-                    sizeof(z_stream)) != Z_OK)
-    return Error(ErrorCode::internal, "zlib cannot be initialized");
-  std::string deflated(deflateBound(&stream, bytes.size()) + 16, '\0');
-  stream.next_in = const_cast<Bytef*>(as_bytes(bytes).data());
-  stream.avail_in = static_cast<uInt>(bytes.size());
-  stream.next_out = reinterpret_cast<Bytef*>(deflated.data());
-  stream.avail_out = static_cast<uInt>(deflated.size());
-  const int outcome = deflate(&stream, last ? Z_FINISH : Z_SYNC_FLUSH);
-  out.append(deflated, 0, stream.total_out);
-  deflateEnd(&stream);
-  if (outcome != (last ? Z_STREAM_END : Z_OK) || stream.avail_out == 0)
-    return Error(ErrorCode::internal, "zlib has failed");
-  return {};
 }
 
 // --- JSON and bytes ---
@@ -176,7 +149,7 @@ class LineFormat final : public Format {
   std::string staged_;
 };
 
-// --- Avro: "Obj" 1 | map of metadata | sync marker | { count | size | records | sync marker }* ---
+// --- Avro ---
 
 class AvroFormat final : public Format {
  public:
@@ -209,47 +182,18 @@ class AvroFormat final : public Format {
 
   class Container final : public File {
    public:
-    explicit Container(AvroFormat& format) : format_(format) {
-      io::PosixRandom().fill(marker_);
-      ready = "Obj\x01";
-      append_long(2);
-      for (const std::string_view text : std::initializer_list<std::string_view>{
-               "avro.schema", format.encoding_->text, "avro.codec", format.codec_})
-        append_sized(text);
-      append_long(0);
-      ready += as_text(marker_);
+    explicit Container(AvroFormat& format)
+        : staged_(format.staged_), writer_(format.codec_, format.level_, format.codecs_) {
+      ready = writer_.header({{"avro.schema", format.encoding_->text}});
     }
-    Status add_staged() override {
-      block_ += as_text(format_.staged_);
-      ++count_;
-      return block_.size() >= kBlockBytes ? drain() : Status();
-    }
-    Status drain() override {
-      if (count_ == 0) return {};
-      TRY_ASSIGN(const std::string block, format_.compress(std::move(block_)));
-      block_.clear();
-      append_long(std::exchange(count_, 0));
-      append_sized(block);
-      ready += as_text(marker_);
-      return {};
-    }
+    Status add_staged() override { return writer_.add(as_text(staged_), ready); }
+    Status drain() override { return writer_.end_block(ready); }
     Status finish() override { return drain(); }
-    size_t buffered_bytes() const override { return block_.capacity(); }
+    size_t buffered_bytes() const override { return writer_.buffered_bytes(); }
 
    private:
-    void append_long(size_t number) {
-      uint8_t bytes[kMaxVarint64];
-      ready += as_text({bytes, encode_varint(zigzag(static_cast<int64_t>(number)), bytes)});
-    }
-    void append_sized(std::string_view bytes) {
-      append_long(bytes.size());
-      ready += bytes;
-    }
-
-    AvroFormat& format_;
-    std::array<uint8_t, 16> marker_{};
-    std::string block_;
-    size_t count_ = 0;
+    const Bytes& staged_;
+    AvroFileWriter writer_;
   };
 
   Result<Encoding> encoding_of(const serde::Schema& schema) const {
@@ -261,24 +205,6 @@ class AvroFormat final : public Format {
     TRY_ASSIGN(converters::Mapping mapping, converters::Mapping::compile(schema, root));
     return Encoding{std::move(text), std::move(*document), std::move(mapping),
                     serde::avro::binary_encoder(root)};
-  }
-
-  Result<std::string> compress(std::string block) {
-    std::string out;
-    if (codec_ == "deflate") {
-      TRY(append_deflated(block, level_, true, out));
-    } else if (codec_ == "snappy") {
-      snappy::Compress(block.data(), block.size(), &out);
-      uint8_t crc[4];
-      store_be(crc, crc32_of(block));
-      out += as_text(crc);
-    } else if (codec_ == "zstandard") {
-      TRY_ASSIGN(const Bytes bytes, codecs_.compress(record::Codec::zstd, as_bytes(block)));
-      out = as_text(bytes);
-    } else {
-      return block;
-    }
-    return out;
   }
 
   const std::string codec_;
