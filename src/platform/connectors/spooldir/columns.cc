@@ -1,0 +1,224 @@
+#include "platform/connectors/spooldir/columns.h"
+
+#include <nlohmann/json.hpp>
+
+#include "base/text.h"
+#include "platform/connect/converters/datum.h"
+#include "platform/serde/json_codec.h"
+#include "platform/serde/json_document.h"
+#include "platform/serde/scalar_text.h"
+
+namespace millrace::connectors::spooldir {
+namespace {
+
+using connect::converters::bad_record;
+using serde::Logical;
+using serde::Schema;
+using serde::Type;
+using serde::Value;
+
+/// {"type": "STRUCT", "isOptional": false, "fieldSchemas": {"id": {"type": "INT64"}}}
+Result<const Schema*> schema_of(const serde::Json* json, connect::Schemas& schemas) {
+  constexpr std::pair<std::string_view, Type> kTypes[] = {
+      {"BOOLEAN", Type::boolean}, {"INT8", Type::int8},     {"INT16", Type::int16},
+      {"INT32", Type::int32},     {"INT64", Type::int64},   {"FLOAT32", Type::float32},
+      {"FLOAT64", Type::float64}, {"STRING", Type::string}, {"BYTES", Type::bytes},
+      {"ARRAY", Type::array},     {"MAP", Type::map},       {"STRUCT", Type::record}};
+  if (json == nullptr) return bad_record("keySchema or valueSchema is missing");
+  const std::string word = serde::string_member(*json, "type").value_or("");
+  const auto* type = std::ranges::find_if(kTypes, [&](const auto& known) { return known.first == word; });
+  if (type == std::end(kTypes))
+    return bad_record("'{}' is no type such as STRING or INT64", bounded_text(word));
+  Schema schema{.type = type->second,
+                .name = serde::string_member(*json, "name").value_or(""),
+                .doc = serde::string_member(*json, "doc")};
+  const auto text_of = [](const serde::Json& value) {
+    return value.is_string() ? value.get<std::string>() : serde::dump_json(value);
+  };
+  if (const auto version = serde::integer_member(*json, "version"))
+    connect::set_version(schema, static_cast<int32_t>(*version));
+  if (const serde::Json* given = serde::find_member(*json, "parameters")) {
+    connect::Parameters parameters;
+    for (const auto& entry : given->items()) parameters.emplace_back(entry.key(), text_of(entry.value()));
+    connect::set_parameters(schema, parameters);
+  }
+  if (schema.type == Type::map) {
+    TRY_ASSIGN(schema.key, schema_of(serde::find_member(*json, "keySchema"), schemas));
+  }
+  if (schema.type == Type::map || schema.type == Type::array) {
+    TRY_ASSIGN(schema.element, schema_of(serde::find_member(*json, "valueSchema"), schemas));
+  }
+  if (const serde::Json* fields = serde::find_member(*json, "fieldSchemas");
+      fields != nullptr && schema.type == Type::record) {
+    for (const auto& entry : fields->items()) {
+      TRY_ASSIGN(const Schema* field, schema_of(&entry.value(), schemas));
+      schema.fields.push_back({entry.key(), field});
+    }
+  }
+  serde::Arena arena;
+  if (const serde::Json* value = serde::find_member(*json, "defaultValue");
+      value != nullptr && !value->is_null()) {
+    TRY_ASSIGN(schema.default_value, serde::scalar_from_text(*schemas.add(schema), text_of(*value), arena));
+  }
+  return schemas.optional(schemas.add(std::move(schema)),
+                          serde::boolean_member(*json, "isOptional").value_or(false));
+}
+
+Result<const Schema*> schema_setting(const service::Options& options, std::string_view key,
+                                     connect::Schemas& schemas) {
+  if (options.text(key).empty()) return nullptr;
+  const Result<serde::Json> json = serde::parse_json(options.text(key), {.depth_max = 64});
+  const Result<const Schema*> schema = json.ok() ? schema_of(&*json, schemas) : json.error();
+  if (!schema.ok()) return connect::wrong_setting(key, schema.error().message);
+  if ((*schema)->non_null().type != Type::record)
+    return connect::wrong_setting(key, "the type must be STRUCT");
+  return &(*schema)->non_null();
+}
+
+bool has_zone_letter(std::string_view pattern) {
+  for (; !pattern.empty(); take_until(pattern, '\'')) {
+    if (take_until(pattern, '\'').find_first_of("XZz") != pattern.npos) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
+const Schema* struct_of_strings(std::string name, const std::vector<std::string>& fields,
+                                connect::Schemas& schemas) {
+  const Schema* text = schemas.optional(schemas.primitive(Type::string));
+  Schema schema{.type = Type::record, .name = std::move(name)};
+  for (const std::string& field : fields) schema.fields.push_back({field, text});
+  return schemas.add(std::move(schema));
+}
+
+Result<Columns> Columns::of(const service::Options& options, connect::Context& context) {
+  Columns columns(context);
+  TRY_ASSIGN(columns.key_.schema, schema_setting(options, "key.schema", context.schemas()));
+  TRY_ASSIGN(columns.value_.schema, schema_setting(options, "value.schema", context.schemas()));
+  if (columns.value_.schema == nullptr ? !options.flag("schema.generation.enabled")
+                                       : columns.value_.schema->fields.empty())
+    return connect::wrong_setting("value.schema",
+                                  "declare the fields, or set schema.generation.enabled=true instead");
+  if (columns.value_.schema == nullptr)
+    columns.generated_name_ = options.text("schema.generation.value.name");
+  if (columns.key_.schema == nullptr)
+    columns.key_.schema = struct_of_strings(options.text("schema.generation.key.name"),
+                                            options.list("schema.generation.key.fields"), context.schemas());
+  TRY(columns.read_time_settings(options));
+  return columns;
+}
+
+Status Columns::read_time_settings(const service::Options& options) {
+  const Result<database::Zone> zone = database::Zone::named(options.text("parser.timestamp.timezone"));
+  if (!zone.ok()) return connect::wrong_setting("parser.timestamp.timezone", zone.error().message);
+  zone_ = *zone;
+  for (const std::string& text : options.list("parser.timestamp.date.formats")) {
+    const Result<connect::DatePattern> pattern = connect::DatePattern::compile(text);
+    if (!pattern.ok())
+      return connect::wrong_setting("parser.timestamp.date.formats", pattern.error().message);
+    formats_.push_back({*pattern, has_zone_letter(text)});
+  }
+  if (options.text("timestamp.mode") != "FIELD") return {};
+  if (!generated_name_) timestamp_field_ = value_.schema->find(options.text("timestamp.field"));
+  if (!timestamp_field_ ||
+      value_.schema->fields[*timestamp_field_].schema->logical != Logical::timestamp_millis)
+    return connect::wrong_setting("timestamp.field",
+                                  "it must name a Timestamp of value.schema that is not optional");
+  return {};
+}
+
+std::vector<std::string> Columns::declared() const {
+  std::vector<std::string> names;
+  if (generated_name_) return names;
+  for (const serde::Field& field : value_.schema->fields) names.push_back(field.name);
+  for (const serde::Field& field : key_.schema->fields) {
+    if (!value_.schema->find(field.name)) names.push_back(field.name);
+  }
+  return names;
+}
+
+Status Columns::set_names(const std::vector<std::string>& names, bool ignore_case) {
+  std::map<std::string, size_t> positions;
+  for (const std::string& name : names) {
+    if (!positions.emplace(ignore_case ? lower_case(name) : name, positions.size()).second)
+      return bad_record("two columns have the name '{}'", bounded_text(name));
+  }
+  if (generated_name_) value_.schema = struct_of_strings(*generated_name_, names, context_->schemas());
+  for (Part* part : {&key_, &value_}) {
+    part->cells.clear();
+    bool has_column = part->schema->fields.empty();
+    for (const serde::Field& field : part->schema->fields) {
+      const auto found = positions.find(ignore_case ? lower_case(field.name) : field.name);
+      if (found == positions.end() && part == &key_)
+        return bad_record("there is no column '{}' for the key", field.name);
+      has_column = has_column || found != positions.end();
+      part->cells.push_back(found == positions.end() ? SIZE_MAX : found->second);
+    }
+    if (!has_column) return bad_record("no column has the name of a field of value.schema");
+  }
+  return {};
+}
+
+Status Columns::fill(std::span<const Value> cells, serde::Arena& arena, connect::Record& record) {
+  if (!key_.cells.empty()) {
+    TRY_ASSIGN(record.key, datum_of(key_, cells, arena));
+  }
+  TRY_ASSIGN(record.value, datum_of(value_, cells, arena));
+  if (timestamp_field_) record.timestamp_ms = record.value.value[*timestamp_field_].as_integer();
+  return {};
+}
+
+Result<connect::Datum> Columns::datum_of(const Part& part, std::span<const Value> cells,
+                                         serde::Arena& arena) {
+  const std::span<Value> values = arena.values(part.cells.size());
+  for (size_t i = 0; i < values.size(); ++i) {
+    const serde::Field& field = part.schema->fields[i];
+    const Result<Value> value =
+        value_of(*field.schema, part.cells[i] < cells.size() ? cells[part.cells[i]] : Value(), arena);
+    if (!value.ok()) return bad_record("field {}: {}", field.name, value.error().message);
+    values[i] = *value;
+  }
+  return connect::Datum{part.schema, Value::record(values)};
+}
+
+Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& arena) {
+  const Schema& type = field.non_null();
+  if (!cell.is_null() && type.type == Type::string) return cell;
+  const std::string_view text = cell.is_null() ? "" : trim(cell.as_string());
+  if (text.empty()) {
+    if (field.nullable()) return Value();
+    if (type.default_value) return *type.default_value;
+    return bad_record("it is not optional, and has no value");
+  }
+  if (type.type == Type::array || type.type == Type::map || type.type == Type::record) {
+    std::shared_ptr<serde::Decoder>& decoder = decoders_[&type];
+    if (!decoder) decoder = serde::json_decoder(type);
+    return decoder->decode(as_bytes(text), arena);
+  }
+  if (type.logical == Logical::none || type.logical == Logical::decimal)
+    return serde::scalar_from_text(type, text, arena);
+  if (const auto time = time_of(type.logical, text); time && serde::in_range(type.type, *time))
+    return Value::integer(*time);
+  return bad_record("'{}' does not fit parser.timestamp.date.formats", bounded_text(text));
+}
+
+std::optional<int64_t> Columns::time_of(Logical logical, std::string_view text) const {
+  std::optional<database::ParsedTime> parsed;
+  for (size_t i = 0; i < formats_.size() && !parsed; ++i) {
+    if (const Result<int64_t> ms = formats_[i].pattern.parse(text, context_->wall_ms()))
+      parsed = {database::Time::of(*ms, 1000), formats_[i].has_offset};
+  }
+  if (!parsed)
+    parsed =
+        database::parse_timestamp((logical == Logical::time_millis ? "1970-01-01T" : "") + std::string(text));
+  if (!parsed)
+    return logical == Logical::timestamp_millis && formats_.empty() ? parse_integer(text) : std::nullopt;
+  database::Time time = parsed->time;
+  if (logical == Logical::date) return time.days();
+  if (logical == Logical::timestamp_millis) return (parsed->is_utc ? time : zone_.to_utc(time)).count(1000);
+  time.seconds -= time.days() * database::kDaySeconds;
+  return time.count(1000);
+}
+
+}  // namespace millrace::connectors::spooldir

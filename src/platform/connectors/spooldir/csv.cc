@@ -1,0 +1,54 @@
+#include "platform/connectors/spooldir/csv.h"
+
+namespace millrace::connectors::spooldir {
+namespace {
+
+bool ends_cell(char c, const CsvStyle& style) {
+  return c == style.separator || c == '\n' || c == '\r';
+}
+
+/// Reads from `at`, and returns the position of the closing quote or of the cell's end.
+size_t read_cell(std::string_view text, size_t at, bool quoted, const CsvStyle& style, std::string& cell) {
+  for (cell.clear(); at < text.size(); ++at) {
+    const char c = text[at];
+    const char next = at + 1 < text.size() ? text[at + 1] : '\n';
+    const bool is_quote = quoted && c == style.quote;
+    if (is_quote ? next == c : c == style.escape && (next == c || next == style.quote)) {
+      ++at;
+    } else if (quoted ? is_quote : ends_cell(c, style)) {
+      break;
+    }
+    cell += text[at];
+  }
+  return at;
+}
+
+}  // namespace
+
+Result<size_t> split_row(std::string_view text, bool at_end, const CsvStyle& style, serde::Arena& arena,
+                         std::vector<serde::Value>& cells) {
+  ASSERT(style.quote != '\n' && style.escape != '\n');
+  cells.clear();
+  std::string cell;
+  size_t at = 0;
+  for (;; ++at) {
+    const size_t first =
+        style.space_before_quote && style.separator != ' ' ? text.find_first_not_of(' ', at) : at;
+    const bool quoted = first < text.size() && text[first] == style.quote;
+    at = read_cell(text, quoted ? first + 1 : at, quoted, style, cell) + (quoted ? 1 : 0);
+    if (at >= text.size() && !at_end) return size_t{0};
+    if (at > text.size()) return Error(ErrorCode::invalid_record, "a quote is not closed");
+    if (at < text.size() && !ends_cell(text[at], style))
+      return Error(ErrorCode::invalid_record, "text follows a closing quote");
+    if (cells.size() == kColumnsMax) return Error(ErrorCode::invalid_record, "there are too many columns");
+    const bool is_null = cell.empty() && (quoted ? style.empty_quotes_are_null : style.empty_is_null);
+    cells.push_back(is_null ? serde::Value() : arena.string(cell));
+    if (at == text.size() || text[at] != style.separator) break;
+  }
+  if (at == 0) cells.clear();
+  const std::string_view end = text.substr(at, 2);
+  if (end == "\r" && !at_end) return size_t{0};
+  return at + (end == "\r\n" ? 2 : end.empty() ? 0 : 1);
+}
+
+}  // namespace millrace::connectors::spooldir
