@@ -1,19 +1,31 @@
 #include "platform/connectors/built_in.h"
 
 #include "platform/connect/service.h"
+#include "platform/connectors/cassandra/cassandra.h"
 #include "platform/connectors/cdc/mysql/mysql.h"
 #include "platform/connectors/cdc/postgres/postgres.h"
 #include "platform/connectors/datagen/datagen.h"
 #include "platform/connectors/elasticsearch/elasticsearch.h"
 #include "platform/connectors/file/file.h"
 #include "platform/connectors/jdbc/jdbc.h"
+#include "platform/connectors/mqtt/mqtt.h"
 #include "platform/connectors/s3/s3.h"
+#include "platform/connectors/spooldir/spooldir.h"
+#include "platform/connectors/syslog/syslog.h"
 
 namespace millrace::connectors {
 
 std::vector<connect::ConnectorPlugin> built_in_connectors() {
   return {file_source(),
           file_sink(),
+          spooldir::source_plugin(spooldir::Format::csv),
+          spooldir::source_plugin(spooldir::Format::json),
+          spooldir::source_plugin(spooldir::Format::schemaless_json),
+          spooldir::source_plugin(spooldir::Format::lines),
+          syslog::source_plugin(),
+          mqtt::source_plugin(),
+          mqtt::sink_plugin(),
+          cassandra::sink_plugin(),
           datagen_source(),
           elasticsearch_sink(),
           s3_sink(),

@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 
+from lib.debian_package import unpacked
 from lib.harness import ROOT
 
 SOURCES = ROOT / "tests/zoo"
@@ -261,6 +262,25 @@ def java_home(least):
     raise Missing(f"Java {least} or later is not installed")
 
 
+def install_debian(name, *packages):
+    """Only unpacks them, into BUILD / name, because installing them starts a service."""
+    need("apt-get", "dpkg-deb")
+    for package in packages:
+        if not (BUILD / name / "usr/share/doc" / package).exists():
+            run(["cp", "-aT", unpacked(package, ""), BUILD / name])
+
+
+def install_mosquitto():
+    install_debian("mosquitto", "mosquitto", "libdlt2", "libwrap0", "libnsl2")
+    install_wheels("paho")
+
+
+def install_cassandra():
+    pom, target = SOURCES / "servers/cassandra.xml", BUILD / "cassandra"
+    once(target.name, [pom], target, lambda: copy_jars(pom, target / "lib"))
+    install_wheels("cassandra-driver")
+
+
 def install_opensearch():
     java_home(21)
     install_conda("opensearch", "--no-deps")
@@ -324,6 +344,9 @@ CLIENTS = [
 
 INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "registry": install_registry_clients,
+    "cassandra": install_cassandra,
+    "mosquitto": install_mosquitto,
+    "rsyslog": lambda: install_debian("rsyslog", "rsyslog", "rsyslog-openssl", "libestr0", "libfastjson4"),
     "confluent-go": install_confluent_go,
     "sql": lambda: install_npm("sql"),
     "object-stores": lambda: install_conda("object-stores"),
