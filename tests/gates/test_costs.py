@@ -121,11 +121,15 @@ def settled(counts):
     return before
 
 
-def counted(folder, wanted, figures):
+def counting_shim(folder):
+    """(Counts, the variables of the process that they count)"""
     shim, file = folder / "shim.so", folder / "counters"
     subprocess.run(["cc", "-O2", "-shared", "-fPIC", "-fno-builtin", "-o", shim, HERE / "counting_shim.c", "-ldl"], check=True)
-    counts = Counts(file)
-    preload = {"LD_PRELOAD": str(shim), "COUNTING_SHIM": str(file)}
+    return Counts(file), {"LD_PRELOAD": str(shim), "COUNTING_SHIM": str(file)}
+
+
+def counted(folder, wanted, figures):
+    counts, preload = counting_shim(folder)
 
     def count(broker, name, arguments, short, long):
         perf(broker, arguments, short)  # the first time differs from the others
