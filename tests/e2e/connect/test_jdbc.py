@@ -16,6 +16,7 @@ from lib.connect import PLAIN_JSON, consume, produce
 from lib.databases import PASSWORD, USER, Mariadb, Postgres, Sqlite, odbc_environment
 from lib.harness import eventually
 from lib.services import await_services
+from lib.targets.dialects import PRODUCTS, Translator
 
 SOURCE = {"connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "poll.interval.ms": "50", **PLAIN_JSON}
 SINK = {"connector.class": "JdbcSinkConnector", **PLAIN_JSON}
@@ -27,6 +28,7 @@ TOLERANT = {
 }
 SERVERS = ["postgres", "mariadb"]
 ALL = [*SERVERS, "sqlite", "odbc"]
+DIALECTS = list(PRODUCTS)
 
 
 @pytest.fixture(scope="module")
@@ -53,23 +55,30 @@ def sqlite(folder):
 
 
 @pytest.fixture(autouse=True)
-def data_sources(folder, postgres, sqlite, monkeypatch):
-    for name, value in odbc_environment(folder, postgres, sqlite).items():
+def data_sources(folder, postgres, mariadb, sqlite, monkeypatch):
+    for name, value in odbc_environment(folder, postgres, mariadb, sqlite).items():
         monkeypatch.setitem(harness.OWN_ENVIRONMENT, name, value)
 
 
 @pytest.fixture
-def db(request, postgres, mariadb, sqlite):
+def db(request, folder, postgres, mariadb, sqlite):
     """The database that the parameter names, without tables. `db.access` has the settings of a connector."""
-    database = {"postgres": postgres, "odbc": postgres, "mariadb": mariadb}.get(request.param, sqlite)
-    database.access = database.login()
+    database = {"sqlite": sqlite, "mariadb": mariadb}.get(request.param.removeprefix("odbc-"), postgres)
+    database.access, database.route = database.login(), request.param
     if request.param.startswith("odbc"):
         database.access["connection.url"] = f"jdbc:odbc:{database.product}"
     if database is postgres:
         postgres.start().run(f"DROP SCHEMA public CASCADE; CREATE SCHEMA public AUTHORIZATION {USER}")
     if database is mariadb:
         mariadb.start().run("DROP DATABASE demo; CREATE DATABASE demo; USE demo")
-    return database
+    if request.param not in DIALECTS:
+        yield database
+        return
+    database.access["connection.url"] = "jdbc:odbc:dialect"
+    postgres.run("CREATE DOMAIN variant AS json")
+    with Translator(folder, request.param) as database.translator:
+        yield database
+    assert database.translator.statements and not database.translator.unparsed
 
 
 def on(*names, slow=()):
@@ -161,6 +170,12 @@ OWN_TYPES = {
         ("json", """'{"a": [1]}'""", '{"a": [1]}'),
     ],
     "sqlite": [("boolean", "1", True), ("blob", "x'00ff275c'", "AP8nXA=="), ("timestamp", "'1969-12-31 23:59:59.999'", -1)],
+    "odbc-mariadb": [
+        ("int unsigned", "4294967295", 2**32 - 1),
+        ("blob", "x'00ff275c'", "AP8nXA=="),
+        ("text", "repeat('ü', 9000)", "ü" * 9000),
+        ("datetime(3)", "'1969-12-31 23:59:59.999'", -1),
+    ],
     "odbc": [
         ("boolean", "true", True),
         ("bytea", r"'\x00ff275c'", "AP8nXA=="),
@@ -170,11 +185,10 @@ OWN_TYPES = {
 }
 
 
-@on(*ALL)
+@on(*ALL, slow=["odbc-mariadb", *DIALECTS])
 def test_types_both_ways(platform, db):
     """Into a topic; from there into a table like the first and into a new one; and from the new one into a topic."""
-    is_odbc = "odbc" in db.access["connection.url"]
-    types = COMMON_TYPES + OWN_TYPES["odbc" if is_odbc else db.product]
+    types = COMMON_TYPES + (OWN_TYPES.get(db.route) or OWN_TYPES["odbc" if db.route in DIALECTS else db.product])
     columns = ", ".join(f"c{i} {kind} NULL" for i, (kind, _, _) in enumerate(types))
     db.run(f"CREATE TABLE a (id int PRIMARY KEY NOT NULL, {columns}); CREATE TABLE twin (id int PRIMARY KEY, {columns})")
     db.run(f"INSERT INTO a VALUES (1, {', '.join(sql for _, sql, _ in types)}); INSERT INTO a (id) VALUES (2)")
@@ -182,6 +196,8 @@ def test_types_both_ways(platform, db):
         {"id": 1, **{f"c{i}": value for i, (_, _, value) in enumerate(types)}},
         {"id": 2, **{f"c{i}": None for i in range(len(types))}},
     ]
+    if db.route == "oracle":  # the driver reports SQL_FLOAT, which from Oracle is a NUMBER
+        expected[0]["c2"] = decimal(30000000000000004 * 10**110)
     platform.worker.create(
         "in",
         source(db, mode="incrementing", incrementing_column_name="id", table_whitelist="a,created", validate_non_null="false")
@@ -199,7 +215,12 @@ def test_types_both_ways(platform, db):
         )
         platform.worker.await_committed(table, 2)
     assert db.rows("SELECT * FROM twin ORDER BY id") == db.rows("SELECT * FROM a ORDER BY id")
-    assert [record["payload"] for record in await_values(platform, "in", "created", 2)] == expected
+    if db.route in ("oracle", "snowflake"):  # their integers are decimals, and Oracle has neither TIME nor BOOLEAN
+        other = {"t": "1"} if db.route == "oracle" else {}
+        rows = [tuple(other.get(cell, cell) for cell in row) for row in db.rows("SELECT * FROM a ORDER BY id")]
+        assert db.rows("SELECT * FROM created ORDER BY id") == rows
+    else:
+        assert [record["payload"] for record in await_values(platform, "in", "created", 2)] == expected
 
 
 def create_orders(db):
@@ -289,7 +310,7 @@ def test_a_user_who_cannot_see_transactions_is_warned(platform, db):
     platform.worker.await_task("in", says="rows that commit late can be missed: the database user lacks the privilege PROCESS")
 
 
-@on(slow=ALL)
+@on(slow=[*ALL, "odbc-mariadb", *DIALECTS])
 def test_offsets_have_the_format_of_the_java_connector(platform, db):
     kind = "datetime(6)" if db.product == "mariadb" else "timestamp"
     db.run(f"CREATE TABLE t (id int NOT NULL, at {kind} NOT NULL)")
@@ -299,7 +320,7 @@ def test_offsets_have_the_format_of_the_java_connector(platform, db):
     )
     platform.worker.expect((201,), "POST", "/connectors", {"name": "in", "config": config, "initial_state": "STOPPED"})
     full_name = {"postgresql": "public.t", "mariadb": "demo.t", "sqlite": "t"}[db.product]
-    partition = {"protocol": "1", "table": "demo.public.t" if "odbc" in config["connection.url"] else full_name}
+    partition = {"protocol": "1", "table": "demo.public.t" if db.route in ["odbc", *DIALECTS] else full_name}
     midnight = 1_593_561_600_000
     offset = {"incrementing": 5, "timestamp": midnight + 250, "timestamp_nanos": 250_000_000}
     platform.worker.expect((200,), "PATCH", "/connectors/in/offsets", {"offsets": [{"partition": partition, "offset": offset}]})
@@ -371,7 +392,7 @@ def test_a_result_is_streamed_and_a_blocked_task_stops(platform, db):
     platform.start()
 
 
-@on("postgres", slow=["mariadb", "sqlite", "odbc", "odbc-sqlite"])
+@on("postgres", slow=["mariadb", "sqlite", "odbc", "odbc-sqlite", "odbc-mariadb", *DIALECTS])
 def test_upserts_and_deletes_keep_the_order_of_each_key_and_bad_records_are_alone(platform, db, seed):
     db.run("CREATE TABLE t (k varchar(5) PRIMARY KEY, n int CHECK (n >= 0), m int DEFAULT 9)")
     table, records, bad = {}, [], []
@@ -408,7 +429,7 @@ def test_a_bad_record_fails_the_task_and_nothing_is_cut_or_written_twice(platfor
     assert db.rows("SELECT count(*), min(name) FROM t") == [("10", "long")]
 
 
-@on(slow=ALL)
+@on(slow=[*ALL, "odbc-mariadb", *DIALECTS])
 def test_create_evolve_update_and_kafka_keys(platform, db):
     first = struct(id="int32", name="string")
     second = struct(id="int32", name="string", place=struct(optional=True, x="int32"))
@@ -591,7 +612,7 @@ def test_a_server_that_does_not_answer_is_given_up(platform, db):
         assert await_values(platform, "in", "t", 1)[0] == {"id": 1}
 
 
-@on("postgres", slow=["mariadb", "odbc"])
+@on("postgres", slow=["mariadb", "odbc", "odbc-mariadb"])
 def test_a_database_that_is_killed_is_waited_for(platform, db):
     create_orders(db)
     db.run("CREATE TABLE copy (id int PRIMARY KEY); INSERT INTO orders (n) VALUES (1)")
@@ -602,9 +623,8 @@ def test_a_database_that_is_killed_is_waited_for(platform, db):
     db.kill()
     produce(platform.bootstrap, "orders", ['{"id": 0}'])
     for name in ("in", "out"):
-        assert PASSWORD not in str(
-            platform.worker.await_task(name, says="refused" if db.product == "postgresql" else "cannot connect")
-        )
+        words = {"mariadb": "cannot connect", "odbc-mariadb": "Can't connect"}.get(db.route, "refused")
+        assert PASSWORD not in str(platform.worker.await_task(name, says=words))
     db.start()
     db.run("INSERT INTO orders (n) VALUES (2)")
     assert eventually(lambda: db.rows("SELECT count(*) FROM copy") == [("3",)], 60), platform.worker.tasks("out")
@@ -628,3 +648,33 @@ def test_the_database_changes_no_key_number_or_name(platform, db):
     if db.product == "postgresql":
         platform.worker.create("long", sink(db, topics="words", table_name_format="x" * 60 + "${topic}", **keyed) | SCHEMAS)
         platform.worker.await_task("long", "FAILED", says="63 bytes")
+
+
+@on(slow=DIALECTS)
+def test_a_dialect_merges_and_snowflake_gets_many_rows_in_a_statement(platform, db):
+    count = 4000 if db.route == "snowflake" else 10
+    db.run("CREATE TABLE t (a int, b int, n int, PRIMARY KEY (a, b)); CREATE TABLE only_key (a int PRIMARY KEY)")
+    db.run("INSERT INTO t VALUES (1, 2, 0), (1, 3, 0)")
+    produce(platform.bootstrap, "t", [json.dumps({"n": 7, "a": i, "b": 2 * i}) for i in range(count)])
+    upsert = sink(db, topics="t", insert_mode="upsert", pk_mode="record_value")
+    platform.worker.create("all", upsert | {"pk.fields": "a,b"})
+    platform.worker.create("key", upsert | {"pk.fields": "a", "fields.whitelist": "a", "table.name.format": "only_key"})
+    platform.worker.await_committed("all", count)
+    platform.worker.await_committed("key", count)
+    assert db.rows("SELECT n, b = 2 * a, count(*) FROM t GROUP BY 1, 2 ORDER BY 1") == [("0", "f", "1"), ("7", "t", str(count))]
+    assert db.rows("SELECT count(*) FROM only_key") == [(str(count),)]
+    most = max(sql.count("?") for sql in db.translator.statements if sql.startswith("MERGE"))
+    assert 100 < most <= 10_000 if db.route == "snowflake" else most == 6
+
+
+@on(slow=DIALECTS)
+def test_a_dialect_says_how_to_set_up_its_driver(platform, db):
+    url, attribute = {
+        "tsql": ("jdbc:sqlserver://db:1433;password=hidden", "Server=tcp:"),
+        "oracle": ("jdbc:oracle:thin:user/hidden@db:1521/shop", "ServerName="),
+        "snowflake": ("jdbc:snowflake://db/?password=hidden", "Warehouse="),
+    }[db.route]
+    message = platform.worker.refusal(source(db, connection_url=url))
+    assert "jdbc:odbc:NAME" in message and attribute in message and "hidden" not in message
+    db.translator.rest["8364"] = "63"  # a question mark for the euro sign
+    assert "does not use UTF-8" in platform.worker.refusal(source(db))

@@ -419,11 +419,17 @@ class Sqlite:
         return {"connection.url": f"jdbc:sqlite:{self.path}"}
 
 
-def odbc_environment(folder, postgres, sqlite):
-    """The variables with which a process finds the data sources `postgresql` and `sqlite`."""
-    drivers = next(pathlib.Path("/usr/lib").glob("*/odbc/psqlodbcw.so")).parent
+def odbc_driver(name):
+    return next(pathlib.Path("/usr/lib").glob(f"*/odbc/{name}"))
+
+
+def odbc_environment(folder, postgres, mariadb, sqlite):
+    """The variables with which a process finds a data source for each product, and `dialect` for targets/dialects.py."""
+    in_postgres = f"Servername=127.0.0.1\nPort={postgres.port}\nDatabase={NAME}\nBoolsAsChar=0\nUseDeclareFetch=1\n"
     (folder / "odbc.ini").write_text(
-        f"[postgresql]\nDriver={drivers}/psqlodbcw.so\nServername=127.0.0.1\nPort={postgres.port}\nDatabase={NAME}\n"
-        f"BoolsAsChar=0\nUseDeclareFetch=1\n[sqlite]\nDriver={drivers}/libsqlite3odbc.so\nDatabase={sqlite.path}\nBigInt=1\n"
+        f"[postgresql]\nDriver={odbc_driver('psqlodbcw.so')}\n{in_postgres}"
+        f"[dialect]\nDriver={folder}/driver.so\nUseServerSidePrepare=0\n{in_postgres}"
+        f"[mariadb]\nDriver={odbc_driver('libmaodbc.so')}\nServer=127.0.0.1\nPort={mariadb.port}\nDatabase={NAME}\nCharset=utf8mb4\n"
+        f"[sqlite]\nDriver={odbc_driver('libsqlite3odbc.so')}\nDatabase={sqlite.path}\nBigInt=1\n"
     )
     return {"ODBCSYSINI": str(folder), "ODBCINI": str(folder / "odbc.ini")}

@@ -279,6 +279,10 @@ def install_cassandra():
     pom, target = SOURCES / "servers/cassandra.xml", BUILD / "cassandra"
     once(target.name, [pom], target, lambda: copy_jars(pom, target / "lib"))
     install_wheels("cassandra-driver")
+def install_jars(name):
+    """Those of servers/NAME.xml, into BUILD / name / "lib"."""
+    pom, target = SOURCES / f"servers/{name}.xml", BUILD / name
+    once(name, [pom], target, lambda: copy_jars(pom, target / "lib"))
 
 
 def install_opensearch():
@@ -349,6 +353,8 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "rsyslog": lambda: install_debian("rsyslog", "rsyslog", "rsyslog-openssl", "libestr0", "libfastjson4"),
     "confluent-go": install_confluent_go,
     "sql": lambda: install_npm("sql"),
+    "hdfs": lambda: install_jars("hdfs"),
+    "sqlglot": lambda: install_wheels("sqlglot"),
     "object-stores": lambda: install_conda("object-stores"),
     "mysql-8": lambda: install_conda("mysql-8"),
     "mysql-9": lambda: install_conda("mysql-9"),

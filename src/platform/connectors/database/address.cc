@@ -2,6 +2,7 @@
 
 #include "base/contains.h"
 #include "base/text.h"
+#include "platform/connectors/database/dialect.h"
 
 namespace millrace::connectors::database {
 namespace {
@@ -222,6 +223,11 @@ Result<Address> parse_jdbc_url(std::string_view url, const connect::Context& con
           "expected jdbc:odbc:NAME; the driver and its attributes belong into the worker's odbc.ini");
     address.product = Product::odbc;
     address.database = location;
+  } else if (const Dialect* dialect = Dialect::of_scheme(product)) {
+    return bad_url(
+        fmt::format("{} is reached through its ODBC driver: write jdbc:odbc:NAME, and give the worker's "
+                    "odbc.ini a section [NAME] with {}",
+                    dialect->product, dialect->data_source));
   } else {
     return bad_url(
         "the URL must begin with jdbc:postgresql:, jdbc:mysql:, jdbc:mariadb: or jdbc:sqlite:. For another "

@@ -35,6 +35,7 @@ struct Address {
   int64_t connect_timeout_ms = 10'000;
   int64_t socket_timeout_ms = 0;  ///< the longest silence of the server during a statement; 0 is unlimited
   bool zero_date_is_null = false;
+  std::string time_zone = "UTC";  ///< of a session with Oracle or Snowflake; a name that Zone has accepted
   /// PostgreSQL: further keywords of libpq. Both servers: the values of session variables.
   std::map<std::string, std::string> keywords{};
   std::map<std::string, std::string> variables{};

@@ -92,6 +92,40 @@ std::string Connection::row_statement(const Write& write, Operation operation) c
                      joined(write.columns, "?"));
 }
 
+std::string Connection::merge_statement(const Write& write, std::string_view pattern) const {
+  const std::string changes = joined(write.columns.subspan(write.key_count), "{0} = ?");
+  return fmt::format(fmt::runtime(pattern), quoted(write.table),
+                     joined(write.columns.first(write.key_count), "{0} = ?", " AND "),
+                     fmt::format("{}WHEN NOT MATCHED THEN INSERT ({}) VALUES ({})",
+                                 changes.empty() ? "" : "WHEN MATCHED THEN UPDATE SET " + changes + " ",
+                                 joined(write.columns, "{0}"), joined(write.columns, "?")));
+}
+
+std::string Connection::values_statement(const Write& write, size_t count) const {
+  // The parameters are texts. Without a cast, Snowflake would compare a long key as a number of 18 digits.
+  std::string rows = "SELECT ";
+  for (size_t i = 1; const Column& column : write.columns) {
+    rows += column.type == SqlType::json ? fmt::format("PARSE_JSON(column{})", i)
+                                         : fmt::format("CAST(column{} AS {})", i, type_name(column, false));
+    rows +=
+        fmt::format(" AS {}{}", quoted(column.name), i++ < write.columns.size() ? ", " : " FROM (VALUES ");
+  }
+  const std::string markers = joined(write.columns, "?");
+  for (size_t i = 1; i <= count; ++i) rows += fmt::format("({}){}", markers, i < count ? ", " : ") AS v");
+
+  const std::string table = quoted(write.table), names = joined(write.columns, "{0}");
+  if (write.operation == Operation::insert) return fmt::format("INSERT INTO {} ({}) {}", table, names, rows);
+  std::string sql = fmt::format("MERGE INTO {} AS t USING ({}) AS s ON {}", table, rows,
+                                joined(write.columns.first(write.key_count), "t.{0} = s.{0}", " AND "));
+  if (write.operation == Operation::remove) return sql + " WHEN MATCHED THEN DELETE";
+  if (write.columns.size() > write.key_count)
+    sql += " WHEN MATCHED THEN UPDATE SET " + joined(write.columns.subspan(write.key_count), "{0} = s.{0}");
+  if (write.operation == Operation::upsert)
+    sql +=
+        fmt::format(" WHEN NOT MATCHED THEN INSERT ({}) VALUES ({})", names, joined(write.columns, "s.{0}"));
+  return sql;
+}
+
 std::string Connection::on_conflict(const Write& write) const {
   if (write.operation != Operation::upsert) return "";
   const std::string changes = joined(write.columns.subspan(write.key_count), "{0} = EXCLUDED.{0}");

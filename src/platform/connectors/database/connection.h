@@ -160,9 +160,13 @@ class Connection {
                      std::string_view separator = ", ", size_t first = 0) const;
   /// Standard SQL for one row, with a `?` for each column. An upsert is written as an insert.
   std::string row_statement(const Write& write, Operation operation) const;
-  /// The column of a `?` in row_statement(): an update has the key last.
+  /// An upsert of one row by the pattern Dialect::merge, with two `?` for each column.
+  std::string merge_statement(const Write& write, std::string_view pattern) const;
+  /// Snowflake's statement for `count` rows, with a `?` for each column of each.
+  std::string values_statement(const Write& write, size_t count) const;
+  /// The column of a `?` in a statement for one row: an update has the key last.
   static size_t column_of_marker(const Write& write, Operation operation, size_t marker) {
-    return operation == Operation::update ? (marker + write.key_count) % write.columns.size() : marker;
+    return (marker + (operation == Operation::update ? write.key_count : 0)) % write.columns.size();
   }
   /// The end of an upsert in PostgreSQL and SQLite.
   std::string on_conflict(const Write& write) const;

@@ -1,4 +1,4 @@
-// Any other database through unixODBC, with standard SQL and one row for each statement. Texts are UTF-8.
+// Any other database through unixODBC: with its Dialect if there is one, else with standard SQL. Texts are UTF-8.
 #include <sql.h>
 #include <sqlext.h>
 
@@ -6,8 +6,10 @@
 #include <mutex>
 #include <thread>
 
+#include "base/contains.h"
 #include "base/text.h"
 #include "io/shared_library.h"
+#include "platform/connectors/database/dialect.h"
 #include "platform/connectors/database/drivers.h"
 
 namespace millrace::connectors::database {
@@ -102,7 +104,11 @@ class Odbc final : public Connection {
     if (quote[0] > ' ') quote_ = quote[0];
     odbc_.GetInfo(connection_, SQL_IDENTIFIER_CASE, &identifier_case_, sizeof(identifier_case_), nullptr);
     TRY_ASSIGN(type_info_, catalog_rows(odbc_.GetTypeInfo(fresh_statement(), SQL_ALL_TYPES), 6));
-    return {};
+    char product[64] = {};
+    odbc_.GetInfo(connection_, SQL_DBMS_NAME, product, sizeof(product), nullptr);
+    is_mysql_ = contains(split_list("MariaDB,MySQL"), std::string_view(product));
+    dialect_ = Dialect::of_product(product);
+    return dialect_ != nullptr ? prepare_session(address.time_zone) : Status();
   }
 
   Status start(const std::string& sql) override {
@@ -128,7 +134,9 @@ class Odbc final : public Connection {
   bool has_savepoints() const override { return false; }
 
   Result<size_t> write(const Write& write) override {
-    if (write.operation != Operation::upsert) return write_rows(write, write.operation, write.rows);
+    if (dialect_ != nullptr && dialect_->merge.empty()) return write_together(write);
+    if (write.operation != Operation::upsert || dialect_ != nullptr)
+      return write_rows(write, write.operation, write.rows);
     // The count of an UPDATE would not do: some drivers count only the rows that have changed.
     const std::span<const Column> key = write.columns.first(write.key_count);
     TRY(prepare(
@@ -151,6 +159,8 @@ class Odbc final : public Connection {
         catalog_rows(odbc_.Tables(fresh_statement(), nullptr, 0, nullptr, 0, nullptr, 0, nullptr, 0), 4));
     std::vector<ListedTable> listed;
     for (const auto& r : rows) {
+      if (dialect_ != nullptr && contains(split_list(dialect_->system_schemas), r[1])) continue;
+      if (is_mysql_ && contains(split_list("mysql,performance_schema,sys"), r[0])) continue;
       if (!r[2].starts_with("sqlite_")) listed.push_back({{r[0], r[1], r[2]}, r[3]});
     }
     return listed;
@@ -165,18 +175,25 @@ class Odbc final : public Connection {
                                        13));
     std::erase_if(rows, [&](const auto& r) { return lower_case(r[2]) != lower_case(table.name); });
     if (rows.empty()) return std::vector<Column>();
-    TRY(execute(fmt::format("SELECT * FROM {} WHERE 1 = 0", quoted(table))));
+    const Status selected = execute(fmt::format("SELECT * FROM {} WHERE 1 = 0", quoted(table)));
+    if (selected.code() == ErrorCode::not_found) return std::vector<Column>();  // it is in another schema
+    TRY(selected);
     std::vector<Column> described = columns_;
     for (Column& column : described) {
       const auto r = std::ranges::find(rows, column.name, [](const auto& cells) { return cells[3]; });
       column.nullable = !column.auto_increment && (r == rows.end() || (*r)[10] != "0");
       column.has_default = column.auto_increment || (r != rows.end() && !(*r)[12].empty());
+      // Snowflake's driver gives these the code of a text.
+      if (r != rows.end() && is(Dialect::Kind::snowflake) &&
+          contains(split_list("VARIANT,OBJECT,ARRAY"), upper_case((*r)[5])))
+        column.type = SqlType::json;
     }
     return described;
   }
 
-  /// The offset is not known, so the local time stands for Unix time.
+  /// Without a dialect the offset is not known, so the local time stands for Unix time.
   Result<DatabaseClock> clock() override {
+    if (dialect_ != nullptr) return clock_with_offset();
     for (const char* from : {"", " FROM DUAL", " FROM SYSIBM.SYSDUMMY1"}) {
       const Result<Rows> rows = query(fmt::format("SELECT CURRENT_TIMESTAMP{}", from), 1);
       if (!rows.ok() && connect::may_pass(rows.error())) return rows.error();
@@ -193,6 +210,7 @@ class Odbc final : public Connection {
 
   /// The driver's name for the nearest type (SQLGetTypeInfo).
   std::string type_name(const Column& column, bool is_key) const override {
+    if (dialect_ != nullptr) return dialect_->type_name(column, is_key);
     using enum SqlType;
     SqlType wanted = column.type;
     if (column.is_array || wanted == json || wanted == uuid || wanted == other) wanted = text;
@@ -200,10 +218,12 @@ class Odbc final : public Connection {
     if (wanted == float32) wanted = float64;
     if (wanted == interval) wanted = int64;
     if (wanted == zoned_timestamp) wanted = timestamp;
+    if (is_mysql_ && wanted == boolean) return "BOOLEAN";  // its BIT would take the text "1" as a byte
     if (wanted == text && is_key) return "VARCHAR(256)";
     for (const auto& [code, type] : kOdbcTypes) {
       const std::string name = type == wanted ? driver_name(code) : "";
       if (name.empty()) continue;
+      if (is_mysql_ && (wanted == time || wanted == timestamp)) return name + "(6)";  // or it cuts fractions
       if (wanted != decimal) return name;
       return fmt::format("{}({},{})", name, column.precision > 0 ? column.precision : 38,
                          std::clamp<int>(column.scale, 0, 30));
@@ -211,12 +231,40 @@ class Odbc final : public Connection {
     return wanted == int64 ? "DECIMAL(19)" : "VARCHAR(4000)";
   }
 
-  std::string timestamp_literal(Time time, bool) const override {
+  std::string timestamp_literal(Time time, bool is_zoned) const override {
+    if (dialect_ != nullptr) return dialect_->timestamp_literal(time, is_zoned);
     return fmt::format("{{ts {}}}", Connection::timestamp_literal(time, false));
   }
 
  private:
   static constexpr size_t kCellBytesMax = 128 << 20;
+  /// Of a statement with many rows. Snowflake allows 16,384 rows in VALUES.
+  static constexpr size_t kMarkersMax = 10'000;
+  /// Beyond this size SQL Server needs the type of a long value.
+  static constexpr size_t kShortValueBytesMax = 4000;
+
+  bool is(Dialect::Kind kind) const { return dialect_ != nullptr && dialect_->kind == kind; }
+
+  Status prepare_session(const std::string& time_zone) {
+    for (std::string_view rest = dialect_->session; !rest.empty();)
+      TRY(execute(fmt::format(fmt::runtime(take_until(rest, ';')), time_zone)));
+    TRY_ASSIGN(const Rows rows, query(std::string(dialect_->euro_query), 1));
+    if (!rows.empty() && rows[0][0] == "€") return {};
+    return Error(
+        ErrorCode::invalid_config,
+        fmt::format("the ODBC driver does not use UTF-8, and would change texts: {}", dialect_->utf8_advice));
+  }
+
+  Result<DatabaseClock> clock_with_offset() {
+    TRY_ASSIGN(const Rows rows, query(std::string(dialect_->clock_query), 2));
+    const auto utc = rows.empty() ? std::nullopt : parse_timestamp(rows[0][0]);
+    const auto local = rows.empty() ? std::nullopt : parse_timestamp(rows[0][1]);
+    if (!utc || !local) return Error(ErrorCode::invalid_config, "the database does not tell its time");
+    // The clock may have been read twice.
+    const std::chrono::seconds offset(local->time.seconds - utc->time.seconds);
+    return DatabaseClock{utc->time.count(1000).value_or(0),
+                         std::chrono::round<std::chrono::minutes>(offset).count() * 60};
+  }
 
   /// SQLCancel is the one call that another thread may make.
   void cancel_when_stopping(const std::stop_token& done) {
@@ -243,6 +291,15 @@ class Odbc final : public Connection {
     // SQLite's driver has one state for everything; 19 is SQLITE_CONSTRAINT and 5 is SQLITE_BUSY.
     if (message.starts_with("[SQLite]") && (native == 19 || native == 5))
       state = native == 19 ? "23000" : "HYT00";
+    // MariaDB's driver has that state for a server that is away.
+    if (message.find("[ma-") != message.npos && (native == 2002 || native == 2003 || native == 2013))
+      state = "08001";
+    // A login that has failed has not named its product.
+    const Dialect* dialect = dialect_ != nullptr                            ? dialect_
+                             : message.find("[Oracle]") != message.npos     ? Dialect::of_scheme("oracle")
+                             : message.find("[SQL Server]") != message.npos ? Dialect::of_scheme("sqlserver")
+                                                                            : nullptr;
+    if (dialect != nullptr) state = dialect->state_of(state, native);
     return error_of_state(dead == SQL_CD_TRUE ? "08S01" : state.c_str(), message.c_str());
   }
 
@@ -274,6 +331,7 @@ class Odbc final : public Connection {
       }
       if (is_unsigned != 0 && (code == SQL_SMALLINT || code == SQL_INTEGER)) column.type = SqlType::int64;
       if (column.type == SqlType::decimal && size <= 1000) column.precision = static_cast<int32_t>(size);
+      if (dialect_ != nullptr) dialect_->refine(code, column);
       columns_.push_back(std::move(column));
     }
     row_.resize(columns_.size());
@@ -311,11 +369,12 @@ class Odbc final : public Connection {
     return remaining_rows(width);
   }
 
-  /// Not one that counts by itself, or that needs a length.
+  /// Not one that counts by itself, or that needs a length. MariaDB's driver says of all numbers that they count.
   std::string driver_name(SQLSMALLINT code) const {
     for (const auto& r : type_info_) {
       const bool needs_length = r[5].find("length") != std::string::npos;
-      if (r[1] == std::to_string(code) && !needs_length && (r.size() < 12 || r[11] != "1") && r[0] != "lo")
+      if (r[1] == std::to_string(code) && !needs_length && (is_mysql_ || r.size() < 12 || r[11] != "1") &&
+          r[0] != "lo")
         return r[0];
     }
     return "";
@@ -335,34 +394,45 @@ class Odbc final : public Connection {
     return check(odbc_.Prepare(fresh_statement(), odbc_text(sql), SQL_NTS));
   }
 
+  /// Drivers convert a text to other types by their own rules, and cut what does not fit. The database is stricter.
+  SQLSMALLINT parameter_type(const Column& column, size_t bytes) const {
+    const bool is_binary = column.type == SqlType::binary;
+    if (is(Dialect::Kind::sql_server) && bytes > kShortValueBytesMax)
+      return is_binary ? SQL_LONGVARBINARY : SQL_WLONGVARCHAR;
+    // Other products read the text of a date by the session's language.
+    const bool reads_dates = is(Dialect::Kind::sql_server) || is(Dialect::Kind::snowflake);
+    const bool has_date = column.type == SqlType::timestamp || column.type == SqlType::date;
+    if (!is_binary && column.type != SqlType::text && (!has_date || reads_dates)) return SQL_VARCHAR;
+    return parse_integer<SQLSMALLINT>(column.native_type).value_or(SQL_VARCHAR);
+  }
+
+  /// `sizes_` has room for all markers, because the driver keeps the address.
+  Status bind(size_t marker, const Column& column, const Parameter& value) {
+    const std::string_view data = value.data;
+    sizes_[marker] = value.kind == Parameter::Kind::null ? SQL_NULL_DATA : static_cast<SQLLEN>(data.size());
+    return check(odbc_.BindParameter(statement_, static_cast<SQLUSMALLINT>(marker + 1), SQL_PARAM_INPUT,
+                                     column.type == SqlType::binary ? SQL_C_BINARY : SQL_C_CHAR,
+                                     parameter_type(column, data.size()), std::max<size_t>(data.size(), 1),
+                                     column.scale, const_cast<char*>(data.empty() ? "" : data.data()),
+                                     static_cast<SQLLEN>(data.size()), &sizes_[marker]));
+  }
+
   Status run(const Write& write, Operation operation, size_t markers, const Parameter* row) {
     sizes_.resize(markers);
     for (size_t marker = 0; marker < markers; ++marker) {
       const size_t i = column_of_marker(write, operation, marker);
-      const Column& column = write.columns[i];
-      const auto& [kind, data] = row[i];
-      const bool is_binary = column.type == SqlType::binary;
-      // Drivers convert a text to other types by their own rules, and cut what does not fit. The database is stricter.
-      const bool keeps_type = is_binary || column.type == SqlType::text ||
-                              column.type == SqlType::timestamp || column.type == SqlType::date;
-      const SQLSMALLINT code = keeps_type
-                                   ? parse_integer<SQLSMALLINT>(column.native_type).value_or(SQL_VARCHAR)
-                                   : SQLSMALLINT{SQL_VARCHAR};
-      sizes_[marker] = kind == Parameter::Kind::null ? SQL_NULL_DATA : static_cast<SQLLEN>(data.size());
-      TRY(check(odbc_.BindParameter(statement_, static_cast<SQLUSMALLINT>(marker + 1), SQL_PARAM_INPUT,
-                                    is_binary ? SQL_C_BINARY : SQL_C_CHAR, code,
-                                    std::max<size_t>(data.size(), 1), column.scale,
-                                    const_cast<char*>(data.empty() ? "" : data.data()),
-                                    static_cast<SQLLEN>(data.size()), &sizes_[marker])));
+      TRY(bind(marker, write.columns[i], row[i]));
     }
     return check(odbc_.Execute(statement_));
   }
 
   Result<size_t> write_rows(const Write& write, Operation operation, std::span<const Parameter* const> rows) {
     size_t found = 0;
-    if (!rows.empty()) TRY(prepare(row_statement(write, operation)));
+    const bool merges = operation == Operation::upsert;
+    if (!rows.empty())
+      TRY(prepare(merges ? merge_statement(write, dialect_->merge) : row_statement(write, operation)));
     for (const Parameter* row : rows) {
-      TRY(run(write, operation, write.columns.size(), row));
+      TRY(run(write, operation, write.columns.size() * (merges ? 2 : 1), row));
       SQLLEN count = 0;
       odbc_.RowCount(statement_, &count);
       found += count == 0 ? 0 : 1;
@@ -370,7 +440,27 @@ class Odbc final : public Connection {
     return found;
   }
 
+  Result<size_t> write_together(const Write& write) {
+    const size_t width = write.columns.size();
+    size_t found = 0;
+    for (std::span<const Parameter* const> rest = write.rows; !rest.empty();) {
+      const size_t count = std::min(rest.size(), std::max<size_t>(kMarkersMax / width, 1));
+      TRY(prepare(values_statement(write, count)));
+      sizes_.resize(count * width);
+      for (size_t i = 0; i < sizes_.size(); ++i)
+        TRY(bind(i, write.columns[i % width], rest[i / width][i % width]));
+      TRY(check(odbc_.Execute(statement_)));
+      SQLLEN changed = 0;
+      odbc_.RowCount(statement_, &changed);
+      found += changed < 0 ? count : static_cast<size_t>(changed);
+      rest = rest.subspan(count);
+    }
+    return found;
+  }
+
   Libodbc odbc_;
+  const Dialect* dialect_ = nullptr;
+  bool is_mysql_ = false;
   const connect::Context& context_;
   SQLHENV environment_ = nullptr;
   SQLHDBC connection_ = nullptr;

@@ -205,7 +205,7 @@ Result<Parameter> FieldEncoder::integer(int64_t number, const FieldType& type,
     return Error(ErrorCode::invalid_record,
                  "the number is too large for milliseconds: name the field in timestamp.fields.list");
   } else if (type.is_local) {
-    database::append_timestamp(time, column.type == SqlType::zoned_timestamp ? "+00" : "", text_);
+    database::append_timestamp(time, column.type == SqlType::zoned_timestamp ? "+00:00" : "", text_);
   } else {
     append_instant(time, column);
   }
@@ -281,7 +281,7 @@ Status FieldEncoder::append_array(connect::Datum datum, const FieldType& type, c
 
 void FieldEncoder::append_instant(database::Time utc, const database::Column& column) {
   const bool is_zoned = column.type == SqlType::zoned_timestamp;
-  database::append_timestamp(is_zoned ? utc : zone_.to_local(utc), is_zoned ? "+00" : "", text_);
+  database::append_timestamp(is_zoned ? utc : zone_.to_local(utc), is_zoned ? "+00:00" : "", text_);
 }
 
 }  // namespace millrace::connectors::jdbc

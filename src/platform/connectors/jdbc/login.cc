@@ -17,6 +17,7 @@ Result<Login> read_login(const service::Options& options, const connect::Context
   if (!zone.ok()) return connect::wrong_setting("db.timezone", zone.error().message);
   if (zone_name && address->product == database::Product::postgresql)
     address->variables["TimeZone"] = *zone_name;
+  if (zone_name) address->time_zone = *zone_name;
   return Login{std::move(*address), *zone};
 }
 
