@@ -7,6 +7,8 @@
 #include "platform/connectors/datagen/datagen.h"
 #include "platform/connectors/elasticsearch/elasticsearch.h"
 #include "platform/connectors/file/file.h"
+#include "platform/connectors/gcs/gcs.h"
+#include "platform/connectors/hdfs/hdfs.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/mqtt/mqtt.h"
 #include "platform/connectors/s3/s3.h"
@@ -29,6 +31,8 @@ std::vector<connect::ConnectorPlugin> built_in_connectors() {
           datagen_source(),
           elasticsearch_sink(),
           s3_sink(),
+          gcs_sink(),
+          hdfs_sink(),
           jdbc_source(),
           jdbc_sink(),
           debezium_jdbc_sink(),

@@ -277,3 +277,30 @@ def test_the_workers_credentials_go_only_to_its_own_store(sink, bucket):
     sink.produce([{"n": 0}])
     sink.create(settings)
     assert [json.loads(content) for content in await_objects(bucket, 1).values()] == [{"n": 0}]
+
+
+def test_the_example_of_the_catalogue(sink, bucket):
+    sink.produce([{"n": 0}])
+    sink.create(sink.connect.example("S3SinkConnector"), bucket.settings, {"topics": "t"})
+    sink.await_committed(1)
+    assert [lines_of(data) for data in bucket.objects().values()] == [[{"n": 0}]]
+
+
+def test_the_sink_for_google_on_minio(sink, bucket):
+    own = {
+        "gcs.hmac.access.id": bucket.settings["aws.access.key.id"],
+        "gcs.hmac.secret": bucket.settings["aws.secret.access.key"],
+    }
+    own |= {"topics": "t", "store.url": bucket.store.url, "gcs.bucket.name": bucket.name, "flush.size": 2}
+    settings = sink.connect.example("GcsSinkConnector") | own
+    assert "gcloud storage hmac create" in sink.refusal(settings, {"gcs.credentials.path": "/key.json"})
+    assert "gcs.bucket.name: HTTP 404" in sink.refusal(settings, {"gcs.bucket.name": "missing"})
+    sink.produce([{"n": n} for n in range(3)])
+    sink.create(settings, {"gcs.compression.type": "gzip", "rotate.interval.ms": -1})
+    sink.await_committed(2)
+    sink.kill_and_start()
+    sink.produce([{"n": 3}])
+    sink.await_committed(4)
+    assert {name: lines_of(gzip.decompress(data)) for name, data in bucket.objects().items()} == {
+        f"topics/t/partition=0/t+0+{n:010}.json.gz": [{"n": n}, {"n": n + 1}] for n in (0, 2)
+    }

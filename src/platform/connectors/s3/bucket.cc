@@ -39,7 +39,7 @@ std::string element_of(std::string_view xml, std::string_view name) {
   return std::string(take_element(xml, name));
 }
 
-Status status_of(const http::Response& response, std::string_view method) {
+Status status_of(const http::Response& response, std::string_view method, std::string_view name_key) {
   // CompleteMultipartUpload can fail after it has sent the status 200.
   const bool failed_late =
       method != "GET" && response.status == 200 && response.body.find("<Error>") != std::string::npos;
@@ -54,7 +54,7 @@ Status status_of(const http::Response& response, std::string_view method) {
   if (failed_late || status_may_pass(response.status) || response.status == 409 || code == "NoSuchUpload" ||
       code == "RequestTimeout" || code == "BadDigest")
     return connect::unavailable(std::move(message));
-  if (code == "NoSuchBucket") return wrong_setting("s3.bucket.name", message);
+  if (code == "NoSuchBucket") return wrong_setting(name_key, message);
   if (code == "NoSuchKey") return Error(ErrorCode::not_found, std::move(message));
   // Garage has this code for wrong credentials, too.
   const bool lacks_right =
@@ -93,7 +93,8 @@ AccessKey worker_access_key() {
 }
 
 Result<BucketConfig> BucketConfig::at(const Address& address) {
-  BucketConfig config{.key = {address.key_id.value, address.secret.value, address.session_token},
+  BucketConfig config{.name_key = address.bucket.key,
+                      .key = {address.key_id.value, address.secret.value, address.session_token},
                       .http = {.timeout_ms = kRequestTimeoutMs}};
   const std::string own_url = variable("AWS_ENDPOINT_URL");
   const std::string url = address.url.value.empty() ? own_url : address.url.value;
@@ -159,7 +160,8 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
     request.headers = headers;
     sign(request, config_.endpoint, object, query, config_.key, context_.wall_ms());
     Result<http::Response> response = client_.send(request);
-    const Status status = response ? status_of(*response, method) : Status(transport_error(response.error()));
+    const Status status =
+        response ? status_of(*response, method, config_.name_key) : Status(transport_error(response.error()));
     if (status) return response;
     Error error = status.error();
     error.message +=
@@ -176,7 +178,7 @@ Status Bucket::probe() {
        context_.wall_ms());
   const Result<http::Response> response = impatient_client_.send(request);
   if (!response) return transport_error(response.error(), config_.endpoint.host);
-  const Status status = status_of(*response, request.method);
+  const Status status = status_of(*response, request.method, config_.name_key);
   // A user who may only write cannot list.
   return status.code() == ErrorCode::permission_denied ? Status() : status;
 }

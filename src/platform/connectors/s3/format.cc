@@ -108,11 +108,11 @@ std::string without_escapes(std::string_view text) {
 
 class LineFormat final : public Format {
  public:
-  LineFormat(const service::Options& options, bool json)
+  LineFormat(const service::Options& options, const std::string& prefix, bool json)
       : json_(json),
-        gzip_(options.text("s3.compression.type") == "gzip"),
+        gzip_(options.text(prefix + "compression.type") == "gzip"),
         base64_decimals_(options.text("json.decimal.format") == "BASE64"),
-        level_(static_cast<int>(options.number("s3.compression.level"))),
+        level_(static_cast<int>(options.number(prefix + "compression.level"))),
         extension_(json ? ".json" : options.text("format.bytearray.extension")),
         separator_(json ? "\n" : without_escapes(options.text("format.bytearray.separator"))) {}
 
@@ -153,9 +153,9 @@ class LineFormat final : public Format {
 
 class AvroFormat final : public Format {
  public:
-  explicit AvroFormat(const service::Options& options)
+  AvroFormat(const service::Options& options, const std::string& prefix)
       : codec_(options.text("avro.codec")),
-        level_(static_cast<int>(options.number("s3.compression.level"))),
+        level_(static_cast<int>(options.number(prefix + "compression.level"))),
         style_{.connect_meta_data = options.flag("connect.meta.data"),
                .enhanced = options.flag("enhanced.avro.schema.support"),
                .scrub_invalid_names = true} {}
@@ -286,14 +286,14 @@ std::string short_class_name(std::string_view name, std::string_view suffix) {
   return last;
 }
 
-Result<std::unique_ptr<Format>> make_format(const service::Options& options, std::string_view key,
-                                            std::string column) {
+Result<std::unique_ptr<Format>> make_format(const service::Options& options, const std::string& prefix,
+                                            std::string_view key, std::string column) {
   const std::string name = short_class_name(options.text(key), "format");
   std::unique_ptr<Format> format;
   if (name == "json" || (name == "bytearray" && column != "headers")) {
-    format = std::make_unique<LineFormat>(options, name == "json");
+    format = std::make_unique<LineFormat>(options, prefix, name == "json");
   } else if (name == "avro") {
-    format = std::make_unique<AvroFormat>(options);
+    format = std::make_unique<AvroFormat>(options, prefix);
   } else if (name == "parquet") {
     format = std::make_unique<ParquetFormat>(options, std::move(column));
   } else {

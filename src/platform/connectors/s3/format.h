@@ -37,9 +37,9 @@ class Format {
 };
 
 /// The format that the setting `key` names. Parquet has a datum that is no struct in a column called `column`.
-/// Error: wrong_setting().
-Result<std::unique_ptr<Format>> make_format(const service::Options& options, std::string_view key,
-                                            std::string column);
+/// `prefix` is that of the keys for compression. Error: wrong_setting().
+Result<std::unique_ptr<Format>> make_format(const service::Options& options, const std::string& prefix,
+                                            std::string_view key, std::string column);
 
 /// The last part of the name of a Java class, in lower case and without `suffix`: "json".
 std::string short_class_name(std::string_view name, std::string_view suffix);

@@ -1,11 +1,11 @@
-// The settings of the S3 sink.
+// The settings of the S3 sink. The sinks for HDFS and Google Cloud Storage share kObjectOptions.
 #pragma once
 
-#include "platform/service/option.h"
+#include "platform/connectors/joined_options.h"
 
 namespace millrace::connectors::s3 {
 
-inline constexpr service::Option kOptions[] = {
+inline constexpr service::Option kBucketOptions[] = {
     {.name = "s3.bucket.name", .required = true, .doc = "The bucket. It must exist."},
     {.name = "s3.region", .default_value = "us-west-2", .doc = "The region of the bucket."},
     {.name = "store.url",
@@ -38,6 +38,47 @@ inline constexpr service::Option kOptions[] = {
      .min = -1,
      .max = 9,
      .doc = "Of gzip and deflate: from 1, the fastest, to 9. -1 means 6."},
+    {.name = "s3.part.size",
+     .type = service::OptionType::number,
+     .default_value = "26214400",
+     .min = 5'242'880,
+     .doc =
+         "An object that grows beyond this many bytes is uploaded in parts. No memory is reserved for it."},
+    {.name = "s3.object.tagging",
+     .type = service::OptionType::flag,
+     .default_value = "false",
+     .doc = "Whether objects get the tags `startOffset`, `endOffset` and `recordCount`."},
+    {.name = "s3.object.behavior.on.tagging.error",
+     .type = service::OptionType::choice,
+     .default_value = "ignore",
+     .allowed = "ignore,fail",
+     .doc = "`ignore` logs a warning."},
+    {.name = "s3.acl.canned", .doc = "The ACL of the objects, such as `bucket-owner-full-control`."},
+    {.name = "s3.ssea.name", .doc = "Encryption by the store: `AES256` or `aws:kms`."},
+    {.name = "s3.sse.kms.key.id", .doc = "The key for `aws:kms`."},
+    {.name = "s3.sse.customer.key",
+     .secret = true,
+     .doc = "A key of your own for the store's encryption: 32 bytes in base64."},
+    {.name = "s3.part.retries",
+     .type = service::OptionType::number,
+     .default_value = "3",
+     .max = 1000,
+     .doc =
+         "How often a request is repeated at once. After that the task waits, and reads its records again."},
+    {.name = "s3.retry.backoff.ms",
+     .type = service::OptionType::number,
+     .default_value = "200",
+     .doc = "The pause before the first repetition. It doubles, up to 10 s."},
+    {.name = "s3.ssl.keystore.password", .secret = true, .doc = "The password of the key store."},
+    {.name = "s3.ssl.keystore.key", .secret = true, .doc = "The private key, as PEM text."},
+    {.name = "s3.ssl.key.password", .secret = true, .doc = "The password of the private key."},
+    {.name = "s3.ssl.truststore.password", .secret = true, .doc = "The password of the trust store."},
+    {.name = "s3.ssl.*",
+     .doc = "TLS, with the keys of a Kafka client, such as `s3.ssl.truststore.location`. Files are PEM or "
+            "PKCS12. By default the system's certificates are trusted."},
+};
+
+inline constexpr service::Option kObjectOptions[] = {
     {.name = "avro.codec",
      .type = service::OptionType::choice,
      .default_value = "null",
@@ -91,12 +132,6 @@ inline constexpr service::Option kOptions[] = {
      .max = 1'000'000'000'000,
      .doc =
          "They are also stored at each multiple of this time after midnight in `timezone`. -1 means never."},
-    {.name = "s3.part.size",
-     .type = service::OptionType::number,
-     .default_value = "26214400",
-     .min = 5'242'880,
-     .doc =
-         "An object that grows beyond this many bytes is uploaded in parts. No memory is reserved for it."},
     {.name = "topics.dir", .default_value = "topics", .doc = "The folder of all objects. It may be empty."},
     {.name = "directory.delim", .default_value = "/", .doc = "Separates the folders in a name."},
     {.name = "file.delim", .default_value = "+", .doc = "Separates topic, partition and offset in a name."},
@@ -158,39 +193,18 @@ inline constexpr service::Option kOptions[] = {
      .default_value = "false",
      .doc = "The same for headers: `NAME.headers.EXTENSION`."},
     {.name = "headers.format.class", .default_value = "AvroFormat", .doc = "Its format; not bytes."},
-    {.name = "s3.object.tagging",
-     .type = service::OptionType::flag,
-     .default_value = "false",
-     .doc = "Whether objects get the tags `startOffset`, `endOffset` and `recordCount`."},
-    {.name = "s3.object.behavior.on.tagging.error",
-     .type = service::OptionType::choice,
-     .default_value = "ignore",
-     .allowed = "ignore,fail",
-     .doc = "`ignore` logs a warning."},
-    {.name = "s3.acl.canned", .doc = "The ACL of the objects, such as `bucket-owner-full-control`."},
-    {.name = "s3.ssea.name", .doc = "Encryption by the store: `AES256` or `aws:kms`."},
-    {.name = "s3.sse.kms.key.id", .doc = "The key for `aws:kms`."},
-    {.name = "s3.sse.customer.key",
-     .secret = true,
-     .doc = "A key of your own for the store's encryption: 32 bytes in base64."},
-    {.name = "s3.part.retries",
-     .type = service::OptionType::number,
-     .default_value = "3",
-     .max = 1000,
-     .doc =
-         "How often a request is repeated at once. After that the task waits, and reads its records again."},
-    {.name = "s3.retry.backoff.ms",
-     .type = service::OptionType::number,
-     .default_value = "200",
-     .doc = "The pause before the first repetition. It doubles, up to 10 s."},
-    {.name = "s3.ssl.keystore.password", .secret = true, .doc = "The password of the key store."},
-    {.name = "s3.ssl.keystore.key", .secret = true, .doc = "The private key, as PEM text."},
-    {.name = "s3.ssl.key.password", .secret = true, .doc = "The password of the private key."},
-    {.name = "s3.ssl.truststore.password", .secret = true, .doc = "The password of the trust store."},
-    {.name = "s3.ssl.*",
-     .doc = "TLS, with the keys of a Kafka client, such as `s3.ssl.truststore.location`. Files are PEM or "
-            "PKCS12. By default the system's certificates are trusted."},
 };
+
+inline constexpr auto kOptions = joined_options(kBucketOptions, kObjectOptions);
+
+/// For "gcs.part.size", the row of s3.part.size with that name.
+consteval service::Option renamed(std::string_view name) {
+  service::Option row = *std::ranges::find_if(kBucketOptions, [&](const service::Option& option) {
+    return option.name.substr(2) == name.substr(name.find('.'));
+  });
+  row.name = name;
+  return row;
+}
 
 inline constexpr std::string_view kIgnored =
     "storage.class,schema.generator.class,schemas.cache.config,schema.cache.size,retry.backoff.ms,"

@@ -202,7 +202,11 @@ Status Partitioner::prefix_of(const connect::Record& record, int64_t wall_ms, st
 }
 
 std::string Partitioner::suffix_of(const client::TopicPartition& where, int64_t offset) const {
-  return fmt::format("{0}{1}{0}{2:0{3}}", file_delimiter_, where.partition, offset, offset_digits_);
+  return fmt::format("{}{}{}", file_delimiter_, where.partition, offset_text(offset));
+}
+
+std::string Partitioner::offset_text(int64_t offset) const {
+  return fmt::format("{}{:0{}}", file_delimiter_, offset, offset_digits_);
 }
 
 bool Partitioner::folder_changes(int64_t wall_ms, int64_t later_ms) const {

@@ -20,6 +20,8 @@ class Partitioner {
   Status prefix_of(const connect::Record& record, int64_t wall_ms, std::string& out);
   /// A prefix and this make a name without its extension.
   std::string suffix_of(const client::TopicPartition& where, int64_t offset) const;
+  /// An offset in a name, with the delimiter before it.
+  std::string offset_text(int64_t offset) const;
 
   /// Whether one record can have different folders at these two times of the clock.
   bool folder_changes(int64_t wall_ms, int64_t later_ms) const;

@@ -1,4 +1,4 @@
-// The task of the S3 sink, and why each record is in exactly one object.
+// The task of the sinks for S3, HDFS and Google Cloud Storage, and why each record is in exactly one object.
 //
 // The records of a partition are cut into rounds. A round has an object for each folder, and stores all of them
 // together. Where a round ends depends on the clock and on the memory of other tasks. But which objects it has, with
@@ -26,10 +26,8 @@
 
 #include "base/crc32c.h"
 #include "base/text.h"
-#include "platform/connectors/s3/options.h"
 #include "platform/connectors/s3/plan.h"
 #include "platform/connectors/s3/projection.h"
-#include "platform/connectors/s3/s3.h"
 #include "platform/connectors/s3/sink_config.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/scalar_text.h"
@@ -90,8 +88,7 @@ struct Partition {
 
 class Sink final : public connect::SinkTask {
  public:
-  Sink(SinkConfig config, connect::SinkContext& context)
-      : config_(std::move(config)), context_(context), bucket_(config_.bucket, context) {
+  Sink(SinkConfig config, connect::SinkContext& context) : config_(std::move(config)), context_(context) {
     connect::Schemas& schemas = context.schemas();
     const serde::Schema* text = schemas.primitive(serde::Type::string);
     const serde::Schema* header = schemas.add({.type = serde::Type::record,
@@ -291,6 +288,7 @@ class Sink final : public connect::SinkTask {
       object.schema = schema;
       object.upload.object =
           fmt::format("{}{}{}", group.name, kRoleInfix[role], config_.formats[role]->extension());
+      config_.store->begin(object.upload);
     }
     TRY(object.file->add_staged());
     // Parts of one size, which Cloudflare's R2 demands.
@@ -305,7 +303,7 @@ class Sink final : public connect::SinkTask {
     part.swap(object.file->ready);
     object.file->ready = part.substr(bytes);
     part.resize(bytes);
-    TRY(bucket_.add_part(object.upload, std::move(part)));
+    TRY(config_.store->add_part(object.upload, std::move(part)));
     if (object.upload.etags.size() >= kPartsMax) round.has_most_parts = true;
     return {};
   }
@@ -362,9 +360,12 @@ class Sink final : public connect::SinkTask {
       for (const std::unique_ptr<Group>& group : round.groups) {
         for (Object& object : group->objects) {
           if (!object.file) continue;
+          // Not the offset of the object's last record, which compaction may remove before a repetition.
+          if (config_.names_have_end)
+            object.upload.object.insert(group->name.size(), config_.partitioner.offset_text(plan.end - 1));
           TRY(store(*group, object));
           // A killed task can have left uploads for the round of its last plan and for the next one.
-          if (partition.rounds_stored < 2) bucket_.abort_others(object.upload.object);
+          if (partition.rounds_stored < 2) config_.store->abort_others(object.upload.object);
           last_stored_ = fmt::format("{} with {} records ({})", object.upload.object, group->records, reason);
           context_.trace().info("stored {}", last_stored_);
         }
@@ -379,13 +380,13 @@ class Sink final : public connect::SinkTask {
 
   Status store(const Group& group, Object& object) {
     TRY(object.file->finish());
-    TRY(bucket_.complete(object.upload, std::move(object.file->ready)));
+    TRY(config_.store->complete(object.upload, std::move(object.file->ready)));
     object.file.reset();
     if (!config_.tags) return {};
     const Status tagged =
-        bucket_.tag(object.upload.object, {{"startOffset", std::to_string(group.start.offset)},
-                                           {"endOffset", std::to_string(group.last_offset)},
-                                           {"recordCount", std::to_string(group.records)}});
+        config_.store->tag(object.upload.object, {{"startOffset", std::to_string(group.start.offset)},
+                                                  {"endOffset", std::to_string(group.last_offset)},
+                                                  {"recordCount", std::to_string(group.records)}});
     if (tagged || config_.tags_must_work) return tagged;
     context_.trace().warn("an object has no tags: {}", tagged.error().message);
     return {};
@@ -393,7 +394,7 @@ class Sink final : public connect::SinkTask {
 
   void discard(Round& round) {
     for (const std::unique_ptr<Group>& group : round.groups) {
-      for (const Object& object : group->objects) bucket_.abort(object.upload);
+      for (const Object& object : group->objects) config_.store->abort(object.upload);
     }
     held_bytes_ -= round.held_bytes;
     round = {};
@@ -409,7 +410,6 @@ class Sink final : public connect::SinkTask {
 
   SinkConfig config_;
   connect::SinkContext& context_;
-  Bucket bucket_;
   std::map<client::TopicPartition, Partition> partitions_;
   std::unordered_map<const serde::Schema*, std::optional<int32_t>> versions_;
   const serde::Schema* headers_schema_ = nullptr;
@@ -425,28 +425,24 @@ class Sink final : public connect::SinkTask {
 };
 
 }  // namespace
-}  // namespace millrace::connectors::s3
 
-millrace::connect::ConnectorPlugin millrace::connectors::s3_sink() {
-  return {
-      .info =
-          {.class_name = "io.confluent.connect.s3.S3SinkConnector",
-           .other_names = {"S3Connector"},
-           .summary =
-               "Writes records exactly once into objects of an S3 bucket, as JSON, Avro, Parquet or bytes.",
-           .options = s3::kOptions,
-           .ignored = s3::kIgnored},
-      .make_sink = [](const service::Options& options,
-                      connect::SinkContext& context) -> Result<std::unique_ptr<connect::SinkTask>> {
-        TRY_ASSIGN(s3::SinkConfig config, s3::SinkConfig::of(options, context));
-        return std::unique_ptr<connect::SinkTask>(std::make_unique<s3::Sink>(std::move(config), context));
-      },
-      .check = [](const service::Options& options, connect::Context& context) -> Status {
-        TRY(s3::SinkConfig::of(options, context));
-        return {};
-      },
-      .test_connection = [](const service::Options& options, connect::Context& context) -> Status {
-        TRY_ASSIGN(s3::BucketConfig config, s3::BucketConfig::of(options, context));
-        return s3::Bucket(std::move(config), context).probe();
-      }};
+connect::ConnectorPlugin sink_plugin(connect::PluginInfo info,
+                                     Result<SinkConfig> (*read_config)(const service::Options&,
+                                                                       connect::Context&)) {
+  return {.info = std::move(info),
+          .make_sink = [=](const service::Options& options,
+                           connect::SinkContext& context) -> Result<std::unique_ptr<connect::SinkTask>> {
+            TRY_ASSIGN(SinkConfig config, read_config(options, context));
+            return {std::make_unique<Sink>(std::move(config), context)};
+          },
+          .check = [=](const service::Options& options, connect::Context& context) -> Status {
+            TRY(read_config(options, context));
+            return {};
+          },
+          .test_connection = [=](const service::Options& options, connect::Context& context) -> Status {
+            TRY_ASSIGN(const SinkConfig config, read_config(options, context));
+            return config.store->probe();
+          }};
 }
+
+}  // namespace millrace::connectors::s3

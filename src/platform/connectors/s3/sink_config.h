@@ -1,9 +1,9 @@
-// The settings of the S3 sink, in the form in which its task uses them.
+// The settings of a sink for S3, HDFS or Google Cloud Storage, in the form in which its task uses them.
 #pragma once
 
-#include "platform/connectors/s3/bucket.h"
 #include "platform/connectors/s3/format.h"
 #include "platform/connectors/s3/partitioner.h"
+#include "platform/connectors/s3/store.h"
 
 namespace millrace::connectors::s3 {
 
@@ -11,7 +11,7 @@ namespace millrace::connectors::s3 {
 inline constexpr size_t kRoles = 3;
 
 struct SinkConfig {
-  BucketConfig bucket;
+  std::unique_ptr<Store> store{};
   Partitioner partitioner;
   std::array<std::unique_ptr<Format>, kRoles> formats{};  // null: not stored
   int64_t round_records = 0;
@@ -22,9 +22,16 @@ struct SinkConfig {
   std::string tombstones{};
   bool tags = false;
   bool tags_must_work = false;
+  /// Whether a name also has the last offset of its round. It then changes before Store::complete().
+  bool names_have_end = false;
 
-  /// Does not connect. Error: wrong_setting().
-  static Result<SinkConfig> of(const service::Options& options, connect::Context& context);
+  /// Without the store. `prefix`, such as "s3.", is that of the keys for compression and parts. Error: wrong_setting().
+  static Result<SinkConfig> of(const service::Options& options, const std::string& prefix);
 };
+
+/// `read_config` also makes the store, but does not connect.
+connect::ConnectorPlugin sink_plugin(connect::PluginInfo info,
+                                     Result<SinkConfig> (*read_config)(const service::Options&,
+                                                                       connect::Context&));
 
 }  // namespace millrace::connectors::s3
