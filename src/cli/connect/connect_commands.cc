@@ -247,20 +247,40 @@ class ConnectTool {
                  {"type", "TYPE"},
                  {"version", "VERSION"},
                  {"licence", "LICENCE"},
-                 {"author", "AUTHOR"}});
+                 {"author", "AUTHOR"},
+                 {"guarantee", "GUARANTEE"},
+                 {"tried", "TRIED"}});
     for (const Json& plugin : all) {
       if (!connect_text(plugin, "type").starts_with(command_.type)) continue;
       std::vector<Cell> row;
-      for (const Column& column : table.columns()) row.emplace_back(connect_text(plugin, column.field));
+      for (const Column& column : table.columns()) {
+        const std::string text = connect_text(plugin, column.field);
+        const size_t details = output_ == Output::json ? text.npos : text.find(';');
+        row.push_back(text.empty() ? Cell() : Cell(text.substr(0, details)));
+      }
       table.add(std::move(row));
     }
     return print(table.render(output_));
   }
 
+  /// Empty for a plug-in that is not in the catalogue, and from a Java worker.
+  Result<std::string> catalogue_entry() const {
+    TRY_ASSIGN(const Json found,
+               ask("GET", "/connector-plugins?class=" + http::percent_encode(command_.name)));
+    if (!found.is_array() || found.empty() || connect_text(found[0], "example").empty()) return std::string();
+    const auto part = [&](const char* name) { return printable(connect_text(found[0], name)); };
+    std::string text = fmt::format("{}\nGuarantee: {}\nTests: {}\n\nExample:\n    connector.class={}\n",
+                                   part("summary"), part("guarantee"), part("tried"), part("class"));
+    const std::string example = connect_text(found[0], "example");
+    for (std::string_view lines = example; !lines.empty();)
+      text += fmt::format("    {}\n", printable(take_until(lines, '\n')));
+    return text + "\n";
+  }
+
   Status plugin_options() const {
     TRY_ASSIGN(const Json options,
                ask("GET", fmt::format("/connector-plugins/{}/config", http::percent_encode(command_.name))));
-    std::string text;
+    TRY_ASSIGN(std::string text, catalogue_entry());
     for (const Json& option : options) {
       const std::string usual = connect_text(option, "default_value");
       text += printable(connect_text(option, "name"));

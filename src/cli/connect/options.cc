@@ -61,7 +61,8 @@ void add_connect(CommandTable& table) {
       ->type_name("FILE")
       ->excludes(offsets->add_flag("--reset", o.reset, "Delete them all"));
   add_yes(offsets, o.yes);
-  CLI::App* plugins = command(Verb::plugins, "plugins", "List the plug-ins of a worker, or the keys of one");
+  CLI::App* plugins =
+      command(Verb::plugins, "plugins", "List the plug-ins of a worker, or the example and the keys of one");
   plugins->add_option("class", o.name, "A class name, or its last part")->type_name("CLASS");
   plugins->add_option("--type", o.type, "source, sink, transform, predicate or converter")
       ->type_name("TYPE")

@@ -37,6 +37,12 @@ def await_documents(server, index, expected):
     assert_becomes(lambda: server.documents(index), expected, "the documents", 30)
 
 
+def test_the_example_of_the_catalogue(sink, server, index):
+    sink.produce([{"n": 0}, {"n": 1}, None], keys=["a", "b", "a"])
+    sink.create(sink.connect.example("ElasticsearchSinkConnector"), server.settings, {"topics": sink.topic})
+    await_documents(server, index, {"b": {"n": 1}})
+
+
 def test_the_settings_of_the_demos(sink, server, index):
     sink.produce([{"n": 0}, None, {"n": 2}])
     old = {"type.name": "_doc", "key.ignore": "true", "schema.ignore": "true", "topic.index.map": f"{sink.topic}:{index}-a"}

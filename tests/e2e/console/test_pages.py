@@ -220,6 +220,15 @@ def test_a_connector_and_its_dead_letters(tab, dev):
     tab.form("Delete", "Delete", {CONFIRM: "to-file"})
 
 
+def test_the_catalogue_of_connectors(tab):
+    tab.go("/connectors")
+    values = {"Kind": "io.confluent.connect.gcs.GcsSinkConnector", "topics": "mine"}
+    tab.form("Create a connector", "Fill in the example", values, closes=False)
+    tab.sees("not tried against the real service")
+    tab.sees("gcs.bucket.name=lake")
+    tab.sees("topics=mine")
+
+
 def test_the_sql_editor(tab):
     tab.go("/sql", "STARS_PER_MINUTE")
     editor = tab.page.get_by_role("textbox", name="SQL")

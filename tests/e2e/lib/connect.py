@@ -33,8 +33,8 @@ class Connect(Http):
         return self.expect((400,), "PUT", self.path("refused", "/config"), config)["message"]
 
     def example(self, plugin):
-        """The settings of a plug-in's example in the catalogue. `plugin` is the last part of its class."""
-        [entry] = [each for each in self.expect((200,), "GET", "/connector-plugins") if each["class"].split(".")[-1] == plugin]
+        """The settings of a plug-in's example in the catalogue. `plugin` is its class, or the last part of it."""
+        [entry] = self.expect((200,), "GET", f"/connector-plugins?class={plugin}")
         return {"connector.class": entry["class"], **dict(line.split("=", 1) for line in entry["example"].splitlines())}
 
     def remove(self, name):

@@ -276,9 +276,10 @@ def install_mosquitto():
 
 
 def install_cassandra():
-    pom, target = SOURCES / "servers/cassandra.xml", BUILD / "cassandra"
-    once(target.name, [pom], target, lambda: copy_jars(pom, target / "lib"))
+    install_jars("cassandra")
     install_wheels("cassandra-driver")
+
+
 def install_jars(name):
     """Those of servers/NAME.xml, into BUILD / name / "lib"."""
     pom, target = SOURCES / f"servers/{name}.xml", BUILD / name

@@ -91,6 +91,7 @@ Answer list_plugins(const Call& call) {
   const bool connectors_only = lower_case(call.request.query("connectorsOnly").value_or("")) != "false";
   serde::Json out = serde::Json::array();
   for (const auto& [info, type] : typed_plugins(call.config().plugins, connectors_only)) {
+    if (const auto name = call.request.query("class"); name && !is_named(*info, *name)) continue;
     const bool built_in = info->version.empty();
     out.push_back({{"class", info->class_name},
                    {"type", type},

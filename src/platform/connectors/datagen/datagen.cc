@@ -180,7 +180,10 @@ millrace::connect::ConnectorPlugin millrace::connectors::datagen_source() {
       .info = {.class_name = "io.confluent.kafka.connect.datagen.DatagenConnector",
                .summary = "Writes random records of an Avro schema to a topic.",
                .options = datagen::kDatagenOptions,
-               .ignored = "generate.timeout"},
+               .ignored = "generate.timeout",
+               .guarantee = "at least once",
+               .tried = "needs no other system",
+               .example = "kafka.topic=ratings\nquickstart=ratings\nmax.interval=100\n"},
       .make_source = [](const service::Options& options,
                         connect::SourceContext& context) -> Result<std::unique_ptr<connect::SourceTask>> {
         auto source = std::make_unique<DatagenSource>(options, context);

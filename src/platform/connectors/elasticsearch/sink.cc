@@ -395,12 +395,19 @@ Result<std::unique_ptr<connect::SinkTask>> make_sink(const service::Options& opt
 }  // namespace millrace::connectors::elasticsearch
 
 millrace::connect::ConnectorPlugin millrace::connectors::elasticsearch_sink() {
-  return {.info = {.class_name = "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
-                   .other_names = {"OpenSearchSinkConnector"},
-                   .summary = "Writes records as documents into Elasticsearch or OpenSearch.",
-                   .options = elasticsearch::kOptions,
-                   .ignored = elasticsearch::kIgnored},
-          .make_sink = elasticsearch::make_sink,
-          .check = elasticsearch::check,
-          .test_connection = elasticsearch::test_connection};
+  return {
+      .info =
+          {.class_name = "io.confluent.connect.elasticsearch.ElasticsearchSinkConnector",
+           .other_names = {"OpenSearchSinkConnector"},
+           .summary = "Writes records as documents into Elasticsearch or OpenSearch.",
+           .options = elasticsearch::kOptions,
+           .ignored = elasticsearch::kIgnored,
+           .guarantee = "at least once; a repeated record replaces its document",
+           .tried =
+               "tried against OpenSearch 3.5.0 and Elasticsearch 7.17.29; not against Elasticsearch 8 and 9",
+           .example = "topics=users\nconnection.url=http://localhost:9200\nschema.ignore=true\n"
+                      "behavior.on.null.values=delete\n"},
+      .make_sink = elasticsearch::make_sink,
+      .check = elasticsearch::check,
+      .test_connection = elasticsearch::test_connection};
 }

@@ -79,9 +79,14 @@ class FileSink final : public connect::SinkTask {
 
 connect::ConnectorPlugin file_sink() {
   return {
-      .info = {.class_name = "org.apache.kafka.connect.file.FileStreamSinkConnector",
-               .summary = "Appends the value of each record to a file.",
-               .options = kFileSinkOptions},
+      .info =
+          {.class_name = "org.apache.kafka.connect.file.FileStreamSinkConnector",
+           .summary = "Appends the value of each record to a file.",
+           .options = kFileSinkOptions,
+           .guarantee = "at least once",
+           .tried = "tried against local files",
+           .example =
+               "topics=log\nfile=out.txt\nkey.converter=StringConverter\nvalue.converter=StringConverter\n"},
       .make_sink = [](const service::Options& options,
                       connect::SinkContext& context) -> Result<std::unique_ptr<connect::SinkTask>> {
         TRY_ASSIGN(std::string path, context.allowed_path(options.text("file")));

@@ -159,7 +159,10 @@ class FileSource final : public connect::SourceTask {
 connect::ConnectorPlugin file_source() {
   return {.info = {.class_name = "org.apache.kafka.connect.file.FileStreamSourceConnector",
                    .summary = "Follows a file and writes each line to a topic.",
-                   .options = kFileSourceOptions},
+                   .options = kFileSourceOptions,
+                   .guarantee = "at least once; exactly once with exactly.once.source.support",
+                   .tried = "tried against local files",
+                   .example = "file=app.log\ntopic=log\nvalue.converter=StringConverter\n"},
           .make_source = [](const service::Options& options,
                             connect::SourceContext& context) -> Result<std::unique_ptr<connect::SourceTask>> {
             auto source = std::make_unique<FileSource>(options, context);

@@ -11,6 +11,10 @@ namespace millrace::connectors::jdbc {
 using service::Option;
 using service::OptionType;
 
+inline constexpr std::string_view kTried =
+    "tried against PostgreSQL 15, MariaDB 10.11 and SQLite 3.40; SQL Server, Oracle and Snowflake: not tried "
+    "against the real service";
+
 // clang-format off
 inline constexpr Option kUrlOption{.name = "connection.url", .required = true,
   .doc = "`jdbc:postgresql://HOST:PORT/DATABASE`, `jdbc:mysql://...`, `jdbc:mariadb://...`, `jdbc:sqlite:FILE` or "

@@ -150,11 +150,18 @@ connect::ConnectorPlugin jdbc_sink() {
   return jdbc::sink_plugin(
       {.class_name = "io.confluent.connect.jdbc.JdbcSinkConnector",
        .other_names = {"io.aiven.connect.jdbc.JdbcSinkConnector"},
-       .summary = "Writes records to tables of PostgreSQL, MySQL, MariaDB, SQLite or an ODBC data source.",
+       .summary = "Writes records to tables of PostgreSQL, MySQL, MariaDB and SQLite, and through ODBC of "
+                  "SQL Server, Oracle, Snowflake and others.",
        .options = jdbc::kSinkOptions,
        .ignored =
            "batch.size,connection.attempts,connection.backoff.ms,dialect.name,max.retries,retry.backoff.ms,"
-           "table.types,trim.sensitive.log,mssql.use.merge.holdlock"},
+           "table.types,trim.sensitive.log,mssql.use.merge.holdlock",
+       .guarantee = "at least once; upserts give exactly the right table",
+       .tried = jdbc::kTried,
+       .example = "connection.url=jdbc:postgresql://localhost:5432/demo\n"
+                  "connection.user=shop\nconnection.password=secret\n"
+                  "topics=shop-orders\ntable.name.format=orders_copy\nauto.create=true\n"
+                  "insert.mode=upsert\npk.mode=record_value\npk.fields=id\n"},
       false);
 }
 
@@ -166,7 +173,13 @@ connect::ConnectorPlugin debezium_jdbc_sink() {
        .ignored =
            "batch.size,connection.pool.*,connection.provider,connection.restart.on.errors,flush.max.retries,"
            "flush.retry.delay.ms,use.reduction.buffer,hibernate.dialect,hibernate.c3p0.*,dialect.postgres."
-           "unnest.insert.enabled"},
+           "unnest.insert.enabled",
+       .guarantee = "at least once; upserts give exactly the right table",
+       .tried = "tried against PostgreSQL 15 and MariaDB 10.11",
+       .example = "connection.url=jdbc:postgresql://localhost:5432/demo\n"
+                  "connection.user=shop\nconnection.password=secret\n"
+                  "topics=shop.public.orders\ncollection.name.format=orders_now\nschema.evolution=basic\n"
+                  "insert.mode=upsert\nprimary.key.mode=record_key\ndelete.enabled=true\n"},
       true);
 }
 

@@ -224,12 +224,19 @@ connect::ConnectorPlugin jdbc_source() {
       .info =
           {.class_name = "io.confluent.connect.jdbc.JdbcSourceConnector",
            .other_names = {"io.aiven.connect.jdbc.JdbcSourceConnector"},
-           .summary = "Polls tables or a query of PostgreSQL, MySQL, MariaDB, SQLite or an ODBC data source.",
+           .summary = "Polls tables or a query of PostgreSQL, MySQL, MariaDB and SQLite, and through ODBC of "
+                      "SQL Server, Oracle, Snowflake and others.",
            .options = jdbc::kSourceOptions,
            .ignored =
                "batch.max.rows,connection.attempts,connection.backoff.ms,dialect.name,query.retry.attempts,"
                "quote.sql.identifiers,sql.quote.identifiers,table.monitoring.startup.polling.limit.ms,"
-               "table.names.qualify,transaction.isolation.mode,poll.linger.ms,max.buffer.size"},
+               "table.names.qualify,transaction.isolation.mode,poll.linger.ms,max.buffer.size",
+           .guarantee =
+               "at least once; exactly once with exactly.once.source.support and an incrementing column",
+           .tried = jdbc::kTried,
+           .example = "connection.url=jdbc:postgresql://localhost:5432/demo\n"
+                      "connection.user=shop\nconnection.password=secret\n"
+                      "table.whitelist=orders\nmode=incrementing\ntopic.prefix=shop-\n"},
       .make_source = jdbc::make_source,
       .check = [](const service::Options& options, connect::Context& context) -> Status {
         TRY(jdbc::SourceSettings::read(options, context));

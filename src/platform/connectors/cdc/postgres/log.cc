@@ -309,7 +309,12 @@ connect::ConnectorPlugin postgres_cdc_source() {
       {.class_name = "io.debezium.connector.postgresql.PostgresConnector",
        .summary = "Streams every change of a PostgreSQL database into topics, as Debezium's records.",
        .options = cdc::postgres::kOptions,
-       .ignored = cdc::postgres::kIgnored},
+       .ignored = cdc::postgres::kIgnored,
+       .guarantee = "at least once; exactly once with exactly.once.source.support",
+       .tried = "tried against PostgreSQL 15 and 18",
+       .example = "database.hostname=localhost\ndatabase.port=5432\ndatabase.user=capture\n"
+                  "database.password=secret\ndatabase.dbname=demo\ntopic.prefix=shop\n"
+                  "table.include.list=public.orders\n"},
       {.name = "postgresql",
        .group_noun = "schema",
        .default_time_mode = "adaptive",

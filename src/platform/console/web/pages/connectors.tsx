@@ -10,6 +10,14 @@ import { RowLink, Table } from "../parts/table";
 
 type Config = Record<string, string>;
 type Described = Connector & { config: Config; trace: string };
+interface Plugin {
+  class: string;
+  type: string;
+  summary?: string;
+  guarantee?: string;
+  tried?: string;
+  example?: string;
+}
 interface Key {
   name: string;
   type: string;
@@ -37,7 +45,8 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
   const [all, setAll] = useState(false);
   const [problems, setProblems] = useState<{ key: string; message: string }[]>();
   const plugin = config["connector.class"] ?? "";
-  const plugins = usePoll<{ class: string; type: string; summary?: string }[]>(!known && "plugins", Infinity);
+  const plugins = usePoll<Plugin[]>(!known && "plugins", Infinity);
+  const entry = plugins.data?.find((p) => p.class === plugin);
   const keys = usePoll<Key[]>(plugin ? pathOf("plugins", plugin) : null, Infinity);
   const set = (key: string) => (value: string) => (
     setConfig((old) => ({ ...old, [key]: value })),
@@ -101,12 +110,20 @@ function Edit({ name: known, config: stored, close }: Close & { name?: string; c
             label="Kind"
             value={plugin}
             set={(value) => setConfig({ "connector.class": value })}
-            hint={withoutMarkdown(plugins.data?.find((p) => p.class === plugin)?.summary ?? "")}
+            hint={withoutMarkdown(entry?.summary ?? "")}
             options={{
               "": "Choose…",
               ...Object.fromEntries(plugins.data?.map((p) => [p.class, `${shortName(p.class)} (${p.type})`]) ?? []),
             }}
           />
+        </div>
+      )}
+      {entry?.example && (
+        <div>
+          <Facts of={{ Guarantee: entry.guarantee, Tests: entry.tried }} />
+          <button type="button" onClick={() => setConfig({ ...Object.fromEntries(pairsOf(entry.example!)), ...config })}>
+            Fill in the example
+          </button>
         </div>
       )}
       {shown.map((k) => {

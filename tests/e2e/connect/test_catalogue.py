@@ -1,0 +1,52 @@
+"""Each built-in connector has an entry in the catalogue. Examples that need another server run in the tests of their connector."""
+
+import re
+
+import pytest
+
+from lib.connect import consume
+from lib.databases import BinlogMariadb, LogicalPostgres
+from lib.harness import assert_becomes
+from lib.services import millrace
+
+TRIED = "tried against .|not tried against the real service|needs no other system"
+
+
+def test_each_connector_has_an_entry_that_the_command_line_shows(platform):
+    table = millrace(platform, "connect", "plugins", "--url", platform.worker.url)[1]
+    for entry in platform.worker.get("/connector-plugins")[1]:
+        assert entry["guarantee"] and re.match(TRIED, entry["tried"]) and entry["example"], entry
+        assert re.search(f"^{entry['class']} .*{re.escape(entry['tried'].partition(';')[0])}", table, re.MULTILINE)
+        page = millrace(platform, "connect", "plugins", entry["class"], "--url", platform.worker.url)[1]
+        assert all(part in page for part in [entry["guarantee"], entry["tried"], *entry["example"].splitlines()])
+
+
+def test_the_examples_for_files_and_datagen(platform, folder):
+    (folder / "app.log").write_text("one\n")
+    for name in ("FileStreamSourceConnector", "FileStreamSinkConnector", "DatagenConnector"):
+        platform.worker.create(name, platform.worker.example(name))
+    platform.worker.await_committed("FileStreamSinkConnector", 1)
+    assert (folder / "out.txt").read_text() == "one\n"
+    platform.worker.wait("DatagenConnector", lambda: consume(platform.bootstrap, "ratings"))
+
+
+@pytest.mark.databases
+def test_the_examples_for_databases(platform, tmp_path_factory):
+    def start(name, access):
+        example = platform.worker.example(name)
+        platform.worker.create(name, example | {key: access[key] for key in access.keys() & example.keys() - {"connector.class"}})
+
+    with (
+        LogicalPostgres(tmp_path_factory.mktemp("postgres")) as postgres,
+        BinlogMariadb(tmp_path_factory.mktemp("maria")) as maria,
+    ):
+        for server in (postgres, maria):
+            server.run("CREATE TABLE orders (id serial PRIMARY KEY, n int); INSERT INTO orders (n) VALUES (7)")
+        start("MariaDbConnector", maria.capture())
+        start("PostgresConnector", postgres.capture())
+        start("JdbcSourceConnector", postgres.login())
+        for name, table in {"io.confluent.connect.jdbc": "orders_copy", "io.debezium.connector.jdbc": "orders_now"}.items():
+            start(f"{name}.JdbcSinkConnector", postgres.login())
+            platform.worker.await_committed(f"{name}.JdbcSinkConnector", 1)
+            assert postgres.rows(f"SELECT id, n FROM {table}") == [("1", "7")]
+        assert_becomes(lambda: len(consume(platform.bootstrap, "shop.demo.orders")), 1, "the rows of MariaDB", 60)
