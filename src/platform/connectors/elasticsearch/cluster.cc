@@ -3,14 +3,12 @@
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
-#include "platform/connectors/http_target.h"
 #include "platform/http/gzip.h"
 
 namespace millrace::connectors::elasticsearch {
 namespace {
 
 constexpr size_t kReasonBytesMax = 2000;
-constexpr int64_t kImpatientTimeoutMs = 3000;
 
 bool has_any(std::string_view text, std::initializer_list<std::string_view> parts) {
   return std::ranges::any_of(
@@ -53,18 +51,22 @@ bool Refusal::blames_record() const {
 Error Refusal::to_error(std::string_view subject) const {
   std::string message = fmt::format("{}: HTTP {} {}: {}", subject, status, type, reason);
   if (may_pass()) return connect::unavailable(std::move(message));
-  return {status == 401 || status == 403 ? ErrorCode::permission_denied : ErrorCode::invalid_request,
-          std::move(message)};
+  return status_error(status, std::move(message));
 }
 
 Result<std::unique_ptr<Cluster>> Cluster::of(const service::Options& options, connect::Context& context,
                                              bool patient) {
-  http::ClientConfig config{.connect_timeout_ms = options.number("connection.timeout.ms"),
-                            .timeout_ms = patient ? options.number("read.timeout.ms") : kImpatientTimeoutMs};
-  TRY_ASSIGN(config.tls, tls_of(options, "elastic.https.", context));
+  HttpCaller::Config config{.client = {.connect_timeout_ms = options.number("connection.timeout.ms"),
+                                       .timeout_ms = options.number("read.timeout.ms")},
+                            .retries = options.number("max.retries"),
+                            .backoff_ms = options.number("retry.backoff.ms")};
+  config.delay_of = [](const http::Response& response) {
+    return status_may_pass(response.status) ? Refusal::of(response).to_error("the request").message : "";
+  };
+  if (!patient) config.make_impatient();
+  TRY_ASSIGN(config.client.tls, tls_of(options, "elastic.https.", context));
   if (const std::string user = options.text("connection.username"); !user.empty())
-    config.credentials = {http::Credentials::Kind::basic, user, options.text("connection.password")};
-  auto cluster = std::make_unique<Cluster>(std::move(config), context);
+    config.client.credentials = {http::Credentials::Kind::basic, user, options.text("connection.password")};
 
   const std::string urls = options.text("connection.url");
   const bool tls = options.text("elastic.security.protocol") == "SSL" || has_any(urls, {"https://"});
@@ -75,45 +77,25 @@ Result<std::unique_ptr<Cluster>> Cluster::of(const service::Options& options, co
     if (url.empty() || has_any(url, {"://", "?", "#", " "}))
       return connect::wrong_setting("connection.url",
                                     fmt::format("expected {}HOST:PORT for each node", scheme));
-    cluster->urls_.push_back(std::string(scheme).append(url));
+    config.servers.push_back(std::string(scheme).append(url));
   }
-  if (cluster->urls_.empty()) return connect::wrong_setting("connection.url", "an address is required");
+  if (config.servers.empty()) return connect::wrong_setting("connection.url", "an address is required");
   if (const std::string key = options.text("connection.api.key"); !key.empty())
-    cluster->headers_.emplace_back("authorization", "ApiKey " + key);
-  cluster->compress_ = options.flag("connection.compression");
-  cluster->retries_ = std::max(patient ? options.number("max.retries") : 0, std::ssize(cluster->urls_) - 1);
-  cluster->backoff_ms_ = patient ? options.number("retry.backoff.ms") : 0;
-  return cluster;
+    config.headers.emplace_back("authorization", "ApiKey " + key);
+  return std::make_unique<Cluster>(std::move(config), options.flag("connection.compression"), context);
 }
 
 Result<http::Response> Cluster::send(std::string_view method, std::string_view path, std::string body) {
-  http::ClientRequest request{.method = std::string(method),
-                              .body = std::move(body),
-                              .headers = headers_,
-                              .cancelled = &context_.stopping()};
+  http::ClientRequest request{
+      .method = std::string(method), .url = std::string(path), .body = std::move(body)};
   if (path.starts_with("/_bulk")) request.content_type = "application/x-ndjson";
   if (compress_ && !request.body.empty()) {
     request.body = http::gzip(request.body);
     request.headers.emplace_back("content-encoding", "gzip");
   }
-  for (int64_t attempt = 0;; ++attempt) {
-    const std::string& url = urls_[current_];
-    request.url = std::string(url).append(path);
-    Result<http::Response> response = client_.send(request);
-    if (response && !status_may_pass(response->status)) return response;
-    const std::string host = url.substr(url.find('@') != std::string::npos ? url.rfind('@') + 1 : 0);
-    Error error = response ? Refusal::of(*response).to_error(host) : transport_error(response.error(), host);
-    if (!connect::may_pass(error)) return error;
-    current_ = (current_ + 1) % urls_.size();
-    TRY(wait_to_repeat(attempt, std::move(error)));
-  }
-}
-
-Status Cluster::wait_to_repeat(int64_t attempt, Error why) {
-  if (attempt >= retries_ || context_.stopping()) return why;
-  context_.set_activity("waiting: " + why.message);
-  context_.sleep(backoff_ms(backoff_ms_, attempt));
-  return {};
+  TRY_ASSIGN(http::Response response, caller_.send(std::move(request)));
+  if (status_may_pass(response.status)) return Refusal::of(response).to_error("the request");
+  return response;
 }
 
 }  // namespace millrace::connectors::elasticsearch

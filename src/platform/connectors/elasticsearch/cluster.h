@@ -2,7 +2,7 @@
 // Elastic's `compatible-with`.
 #pragma once
 
-#include "platform/connect/api/plugin.h"
+#include "platform/connectors/http_caller.h"
 #include "platform/serde/json_document.h"
 
 namespace millrace::connectors::elasticsearch {
@@ -35,20 +35,16 @@ class Cluster {
   /// Errors: unavailable() after the last attempt, and those of TLS. Every status that will not pass is a success.
   Result<http::Response> send(std::string_view method, std::string_view path, std::string body = {});
   /// Pauses after the failed attempt 0, 1, ... Returns `why` if that was the last.
-  Status wait_to_repeat(int64_t attempt, Error why);
+  Status wait_to_repeat(int64_t attempt, Error why) {
+    return caller_.wait_to_repeat(attempt, std::move(why));
+  }
 
-  Cluster(http::ClientConfig config, connect::Context& context)
-      : context_(context), client_(std::move(config)) {}
+  Cluster(HttpCaller::Config config, bool compress, connect::Context& context)
+      : caller_(std::move(config), context), compress_(compress) {}
 
  private:
-  connect::Context& context_;
-  http::Client client_;
-  std::vector<std::string> urls_;
-  size_t current_ = 0;
-  http::Fields headers_;
-  bool compress_ = false;
-  int64_t retries_ = 0;
-  int64_t backoff_ms_ = 0;
+  HttpCaller caller_;
+  const bool compress_;
 };
 
 }  // namespace millrace::connectors::elasticsearch

@@ -1,13 +1,10 @@
 #include "platform/connectors/elasticsearch/document.h"
 
-#include <cctz/civil_time.h>
-#include <fmt/core.h>
-
 #include <nlohmann/json.hpp>
 
 #include "base/text.h"
+#include "platform/connectors/record_json.h"
 #include "platform/serde/json_codec.h"
-#include "platform/serde/json_writer.h"
 
 namespace millrace::connectors::elasticsearch {
 namespace {
@@ -148,13 +145,10 @@ struct DocumentWriter {
   }
 
   Status write(const Schema& outer, Value value, const TimeForms& forms, int depth) {
-    const Schema& schema = outer.non_null();
-    if (out.size() - start > serde::JsonWriter::kTextBytesMax)
-      return Error(ErrorCode::invalid_record, "the document is too large");
+    connect::Datum part{&outer, value};
+    TRY(enter_part(part, depth, out.size() - start));
+    const Schema& schema = *part.schema;
     if (value.is_null()) return serde::append_json(value, out);
-    if (depth > serde::kValueDepthMax)
-      return Error(ErrorCode::invalid_record, "the value has too many levels");
-    TRY(serde::check_shape(schema, value));
     if (is_time(schema)) return write_time(schema, value.as_integer(), forms.form);
     if (schema.type != Type::record && schema.type != Type::array && schema.type != Type::map)
       return serde::append_json(schema, value, out);
@@ -230,14 +224,7 @@ Status append_document(connect::Datum datum, const TimeForms& forms, bool compac
 }
 
 void append_time(int64_t unix_ms, std::string& out) {
-  const int64_t fraction = (unix_ms % 1000 + 1000) % 1000;
-  const cctz::civil_second time = cctz::civil_second() + (unix_ms / 1000 - (unix_ms % 1000 < 0 ? 1 : 0));
-  out += fmt::format("\"{}{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z\"",
-                     time.year() < 0      ? "-"
-                     : time.year() > 9999 ? "+"
-                                          : "",
-                     std::abs(time.year()), time.month(), time.day(), time.hour(), time.minute(),
-                     time.second(), fraction);
+  append_json_string(iso_text(Logical::timestamp_millis, unix_ms), out);
 }
 
 }  // namespace millrace::connectors::elasticsearch

@@ -10,6 +10,7 @@
 #include "base/json_string.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "platform/connectors/batch_sink.h"
 #include "platform/connectors/elasticsearch/conflicts.h"
 #include "platform/connectors/elasticsearch/elasticsearch.h"
 #include "platform/connectors/elasticsearch/indices.h"
@@ -297,14 +298,12 @@ class Sink final : public connect::SinkTask {
                 rules_.malformed == "WARN");
   }
 
-  /// The worker gets the record first, so that it reaches the dead letter topic if there is one.
   Status skip(const Record& record, const Error& why, bool allowed, bool logged) {
-    Status rejected = context_.reject(record, why);
-    if (!rejected && (!allowed || rejected.code() != ErrorCode::invalid_record)) return rejected;
+    TRY(reject_or_skip(context_, record, why,
+                       !allowed ? Skipping::never
+                       : logged ? Skipping::logged
+                                : Skipping::counted));
     ++skipped_;
-    if (!rejected && logged)
-      context_.trace().warn("skipped offset {} of {}: {}", record.origin.fetched->offset,
-                            to_string(*record.origin.where), why.message);
     return {};
   }
 
