@@ -1,0 +1,16 @@
+// One database of Neo4j, by its Query API: POST /db/NAME/query/v2. Each request is a transaction.
+#pragma once
+
+#include "platform/connectors/http_caller.h"
+
+namespace millrace::connectors::neo4j {
+
+/// Error: wrong_setting().
+Result<HttpCaller::Config> database_config(const service::Options& options, connect::Context& context);
+
+/// Runs a statement with the list `$events`, whose elements `events` has as typed JSON. Success means that the
+/// transaction is committed. Errors: unavailable(); invalid_record if a value can be the cause, which includes a
+/// SyntaxError (findings/neo4j-syntax-error-from-a-value.sh); and others that no record can cause.
+Status run(HttpCaller& database, std::string_view statement, std::string_view events);
+
+}  // namespace millrace::connectors::neo4j
