@@ -1,0 +1,87 @@
+#include "platform/connectors/bigquery/project.h"
+
+#include <nlohmann/json.hpp>
+
+#include "io/local_file.h"
+
+namespace millrace::connectors::bigquery {
+namespace {
+
+Result<OAuthGrant> service_account(const service::Options& options, connect::Context& context) {
+  std::string text = options.text("keyfile");
+  if (options.text("keySource") == "FILE" && !text.empty()) {
+    TRY_ASSIGN(const std::string path, context.allowed_path(text));
+    TRY_ASSIGN(text, io::read_local_file(path));
+  }
+  // The parser's message is not shown: it could quote the key.
+  const Result<serde::Json> key = serde::parse_json(text);
+  const auto member = [&](const char* name) {
+    return key ? serde::string_member(*key, name).value_or("") : "";
+  };
+  OAuthGrant grant{member("token_uri")};
+  if (member("type") != "service_account" || origin_of(grant.token_url).empty())
+    return Error(ErrorCode::invalid_config, "expected the JSON key of a service account");
+  grant.assertion = {member("private_key"),
+                     member("private_key_id"),
+                     {{"iss", member("client_email")},
+                      {"aud", grant.token_url},
+                      {"scope", "https://www.googleapis.com/auth/bigquery"}}};
+  TRY(grant.assertion->sign(0));
+  return grant;
+}
+
+/// A rate limit has the status 403, as a missing permission has. Only the reason tells them apart.
+Error refusal_of(const http::Response& response) {
+  constexpr size_t kMessageBytesMax = 2000;
+  const Result<serde::Json> body = serde::parse_json(response.body);
+  const serde::Json* error = body ? serde::find_member(*body, "error") : nullptr;
+  const serde::Json* errors = error != nullptr ? serde::find_member(*error, "errors") : nullptr;
+  if (errors == nullptr || errors->empty()) return status_error(response.status, status_text(response));
+  const std::string reason = serde::string_member(errors->front(), "reason").value_or("");
+  const std::string message =
+      fmt::format("HTTP {} {}: {}", response.status, reason,
+                  serde::string_member(*error, "message").value_or("").substr(0, kMessageBytesMax));
+  return reason_may_pass(reason) ? connect::unavailable(message) : status_error(response.status, message);
+}
+
+}  // namespace
+
+Result<HttpCaller::Config> project_config(const service::Options& options, connect::Context& context) {
+  const std::string origin = origin_of(options.text("endpoint"));
+  if (origin.empty()) return connect::wrong_setting("endpoint", "expected https://HOST");
+  HttpCaller::Config config{.client = {.timeout_ms = 60'000},
+                            .servers = {fmt::format("{}/bigquery/v2/projects/{}/datasets/", origin,
+                                                    http::percent_encode(options.text("project")))},
+                            .retries = options.number("bigQueryRetry"),
+                            .backoff_ms = options.number("bigQueryRetryWait")};
+  config.delay_of = [](const http::Response& response) -> std::string {
+    if (response.status == 200) return {};
+    const Error error = refusal_of(response);
+    return connect::may_pass(error) ? error.message : "";
+  };
+  if (options.text("keySource") == "NONE") return config;
+  Result<OAuthGrant> grant = service_account(options, context);
+  if (!grant) return connect::wrong_setting("keyfile", grant.error().message);
+  config.grant = std::move(*grant);
+  return config;
+}
+
+bool reason_may_pass(std::string_view reason) {
+  constexpr std::string_view kReasons[] = {"backendError",  "internalError",    "rateLimitExceeded",
+                                           "quotaExceeded", "tableUnavailable", "timeout",
+                                           "stopped"};
+  return std::ranges::count(kReasons, reason) > 0;
+}
+
+Result<serde::Json> answer_of(const http::Response& response, std::string_view subject) {
+  if (response.status / 100 != 2) {
+    const Error error = refusal_of(response);
+    return Error(error.code, fmt::format("{}: {}", subject, error.message));
+  }
+  Result<serde::Json> body = serde::parse_json(response.body);
+  if (body && body->is_object()) return body;
+  return Error(ErrorCode::parse_error,
+               fmt::format("{}: this is no answer of BigQuery: {}", subject, status_text(response)));
+}
+
+}  // namespace millrace::connectors::bigquery
