@@ -1,6 +1,7 @@
 #include "platform/connectors/built_in.h"
 
 #include "platform/connect/service.h"
+#include "platform/connectors/bigquery/bigquery.h"
 #include "platform/connectors/cassandra/cassandra.h"
 #include "platform/connectors/cdc/mysql/mysql.h"
 #include "platform/connectors/cdc/postgres/postgres.h"
@@ -11,9 +12,11 @@
 #include "platform/connectors/hdfs/hdfs.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/mqtt/mqtt.h"
+#include "platform/connectors/neo4j/neo4j.h"
 #include "platform/connectors/s3/s3.h"
 #include "platform/connectors/spooldir/spooldir.h"
 #include "platform/connectors/syslog/syslog.h"
+#include "platform/connectors/web/web.h"
 
 namespace millrace::connectors {
 
@@ -29,6 +32,12 @@ std::vector<connect::ConnectorPlugin> built_in_connectors() {
           mqtt::sink_plugin(),
           cassandra::sink_plugin(),
           datagen_source(),
+          http_source(),
+          webhook_source(),
+          salesforce_source(),
+          http_sink(),
+          neo4j_sink(),
+          bigquery_sink(),
           elasticsearch_sink(),
           s3_sink(),
           gcs_sink(),
