@@ -9,6 +9,8 @@ services:
     volumes: ["./accounts.sql:/docker-entrypoint-initdb.d/tables.sql:ro"]
   opensearch:
     extends: {file: ../shared/compose.yaml, service: opensearch}
+  neo4j:
+    extends: {file: ../shared/compose.yaml, service: neo4j}
   load:
     extends: {file: ../shared/compose.yaml, service: load}
     working_dir: /examples/atm-fraud

@@ -44,6 +44,7 @@ services:
       DEMO_POSTGRES_PORT: 5432
       DEMO_OPENSEARCH_HOST: opensearch
       DEMO_MINIO_HOST: minio
+      DEMO_NEO4J_HOST: neo4j
   mariadb:
     image: docker.io/library/mariadb:10.11
     command: [--log-bin=bin, --binlog-format=ROW, --server-id=1]
@@ -70,6 +71,12 @@ services:
       DISABLE_SECURITY_PLUGIN: "true"
       OPENSEARCH_JAVA_OPTS: -Xms512m -Xmx512m
     ports: ["127.0.0.1:9200:9200"]
+  neo4j:
+    image: docker.io/library/neo4j:5.26
+    environment:
+      NEO4J_AUTH: none
+      NEO4J_dbms_usage__report_enabled: "false"
+    ports: ["127.0.0.1:7474:7474"]
   minio:
     image: quay.io/minio/minio:RELEASE.2025-01-20T14-49-07Z
     entrypoint: [sh, -c, "mkdir -p /data/lake && exec minio server /data"]

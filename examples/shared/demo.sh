@@ -18,13 +18,16 @@ cd "$(dirname "$(readlink -f "$0")")"
 : "${DEMO_CONNECT_PORT:=8083}" "${DEMO_SQL_PORT:=8088}" "${DEMO_CONSOLE_PORT:=9021}"
 : "${DEMO_MARIADB_HOST:=127.0.0.1}" "${DEMO_MARIADB_PORT:=13306}" "${DEMO_POSTGRES_HOST:=127.0.0.1}" "${DEMO_POSTGRES_PORT:=15432}"
 : "${DEMO_OPENSEARCH_HOST:=127.0.0.1}" "${DEMO_OPENSEARCH_PORT:=9200}" "${DEMO_MINIO_HOST:=127.0.0.1}" "${DEMO_MINIO_PORT:=9000}"
-: "${DEMO_WEB_PORT:=8080}" "${DEMO_SECOND_WEB_PORT:=8090}"
+: "${DEMO_WEB_PORT:=8080}" "${DEMO_SECOND_WEB_PORT:=8090}" "${DEMO_NEO4J_HOST:=127.0.0.1}" "${DEMO_NEO4J_PORT:=7474}"
 readonly patience=300 # seconds for one step
 
 # The connector files have the default addresses. These options put the chosen ones in their place.
 opensearch=$DEMO_OPENSEARCH_HOST:$DEMO_OPENSEARCH_PORT
 postgres_url=jdbc:postgresql://$DEMO_POSTGRES_HOST:$DEMO_POSTGRES_PORT/demo
 at_opensearch=(--set "connection.url=http://$opensearch")
+neo4j=$DEMO_NEO4J_HOST:$DEMO_NEO4J_PORT
+at_neo4j=()
+[ "$neo4j" = 127.0.0.1:7474 ] || at_neo4j=(--set "neo4j.server.uri=http://$neo4j")
 at_minio=(--set "store.url=http://$DEMO_MINIO_HOST:$DEMO_MINIO_PORT")
 at_mariadb=(--set "connection.url=jdbc:mysql://$DEMO_MARIADB_HOST:$DEMO_MARIADB_PORT/demo")
 at_mariadb_log=(--set "database.hostname=$DEMO_MARIADB_HOST" --set "database.port=$DEMO_MARIADB_PORT")
@@ -150,6 +153,11 @@ needs() {
         has minio "conda-forge's package minio-server"
         claim DEMO_MINIO_PORT
         ;;
+      neo4j)
+        [ -d "${NEO4J_HOME:-/usr/share/neo4j}/lib" ] || missing+=("Neo4j 5.26: its jars in \$NEO4J_HOME/lib")
+        find_java 17 || missing+=("Java 17 or later: Debian's package default-jdk-headless")
+        claim DEMO_NEO4J_PORT
+        ;;
       nginx) has nginx "Debian's package nginx" ;;
       maven)
         has mvn "Debian's package maven"
@@ -229,6 +237,22 @@ await_opensearch() {
   say "waiting for OpenSearch"
   await "OpenSearch at $opensearch" http GET "$opensearch" '/_cluster/health?wait_for_status=yellow'
 }
+
+# Does not wait for it. It has no login, so web pages may not call it, and queries may not read files. Its Query API needs Bolt.
+start_neo4j() {
+  say "starting Neo4j on port $DEMO_NEO4J_PORT"
+  mkdir "$work/neo4j"
+  printf '%s\n' server.{http,bolt}.enabled=true "server.http.listen_address=127.0.0.1:$DEMO_NEO4J_PORT" \
+    server.bolt.listen_address=127.0.0.1:0 server.memory.pagecache.size=16m db.tx_log.preallocate=false \
+    dbms.usage_report.enabled=false dbms.security.{auth_enabled,allow_csv_import_from_file_urls}=false \
+    "dbms.security.http_access_control_allow_origin=http://$neo4j" >"$work/neo4j/neo4j.conf"
+  launch neo4j KILL "$JAVA_HOME/bin/java" -Xmx384m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+    --add-opens=java.base/{java.nio,java.io,sun.nio.ch}=ALL-UNNAMED -cp "${NEO4J_HOME:-/usr/share/neo4j}/lib/*" \
+    org.neo4j.server.CommunityEntryPoint "--home-dir=$work/neo4j" "--config-dir=$work/neo4j" --console-mode
+}
+
+# cypher STATEMENT: waits for Neo4j, and runs it.
+cypher() { await "Neo4j at $neo4j" http POST "$neo4j" /db/neo4j/query/v2 "{\"statement\": \"$1\"}"; }
 
 # With the bucket `lake`.
 start_minio() {

@@ -27,6 +27,7 @@ from lib.debian_package import unpacked
 from lib.harness import BINARY, ROOT, assert_becomes, eventually, free_ports
 from lib.services import Http
 from lib.sql_client import websocket
+from lib.targets.neo4j import rows_of
 
 CUSTOMERS = {row["id"]: row for row in map(json.loads, (EXAMPLES / "ratings-in-sqlite/customers.jsonl").read_text().splitlines())}
 SEARCH, WEB = Http("http://127.0.0.1:9200"), Http("http://127.0.0.1:8080")
@@ -66,6 +67,10 @@ def documents(index, *fields):
     SEARCH.post(f"/{index}/_refresh")
     status, answer = SEARCH.post(f"/{index}/_search", {"size": 10_000})
     return sorted(tuple(hit["_source"][field] for field in fields) for hit in answer["hits"]["hits"]) if status == 200 else None
+
+
+def graph(match):
+    return sorted(rows_of(Http("http://127.0.0.1:7474"), "MATCH " + match))
 
 
 def postgres(sql):
@@ -266,12 +271,12 @@ def kilometres(a, b):
     return 6371 * math.acos(math.sin(lat_a) * math.sin(lat_b) + math.cos(lat_a) * math.cos(lat_b) * math.cos(lon_a - lon_b))
 
 
-@demo_test("DS-4", clients=["opensearch"])
+@demo_test("DS-4", clients=["opensearch", "neo4j"])
 def test_atm_fraud(in_folder, default_ports):
     def seconds(withdrawal):
         return datetime.datetime.strptime(withdrawal["timestamp"], "%Y-%m-%d %H:%M:%S %z").timestamp()
 
-    with Demo(in_folder, "atm-fraud") as demo:
+    with Demo(in_folder, "atm-fraud", NEO4J_HOME=str(zoo.BUILD / "neo4j")) as demo:
         withdrawals, fraud = demo.values("withdrawals"), []
         for a, b in itertools.permutations(withdrawals, 2):
             if a["account_id"] == b["account_id"] and a["atm"] != b["atm"] and 0 < (between := seconds(b) - seconds(a)) <= 600:
@@ -282,6 +287,10 @@ def test_atm_fraud(in_folder, default_ports):
         assert_becomes(lambda: documents("atm-possible-fraud-2*", *fields), sorted(fraud), "the fraud")
         ids = sorted((each["transaction_id"],) for each in withdrawals)
         assert_becomes(lambda: documents("atm-withdrawals-2*", "transaction_id"), ids, "the withdrawals")
+        made = sorted([each[name] for name in ("account_id", "transaction_id", "amount", "atm")] for each in withdrawals)
+        assert_becomes(lambda: graph("(a)-[:MADE]->(w)-[:AT]->(m) RETURN a.id, w.id, w.amount, m.name"), made, "the graph")
+        pairs = sorted([first, second, km] for first, second, _, km, _ in fraud)
+        assert_becomes(lambda: graph("(a)-[r:TOO_FAR_FROM]->(b) RETURN a.id, b.id, r.km"), pairs, "the fraud in the graph")
         demo.follow_guide()
 
 

@@ -10,7 +10,7 @@ import pytest
 
 from lib.harness import ROOT
 
-SERVERS = {"mariadb", "postgres", "opensearch", "minio"}
+SERVERS = {"mariadb", "postgres", "opensearch", "minio", "neo4j"}
 
 
 @pytest.mark.demos

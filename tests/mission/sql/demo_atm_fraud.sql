@@ -1,6 +1,5 @@
 -- DS-4: Demo ksql-atm-fraud-detection: one account at two places within ten minutes
 -- Erratum E7: a SELECT with a join needs EMIT CHANGES
--- Open: Neo4j
 --$ millrace produce atm_txns_gess < data/withdrawals.txt
 CREATE STREAM ATM_TXNS_GESS (account_id VARCHAR, atm VARCHAR, location STRUCT<lon DOUBLE, lat DOUBLE>, amount INT,
   timestamp VARCHAR, transaction_id VARCHAR)
