@@ -63,6 +63,8 @@ class SinkRun final : public Run {
     if (broken_) return unavailable("the task could not go back to its stored offsets");  // in a rebalance
     for (const client::FetchedBatch& batch : *batches)
       stored_.try_emplace(batch.where, batch.records.front().offset);
+    // The consumer does not say from which topic of that name a batch is.
+    if (uses_topic_ids_ && !batches->empty() && look_for_lost_records()) return {};
     if (Status delivered = deliver(*batches); !delivered.ok()) {
       go_back();
       return delivered;
@@ -167,14 +169,14 @@ class SinkRun final : public Run {
   }
 
   /// The consumer goes on by itself when its offset is gone, and reads a topic that was created again from the offset
-  /// that it had in the old one.
-  void look_for_lost_records() {
+  /// that it had in the old one. True if the run has gone back for that reason.
+  bool look_for_lost_records() {
     for (const auto& [where, offset] : consumer_->take_resets()) {
       context_.trace().warn("the next record of {} was deleted before it was read; going on at offset {}",
                             to_string(where), offset);
     }
     const Result<client::ClusterView> view = session_.metadata(topics_);
-    if (!view.ok()) return;  // the next look finds the same
+    if (!view.ok()) return false;  // the next look finds the same
     client::Partitions recreated;
     for (const client::TopicPartition& where : partitions_) {
       const client::TopicInfo* topic = view->topic(where.topic);
@@ -182,7 +184,7 @@ class SinkRun final : public Run {
       const Uuid before = std::exchange(topic_ids_[where], topic->id);
       if (!before.is_zero() && before != topic->id) recreated.push_back(where);
     }
-    if (recreated.empty()) return;
+    if (recreated.empty()) return false;
     if (task_ && task_->flush().ok()) note_stored();  // the records of the old topic cannot be read again
     for (const client::TopicPartition& where : recreated) {
       context_.trace().warn("the topic of {} was created again; reading it from the start", to_string(where));
@@ -190,6 +192,7 @@ class SinkRun final : public Run {
       notes_[where] = "";
     }
     go_back();
+    return true;
   }
 
   Status deliver(const std::vector<client::FetchedBatch>& batches) {
@@ -326,6 +329,7 @@ class SinkRun final : public Run {
 
   /// The id that look_for_lost_records() compares, so a task ends when it changes.
   Result<Uuid> topic_id(const client::TopicPartition& where) {
+    uses_topic_ids_ = true;
     if (!topic_ids_.contains(where)) {
       TRY_ASSIGN(const client::ClusterView view, session_.metadata(topics_));
       const client::TopicInfo* topic = view.topic(where.topic);
@@ -364,6 +368,7 @@ class SinkRun final : public Run {
   std::string trouble_;  // why the ends of the partitions are unknown
   std::set<client::TopicPartition> partitions_;
   std::map<client::TopicPartition, Uuid> topic_ids_;
+  bool uses_topic_ids_ = false;  // a task has asked for one
   // The next offsets: after what the task has taken, what its target has stored, and what the group has.
   blocking::Consumer::Offsets taken_;
   blocking::Consumer::Offsets stored_;
