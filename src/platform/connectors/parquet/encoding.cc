@@ -12,6 +12,7 @@ namespace {
 constexpr size_t kDictionaryBytesMax = 1 << 20;
 /// Values that were chosen to collide end the dictionary.
 constexpr size_t kProbesMax = 256;
+constexpr ptrdiff_t kPrefetchBytes = 64;
 constexpr size_t kRunBitsMin = 32;
 constexpr uint64_t kGoldenRatio = 0x9e37'79b9'7f4a'7c15;
 
@@ -75,20 +76,28 @@ size_t first_slot(uint64_t key) {
   return mixed(key) * kGoldenRatio >> 32;
 }
 
+/// Ids and times often do, and then have no repetitions. Each value has eight bytes.
+bool rises(std::string_view values) {
+  for (size_t at = 8; at < values.size(); at += 8) {
+    if (load_native<int64_t>(&values[at]) <= load_native<int64_t>(&values[at - 8])) return false;
+  }
+  return true;
+}
+
 /// `size` is at least 4.
 uint64_t hash_of(const char* bytes, size_t size) {
-  if (size < 8) return load_plain<uint32_t>(bytes) | uint64_t{load_plain<uint32_t>(bytes + size - 4)} << 32;
+  if (size < 8) return load_native<uint32_t>(bytes) | uint64_t{load_native<uint32_t>(bytes + size - 4)} << 32;
   uint64_t hash = 0;
-  for (size_t at = 0; at + 8 < size; at += 8) hash = mixed(hash ^ load_plain<uint64_t>(bytes + at));
-  return hash ^ load_plain<uint64_t>(bytes + size - 8);
+  for (size_t at = 0; at + 8 < size; at += 8) hash = mixed(hash ^ load_native<uint64_t>(bytes + at));
+  return hash ^ load_native<uint64_t>(bytes + size - 8);
 }
 
 template <class Number>
 void widen_numbers(Statistics& statistics, std::string_view values) {
-  auto min = load_plain<Number>(statistics.min ? statistics.min->data() : values.data());
-  auto max = load_plain<Number>(statistics.max ? statistics.max->data() : values.data());
+  auto min = load_native<Number>(statistics.min ? statistics.min->data() : values.data());
+  auto max = load_native<Number>(statistics.max ? statistics.max->data() : values.data());
   for (size_t at = 0; at < values.size(); at += sizeof(Number)) {
-    const auto number = load_plain<Number>(values.data() + at);
+    const auto number = load_native<Number>(values.data() + at);
     if (std::isnan(number)) statistics.has_nan = true;
     min = std::min(min, number);
     max = std::max(max, number);
@@ -108,7 +117,7 @@ void widen_bytes(Statistics& statistics, const Column& column, std::string_view 
   for (const char* at = values.data(); at < values.data() + values.size();) {
     const std::string_view value = column.physical == Physical::fixed
                                        ? std::string_view(at, column.fixed_bytes)
-                                       : std::string_view(at + 4, load_plain<uint32_t>(at));
+                                       : std::string_view(at + 4, load_native<uint32_t>(at));
     if (!min || is_less(value, *min)) min = value;
     if (!max || is_less(*max, value)) max = value;
     at = value.data() + value.size();
@@ -165,6 +174,7 @@ void Statistics::add(const Column& column, const Statistics& other) {
 
 bool Dictionary::append_indices(const Column& column, std::string_view values, bool last, std::string& page) {
   const size_t width = width_of(column);
+  if (size_ == 0 && width == 8 && !closed_) closed_ = rises(values);
   if (closed_ || (width > 0 && width < 4)) return false;
   const uint32_t size_before = size_;
   const size_t bytes_before = values_.size();
@@ -194,18 +204,21 @@ bool Dictionary::append_indices(const Column& column, std::string_view values, b
 
 /// `Word` has the size of a value, or is void. False if it has given up.
 template <class Word>
-bool Dictionary::find_all(size_t width, std::string_view values, std::vector<uint32_t>& indices) {
+[[gnu::flatten]] bool Dictionary::find_all(size_t width, std::string_view values,
+                                           std::vector<uint32_t>& indices) {
   for (const char* at = values.data(); at < values.data() + values.size();) {
-    const size_t size = width > 0 ? width : 4 + size_t{load_plain<uint32_t>(at)};
+    const size_t size = width > 0 ? width : 4 + size_t{load_native<uint32_t>(at)};
     uint64_t key = 0;
     if constexpr (std::is_void_v<Word>) {
       key = hash_of(at, size);
     } else {
-      key = load_plain<Word>(at);
+      key = load_native<Word>(at);
+      if (values.data() + values.size() - at > kPrefetchBytes)
+        __builtin_prefetch(&slots_[first_slot(load_native<Word>(at + kPrefetchBytes)) & (slots_.size() - 1)]);
     }
     const auto matches = [&](const Slot& slot) {
-      return slot.key == key && (!std::is_void_v<Word> ||
-                                 std::string_view(values_).substr(slot.position).starts_with({at, size}));
+      return slot.key == key && (!std::is_void_v<Word> || (slot.position + size <= values_.size() &&
+                                                           equal_short(&values_[slot.position], at, size)));
     };
     const size_t first = first_slot(key), mask = slots_.size() - 1;
     Slot* slot = &slots_[first & mask];
@@ -225,7 +238,7 @@ bool Dictionary::find_all(size_t width, std::string_view values, std::vector<uin
 }
 
 void Dictionary::grow() {
-  const size_t count = std::max<size_t>(256, 2 * slots_.size());
+  const size_t count = std::max<size_t>(256, (slots_.size() < 32768 ? 4 : 2) * slots_.size());
   for (const Slot& slot : std::exchange(slots_, std::vector<Slot>(count))) {
     if (slot.number == 0) continue;
     size_t at = first_slot(slot.key);

@@ -31,12 +31,6 @@ template <class Number>
 std::string plain_of(Number number) {
   return {reinterpret_cast<const char*>(&number), sizeof(number)};
 }
-template <class Number>
-Number load_plain(const char* bytes) {
-  Number number;
-  std::memcpy(&number, bytes, sizeof(number));
-  return number;
-}
 
 /// `levels` has a byte for each, and is not empty.
 void append_levels(std::string_view levels, uint8_t level_max, std::string& out);
@@ -79,7 +73,7 @@ class Dictionary {
 
   template <class Word>
   bool find_all(size_t width, std::string_view values, std::vector<uint32_t>& indices);
-  void grow();
+  [[gnu::noinline]] void grow();
 
   std::vector<Slot> slots_;  // open addressing, at most half full
   std::string values_;

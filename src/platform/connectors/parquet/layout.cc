@@ -271,18 +271,23 @@ Status Layout::add_children(Node& node, const Column& place) {
 
 Status Layout::split(Value row, serde::Arena& arena, std::vector<Cell>& cells) const {
   cells.clear();
+  // Most rows have only scalars.
+  if (row.kind() == serde::Kind::record && row.items().size() == root_.children.size() &&
+      element_count_ == columns_.size() + 1) {
+    if (split_scalars(root_, row.items(), 0, {}, arena, cells) == columns_.size()) return {};
+    cells.clear();
+  }
   return split(root_, row, {}, arena, cells);
 }
 
 /// The usual scalars. False leaves `value` to the complete checks.
-[[gnu::always_inline]] inline bool Layout::store_directly(const Node& node, Value& value,
-                                                          serde::Arena& arena) const {
+bool Layout::store_directly(const Node& node, Value& value, serde::Arena& arena) const {
   const serde::Kind kind = value.kind();
   if (kind == serde::Kind::null) return node.optional && node.children.empty();
   if (kind != node.kind) return false;
   if (kind == serde::Kind::integer)
     return value.as_integer() <= node.most && value.as_integer() >= -node.most;
-  if (kind == serde::Kind::string) return is_ascii(value.as_bytes());
+  if (kind == serde::Kind::string) return is_ascii(value.as_bytes()) || is_utf8(value.as_bytes());
   if (kind != serde::Kind::decimal) return true;
   const Column& column = columns_[node.first_column];
   if (value.is_wide_decimal() || value.scale() != column.type.scale) return false;
@@ -296,6 +301,23 @@ Status Layout::split(Value row, serde::Arena& arena, std::vector<Cell>& cells) c
     value = Value::bytes(wide.last(column.fixed_bytes));
   }
   return true;
+}
+
+/// Returns the index of the first field that it has not taken.
+[[gnu::flatten]] size_t Layout::split_scalars(const Node& node, std::span<const Value> fields, size_t first,
+                                              const Cell& at, serde::Arena& arena,
+                                              std::vector<Cell>& cells) const {
+  const uint8_t repetition = at.repetition, definition = at.definition;
+  for (const Node* child = node.children.data() + first; first < fields.size(); ++first, ++child) {
+    Value value = fields[first];
+    if (!store_directly(*child, value, arena)) break;
+    Cell& cell = cells.emplace_back();
+    cell.column = child->first_column;
+    cell.repetition = repetition;
+    cell.definition = static_cast<uint8_t>(definition + (child->optional && !value.is_null()));
+    cell.value = value;
+  }
+  return first;
 }
 
 Status Layout::split(const Node& node, Value value, Cell at, serde::Arena& arena,
@@ -324,17 +346,9 @@ Status Layout::split(const Node& node, Value value, Cell at, serde::Arena& arena
   }
   const std::span<const Value> items = value.items();
   if (node.schema->type == Type::record) {
-    for (size_t i = 0; i < items.size(); ++i) {
-      const Node& child = node.children[i];
-      if (Value item = items[i]; store_directly(child, item, arena)) {
-        Cell& cell = cells.emplace_back();
-        cell.column = child.first_column;
-        cell.repetition = at.repetition;
-        cell.definition = static_cast<uint8_t>(at.definition + (child.optional && !item.is_null()));
-        cell.value = item;
-      } else if (Status status = split(child, item, at, arena, cells); !status) {
+    for (size_t i = 0; (i = split_scalars(node, items, i, at, arena, cells)) < items.size(); ++i) {
+      if (Status status = split(node.children[i], items[i], at, arena, cells); !status)
         return serde::in_field(node.schema->fields[i].name, status.error());
-      }
     }
     return {};
   }

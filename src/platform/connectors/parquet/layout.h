@@ -75,6 +75,8 @@ class Layout {
   Result<Node> add(const serde::Schema& schema, bool optional, int32_t field_id, Column place);
   Status add_children(Node& node, const Column& place);
   bool store_directly(const Node& node, serde::Value& value, serde::Arena& arena) const;
+  size_t split_scalars(const Node& node, std::span<const serde::Value> fields, size_t first, const Cell& at,
+                       serde::Arena& arena, std::vector<Cell>& cells) const;
   Status split(const Node& node, serde::Value value, Cell at, serde::Arena& arena,
                std::vector<Cell>& cells) const;
 

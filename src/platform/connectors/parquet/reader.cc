@@ -283,7 +283,7 @@ Status read_columns(const ReadRange& read, uint64_t file_bytes, std::span<const 
     if (bytes.size() != size) return unreadable("it ends early");
     return bytes;
   };
-  const uint64_t footer_size = load_plain<uint32_t>(&tail[tail.size() - 8]);
+  const uint64_t footer_size = load_native<uint32_t>(&tail[tail.size() - 8]);
   TRY_ASSIGN(const std::string footer_bytes, read_exactly(file_bytes - 8 - footer_size, footer_size));
   ByteInput input{footer_bytes};
   const ThriftValue footer = ThriftValue::read(input);

@@ -11,6 +11,8 @@ namespace {
 constexpr size_t kPageBytes = 256 << 10;
 /// The first page has at least this room. It doubles, so that a file with few rows takes little memory.
 constexpr size_t kRoomBytesMin = 32;
+/// An estimate. The output has room for the footer, so that it is not copied again.
+constexpr size_t kColumnFooterBytes = 256;
 
 Result<std::string> compress_page(std::string_view page, record::Codec codec, record::Codecs& codecs) {
   std::string out;
@@ -60,13 +62,13 @@ struct Writer::Chunk {
   Physical physical = Physical::bytes;
 
   Dictionary dictionary;
-  std::string pages;
+  std::vector<std::string> pages;  // with their headers; statistics.bytes is their size
   int64_t inflated_bytes = 0;
   Statistics statistics;
 
   size_t held_bytes() const {
-    return repetitions.capacity() + definitions.capacity() + values.capacity() + pages.capacity() +
-           dictionary.held_bytes();
+    return repetitions.capacity() + definitions.capacity() + values.capacity() +
+           static_cast<size_t>(statistics.bytes) + dictionary.held_bytes();
   }
 
   /// There is room for eight bytes more than a byte array has.
@@ -93,7 +95,7 @@ Writer::Writer(const Layout& layout, record::Codec codec, record::Codecs& codecs
 
 Writer::~Writer() = default;
 
-Status Writer::add(std::span<const Cell> row) {
+[[gnu::flatten]] Status Writer::add(std::span<const Cell> row) {
   if (chunks_.empty()) {
     chunks_.resize(layout_.columns().size());
     for (size_t i = 0; i < chunks_.size(); ++i) chunks_[i].physical = layout_.columns()[i].physical;
@@ -145,22 +147,21 @@ Status Writer::end_page(const Column& column, Chunk& chunk, bool last) {
   if (column.definition_max > 0)
     append_levels({chunk.definitions.data(), entries}, column.definition_max, page);
   if (chunk.dictionary.append_indices(column, values, last, page))
-    return append_page(page, kDataPage, entries, kRleDictionary, chunk, chunk.pages);
+    return add_page(page, kDataPage, entries, kRleDictionary, chunk);
   chunk.statistics.widen(column, values);
   if (column.physical == Physical::boolean) {
     append_booleans(values, page);
   } else if (!page.empty()) {
     page += values;
   }
-  return append_page(page.empty() ? values : page, kDataPage, entries, kPlain, chunk, chunk.pages);
+  return add_page(page.empty() ? values : page, kDataPage, entries, kPlain, chunk);
 }
 
-Status Writer::append_page(std::string_view page, int32_t type, size_t count, int32_t encoding, Chunk& chunk,
-                           std::string& out) {
+Status Writer::add_page(std::string_view page, int32_t type, size_t count, int32_t encoding, Chunk& chunk) {
   if (page.size() > LZ4_MAX_INPUT_SIZE)
     return Error(ErrorCode::limit_exceeded, "a row is too large for Parquet");
   TRY_ASSIGN(const std::string compressed, compress_page(page, codec_, codecs_));
-  const size_t start = out.size();
+  std::string& out = *chunk.pages.emplace(type == kDataPage ? chunk.pages.end() : chunk.pages.begin());
   {
     ThriftStruct header(out);
     header.i32(1, type);
@@ -174,8 +175,9 @@ Status Writer::append_page(std::string_view page, int32_t type, size_t count, in
       details.i32(4, kRle);
     }
   }
-  chunk.inflated_bytes += static_cast<int64_t>(out.size() - start + page.size());
+  chunk.inflated_bytes += static_cast<int64_t>(out.size() + page.size());
   out += compressed;
+  chunk.statistics.bytes += std::ssize(out);
   return {};
 }
 
@@ -215,21 +217,24 @@ Status Writer::end_row_group(std::string& out) {
   ThriftStruct group(row_groups_);
   group.list(1, ThriftStruct::kStruct, chunks_.size());
   statistics_.resize(chunks_.size());
-  int64_t inflated_bytes = 0;
+  size_t bytes = out.size();
   for (size_t i = 0; i < chunks_.size(); ++i) {
-    Chunk chunk = std::move(chunks_[i]);
+    Chunk& chunk = chunks_[i];
     const Column& column = layout_.columns()[i];
     TRY(end_page(column, chunk, true));
-    std::string first_page;
     if (const Dictionary& dictionary = chunk.dictionary; dictionary.size() > 0) {
-      TRY(append_page(dictionary.values(), kDictionaryPage, dictionary.size(), kPlain, chunk, first_page));
+      TRY(add_page(dictionary.values(), kDictionaryPage, dictionary.size(), kPlain, chunk));
       chunk.statistics.widen(column, dictionary.values());
     }
-    chunk.statistics.bytes = static_cast<int64_t>(first_page.size() + chunk.pages.size());
     statistics_[i].add(column, chunk.statistics);
-    describe(column, chunk, first_page.size());
-    emit(first_page, out);
-    emit(chunk.pages, out);
+    bytes += static_cast<size_t>(chunk.statistics.bytes) + kColumnFooterBytes;
+  }
+  out.reserve(bytes + row_groups_.size());
+  int64_t inflated_bytes = 0;
+  for (size_t i = 0; i < chunks_.size(); ++i) {
+    const Chunk chunk = std::move(chunks_[i]);
+    describe(layout_.columns()[i], chunk, chunk.dictionary.size() > 0 ? chunk.pages[0].size() : 0);
+    for (const std::string& page : chunk.pages) emit(page, out);
     inflated_bytes += chunk.inflated_bytes;
   }
   group.i64(2, inflated_bytes);

@@ -34,10 +34,9 @@ class Writer {
  private:
   struct Chunk;
 
-  Status make_room(const Column& column, Chunk& chunk, const Cell& cell, size_t bytes);
+  [[gnu::noinline]] Status make_room(const Column& column, Chunk& chunk, const Cell& cell, size_t bytes);
   Status end_page(const Column& column, Chunk& chunk, bool last);
-  Status append_page(std::string_view page, int32_t type, size_t count, int32_t encoding, Chunk& chunk,
-                     std::string& out);
+  Status add_page(std::string_view page, int32_t type, size_t count, int32_t encoding, Chunk& chunk);
   void describe(const Column& column, const Chunk& chunk, size_t dictionary_bytes);
   void emit(std::string_view bytes, std::string& out);
 

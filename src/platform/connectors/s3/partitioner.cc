@@ -174,6 +174,11 @@ Status Partitioner::append_fields(Datum value, std::string& out) const {
 }
 
 Status Partitioner::prefix_of(const connect::Record& record, int64_t wall_ms, std::string& out) {
+  const bool is_constant = by_ == By::partition && !record.value.value.is_null();
+  if (is_constant && *record.origin.where == known_origin_ && record.topic == known_topic_) {
+    out = known_prefix_;
+    return {};
+  }
   out = root_;
   TRY(append_folder(record.topic, out));
   out += directory_delimiter_;
@@ -198,6 +203,11 @@ Status Partitioner::prefix_of(const connect::Record& record, int64_t wall_ms, st
   out += record.origin.where->topic;
   if (out.size() > kPrefixBytesMax)
     return Error(ErrorCode::invalid_record, "the name of the record's object is too long");
+  if (is_constant) {
+    known_topic_ = record.topic;
+    known_origin_ = *record.origin.where;
+    known_prefix_ = out;
+  }
   return {};
 }
 

@@ -53,6 +53,10 @@ class Partitioner {
   // The latest result of the pattern.
   std::optional<int64_t> formatted_ms_;
   std::string formatted_;
+  // The latest prefix that depends only on the record's topic and origin.
+  std::string known_topic_;
+  client::TopicPartition known_origin_;
+  std::string known_prefix_;
 };
 
 }  // namespace millrace::connectors::s3
