@@ -2,6 +2,7 @@ millrace_module(connectors HOT cdc/column_rules cdc/recorder cdc/snapshot cdc/ty
   cdc/mysql/binlog/ cdc/mysql/binlog_change_log cdc/mysql/dump cdc/mysql/emitter
   cdc/mysql/tables/charset cdc/mysql/tables/column_format cdc/mysql/tables/key_scan
   elasticsearch/ file/ avro_file parquet/ s3/
+  iceberg/change iceberg/conversion iceberg/file_writer iceberg/row_ iceberg/sink iceberg/table_writer
   cdc/postgres/pgoutput cdc/postgres/relation cdc/postgres/row_decoder cdc/postgres/scan cdc/postgres/stream cdc/postgres/text_format
   database/postgres database/mysql database/sqlite database/sql_time jdbc/change jdbc/field_encoder jdbc/row_ jdbc/sink.cc
   jdbc/target_tables spooldir/csv syslog/parser

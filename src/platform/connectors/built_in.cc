@@ -10,6 +10,7 @@
 #include "platform/connectors/file/file.h"
 #include "platform/connectors/gcs/gcs.h"
 #include "platform/connectors/hdfs/hdfs.h"
+#include "platform/connectors/iceberg/iceberg.h"
 #include "platform/connectors/jdbc/jdbc.h"
 #include "platform/connectors/mqtt/mqtt.h"
 #include "platform/connectors/neo4j/neo4j.h"
@@ -42,6 +43,7 @@ std::vector<connect::ConnectorPlugin> built_in_connectors() {
           s3_sink(),
           gcs_sink(),
           hdfs_sink(),
+          iceberg_sink(),
           jdbc_source(),
           jdbc_sink(),
           debezium_jdbc_sink(),

@@ -29,22 +29,22 @@ class ObjectStore(OutsideServer):
     numbers = itertools.count()
     tls = None  # the ssl.SSLContext of call()
 
-    def call(self, method, path, query=None, body=b"", more=()):
+    def call(self, method, path, query=None, body=b"", more=(), port=None):
         """(status, body). `more` are headers that sort after x-amz-date, in their order."""
-        path = urllib.parse.quote(path)
+        path, port = urllib.parse.quote(path), port or self.port
         query = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
         now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
         digest = hashlib.sha256(body).hexdigest()
-        headers = {"host": f"127.0.0.1:{self.port}", "x-amz-content-sha256": digest, "x-amz-date": now, **dict(more)}
+        headers = {"host": f"127.0.0.1:{port}", "x-amz-content-sha256": digest, "x-amz-date": now, **dict(more)}
         request = "\n".join([method, path, query, *(f"{k}:{v}" for k, v in headers.items()), "", ";".join(headers), digest])
         scope = f"{now[:8]}/{REGION}/s3/aws4_request"
         signature = f"AWS4{SECRET}".encode()
         for part in [*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{hashlib.sha256(request.encode()).hexdigest()}"]:
             signature = hmac.digest(signature, part.encode(), "sha256")
         login = f"AWS4-HMAC-SHA256 Credential={KEY}/{scope}, SignedHeaders={';'.join(headers)}, Signature={signature.hex()}"
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
         if self.tls:
-            connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=60, context=self.tls)
+            connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=self.tls)
         try:
             connection.request(method, f"{path}?{query}" if query else path, body, {**headers, "authorization": login})
             response = connection.getresponse()

@@ -319,6 +319,18 @@ def install_elasticsearch():
     once(target.name, [source / "pom.xml", source / "SearchNode.java"], target / "SearchNode.class", body)
 
 
+def install_iceberg():
+    need("java", "javac", "mvn")
+    source, target = SOURCES / "servers/iceberg", BUILD / "iceberg"
+
+    def body():
+        copy_jars(source / "pom.xml", target)
+        run(["javac", "-nowarn", "-proc:none", "-d", target, "-cp", f"{target}/*", source / "Lake.java"])
+
+    once(target.name, [source / "pom.xml", source / "Lake.java"], target / "Lake.class", body)
+    install_wheels("iceberg-readers")
+
+
 @dataclasses.dataclass
 class Client:
     name: str
@@ -361,6 +373,7 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "sql": lambda: install_npm("sql"),
     "hdfs": lambda: install_jars("hdfs"),
     "sqlglot": lambda: install_wheels("sqlglot"),
+    "iceberg": install_iceberg,
     "object-stores": lambda: install_conda("object-stores"),
     "mysql-8": lambda: install_conda("mysql-8"),
     "mysql-9": lambda: install_conda("mysql-9"),

@@ -1,0 +1,200 @@
+#include "platform/connectors/iceberg/catalog.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <nlohmann/json.hpp>
+
+#include "base/json_string.h"
+#include "base/text.h"
+#include "platform/connectors/http_target.h"
+#include "platform/connectors/s3/bucket.h"
+
+namespace millrace::connectors::iceberg {
+namespace {
+
+using connect::wrong_setting;
+using serde::Json;
+
+constexpr size_t kTableNameBytesMax = 512;
+constexpr serde::JsonLimits kAnswerLimits{.bytes_max = 64 << 20, .values_max = 4'000'000};
+
+Status set_signing(const service::Options& options, CatalogConfig& config) {
+  const Properties& given = config.properties;
+  s3::Endpoint& endpoint = config.endpoint;
+  endpoint.service = options.text("iceberg.catalog.rest.signing-name");
+  endpoint.region = text_of(given, "rest.signing-region", text_of(given, "client.region", "us-east-1"));
+  const std::string prefix = given.contains("rest.access-key-id") ? "rest." : "s3.";
+  s3::AccessKey key{text_of(given, prefix + "access-key-id"), text_of(given, prefix + "secret-access-key"),
+                    text_of(given, prefix + "session-token")};
+  if (key.id.empty() && endpoint.scheme == "https" &&
+      RE2::FullMatch(endpoint.host, R"((glue|s3tables)\.[a-z]{2}(-[a-z]+)+-\d\.amazonaws\.com(\.cn)?)"))
+    key = s3::worker_access_key();
+  if (key.id.empty() || key.secret.empty())
+    return wrong_setting("iceberg.catalog.rest.access-key-id", "a signature needs this key and its secret");
+  config.signing_key = std::move(key);
+  return {};
+}
+
+Result<Json> answer_of(const http::Response& response, std::string_view path) {
+  Result<Json> json = serde::parse_json(response.body, kAnswerLimits);
+  const int status = response.status;
+  if (status / 100 == 2 && json) return json;
+  const Json* details = json ? serde::find_member(*json, "error") : nullptr;
+  // A successful answer can hold credentials.
+  const std::string why = status / 100 == 2 ? "the answer is no JSON or too large"
+                          : details != nullptr
+                              ? serde::string_member(*details, "message").value_or(response.body)
+                              : response.body;
+  const ErrorCode code = status == 404                              ? ErrorCode::not_found
+                         : status == 409                            ? ErrorCode::already_exists
+                         : status_may_pass(status) || status == 419 ? ErrorCode::closed
+                                                                    : ErrorCode::invalid_request;
+  return Error(code, fmt::format("the catalog answers HTTP {} for {}: {}", status, path, bounded_text(why)));
+}
+
+}  // namespace
+
+bool is_table_name(std::string_view name) {
+  static const RE2 kName(R"([\pL\pN_-]+(\.[\pL\pN_-]+)+)");
+  return name.size() <= kTableNameBytesMax && RE2::FullMatch({name.data(), name.size()}, kName);
+}
+
+std::string table_for_topic(std::string pattern, std::string topic) {
+  constexpr std::string_view kTopic = "${topic}";
+  std::ranges::replace_if(topic, [](char c) { return c == '.' || c == '-'; }, '_');
+  for (size_t at = pattern.find(kTopic); at != std::string::npos;
+       at = pattern.find(kTopic, at + topic.size()))
+    pattern.replace(at, kTopic.size(), topic);
+  return pattern;
+}
+
+Result<CatalogConfig> CatalogConfig::of(const service::Options& options, connect::Context& context) {
+  CatalogConfig config{.properties = options.settings().with_prefix("iceberg.catalog.")};
+  std::erase_if(config.properties, [](const auto& entry) { return entry.second.empty(); });
+  s3::Endpoint& at = config.endpoint;
+  if (!RE2::FullMatch(options.text("iceberg.catalog.uri"), R"((https?)://([\w.:\[\]-]+)((?:/[\w.~%-]+)*)/?)",
+                      &at.scheme, &at.host, &at.path))
+    return wrong_setting("iceberg.catalog.uri",
+                         "expected the http:// or https:// address of a REST catalog, without a login");
+  TRY_ASSIGN(config.http.tls, tls_of(options, "iceberg.catalog.", context));
+  for (const auto& [name, value] : options.settings().with_prefix("iceberg.catalog.header."))
+    config.headers.emplace_back(lower_case(name), value);
+
+  const std::string token = options.text("iceberg.catalog.token"),
+                    credential = options.text("iceberg.catalog.credential");
+  const std::string type = options.flag("iceberg.catalog.rest.sigv4-enabled")
+                               ? "sigv4"
+                               : options.text("iceberg.catalog.rest.auth.type");
+  if (!type.empty() && (type == "oauth2") == (token.empty() && credential.empty()))
+    return wrong_setting("iceberg.catalog.rest.auth.type",
+                         "oauth2 needs a token or a credential, and the other types take neither");
+  if (type == "sigv4") TRY(set_signing(options, config));
+  if (!credential.empty()) {
+    const size_t colon = credential.find(':');
+    config.grant = OAuthGrant::client_credentials(
+        text_of(config.properties, "oauth2-server-uri",
+                fmt::format("{}://{}{}/v1/oauth/tokens", at.scheme, at.host, at.path)),
+        colon == std::string::npos ? "" : credential.substr(0, colon), credential.substr(colon + 1),
+        options.text("iceberg.catalog.scope"));
+    for (const char* name : {"audience", "resource"})
+      config.grant->form.emplace_back(name, text_of(config.properties, name));
+  } else if (!token.empty()) {
+    config.headers.emplace_back("authorization", "Bearer " + token);
+  }
+  return config;
+}
+
+Catalog::Catalog(const CatalogConfig& config, connect::Context& context)
+    : config_(config), context_(context), client_(config.http) {
+  if (config.grant) tokens_.emplace(*config.grant, context);
+}
+
+Result<Json> Catalog::call(const std::string& path, std::string body, const http::Fields& query) {
+  http::ClientRequest request{.method = body.empty() ? "GET" : "POST",
+                              .body = std::move(body),
+                              .headers = config_.headers,
+                              .cancelled = &context_.stopping()};
+  s3::Endpoint at = config_.endpoint;
+  at.path += path;
+  request.url = fmt::format("{}://{}{}", at.scheme, at.host, at.path);
+  for (char joint = '?'; const auto& [name, value] : query)
+    request.url += fmt::format("{}{}={}", std::exchange(joint, '&'), name, http::percent_encode(value));
+  if (config_.signing_key) s3::sign(request, at, "", query, *config_.signing_key, context_.wall_ms());
+  const Result<http::Response> response = tokens_ ? tokens_->send(client_, request) : client_.send(request);
+  if (!response) return transport_error(response.error(), "the catalog");
+  return answer_of(*response, at.path);
+}
+
+Status Catalog::connect() {
+  const std::string warehouse = text_of(config_.properties, "warehouse");
+  TRY_ASSIGN(
+      const Json answer,
+      call("/v1/config", "", warehouse.empty() ? http::Fields() : http::Fields{{"warehouse", warehouse}}));
+  offered_ = properties_of(answer, "overrides");
+  if (config_.properties.contains("prefix")) offered_.insert(*config_.properties.find("prefix"));
+  offered_.merge(properties_of(answer, "defaults"));
+  const std::string prefix = text_of(offered_, "prefix");
+  namespaces_path_ = fmt::format("/v1/{}{}namespaces", prefix, prefix.empty() ? "" : "/");
+  return {};
+}
+
+std::string Catalog::path_of(std::string_view table) const {
+  std::vector<std::string> levels;
+  while (table.find('.') != std::string_view::npos)
+    levels.push_back(http::percent_encode(take_until(table, '.')));
+  const std::string separator = text_of(offered_, "namespace-separator", "%1F");
+  return fmt::format("{}/{}/tables/{}", namespaces_path_, fmt::join(levels, separator),
+                     http::percent_encode(table));
+}
+
+Result<Json> Catalog::load(const std::string& table) {
+  return call(path_of(table));
+}
+
+Status Catalog::create(const std::string& table, const Field& row, const PartitionSpec& spec,
+                       const Properties& properties) {
+  std::string_view name = table;
+  Status has_namespace;
+  for (std::vector<std::string> levels; name.find('.') != std::string_view::npos;) {
+    levels.push_back(json_quoted(take_until(name, '.')));
+    const Result<Json> made = call(
+        namespaces_path_, fmt::format(R"({{"namespace":[{}],"properties":{{}}}})", fmt::join(levels, ",")));
+    has_namespace = made || made.code() == ErrorCode::already_exists ? Status() : made.error();
+  }
+  // The namespace may exist although this user may not create one.
+  const std::string path = path_of(table);
+  const Result<Json> made = call(
+      path.substr(0, path.rfind('/')),
+      fmt::format(
+          R"({{"name":{},"schema":{},"partition-spec":{{"spec-id":0,"fields":{}}},"stage-create":false,"properties":{}}})",
+          json_quoted(name), print_schema(row, 0), spec.print_fields(), print_properties(properties)));
+  if (made || made.code() == ErrorCode::already_exists) return {};
+  return made.code() == ErrorCode::not_found && !has_namespace ? has_namespace : made.error();
+}
+
+Result<Json> Catalog::commit(const std::string& table, std::string_view requirements,
+                             std::string_view updates) {
+  return call(path_of(table),
+              fmt::format(R"({{"requirements":[{}],"updates":[{}]}})", requirements, updates));
+}
+
+Properties Catalog::storage_properties(const Json& loaded, std::string_view location) const {
+  Properties vended;
+  size_t longest = 0;
+  for (const Json& credentials : elements_of(loaded, "storage-credentials")) {
+    const std::string prefix = serde::string_member(credentials, "prefix").value_or("");
+    if (prefix.size() < longest || !fmt::format("{}/", location).starts_with(prefix)) continue;
+    longest = prefix.size();
+    vended = properties_of(credentials, "config");
+  }
+  Properties all;
+  for (Properties source : {config_.properties, vended, properties_of(loaded, "config"), offered_}) {
+    // A token belongs to its key.
+    if (source.contains("s3.access-key-id")) source.try_emplace("s3.session-token");
+    all.merge(source);
+  }
+  return all;
+}
+
+}  // namespace millrace::connectors::iceberg

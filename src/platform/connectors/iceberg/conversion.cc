@@ -1,0 +1,221 @@
+#include "platform/connectors/iceberg/conversion.h"
+
+#include <fmt/format.h>
+
+#include <cmath>
+
+#include "base/text.h"
+#include "platform/connectors/database/sql_time.h"
+#include "platform/serde/decimal.h"
+#include "platform/serde/json_codec.h"
+#include "platform/serde/scalar_text.h"
+
+namespace millrace::connectors::iceberg {
+namespace {
+
+using serde::Kind;
+using serde::Value;
+
+constexpr int64_t kSecondMicros = 1'000'000;
+/// The end of the year 9999. A larger number without a unit was not milliseconds.
+constexpr int64_t kPlausibleMsMax = 253'402'300'799'999;
+
+Value or_null(const Result<Value>& value) {
+  return value ? *value : Value();
+}
+
+Value uuid_of(std::string digits, serde::Arena& arena) {
+  std::erase(digits, '-');
+  if (digits.size() != 32) return {};
+  const MutableByteView bytes = arena.allocate(16);
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    const std::optional<uint8_t> byte = parse_integer<uint8_t>({&digits[2 * i], 2}, 0, 255, 16);
+    if (!byte) return {};
+    bytes[i] = *byte;
+  }
+  return Value::bytes(bytes);
+}
+
+Value variable_decimal_of(Value pair) {
+  if (pair.kind() != Kind::record || pair.items().size() != 2 || pair[0].kind() != Kind::integer ||
+      pair[1].kind() != Kind::bytes || !std::in_range<int16_t>(pair[0].as_integer()))
+    return {};
+  return or_null(serde::decimal_from_bytes(pair[1].as_bytes(), static_cast<int16_t>(pair[0].as_integer())));
+}
+
+bool is_empty(Value value) {
+  return value.is_null() ||
+         ((value.kind() == Kind::array || value.kind() == Kind::map) && value.items().empty());
+}
+
+}  // namespace
+
+Conversion::Conversion(const Field& target, const serde::Schema* source, const ColumnRules& rules,
+                       Names& unknown)
+    : target_(&target),
+      source_(source != nullptr ? &source->non_null() : nullptr),
+      meaning_(meaning_of(source)),
+      ignore_case_(rules.ignore_case) {
+  const Type type = target.type;
+  if (type == Type::boolean) unchanged_ = Kind::boolean;
+  if (type == Type::int32 || type == Type::int64 ||
+      (type == Type::date && meaning_.type.value_or(type) == type))
+    unchanged_ = Kind::integer;
+  if (type == Type::float64) unchanged_ = Kind::real;
+  if (type == Type::string) unchanged_ = Kind::string;
+  if (type == Type::binary || type == Type::fixed || type == Type::uuid) unchanged_ = Kind::bytes;
+  if (source_ != nullptr && rules.null_is_default) default_ = source_->default_value.value_or(Value());
+
+  for (const Field& child : target.children) {
+    const bool is_key = type == Type::map && children_.empty();
+    by_name_[child.name] = children_.size();
+    children_.emplace_back(child,
+                           source_ == nullptr ? nullptr
+                           : is_key           ? source_->key
+                                              : source_->element,
+                           rules, unknown);
+  }
+  for (size_t i = 0; type == Type::structure && source_ != nullptr && i < source_->fields.size(); ++i) {
+    const serde::Field& field = source_->fields[i];
+    const std::optional<size_t> index = target.find(field.name, ignore_case_);
+    if (!index || children_[*index].position_ != SIZE_MAX) {
+      unknown.push_back(field.name);
+      continue;
+    }
+    children_[*index] = Conversion(target.children[*index], field.schema, rules, unknown);
+    children_[*index].position_ = i;
+  }
+}
+
+Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) const {
+  if (value.is_null()) value = default_;
+  const Kind kind = value.kind();
+  const Type type = target_->type;
+  if (kind == unchanged_ || kind == Kind::null) return {};
+  if (type == Type::structure && (kind == Kind::record || kind == Kind::map))
+    return apply_to_struct(value, arena, unknown);
+  if ((type == Type::list && kind == Kind::array) || (type == Type::map && kind == Kind::map)) {
+    const std::span<Value> items = arena.copy(value.items());
+    for (size_t i = 0; i < items.size(); ++i)
+      TRY(children_[i % children_.size()].apply(items[i], arena, unknown));
+    value = type == Type::list ? Value::array(items) : Value::map(items);
+    return {};
+  }
+  if (meaning_.has_own_scale) value = variable_decimal_of(value);
+  if (!value.is_null())
+    value = type >= Type::date && type <= Type::timestamptz ? time_of(value) : scalar_of(value, arena);
+  if (!value.is_null()) return {};
+  return Error(ErrorCode::invalid_record, fmt::format("this {} value does not fit a column of type {}",
+                                                      serde::kind_name(kind), target_->type_name()));
+}
+
+Status Conversion::apply_to_struct(Value& value, serde::Arena& arena, Names& unknown) const {
+  const std::span<Value> fields = arena.values(children_.size());
+  const std::span<const Value> items = value.items();
+  if (value.kind() == Kind::map) TRY(place_members(value, fields, unknown));
+  for (size_t i = 0; i < fields.size(); ++i) {
+    const Conversion& child = children_[i];
+    if (child.position_ < items.size()) fields[i] = items[child.position_];
+    if (fields[i].kind() == child.unchanged_) continue;
+    if (const Status status = child.apply(fields[i], arena, unknown); !status)
+      return serde::in_field(child.target_->name, status.error());
+  }
+  value = Value::record(fields);
+  return {};
+}
+
+Status Conversion::place_members(Value map, std::span<Value> fields, Names& unknown) const {
+  const std::span<const Value> items = map.items();
+  for (size_t i = 0; i < items.size(); i += 2) {
+    if (items[i].kind() != Kind::string)
+      return Error(ErrorCode::invalid_record, "a map needs strings as keys to become a struct");
+    const std::string_view name = items[i].as_string();
+    if (const auto found = by_name_.find(name); found != by_name_.end()) {
+      fields[found->second] = items[i + 1];
+    } else if (const std::optional<size_t> index = ignore_case_ ? target_->find(name, true) : std::nullopt) {
+      fields[*index] = items[i + 1];
+    } else if (!is_empty(items[i + 1])) {
+      unknown.push_back(name);
+    }
+  }
+  return {};
+}
+
+Value Conversion::scalar_of(Value value, serde::Arena& arena) const {
+  const Kind kind = value.kind();
+  const auto parsed = [&](const serde::Schema& as) {
+    return kind <= Kind::string ? or_null(serde::scalar_from_text(as, text_of(value), arena)) : Value();
+  };
+  switch (target_->type) {
+    case Type::boolean:
+      return parsed({.type = serde::Type::boolean});
+    case Type::int32:
+    case Type::int64:
+      return parsed({.type = serde::Type::int64});
+    case Type::float32:
+      if (kind != Kind::real) return parsed({.type = serde::Type::float32});
+      return std::isinf(static_cast<float>(value.as_real())) == std::isinf(value.as_real()) ? value : Value();
+    case Type::float64:
+      return parsed({.type = serde::Type::float64});
+    case Type::decimal:
+      if (kind == Kind::decimal && value.scale() == target_->scale) return value;
+      return parsed({.type = serde::Type::bytes,
+                     .logical = serde::Logical::decimal,
+                     .precision = target_->size,
+                     .scale = target_->scale});
+    case Type::string: {
+      if (kind < Kind::array) return arena.string(text_of(value));
+      std::string json;
+      const Status written =
+          source_ != nullptr ? serde::append_json(*source_, value, json) : serde::append_json(value, json);
+      return written ? arena.string(json) : Value();
+    }
+    case Type::uuid:
+      return kind == Kind::string ? uuid_of(text_of(value), arena) : Value();
+    case Type::binary:
+    case Type::fixed:
+      return kind == Kind::string ? parsed({.type = serde::Type::bytes}) : Value();
+    default:
+      return {};
+  }
+}
+
+Value Conversion::time_of(Value value) const {
+  const Type type = target_->type;
+  int64_t micros = 0;
+  if (value.kind() == Kind::integer) {
+    const int64_t number = value.as_integer();
+    if (!meaning_.type && (number > kPlausibleMsMax || number < -kPlausibleMsMax)) return {};
+    if (meaning_.per_second > kSecondMicros) {
+      if (number % 1000 != 0) return {};
+      micros = number / 1000;
+    } else {
+      const int64_t unit = meaning_.type == Type::date   ? database::kDaySeconds * kSecondMicros
+                           : meaning_.per_second == 1000 ? 1000
+                                                         : 1;
+      if (__builtin_mul_overflow(number, unit, &micros)) return {};
+    }
+  } else {
+    if (value.kind() != Kind::string) return {};
+    std::optional<database::Time> time;
+    if (type == Type::time) {
+      time = database::parse_time_of_day(value.as_string());
+    } else if (const std::optional<database::ParsedTime> parsed =
+                   database::parse_timestamp(value.as_string())) {
+      time = parsed->time;
+    }
+    if (!time || time->nanos % 1000 != 0 || !time->count(kSecondMicros)) return {};
+    micros = *time->count(kSecondMicros);
+  }
+  constexpr int64_t kDayMicros = database::kDaySeconds * kSecondMicros;
+  if (type == Type::date) return micros % kDayMicros == 0 ? Value::integer(micros / kDayMicros) : Value();
+  return type == Type::time && (micros < 0 || micros >= kDayMicros) ? Value() : Value::integer(micros);
+}
+
+std::string Conversion::text_of(Value value) const {
+  std::string text;
+  serde::append_scalar({.type = source_ != nullptr ? source_->type : serde::Type::any}, value, text);
+  return text;
+}
+
+}  // namespace millrace::connectors::iceberg

@@ -1,0 +1,145 @@
+#include "platform/connectors/iceberg/expiry.h"
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "base/text.h"
+#include "platform/connectors/iceberg/manifest.h"
+
+namespace millrace::connectors::iceberg {
+namespace {
+
+constexpr int64_t kDefaultSnapshotAgeMs = int64_t{5} * 86'400'000;
+/// Of one call, so that it does not hold up the records.
+constexpr size_t kExpiredMax = 200;
+
+using Manifests = std::map<std::string, Manifest>;
+
+std::vector<Snapshot> choose_expired(Table& table) {
+  const Metadata& metadata = table.metadata();
+  const auto own = metadata.references.find(table.branch());
+  if (own == metadata.references.end() ||
+      lower_case(text_of(metadata.properties, "gc.enabled", "true")) != "true")
+    return {};
+  const int64_t now_ms = table.environment().context.wall_ms();
+  const int64_t table_age_ms =
+      number_of(metadata.properties, "history.expire.max-snapshot-age-ms", kDefaultSnapshotAgeMs);
+  const int64_t age_ms =
+      std::clamp<int64_t>(own->second.snapshot_age_ms_max.value_or(table_age_ms), 0, now_ms);
+  const int64_t least = own->second.snapshots_min.value_or(
+      number_of(metadata.properties, "history.expire.min-snapshots-to-keep", 1));
+
+  std::vector<const Snapshot*> old;  // the newest first
+  std::set<int64_t> line, pinned;
+  for (const Snapshot* snapshot : metadata.ancestors(metadata.head)) {
+    const bool is_wanted = snapshot->timestamp_ms >= now_ms - age_ms &&
+                           std::ssize(line) < table.environment().settings.snapshots_max;
+    if (!old.empty() || (std::ssize(line) >= least && !is_wanted)) old.push_back(snapshot);
+    line.insert(snapshot->id);
+  }
+  for (const auto& [id, snapshot] : metadata.snapshots) {
+    if (!line.contains(id) && snapshot.timestamp_ms < now_ms - table_age_ms) old.push_back(&snapshot);
+  }
+  for (const auto& [name, reference] : metadata.references) {
+    pinned.insert(reference.snapshot);
+    if (!reference.is_branch || name == table.branch()) continue;
+    for (const Snapshot* snapshot : metadata.ancestors(reference.snapshot)) pinned.insert(snapshot->id);
+  }
+  std::vector<Snapshot> expired;
+  for (; !old.empty() && expired.size() < kExpiredMax; old.pop_back()) {
+    if (!pinned.contains(old.back()->id)) expired.push_back(*old.back());
+  }
+  // Each change makes the catalog write all metadata again.
+  if (expired.size() < std::min(line.size() / 20, kExpiredMax)) return {};
+  return expired;
+}
+
+/// A file is in an unbroken run of snapshots. So if an expired snapshot shares one with a line of remaining snapshots,
+/// one of the line's ends has it, or the snapshot from which the expired one has branched off.
+std::vector<Snapshot> neighbours_of(const Metadata& metadata, std::span<const Snapshot> expired) {
+  std::set<int64_t> inner;
+  for (const auto& [id, snapshot] : metadata.snapshots) inner.insert(snapshot.parent.value_or(-1));
+  for (const Snapshot& snapshot : expired) inner.erase(snapshot.parent.value_or(-1));
+  for (const auto& [name, reference] : metadata.references) inner.erase(reference.snapshot);
+  std::vector<Snapshot> neighbours;
+  for (const auto& [id, snapshot] : metadata.snapshots) {
+    if (!inner.contains(id) || !metadata.snapshots.contains(snapshot.parent.value_or(-1)))
+      neighbours.push_back(snapshot);
+  }
+  return neighbours;
+}
+
+Result<Manifests> manifests_of(Storage& storage, std::span<const Snapshot> snapshots) {
+  Manifests all;
+  for (const Snapshot& snapshot : snapshots) {
+    TRY_ASSIGN(const std::vector<Manifest> listed, read_manifest_list(storage, snapshot));
+    for (const Manifest& manifest : listed) all.try_emplace(canonical_location(manifest.location), manifest);
+  }
+  return all;
+}
+
+/// `abandoned` says that an expired snapshot was not an ancestor of the head. A cherry-pick may have taken its files into
+/// any other.
+Result<std::set<std::string>> unused_files(Table& table, std::span<const Snapshot> expired, bool abandoned) {
+  Storage& storage = table.storage();
+  std::vector<Snapshot> remaining;
+  if (abandoned) {
+    for (const auto& [id, snapshot] : table.metadata().snapshots) remaining.push_back(snapshot);
+  } else {
+    remaining = neighbours_of(table.metadata(), expired);
+  }
+  TRY_ASSIGN(const Manifests used, manifests_of(storage, remaining));
+  TRY_ASSIGN(const Manifests candidates, manifests_of(storage, expired));
+  std::set<std::string> unused;
+  const auto add = [&](DataFile& file) {
+    unused.insert(canonical_location(file.location));
+    return Status();
+  };
+  const auto spare = [&](DataFile& file) {
+    unused.erase(canonical_location(file.location));
+    return Status();
+  };
+  for (const auto& [location, manifest] : candidates) {
+    if (!used.contains(location)) TRY(read_manifest(storage, manifest, add));
+  }
+  for (const auto& [location, manifest] : used) {
+    if (!unused.empty()) TRY(read_manifest(storage, manifest, spare));
+  }
+  for (const auto& [location, manifest] : candidates) {
+    if (!used.contains(location)) unused.insert(location);
+  }
+  for (const Snapshot& snapshot : expired) unused.insert(canonical_location(snapshot.manifest_list));
+  return unused;
+}
+
+}  // namespace
+
+Status expire_snapshots(Table& table) {
+  const std::vector<Snapshot> expired = choose_expired(table);
+  if (expired.empty()) return {};
+  std::set<int64_t> ids;
+  for (const Snapshot& snapshot : expired) ids.insert(snapshot.id);
+  // One update for each, because older catalogs may refuse longer lists.
+  std::vector<std::string> updates;
+  for (const int64_t id : ids)
+    updates.push_back(fmt::format(R"({{"action":"remove-snapshots","snapshot-ids":[{}]}})", id));
+  for (const Snapshot* snapshot : table.metadata().ancestors(table.metadata().head)) ids.erase(snapshot->id);
+  const Status removed = table.update(table.head_requirement(), fmt::format("{}", fmt::join(updates, ",")));
+  if (removed.code() == ErrorCode::already_exists) return {};  // the next commit tries again
+  TRY(removed);
+  for (const Snapshot& snapshot : expired) {
+    if (table.metadata().snapshots.contains(snapshot.id))
+      return bad_metadata("the catalog has kept a snapshot");
+  }
+  TRY_ASSIGN(const std::set<std::string> unused, unused_files(table, expired, !ids.empty()));
+  for (const std::string& location : unused) {
+    // Files that were imported from elsewhere may have other users.
+    const bool is_own = location.starts_with(canonical_location(table.folder("data"))) ||
+                        location.starts_with(canonical_location(table.folder("metadata")));
+    if (is_own && location.find("/../") == std::string::npos) TRY(table.storage().remove(location));
+  }
+  return {};
+}
+
+}  // namespace millrace::connectors::iceberg

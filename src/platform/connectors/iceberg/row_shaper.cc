@@ -1,0 +1,214 @@
+#include "platform/connectors/iceberg/row_shaper.h"
+
+#include "base/text.h"
+#include "platform/serde/codec.h"
+
+namespace millrace::connectors::iceberg {
+namespace {
+
+using connect::Datum;
+using serde::Kind;
+using serde::Value;
+
+constexpr size_t kReportedFieldsMax = 100;
+constexpr int kEvolutionAttemptsMax = 5;
+
+std::vector<std::string> member_names(Datum object) {
+  std::vector<std::string> names;
+  if (object.value.kind() == Kind::record) {
+    for (const serde::Field& field : object.schema->non_null().fields) names.push_back(field.name);
+  }
+  for (size_t i = 0; object.value.kind() == Kind::map && i < object.value.items().size(); i += 2) {
+    if (object.value[i].kind() == Kind::string) names.emplace_back(object.value[i].as_string());
+  }
+  return names;
+}
+
+bool has_identifier(const Field& field) {
+  return field.identifies || std::ranges::any_of(field.children, has_identifier);
+}
+
+Error no_id(const Field& column) {
+  return {ErrorCode::invalid_record, "the record has no value for the id column " + column.name};
+}
+
+}  // namespace
+
+Result<std::vector<size_t>> RowShaper::id_positions(const Field& row, const Change& change) const {
+  std::vector<size_t> positions;
+  for (const Field& column : id_columns_) {
+    const auto found = std::ranges::find(row.children, column.id, &Field::id);
+    if (found == row.children.end())
+      return connect::unavailable(fmt::format("the id column {} was dropped", column.name));
+    positions.push_back(static_cast<size_t>(found - row.children.begin()));
+  }
+  if (!positions.empty()) return positions;
+
+  std::vector<std::string> names = settings_.table(table_.name()).id_columns;
+  for (const Field& column : names.empty() ? std::span(row.children) : std::span<const Field>()) {
+    if (has_identifier(column)) names.push_back(column.name);
+  }
+  const ErrorCode fault =
+      names.empty() || !table_.exists() ? ErrorCode::invalid_record : ErrorCode::invalid_config;
+  if (names.empty() && settings_.upserts) names = member_names(change.key);
+  if (names.empty() && settings_.upserts)
+    return Error(fault,
+                 "the record's key is no struct, so the id columns are unknown; set "
+                 "iceberg.tables.default-id-columns");
+  for (const std::string& name : names) {
+    const std::optional<size_t> index = row.find(name, settings_.rules.ignore_case);
+    const Type type = index ? row.children[*index].type : Type::structure;
+    if (type >= Type::structure || type == Type::float32 || type == Type::float64)
+      return Error(fault, fmt::format("the id column {} of {} is missing, nested or a floating-point number",
+                                      bounded_text(name), table_.name()));
+    positions.push_back(*index);
+  }
+  return positions;
+}
+
+Result<std::shared_ptr<Shape>> RowShaper::make_shape(Field row, PartitionSpec spec,
+                                                     const Change& change) const {
+  auto shape = std::make_shared<Shape>(Shape{std::move(row), std::move(spec)});
+  Result<parquet::Layout> layout = parquet::Layout::of(*file_schema(shape->row, shape->pool));
+  if (!layout)
+    return table_.exists() && table_.metadata().row == shape->row ? bad_metadata(layout.error().message)
+                                                                  : layout.error();
+  shape->layout = std::move(*layout);
+  if (settings_.upserts) {
+    TRY_ASSIGN(shape->id_positions, id_positions(shape->row, change));
+  }
+  return shape;
+}
+
+Status RowShaper::follow_table(const Change& change) {
+  if (!table_.exists()) return {};
+  const Metadata& metadata = table_.metadata();
+  if (!shape_ || shape_->row != metadata.row || shape_->spec.id != metadata.spec_id) {
+    TRY_ASSIGN(shape_, make_shape(metadata.row, *metadata.spec(metadata.spec_id), change));
+  }
+  TRY_ASSIGN(shape_->rules, FileRules::of(settings_.write_properties, metadata.properties));
+  if (id_columns_.empty()) {
+    for (const size_t position : shape_->id_positions) id_columns_.push_back(shape_->row.children[position]);
+  }
+  return {};
+}
+
+Status RowShaper::fill(Shape& shape, Datum datum) {
+  arena_.reset();
+  source_ = &shape.sources[datum.schema];
+  if (!source_->conversion)
+    source_->conversion.emplace(shape.row, datum.schema, settings_.rules, source_->unknown);
+  unknown_ = source_->unknown;
+  Value row = datum.value;
+  TRY(source_->conversion->apply(row, arena_, unknown_));
+  TRY(shape.layout.split(row, arena_, shaped_.cells));
+  shaped_.key.clear();
+  for (const size_t position : shape.id_positions) {
+    if (row[position].is_null()) return no_id(shape.row.children[position]);
+    append_key_part(shape.row.children[position].type, row[position], shaped_.key);
+  }
+  return shape.spec.partition_of(row, arena_, shaped_.partition);
+}
+
+Result<const ShapedRow*> RowShaper::shape_row(const Change& change) {
+  if (!shape_) TRY(create(change));
+  if (!fill(*shape_, change.row) || !unknown_.empty() || !source_->is_compared) TRY(adapt(change));
+  return &shaped_;
+}
+
+Status RowShaper::adapt(const Change& change) {
+  const auto is_news = [this](std::string_view name) {
+    return left_out_.size() < kReportedFieldsMax && !left_out_.contains(name);
+  };
+  if (settings_.evolves) {
+    TRY(evolve(change));
+  } else if (std::ranges::any_of(unknown_, is_news)) {  // someone may have added the column
+    TRY(table_.refresh());
+    TRY(follow_table(change));
+  }
+  const Status filled = fill(*shape_, change.row);
+  for (const std::string_view name : unknown_) {
+    if (!is_news(name)) continue;
+    left_out_.emplace(name);
+    table_.environment().context.trace().warn(
+        "the field {} is left out, because {} has no column for it{}", bounded_text(name), table_.name(),
+        settings_.evolves ? " and it has no type yet"
+                          : "; add one, or set iceberg.tables.evolve-schema-enabled=true");
+  }
+  source_->unknown.clear();
+  source_->is_compared = true;
+  return filled;
+}
+
+Status RowShaper::create(const Change& change) {
+  Field row{.required = true};
+  widen(row, change.row, settings_.rules);
+  int32_t last_id = 0;
+  assign_ids(row, last_id);
+  TRY_ASSIGN(const std::vector<size_t> positions, id_positions(row, change));
+  for (const size_t position : positions)
+    row.children[position].identifies = row.children[position].required = true;
+  PartitionSpec spec = settings_.table(table_.name()).partitioning;
+  TRY(spec.choose_columns(row, settings_.rules.ignore_case));
+  TRY_ASSIGN(const std::shared_ptr<Shape> trial, make_shape(row, spec, change));
+  TRY(fill(*trial, change.row));
+  TRY(table_.environment().catalog.create(table_.name(), row, spec, settings_.new_properties));
+  // The catalog gives the fields other ids, and another task may have been faster.
+  TRY(table_.refresh());
+  return table_.exists() ? follow_table(change)
+                         : connect::unavailable("the catalog does not show the new table " + table_.name());
+}
+
+Status RowShaper::evolve(const Change& change) {
+  const Metadata& metadata = table_.metadata();
+  for (int attempt = 0; attempt < kEvolutionAttemptsMax; ++attempt) {
+    TRY(follow_table(change));
+    Field row = metadata.row;
+    widen(row, change.row, settings_.rules);
+    if (row == metadata.row) return {};
+    int32_t last_id = metadata.last_column_id;
+    assign_ids(row, last_id);
+    TRY_ASSIGN(const std::shared_ptr<Shape> trial, make_shape(row, {}, change));
+    TRY(fill(*trial, change.row));
+    const Status updated = table_.update(
+        fmt::format(R"({{"type":"assert-current-schema-id","current-schema-id":{}}},)"
+                    R"({{"type":"assert-last-assigned-field-id","last-assigned-field-id":{}}})",
+                    metadata.schema_id, metadata.last_column_id),
+        fmt::format(
+            R"({{"action":"add-schema","schema":{},"last-column-id":{}}},{{"action":"set-current-schema","schema-id":-1}})",
+            print_schema(row, metadata.last_schema_id + 1), last_id));
+    TRY(updated.code() == ErrorCode::already_exists || updated.code() == ErrorCode::not_found
+            ? table_.refresh()
+            : updated);
+    if (updated) table_.environment().context.trace().info("changed the schema of {}", table_.name());
+  }
+  return connect::unavailable("other writers keep changing the schema of " + table_.name());
+}
+
+Result<std::string> RowShaper::key_of(Datum datum) {
+  serde::Arena arena;
+  Conversion::Names unused;
+  std::string key;
+  for (const size_t position : shape_->id_positions) {
+    const Field& column = shape_->row.children[position];
+    std::optional<Datum> part = connect::member_of(datum, column.name);
+    if (!part && settings_.rules.ignore_case) {
+      for (const std::string& name : member_names(datum)) {
+        if (lower_case(name) == lower_case(column.name)) part = connect::member_of(datum, name);
+      }
+    }
+    if (id_columns_.size() == 1 && datum.value.kind() < Kind::array) part = datum;
+    if (!part || part->value.is_null()) return no_id(column);
+    // Bytes would become base64, and so match no row.
+    if (column.type == Type::string && datum.value.kind() == Kind::bytes)
+      part->value = Value::string(datum.value.as_string());
+    if (const Status status =
+            Conversion(column, part->schema, settings_.rules, unused).apply(part->value, arena, unused);
+        !status)
+      return serde::in_field(column.name, status.error());
+    append_key_part(column.type, part->value, key);
+  }
+  return key;
+}
+
+}  // namespace millrace::connectors::iceberg

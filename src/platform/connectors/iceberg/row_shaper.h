@@ -1,0 +1,73 @@
+// Makes rows and keys for one table from changes. It creates the table and evolves its schema, but only for a record
+// that then fits.
+//
+// Errors: invalid_record for the record; those of Table.
+#pragma once
+
+#include "platform/connectors/iceberg/change.h"
+#include "platform/connectors/iceberg/conversion.h"
+#include "platform/connectors/iceberg/row_finder.h"
+
+namespace millrace::connectors::iceberg {
+
+/// A schema and a partition spec of a table, ready for rows.
+struct Shape {
+  struct Source {
+    Conversion::Names unknown{};  ///< fields without a column that have not been reported
+    std::optional<Conversion> conversion{};
+    bool is_compared = false;  ///< the table has been evolved for this schema
+  };
+
+  Field row{};
+  PartitionSpec spec{};
+  FileRules rules{};
+  serde::SchemaPool pool{};
+  parquet::Layout layout{};
+  std::vector<size_t> id_positions{};
+  std::unordered_map<const serde::Schema*, Source> sources{};  ///< bounded by Schemas::full()
+};
+
+/// Valid until the shaper's next call, and while the record is.
+struct ShapedRow {
+  std::vector<parquet::Cell> cells;
+  std::string partition;
+  std::string key;  ///< in a change stream
+};
+
+class RowShaper {
+ public:
+  explicit RowShaper(Table& table) : table_(table), settings_(table.environment().settings) {}
+
+  /// Takes the schema of the table's metadata, if it exists. The first change may name the id columns.
+  Status follow_table(const Change& change);
+  /// Null until the table exists.
+  const std::shared_ptr<Shape>& shape() const { return shape_; }
+  /// They stay the same while this object lives.
+  const std::vector<Field>& id_columns() const { return id_columns_; }
+
+  /// For a change with a row. It belongs to shape(), which may be a new one.
+  Result<const ShapedRow*> shape_row(const Change& change);
+  /// From a row, from the struct of a record's key, or from the value of the only id column.
+  Result<std::string> key_of(connect::Datum datum);
+
+ private:
+  Result<std::shared_ptr<Shape>> make_shape(Field row, PartitionSpec spec, const Change& change) const;
+  Result<std::vector<size_t>> id_positions(const Field& row, const Change& change) const;
+  Status fill(Shape& shape, connect::Datum datum);
+  Status create(const Change& change);
+  Status evolve(const Change& change);
+  Status adapt(const Change& change);
+
+  Table& table_;
+  const Settings& settings_;
+  std::shared_ptr<Shape> shape_;
+  std::vector<Field> id_columns_;
+  std::set<std::string, std::less<>> left_out_;  // fields for which there was a warning
+  // Of the latest fill().
+  Shape::Source* source_ = nullptr;
+  Conversion::Names unknown_;
+  serde::Arena arena_;
+  ShapedRow shaped_;
+};
+
+}  // namespace millrace::connectors::iceberg

@@ -1,0 +1,173 @@
+#include "platform/connectors/iceberg/storage.h"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+
+#include "base/text.h"
+#include "io/descriptor.h"
+#include "io/posix_error.h"
+
+namespace millrace::connectors::iceberg {
+namespace {
+
+constexpr uint64_t kReadBytesMax = 128 << 20;
+constexpr size_t kBucketsMax = 16;
+
+Error file_error(std::string_view what, const std::string& path) {
+  Error error = io::posix_error(errno, what, path);
+  return error.code == ErrorCode::no_space ? connect::unavailable(error.message) : error;
+}
+
+std::string folder_of(const std::string& path) {
+  return path.substr(0, std::max<size_t>(path.rfind('/'), 1));
+}
+
+Status sync_folder(const std::string& path) {
+  const io::Descriptor folder(::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+  return folder.get() < 0 || ::fsync(folder.get()) != 0 ? file_error("sync", path) : Status();
+}
+
+Status make_folder(const std::string& path) {
+  if (::access(path.c_str(), F_OK) == 0) return {};
+  if (errno != ENOENT) return file_error("open", path);
+  TRY(make_folder(folder_of(path)));
+  if (::mkdir(path.c_str(), 0777) != 0 && errno != EEXIST) return file_error("create", path);
+  return sync_folder(folder_of(path));
+}
+
+/// Opens the file for each part, so that a table with many partitions needs no descriptor for each.
+Status append_locally(const std::string& path, std::string_view bytes, bool first, bool last) {
+  if (first) TRY(make_folder(folder_of(path)));
+  const io::Descriptor file(
+      ::open(path.c_str(), O_WRONLY | O_CLOEXEC | (first ? O_CREAT | O_EXCL : O_APPEND), 0666));
+  if (file.get() < 0) return file_error("open", path);
+  while (!bytes.empty()) {
+    const ssize_t written = ::write(file.get(), bytes.data(), bytes.size());
+    if (written < 0 && errno != EINTR) return file_error("write", path);
+    if (written > 0) bytes.remove_prefix(static_cast<size_t>(written));
+  }
+  if (::fdatasync(file.get()) != 0) return file_error("sync", path);
+  return last ? sync_folder(folder_of(path)) : Status();
+}
+
+Result<std::string> read_locally(const std::string& path, uint64_t position, uint64_t size) {
+  const io::Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK));
+  struct stat facts{};
+  if (file.get() < 0 || ::fstat(file.get(), &facts) != 0) return file_error("open", path);
+  if (size == 0) size = static_cast<uint64_t>(facts.st_size);
+  if (size > kReadBytesMax) return Error(ErrorCode::limit_exceeded, path + " is too large");
+  std::string bytes(size, '\0');
+  for (size_t done = 0; done < bytes.size();) {
+    const ssize_t got = ::pread(file.get(), &bytes[done], size - done, static_cast<off_t>(position + done));
+    if (got < 0 && errno != EINTR) return file_error("read", path);
+    if (got == 0) bytes.resize(done);
+    if (got > 0) done += static_cast<size_t>(got);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+std::string canonical_location(std::string_view location) {
+  if (take_prefix(location, "s3a://") || take_prefix(location, "s3n://"))
+    return "s3://" + std::string(location);
+  if (!take_prefix(location, "file://")) take_prefix(location, "file:");
+  return std::string(location);
+}
+
+void Storage::configure(Properties properties) {
+  if (properties != properties_) buckets_.clear();
+  properties_ = std::move(properties);
+}
+
+Result<s3::BucketConfig> Storage::config_of(const std::string& bucket) const {
+  const auto setting = [this](std::string_view key, std::string_view otherwise = "") {
+    return s3::Address::Setting{key,
+                                text_of(properties_, key.substr(std::strlen("iceberg.catalog.")), otherwise)};
+  };
+  const bool is_aws = !properties_.contains("s3.endpoint");
+  TRY_ASSIGN(
+      s3::BucketConfig config,
+      s3::BucketConfig::at(
+          {setting("iceberg.catalog.s3.endpoint"),
+           setting("iceberg.catalog.client.region", text_of(properties_, "s3.region", "us-east-1")),
+           {"iceberg.catalog.warehouse", bucket},
+           setting("iceberg.catalog.s3.access-key-id"),
+           setting("iceberg.catalog.s3.secret-access-key"),
+           text_of(properties_, "s3.session-token"),
+           lower_case(text_of(properties_, "s3.path-style-access", is_aws ? "false" : "true")) == "true"}));
+  config.http.tls = tls_;
+  config.http.body_bytes_max = kReadBytesMax;
+  config.retries = 3;
+  config.backoff_ms = 200;
+  const std::string encryption = lower_case(text_of(properties_, "s3.sse.type", "none")),
+                    key = text_of(properties_, "s3.sse.key");
+  if (encryption == "none") return config;
+  if (encryption != "s3" && encryption != "kms")
+    return connect::wrong_setting("iceberg.catalog.s3.sse.type", "expected none, s3 or kms");
+  config.object_headers = {{"x-amz-server-side-encryption", encryption == "s3" ? "AES256" : "aws:kms"}};
+  if (encryption == "kms" && !key.empty())
+    config.object_headers.emplace_back("x-amz-server-side-encryption-aws-kms-key-id", key);
+  return config;
+}
+
+Result<Storage::Place> Storage::place_of(std::string_view location) {
+  const std::string canonical = canonical_location(location);
+  std::string_view rest = canonical;
+  if (take_prefix(rest, "s3://")) {
+    const std::string bucket(take_until(rest, '/'));
+    if (!buckets_.contains(bucket)) {
+      TRY_ASSIGN(s3::BucketConfig config, config_of(bucket));
+      if (buckets_.size() == kBucketsMax) buckets_.clear();
+      buckets_.try_emplace(bucket, std::move(config), context_);
+    }
+    return Place{&buckets_.at(bucket), std::string(rest)};
+  }
+  if (!rest.starts_with('/'))
+    return Error(ErrorCode::invalid_config,
+                 fmt::format("'{}' is neither in S3 nor in a local folder", bounded_text(location)));
+  TRY_ASSIGN(std::string path, context_.allowed_path(rest));
+  return Place{nullptr, std::move(path)};
+}
+
+Status Storage::probe(const std::string& location) {
+  TRY_ASSIGN(const Place place, place_of(location));
+  return place.bucket != nullptr ? place.bucket->probe() : Status();
+}
+
+Status Storage::append(Output& output, std::string bytes, bool last) {
+  TRY_ASSIGN(const Place place, place_of(output.location));
+  const bool first = output.bytes == 0;
+  output.bytes += std::ssize(bytes);
+  if (place.bucket == nullptr) return append_locally(place.name, bytes, first, last);
+  output.upload.object = place.name;
+  return last ? place.bucket->complete(output.upload, std::move(bytes))
+              : place.bucket->add_part(output.upload, std::move(bytes));
+}
+
+void Storage::abort(const Output& output) {
+  if (output.bytes == 0) return;
+  const Result<Place> place = place_of(output.location);
+  if (place && place->bucket != nullptr) place->bucket->abort(output.upload);
+  if (place && place->bucket == nullptr) ::unlink(place->name.c_str());
+}
+
+Status Storage::write(const std::string& location, std::string bytes) {
+  Output output{location};
+  return append(output, std::move(bytes), true);
+}
+
+Result<std::string> Storage::read(const std::string& location, uint64_t position, uint64_t size) {
+  if (context_.stopping()) return connect::unavailable("the task is stopping");
+  TRY_ASSIGN(const Place place, place_of(location));
+  return place.bucket != nullptr ? place.bucket->read(place.name, position, size)
+                                 : read_locally(place.name, position, size);
+}
+
+Status Storage::remove(const std::string& location) {
+  TRY_ASSIGN(const Place place, place_of(location));
+  if (place.bucket != nullptr) return place.bucket->remove(place.name);
+  return ::unlink(place.name.c_str()) != 0 && errno != ENOENT ? file_error("delete", place.name) : Status();
+}
+
+}  // namespace millrace::connectors::iceberg

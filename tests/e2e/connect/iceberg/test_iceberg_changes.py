@@ -1,0 +1,184 @@
+"""A change stream gives an Iceberg table with the current rows."""
+
+import contextlib
+import json
+import random
+import threading
+import time
+
+import pytest
+
+from lib.connect import Worker
+from lib.databases import LogicalPostgres
+from lib.harness import Broker, assert_becomes
+from lib.sinks import Sink
+from lib.targets.iceberg import INTERVAL, UPSERTS, Table, created_with
+
+pytestmark = [pytest.mark.iceberg, pytest.mark.clients("iceberg", "object-stores")]
+
+
+def apply(sink, values, keys=None):
+    sink.create_topic("t")
+    goal = sink.committed() + len(values)
+    sink.produce(values, keys)
+    sink.await_committed(goal)
+
+
+@pytest.mark.parametrize("catalog, cache", [("in_folder", 0), ("on_seaweedfs", 1 << 20)], indirect=["catalog"], scope="module")
+def test_upserts_and_tombstones_across_partitions_and_restarts(sink, table, cache, seed):
+    own = {"iceberg.tables.default-partition-by": "part", "iceberg.tables.key-cache-bytes": cache}
+    sink.create(table.settings, UPSERTS, own, created_with({"commit.manifest.min-count-to-merge": 3}))
+    current = {}
+    for step in range(6):
+        keys = random.choices(range(-20, 20), k=40)
+        values = [{"id": key, "part": random.choice("ab"), "n": step} if random.random() < 0.7 else None for key in keys]
+        current.update(zip(keys, values))
+        apply(sink, values, list(map(str, keys)))
+        if step == 2:
+            sink.kill_and_start()
+    expected = [row for _, row in sorted(current.items()) if row]
+    assert table.rows() == expected and table.rows(("part", "=", "a")) == [row for row in expected if row["part"] == "a"]
+    totals = table.snapshots()[-1]["summary"]
+    assert int(totals["total-records"]) - int(totals["total-position-deletes"]) == len(expected), "no row is deleted twice"
+
+
+def test_change_events_and_those_that_cannot_be_applied(sink, table):
+    def event(op, before=None, after=None):
+        return {"op": op, "source": {}, "before": before, "after": after}
+
+    sink.create(table.settings, UPSERTS, sink.DEAD_LETTERS)
+    apply(sink, [event("r", after={"id": n, "text": "old"}) for n in range(3)])
+    refused = [event("t"), event("u", after={"id": 2, "text": "__debezium_unavailable_value"}), event("c", after={"text": "a"})]
+    apply(sink, [*refused, event("d"), event("d", {"id": 0}), event("u", {"id": 1}, {"id": 7, "text": "moved"})])
+    assert table.rows() == [{"id": 2, "text": "old"}, {"id": 7, "text": "moved"}] and sink.dead_offsets() == [3, 4, 5, 6]
+
+
+def test_an_operation_field_a_rollback_and_a_new_partitioning(sink, table):
+    sink.create(table.settings, {"iceberg.tables.cdc-field": "op", "iceberg.tables.default-id-columns": "id"})
+    apply(sink, [{"id": name, "op": "I"} for name in "abc"])
+    first = table.head()
+    for name in "ab":
+        apply(sink, [{"id": name, "op": "D"}])
+    assert table.ids() == ["c"]
+    table.set_reference("main", first)
+    spec = {"spec-id": 1, "fields": [{"name": "op", "transform": "identity", "source-id": 2, "field-id": 1000}]}
+    table.update({"action": "add-spec", "spec": spec}, {"action": "set-default-spec", "spec-id": -1})
+    apply(sink, [{"id": "a", "op": "U"}])
+    assert [row["op"] for row in table.rows()] == ["U", "I", "I"]
+
+
+SMALL_PAGES = {"write.parquet.page-row-limit": "300", "write.parquet.row-group-size-bytes": "20000"}
+DELTAS = {"id": "DELTA_BINARY_PACKED", "name": "DELTA_LENGTH_BYTE_ARRAY", "big": "DELTA_BYTE_ARRAY"}
+REWRITES = {
+    "java": ("v1", SMALL_PAGES),
+    "java-deltas": ("v2", {**SMALL_PAGES, "write.parquet.compression-codec": "gzip"}),
+    "pyarrow": {"row_group_size": 700},
+    "pyarrow-deltas": {"data_page_version": "2.0", "compression": "lz4", "use_dictionary": False, "column_encoding": DELTAS},
+    "duckdb": "COMPRESSION uncompressed, PARQUET_VERSION v2",
+}
+
+
+@pytest.mark.parametrize("writer", REWRITES)
+def test_rows_are_found_in_the_files_of_other_writers(sink, table, writer):
+    def row(key, n):
+        parts = {"name": f"name{key * 7}", "flag": key % 3 == 0, "big": f"{key**9}.5", "small": f"{key % 9}.5", "seen": 0}
+        return {"n": n, "id": key * 1_000_003, **parts}
+
+    ids = {
+        "id": "int",
+        "name": "string",
+        "flag": "boolean",
+        "big": "decimal(30, 1)",
+        "small": "decimal(3, 1)",
+        "seen": "timestamp",
+    }
+    table.create({"n": "long", **ids})
+    sink.create(table.settings)
+    apply(sink, [row(0, 0) | {"id": -(2**31), "name": None}])
+    sink.create(table.settings, UPSERTS, {"iceberg.tables.default-id-columns": ",".join(ids)})
+    sink.await_activity("0 records wait")
+    apply(sink, [row(key, key) for key in range(-1000, 1000)])
+    apply(sink, [row(5, 5)])
+    if writer.startswith("java"):
+        assert table.compact(*REWRITES[writer]) == 2001
+    else:
+        file = f"{table.catalog.folder}/{writer}.parquet"
+        table.readers.python("rewrite", catalog=table.catalog.url, table=table.name, file=file, options=REWRITES[writer])
+    apply(sink, [row(key, 0) for key in range(-1000, 1000, 2)])
+    assert table.rows()[1:] == [row(key, key * (key % 2)) for key in range(-1000, 1000)]
+
+
+def test_a_compaction_and_a_commit_overtake_each_other(sink, table, gateway):
+    sink.create(table.settings, UPSERTS, gateway.settings)
+    apply(sink, [{"id": n, "n": 0} for n in range(9)])
+    gateway.on_commit = [lambda forward: table.compact() and forward()]
+    apply(sink, [{"id": 4, "n": 1}])
+    assert [snapshot["summary"]["operation"] for snapshot in table.snapshots()[-2:]] == ["replace", "overwrite"]
+    assert len(table.files("data/*-deletes.parquet")) == 1, "that of the refused attempt is gone"
+    assert "found new position delete" in table.compact(snapshot=table.snapshots()[-2]["snapshot-id"])
+    assert table.rows() == [{"id": n, "n": int(n == 4)} for n in range(9)]
+
+
+def change_randomly(postgres, stop):
+    with postgres.session() as session:
+        while not stop.wait(0.03):
+            a, b, c, d = random.choices(range(400), k=4)
+            session.run(f"""BEGIN;
+                INSERT INTO accounts (id) SELECT generate_series({a}, {a + 3}) ON CONFLICT DO NOTHING;
+                UPDATE accounts SET balance = balance - 1.25, seen = now(), note = nullif(md5(note), md5('new')) WHERE id % 97 = {b % 97};
+                DELETE FROM accounts WHERE id = {c};
+                UPDATE accounts SET id = {c} WHERE id = {d};
+                {"COMMIT" if random.random() < 0.9 else "ROLLBACK"}""")
+
+
+@pytest.mark.timeout(600)
+def test_a_postgresql_table_equals_its_iceberg_table_after_kills(folder, on_minio, readers, seed):
+    table, stop = Table(on_minio, readers, "shop.bank_public_accounts"), threading.Event()
+    with contextlib.ExitStack() as stack:
+        broker = stack.enter_context(Broker(folder, settings=Sink.BROKER_SETTINGS).start())
+        postgres = stack.enter_context(LogicalPostgres(folder))
+        own = [
+            "session.timeout.ms=3000",
+            "consumer.session.timeout.ms=3000",
+            "offset.storage.partitions=1",
+            "status.storage.partitions=1",
+        ]
+        workers = [stack.enter_context(Worker(folder, f"127.0.0.1:{broker.port}", own, f"worker{n}").start()) for n in range(2)]
+        postgres.run("""CREATE TABLE accounts (id int PRIMARY KEY, balance numeric(12, 2) DEFAULT 5, rate numeric DEFAULT 1.125,
+            note text DEFAULT 'new', seen timestamptz, made timestamp DEFAULT now(), due date DEFAULT now());
+            INSERT INTO accounts SELECT generate_series(1, 200)""")
+        connect, nulls = (
+            workers[0].http,
+            {"value.converter": "JsonConverter", "value.converter.replace.null.with.default": "false"},
+        )
+        connect.create("bank", {**postgres.capture(), **nulls, "topic.prefix": "bank", "topic.creation.default.partitions": 3})
+        lake = {"topics": "bank.public.accounts", "tasks.max": 3, "iceberg.tables": "shop.${topic}", INTERVAL: 700}
+        lake |= {"iceberg.tables.upsert-mode-enabled": "true", "iceberg.tables.max-snapshots": 20}
+        connect.create("lake", table.settings | nulls | lake | created_with({"commit.manifest.min-count-to-merge": 8}))
+
+        def commits():
+            return sum(worker.log().count("files to shop.") for worker in workers)
+
+        (writer := threading.Thread(target=change_randomly, args=(postgres, stop))).start()
+        stack.callback(stop.set)
+        for kill in range(5):
+            goal = commits() + random.randint(2, 5)
+            connect.wait("lake", lambda: commits() >= goal, 120)
+            time.sleep(random.random())
+            workers[kill % 2].kill()
+            if kill == 2:
+                postgres.run(
+                    "ALTER TABLE accounts ADD extra int; UPDATE accounts SET extra = id WHERE id = (SELECT min(id) FROM accounts)"
+                )
+            workers[kill % 2].start()
+        assert writer.is_alive()
+        stop.set()
+        writer.join()
+
+        found = postgres.rows("""SELECT row_to_json(r) FROM (SELECT id, balance::text, rate::text, note, extra,
+            (extract(epoch FROM seen) * 1e6)::bigint AS seen, (extract(epoch FROM made) * 1e6)::bigint AS made,
+            due - '1970-01-01' AS due FROM accounts ORDER BY id) r""")
+        expected = [json.loads(text) for (text,) in found]
+        assert_becomes(table.rows, expected, "the tables are equal", 180)
+        assert table.rows(("id", "<", 50)) == [row for row in expected if row["id"] < 50]
+        assert table.columns().items() >= {"id": "int!", "seen": "timestamptz", "made": "timestamp", "due": "date"}.items()
