@@ -204,8 +204,7 @@ bool Dictionary::append_indices(const Column& column, std::string_view values, b
 
 /// `Word` has the size of a value, or is void. False if it has given up.
 template <class Word>
-[[gnu::flatten]] bool Dictionary::find_all(size_t width, std::string_view values,
-                                           std::vector<uint32_t>& indices) {
+bool Dictionary::find_all(size_t width, std::string_view values, std::vector<uint32_t>& indices) {
   for (const char* at = values.data(); at < values.data() + values.size();) {
     const size_t size = width > 0 ? width : 4 + size_t{load_native<uint32_t>(at)};
     uint64_t key = 0;

@@ -72,7 +72,7 @@ class Dictionary {
   };
 
   template <class Word>
-  bool find_all(size_t width, std::string_view values, std::vector<uint32_t>& indices);
+  [[gnu::flatten]] bool find_all(size_t width, std::string_view values, std::vector<uint32_t>& indices);
   [[gnu::noinline]] void grow();
 
   std::vector<Slot> slots_;  // open addressing, at most half full

@@ -59,7 +59,11 @@ struct Writer::Chunk {
   std::string values;
   size_t entries = 0;
   size_t value_bytes = 0;
+  // The room, but at most that of a page.
+  size_t entries_max = 0;
+  size_t value_bytes_max = 0;
   Physical physical = Physical::bytes;
+  bool has_levels = false;
 
   Dictionary dictionary;
   std::vector<std::string> pages;  // with their headers; statistics.bytes is their size
@@ -73,20 +77,26 @@ struct Writer::Chunk {
 
   /// There is room for eight bytes more than a byte array has.
   void add(serde::Value value) {
-    char* const start = values.data() + value_bytes;
-    const auto put = [&](auto number) {
+    auto* const start = reinterpret_cast<uint8_t*>(values.data()) + value_bytes;
+    const auto put = [&](auto number, size_t size) {
+      value_bytes += size;
       std::memcpy(start, &number, sizeof(number));
-      value_bytes += sizeof(number);
     };
-    if (physical == Physical::int64) return put(value.as_integer());
-    if (physical == Physical::int32) return put(static_cast<int32_t>(value.as_integer()));
-    if (physical == Physical::float64) return put(value.as_real());
-    if (physical == Physical::float32) return put(static_cast<float>(value.as_real()));
-    if (physical == Physical::boolean) return put(value.as_boolean());
-    const ByteView bytes = value.as_bytes();
-    if (physical == Physical::bytes) put(static_cast<uint32_t>(bytes.size()));
-    copy_short(reinterpret_cast<uint8_t*>(values.data()) + value_bytes, bytes.data(), bytes.size());
-    value_bytes += bytes.size();
+    const serde::Kind kind = value.kind();
+    if (kind == serde::Kind::integer) {
+      put(value.as_integer(), physical == Physical::int32 ? 4 : 8);
+    } else if (kind >= serde::Kind::string) {
+      const ByteView bytes = value.as_bytes();
+      const size_t length_bytes = physical == Physical::bytes ? 4 : 0;
+      put(static_cast<uint32_t>(bytes.size()), length_bytes + bytes.size());
+      copy_short(start + length_bytes, bytes.data(), bytes.size());
+    } else if (kind == serde::Kind::real) {
+      physical == Physical::float32 ? put(static_cast<float>(value.as_real()), 4) : put(value.as_real(), 8);
+    } else if (kind == serde::Kind::boolean) {
+      put(value.as_boolean(), 1);
+    } else {
+      ++statistics.nulls;
+    }
   }
 };
 
@@ -98,24 +108,24 @@ Writer::~Writer() = default;
 [[gnu::flatten]] Status Writer::add(std::span<const Cell> row) {
   if (chunks_.empty()) {
     chunks_.resize(layout_.columns().size());
-    for (size_t i = 0; i < chunks_.size(); ++i) chunks_[i].physical = layout_.columns()[i].physical;
+    for (size_t i = 0; i < chunks_.size(); ++i) {
+      chunks_[i].physical = layout_.columns()[i].physical;
+      chunks_[i].has_levels = layout_.columns()[i].definition_max > 0;
+    }
     held_bytes_ = chunks_.size() * sizeof(Chunk);
   }
-  for (const Cell& cell : row) {
-    Chunk& chunk = chunks_[cell.column];
+  for (Chunk* const chunks = chunks_.data(); const Cell& cell : row) {
+    Chunk& chunk = chunks[cell.column];
     const serde::Value value = cell.value;
     const size_t bytes = 8 + (value.kind() >= serde::Kind::string ? value.as_bytes().size() : 0);
-    if (chunk.entries >= std::min(chunk.definitions.size(), kPageBytes) ||
-        chunk.value_bytes + bytes > std::min(chunk.values.size(), kPageBytes))
+    if (chunk.entries >= chunk.entries_max || chunk.value_bytes + bytes > chunk.value_bytes_max) [[unlikely]]
       TRY(make_room(layout_.columns()[cell.column], chunk, cell, bytes));
     const size_t entry = chunk.entries++;
-    if (!chunk.repetitions.empty()) chunk.repetitions[entry] = static_cast<char>(cell.repetition);
-    chunk.definitions[entry] = static_cast<char>(cell.definition);
-    if (value.is_null()) {
-      ++chunk.statistics.nulls;
-    } else {
-      chunk.add(value);
+    if (chunk.has_levels) {
+      if (!chunk.repetitions.empty()) chunk.repetitions[entry] = static_cast<char>(cell.repetition);
+      chunk.definitions[entry] = static_cast<char>(cell.definition);
     }
+    chunk.add(value);
   }
   ++group_rows_;
   return {};
@@ -129,9 +139,10 @@ Status Writer::make_room(const Column& column, Chunk& chunk, const Cell& cell, s
     TRY(end_page(column, chunk, false));
   const auto grow = [](std::string& room, size_t needed) {
     if (room.size() < needed) room.resize(std::bit_ceil(std::max(needed, kRoomBytesMin)));
+    return std::min(room.size(), kPageBytes);
   };
-  grow(chunk.values, chunk.value_bytes + bytes);
-  grow(chunk.definitions, chunk.entries + 1);
+  chunk.value_bytes_max = grow(chunk.values, chunk.value_bytes + bytes);
+  chunk.entries_max = chunk.has_levels ? grow(chunk.definitions, chunk.entries + 1) : kPageBytes;
   if (column.repetition_max > 0) grow(chunk.repetitions, chunk.entries + 1);
   held_bytes_ += chunk.held_bytes() - before;
   return {};

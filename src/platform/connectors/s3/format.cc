@@ -235,17 +235,9 @@ class ParquetFormat final : public Format {
   bool has_schema() const override { return true; }
   Status stage(Datum datum) override {
     if (datum.schema == nullptr) return no_schema("ParquetFormat");
-    const bool wrapped = datum.schema->non_null().type != serde::Type::record;
-    auto found = layouts_.find(datum.schema);
-    if (found == layouts_.end()) {
-      const serde::Schema* row =
-          wrapped ? wrappers_.record("", {{column_, datum.schema}}) : &datum.schema->non_null();
-      found = layouts_.emplace(datum.schema, parquet::Layout::of(*row)).first;
-    }
-    if (!found->second) return found->second.error();
-    layout_ = &*found->second;
+    if (datum.schema != schema_) TRY(choose_layout(datum.schema));
     arena_.reset();
-    return layout_->split(wrapped ? arena_.record({datum.value}) : datum.value, arena_, staged_);
+    return layout_->split(wrapped_ ? arena_.record({datum.value}) : datum.value, arena_, staged_);
   }
   std::unique_ptr<File> new_file() override { return std::make_unique<Table>(*this); }
 
@@ -267,13 +259,30 @@ class ParquetFormat final : public Format {
     parquet::Writer writer_;
   };
 
+  Status choose_layout(const serde::Schema* schema) {
+    const bool wrapped = schema->non_null().type != serde::Type::record;
+    auto found = layouts_.find(schema);
+    if (found == layouts_.end()) {
+      const serde::Schema* row = wrapped ? wrappers_.record("", {{column_, schema}}) : &schema->non_null();
+      found = layouts_.emplace(schema, parquet::Layout::of(*row)).first;
+    }
+    if (!found->second) return found->second.error();
+    schema_ = schema;
+    layout_ = &*found->second;
+    wrapped_ = wrapped;
+    return {};
+  }
+
   const std::string column_;
   const size_t row_group_bytes_;
   record::Codec codec_ = record::Codec::none;
   record::Codecs codecs_;
   serde::SchemaPool wrappers_;
   std::unordered_map<const serde::Schema*, Result<parquet::Layout>> layouts_;  // bounded by Schemas::full()
+  // Of the staged datum.
+  const serde::Schema* schema_ = nullptr;
   const parquet::Layout* layout_ = nullptr;
+  bool wrapped_ = false;
   serde::Arena arena_;
   std::vector<parquet::Cell> staged_;
 };
