@@ -1,5 +1,7 @@
 #include "base/utf8.h"
 
+#include "base/short_bytes.h"
+
 namespace millrace {
 
 namespace {
@@ -24,6 +26,7 @@ bool second_fits(uint8_t lead, uint8_t second) {
 }  // namespace
 
 bool is_utf8(ByteView bytes) {
+  if (is_ascii(as_text(bytes))) return true;
   for (size_t i = 0; i < bytes.size();) {
     if (bytes[i] < 0x80) {
       ++i;

@@ -172,3 +172,11 @@ def test_kills_of_broker_and_worker_under_load(sink):
     source.wait(lambda: b"89999" in source.messages()[-1].value().split(b'"'))
     *numbers, _ = [int(value["message"]) for value in source.values()]
     assert numbers == list(range(len(numbers))), "only what the killed worker held is missing"
+
+
+def test_json_has_every_text_unchanged(sink):
+    """The JSON converter has separate paths for plain texts, quotes and other characters, and a buffer of 2 KiB."""
+    texts = [(part * size)[:size] for part in ("x", '"', 'a"bc', 'q"\\\tü😀') for size in range(1, 1100, 3)]
+    source = listening(sink)
+    send(source.port, "\n".join(texts).encode())
+    assert [(value["message"], value["rawMessage"]) for value in source.values(len(texts))] == list(zip(texts, texts))

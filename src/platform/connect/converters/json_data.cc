@@ -7,6 +7,7 @@
 #include "platform/connect/converters/value_text.h"
 #include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
+#include "platform/serde/json_scalars.h"
 #include "platform/serde/json_writer.h"
 #include "platform/serde/value_budget.h"
 #include "security/crypto.h"
@@ -22,7 +23,7 @@ constexpr std::pair<Type, std::string_view> kJsonTypeNames[] = {
 
 /// Jackson writes a character beyond U+FFFF as two escapes. The bytes of a key must be the same as Java's, because they
 /// select its partition. `json` is valid UTF-8.
-void escape_surrogate_pairs(std::string& json, size_t from) {
+[[gnu::noinline]] void escape_surrogate_pairs(std::string& json, size_t from) {
   uint8_t highest = 0;
   for (const uint8_t byte : as_bytes(json).subspan(from)) highest = std::max(highest, byte);
   if (highest < 0xf0) return;
@@ -38,6 +39,54 @@ void escape_surrogate_pairs(std::string& json, size_t from) {
     json += fmt::format("\\u{:04X}\\u{:04X}", 0xd7c0 + (point >> 10), 0xdc00 + (point & 0x3ff));
   }
 }
+
+/// Collects short pieces before it appends them to a string, where each would cost a call.
+class JsonText {
+ public:
+  explicit JsonText(std::string& out) : out_(out) {}
+  ~JsonText() { flushed(); }
+
+  size_t size() const { return out_.size() + static_cast<size_t>(at_ - pieces_); }
+  [[gnu::noinline]] std::string& flushed() { return out_ += as_text({pieces_, std::exchange(at_, pieces_)}); }
+
+  [[gnu::always_inline]] void operator+=(char c) {
+    if (!has_room(1)) flushed();
+    *at_++ = static_cast<uint8_t>(c);
+  }
+  [[gnu::always_inline]] void operator+=(std::string_view text) {
+    has_room(text.size()) ? void(at_ = std::copy_n(as_bytes(text).data(), text.size(), at_))
+                          : void(flushed() += text);
+  }
+  [[gnu::flatten]] void add_string(std::string_view text) {
+    if (has_room(2 * text.size() + 2)) {
+      uint8_t* end = serde::put_plain_json_string(at_, text);
+      if (end == nullptr) end = put_with_quotes(at_, text);
+      if (end != nullptr) return void(at_ = end);
+    }
+    const size_t start = flushed().size();
+    append_json_string(text, out_);
+    escape_surrogate_pairs(out_, start);
+  }
+
+ private:
+  bool has_room(size_t bytes) const { return bytes <= static_cast<size_t>(std::end(pieces_) - at_); }
+
+  /// As put_plain_json_string(), for a text in which only quotes need an escape. It writes the parts between them: the
+  /// closing quote of one part becomes the backslash before the opening quote of the next.
+  static uint8_t* put_with_quotes(uint8_t* at, std::string_view text) {
+    while (true) {
+      const size_t quote = text.find('"');
+      at = serde::put_plain_json_string(at, text.substr(0, quote));
+      if (at == nullptr || quote == text.npos) return at;
+      at[-1] = '\\';
+      text.remove_prefix(quote + 1);
+    }
+  }
+
+  std::string& out_;
+  uint8_t pieces_[2048];
+  uint8_t* at_ = pieces_;
+};
 
 class JsonValueWriter {
  public:
@@ -60,14 +109,15 @@ class JsonValueWriter {
         break;
       case Kind::integer: {
         const fmt::format_int digits(value.as_integer());
-        out_.append(digits.data(), digits.size());
+        out_ += std::string_view(digits.data(), digits.size());
         break;
       }
       case Kind::real:
-        serde::append_json_real(value.as_real(), schema != nullptr ? schema->type : Type::float64, out_);
+        serde::append_json_real(value.as_real(), schema != nullptr ? schema->type : Type::float64,
+                                out_.flushed());
         break;
       case Kind::string:
-        append_json_string(value.as_string(), out_);
+        out_.add_string(value.as_string());
         break;
       case Kind::bytes:
         write_base64(value.as_bytes());
@@ -86,7 +136,9 @@ class JsonValueWriter {
   }
 
  private:
-  void write_base64(ByteView bytes) { out_.append("\"").append(security::to_base64(bytes)).append("\""); }
+  void write_base64(ByteView bytes) {
+    out_.flushed().append("\"").append(security::to_base64(bytes)).append("\"");
+  }
 
   Status write_decimal(const Schema* schema, Value value) {
     if (schema == nullptr || style_.numeric_decimals) {
@@ -142,17 +194,23 @@ class JsonValueWriter {
     for (size_t i = 0; i < items.size(); ++i) {
       const serde::Field& field = schema.fields[i];
       if (i > 0) out_ += ',';
-      append_json_string(field.name, out_);
+      out_.add_string(field.name);
       out_ += ':';
-      if (const Status written = write(field.schema, items[i], depth); !written)
+      // The first two cases only save the call.
+      if (items[i].kind() == Kind::string && required(*field.schema).type == Type::string) {
+        out_.add_string(items[i].as_string());
+      } else if (items[i].is_null() && is_optional(*field.schema) && !style_.replace_null) {
+        out_ += "null";
+      } else if (const Status written = write(field.schema, items[i], depth); !written) {
         return serde::in_field(field.name, written.error());
+      }
     }
     out_ += '}';
     return {};
   }
 
   const JsonStyle style_;
-  std::string& out_;
+  JsonText out_;
 };
 
 /// Copies a schema for serde's decoder, so that it takes what Connect's converters take: a decimal as a number or
@@ -302,10 +360,7 @@ JsonStyle json_style_of(const service::Options& options) {
 }
 
 Status append_json_value(const Schema* schema, Value value, JsonStyle style, std::string& out) {
-  const size_t start = out.size();
-  TRY(JsonValueWriter(style, out).write(schema, value, 0));
-  escape_surrogate_pairs(out, start);
-  return {};
+  return JsonValueWriter(style, out).write(schema, value, 0);
 }
 
 Status append_json_schema(const Schema& schema, JsonStyle style, std::string& out) {

@@ -1,6 +1,6 @@
 #include "platform/connectors/database/sql_time.h"
 
-#include "base/text.h"
+#include "platform/connectors/take_char.h"
 
 namespace millrace::connectors::database {
 namespace {
@@ -20,10 +20,10 @@ int64_t take_digits(std::string_view& text, size_t least, size_t most) {
 
 std::optional<Time> take_time_of_day(std::string_view& text) {
   const int64_t hour = take_digits(text, 2, 2);
-  const int64_t minute = take_prefix(text, ":") ? take_digits(text, 2, 2) : -1;
-  const int64_t second = take_prefix(text, ":") ? take_digits(text, 2, 2) : 0;
+  const int64_t minute = take_char(text, ':') ? take_digits(text, 2, 2) : -1;
+  const int64_t second = take_char(text, ':') ? take_digits(text, 2, 2) : 0;
   Time time{hour * 3600 + minute * 60 + second, 0};
-  if (take_prefix(text, ".")) {
+  if (take_char(text, '.')) {
     const size_t size_before = text.size();
     time.nanos = take_digits(text, 1, 9);
     for (size_t digits = size_before - text.size(); digits < 9; ++digits) time.nanos *= 10;
@@ -70,27 +70,27 @@ std::optional<int64_t> Time::count(int64_t per_second) const {
   return result;
 }
 
-std::optional<ParsedTime> parse_timestamp(std::string_view text) {
+[[gnu::flatten]] std::optional<ParsedTime> parse_timestamp(std::string_view text) {
   const bool before_christ = text.ends_with(" BC");
   if (before_christ) text.remove_suffix(3);
-  const bool is_negative = !take_prefix(text, "+") && take_prefix(text, "-");
+  const bool is_negative = !take_char(text, '+') && take_char(text, '-');
   const int64_t year = take_digits(text, 4, 7);
-  const int64_t month = take_prefix(text, "-") ? take_digits(text, 2, 2) : -1;
-  const int64_t day = take_prefix(text, "-") ? take_digits(text, 2, 2) : -1;
+  const int64_t month = take_char(text, '-') ? take_digits(text, 2, 2) : -1;
+  const int64_t day = take_char(text, '-') ? take_digits(text, 2, 2) : -1;
   const cctz::civil_day date(before_christ ? 1 - year : is_negative ? -year : year, month, day);
   if (year < 0 || date.month() != month || date.day() != day) return std::nullopt;
   ParsedTime parsed;
-  if (take_prefix(text, " ") || take_prefix(text, "T")) {
+  if (take_char(text, ' ') || take_char(text, 'T')) {
     const std::optional<Time> time = take_time_of_day(text);
     if (!time) return std::nullopt;
     parsed.time = *time;
   }
   parsed.time.seconds += (date - kEpochDay) * kDaySeconds;
-  take_prefix(text, " ");
-  const int64_t sign = take_prefix(text, "+") ? 1 : take_prefix(text, "-") ? -1 : 0;
-  parsed.is_utc = sign != 0 || take_prefix(text, "Z");
+  take_char(text, ' ');
+  const int64_t sign = take_char(text, '+') ? 1 : take_char(text, '-') ? -1 : 0;
+  parsed.is_utc = sign != 0 || take_char(text, 'Z');
   for (int64_t unit = 3600; sign != 0 && unit > 0 && (unit == 3600 || !text.empty()); unit /= 60) {
-    take_prefix(text, ":");
+    take_char(text, ':');
     const int64_t part = take_digits(text, 2, 2);
     if (part < 0) return std::nullopt;
     parsed.time.seconds -= sign * part * unit;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "platform/connectors/take_char.h"
 
 namespace millrace::connectors::syslog {
 namespace {
@@ -24,6 +25,21 @@ size_t find_unescaped(std::string_view text, char mark, size_t from = 0) {
   }
   return text.npos;
 }
+
+/// Grows in an arena, so that a message needs no call of malloc().
+struct ValueList {
+  std::span<Value> room;
+  size_t size = 0;
+
+  std::span<Value> items() const { return room.first(size); }
+  void add(Value value, serde::Arena& arena) {
+    if (size == room.size()) {
+      const std::span<Value> full = std::exchange(room, arena.values(2 * size + 4));
+      std::copy(full.begin(), full.end(), room.begin());
+    }
+    room[size++] = value;
+  }
+};
 
 class Parser {
  public:
@@ -78,34 +94,34 @@ class Parser {
     }
     // Structured data that is broken stays a part of the message.
     text = rest;
-    if ((take_prefix(rest, "-") || take_structured_data(rest)) && (rest.empty() || take_prefix(rest, " ")))
+    if ((take_char(rest, '-') || take_structured_data(rest)) && (rest.empty() || take_char(rest, ' ')))
       text = rest;
-    take_prefix(text, " ");  // rsyslog keeps the space that followed the tag of a local message
+    take_char(text, ' ');  // rsyslog keeps the space that followed the tag of a local message
     take_prefix(text, "\xef\xbb\xbf");
     return true;
   }
 
   /// Section 6.3: [id name="value" ...][id ...]
   bool take_structured_data(std::string_view& text) {
-    std::vector<Value> elements;
-    while (take_prefix(text, "[")) {
+    ValueList elements;
+    while (take_char(text, '[')) {
       const std::string_view id(text.begin(),
                                 std::ranges::find_if(text, [](char c) { return c == ' ' || c == ']'; }));
       text.remove_prefix(id.size());
-      pairs_.clear();
-      while (take_prefix(text, " ")) {
+      pairs_ = {};
+      while (take_char(text, ' ')) {
         const std::string_view name = take_until(text, '=');
-        const size_t end = take_prefix(text, "\"") ? find_unescaped(text, '"') : text.npos;
+        const size_t end = take_char(text, '"') ? find_unescaped(text, '"') : text.npos;
         if (end == text.npos || name.find(' ') != name.npos ||
             !add_pair(name, unescaped(text.substr(0, end), "\"\\]")))
           return false;
         text.remove_prefix(end + 1);
       }
-      if (id.empty() || !take_prefix(text, "]")) return false;
-      elements.push_back(arena_.record({Value::string(id), map_of_pairs()}));
+      if (id.empty() || !take_char(text, ']')) return false;
+      elements.add(arena_.record({Value::string(id), map_of_pairs()}), arena_);
     }
-    if (!elements.empty()) out_[field::structured_data] = Value::array(arena_.copy(elements));
-    return !elements.empty();
+    if (elements.size > 0) out_[field::structured_data] = Value::array(elements.items());
+    return elements.size > 0;
   }
 
   /// "Oct  9 22:33:20 ". Network devices add a year after the day, or a fraction.
@@ -114,7 +130,7 @@ class Parser {
     const size_t found = text.size() < 4 ? text.npos : kMonths.find(text.substr(0, 4));
     if (found % 4 != 0) return false;
     std::string_view rest = text.substr(4);
-    take_prefix(rest, " ");
+    take_char(rest, ' ');
     const auto day = parse_integer(take_until(rest, ' '), 1, 31);
     std::string_view word = take_until(rest, ' ');
     const auto year = parse_integer(word, 1970, 9999);
@@ -168,7 +184,7 @@ class Parser {
       part = unescaped(text.substr(0, end), "|\\");
       text.remove_prefix(end + 1);
     }
-    pairs_.clear();
+    pairs_ = {};
     for (text = trim(text); !text.empty();) {
       const std::string_view key = take_until(text, '=');
       const size_t next_equals = find_unescaped(text, '=', text.find(' '));
@@ -196,26 +212,25 @@ class Parser {
   }
 
   bool add_pair(std::string_view name, Value value) {
-    pairs_.reserve(16);
-    pairs_.insert(pairs_.end(), {Value::string(name), value});
-    return pairs_.size() <= 2 * kPairsMax;
+    pairs_.add(Value::string(name), arena_);
+    pairs_.add(value, arena_);
+    return pairs_.size <= 2 * kPairsMax;
   }
 
   /// The values of a repeated name (RFC 5424, 6.3.3) are joined by commas.
   Value map_of_pairs() {
-    const std::span<Value> items = arena_.values(pairs_.size());
+    const std::span<Value> items = pairs_.items();
     size_t used = 0;
-    for (size_t i = 0; i < pairs_.size(); i += 2) {
-      if (pairs_[i].is_null()) continue;
+    for (size_t i = 0; i < items.size(); i += 2) {
+      if (items[i].is_null()) continue;
       std::string more;
-      for (size_t k = i + 2; k < pairs_.size(); k += 2) {
-        if (pairs_[k].is_null() || pairs_[k].as_string() != pairs_[i].as_string()) continue;
-        more.append(",").append(pairs_[k + 1].as_string());
-        pairs_[k] = Value();
+      for (size_t k = i + 2; k < items.size(); k += 2) {
+        if (items[k].is_null() || items[k].as_string() != items[i].as_string()) continue;
+        more.append(",").append(items[k + 1].as_string());
+        items[k] = Value();
       }
-      items[used++] = pairs_[i];
-      items[used++] =
-          more.empty() ? pairs_[i + 1] : arena_.string(std::string(pairs_[i + 1].as_string()).append(more));
+      items[used++] = items[i];
+      items[used++] = more.empty() ? items[i + 1] : arena_.string(more.insert(0, items[i + 1].as_string()));
     }
     return Value::map(items.first(used));
   }
@@ -224,7 +239,7 @@ class Parser {
   const database::Zone& zone_;
   serde::Arena& arena_;
   const std::span<Value> out_;
-  std::vector<Value> pairs_;
+  ValueList pairs_;
 };
 
 }  // namespace

@@ -15,7 +15,7 @@ constexpr int kWaitMs = 200;
 constexpr size_t kReadBytes = 64 << 10;  // no datagram is larger
 // No further read begins after so much.
 constexpr size_t kRoundBytes = 1 << 20;
-constexpr size_t kRoundMessages = 2000;
+constexpr size_t kRoundMessages = 1000;
 
 class DatagramReceiver final : public Receiver {
  public:
@@ -132,7 +132,7 @@ class StreamReceiver final : public Receiver {
   void split(Sender& sender, std::string_view more, bool at_end, serde::Arena& arena,
              std::vector<Received>& out) {
     const MutableByteView joined = arena.allocate(sender.rest.size() + more.size());
-    std::ranges::copy(as_bytes(more), std::ranges::copy(as_bytes(sender.rest), joined.data()).out);
+    copy_short(copy_short(joined.data(), sender.rest.data(), sender.rest.size()), more.data(), more.size());
     round_bytes_ += joined.size();
     const std::string_view address = arena.string(sender.address).as_string();
     std::string_view input = as_text(joined);

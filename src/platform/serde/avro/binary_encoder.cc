@@ -35,7 +35,8 @@ class BinaryEncoder final : public Encoder {
       const Schema &declared = *root.fields[i].schema, &type = declared.non_null();
       const bool is_plain = type.type == Type::int32 || type.type == Type::int64 || type.type == Type::string;
       const auto branch = std::ranges::find(declared.fields, &type, &Field::schema) - declared.fields.begin();
-      plain_.push_back({is_plain ? type.type : Type::null, &type == &declared ? -1 : branch});
+      plain_.push_back({is_plain ? type.type : Type::null, &type == &declared ? -1 : branch,
+                        &type != &declared && declared.fields[0].schema->type == Type::null});
     }
   }
 
@@ -53,12 +54,17 @@ class BinaryEncoder final : public Encoder {
   /// A field of the root that is an int32, an int64 or a string, perhaps optional; else its type is null.
   struct PlainField {
     Type type;
-    int64_t branch;  // -1 without a union
+    int64_t branch;      // -1 without a union
+    bool null_is_first;  // for an optional field of any type
   };
 
   [[gnu::flatten]] Status write_row(std::span<const Value> row, ByteBuffer& out) {
     for (size_t i = 0; const PlainField& field : plain_) {
       const Value& value = row[i++];
+      if (value.is_null() && field.null_is_first) {
+        put_long(0, out);
+        continue;
+      }
       const bool fits = value.kind() == Kind::string
                             ? field.type == Type::string
                             : value.kind() == Kind::integer &&
@@ -78,6 +84,12 @@ class BinaryEncoder final : public Encoder {
 
   [[gnu::noinline]] Status write(const Schema& schema, Value value, ByteBuffer& out, int depth) {
     if (depth > kValueDepthMax) return ValueBudget::error();
+    if (schema.type == Type::string &&
+        value.kind() == Kind::string) {  // the commonest case needs no more checks
+      put_size(value.as_bytes().size(), out);
+      out.append(value.as_bytes());
+      return {};
+    }
     if (schema.type == Type::variant) {
       const auto branch = branch_of(schema, value);
       if (!branch) return type_mismatch(schema, kind_name(value.kind()));
