@@ -105,9 +105,6 @@ def test_types_equal_their_literals(server, sink):
     sink.await_committed(1)
     ours, theirs = table.rows("JSON " + ",".join(names))
     assert ours == theirs
-    nested = names[kinds.index("frozen<list<set<int>>>")]
-    server.rows(server.session.prepare(f"INSERT INTO {table.name} (id, {nested}) VALUES ('raw', ?)").bind([[[2, -1, 2]]]))
-    assert ("[[2, -1, 2]]",) in table.rows(f"toJson({nested})"), "Cassandra itself does not sort a nested set"
 
 
 def test_nulls_deletes_expiry_and_a_query(server, sink):

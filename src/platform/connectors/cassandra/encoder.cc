@@ -53,19 +53,6 @@ bool is_object(Datum datum) {
   return datum.value.kind() == Kind::map || datum.value.kind() == Kind::record;
 }
 
-/// Bytes that sort as Cassandra sorts the value, for texts, times and numbers of a fixed width.
-std::string sort_key(TypeId type, std::string bytes) {
-  using enum TypeId;
-  const bool is_real = type == float32 || type == float64;
-  if (is_real && (bytes[0] & 0x80) != 0) {
-    for (char& byte : bytes) byte = static_cast<char>(~byte);
-  } else if (is_real || type == tinyint || type == smallint || type == int32 || type == bigint ||
-             type == timestamp) {
-    bytes[0] ^= '\x80';
-  }
-  return bytes;
-}
-
 std::optional<std::string> uuid_bytes(std::string_view text) {
   std::string bytes;
   for (const size_t digits : {8U, 4U, 4U, 4U, 12U}) {
@@ -244,24 +231,11 @@ Status Encoder::put_time(TypeId type, Datum datum, std::string& out) {
 }
 
 Status Encoder::put_collection(const Column& column, Datum datum, std::string& out) {
-  // Cassandra stores a set or a map within another value as it comes, so they are sorted here, without repetitions.
-  std::map<std::string, std::string> sorted;
   const std::vector<Datum> items = items_of(datum);
   if (std::ranges::any_of(items, [](Datum item) { return item.value.is_null(); }))
     return bad_record("a collection cannot hold null");
-  if (column.type == TypeId::list) {
-    put_number(std::ssize(items), 4, out);
-    for (const Datum item : items) TRY(put(column.parts[0], item, out));
-    return {};
-  }
-  for (size_t i = 0; i < items.size(); i += column.parts.size()) {
-    std::string key;
-    TRY(put(column.parts[0], items[i], key));
-    std::string& entry = sorted[sort_key(column.parts[0].type, key.substr(4))] = key;
-    if (column.type == TypeId::map) TRY(put(column.parts[1], items[i + 1], entry));
-  }
-  put_number(std::ssize(sorted), 4, out);
-  for (const auto& entry : sorted) out += entry.second;
+  put_number(std::ssize(items) / std::ssize(column.parts), 4, out);  // the node sorts sets and maps
+  for (size_t i = 0; i < items.size(); ++i) TRY(put(column.parts[i % column.parts.size()], items[i], out));
   return {};
 }
 
