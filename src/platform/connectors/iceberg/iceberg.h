@@ -1,4 +1,4 @@
-// The Iceberg sink. README.md in this folder has its parts.
+// The Iceberg sink. The module's README.md lists its parts.
 #pragma once
 
 #include "platform/connect/api/plugin.h"
