@@ -297,11 +297,6 @@ def copy_jars(pom, target):
     run(["mvn", "-B", "-q", "-f", pom, f"-DoutputDirectory={target.resolve()}", copy])
 
 
-def install_neo4j():
-    pom, target = SOURCES / "servers/neo4j.xml", BUILD / "neo4j"
-    once(target.name, [pom], target, lambda: copy_jars(pom, target / "lib"))
-
-
 def install_debezium():
     pom, target = SOURCES / "debezium/pom.xml", BUILD / "debezium"
     install("java-tools")
@@ -380,7 +375,7 @@ INSTALLERS = {client.name: client.install for client in CLIENTS} | {
     "postgresql-18": lambda: install_conda("postgresql-18"),
     "parquet-readers": lambda: install_wheels("parquet-readers"),
     "bigquery": lambda: install_wheels("bigquery"),
-    "neo4j": install_neo4j,
+    "neo4j": lambda: install_jars("neo4j"),
     "playwright": lambda: install_wheels("playwright"),
     "console": lambda: install_npm("console", WEB),
     "opensearch": install_opensearch,

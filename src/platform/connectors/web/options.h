@@ -1,10 +1,7 @@
 // The settings of the HTTP source and sink: those of Confluent's connectors.
 #pragma once
 
-#include <algorithm>
-#include <array>
-
-#include "platform/service/option.h"
+#include "platform/connectors/joined_options.h"
 
 namespace millrace::connectors::web {
 
@@ -176,12 +173,8 @@ inline constexpr service::Option kSinkOptions[] = {
     {.name = "reporter.error.topic.name", .doc = "Must be empty. Use `errors.deadletterqueue.topic.name`."},
 };
 
-template <size_t N>
-constexpr auto with_call_options(const service::Option (&own)[N]) {
-  std::array<service::Option, N + std::size(kCallOptions)> all{};
-  std::copy_n(kCallOptions, std::size(kCallOptions), std::copy_n(own, N, all.begin()));
-  return all;
-}
+inline constexpr auto kSourceTable = joined_options(kSourceOptions, kCallOptions);
+inline constexpr auto kSinkTable = joined_options(kSinkOptions, kCallOptions);
 
 inline constexpr std::string_view kIgnored =
     "confluent.license,confluent.topic,confluent.topic.*,reporter.*,report.errors.as";

@@ -12,7 +12,6 @@
 namespace millrace::connectors::web {
 namespace {
 
-constexpr auto kSinkTable = with_call_options(kSinkOptions);
 constexpr size_t kUrlBytesMax = 8000;  // what RFC 9110, section 4.1, asks servers to support
 
 struct Replacement {

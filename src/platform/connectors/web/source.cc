@@ -21,8 +21,6 @@ namespace {
 
 using serde::Value;
 
-constexpr auto kSourceTable = with_call_options(kSourceOptions);
-
 struct PagePosition {
   std::string offset{};  // a number, a cursor or a URL
   size_t taken = 0;
