@@ -11,7 +11,12 @@ Result<OAuthGrant> service_account(const service::Options& options, connect::Con
   std::string text = options.text("keyfile");
   if (options.text("keySource") == "FILE" && !text.empty()) {
     TRY_ASSIGN(const std::string path, context.allowed_path(text));
-    TRY_ASSIGN(text, io::read_local_file(path));
+    // The reader's message has the resolved path. If that is the key itself, the worker would not recognize and hide it.
+    Result<std::string> content = io::read_local_file(path);
+    if (!content)
+      return Error(ErrorCode::invalid_config,
+                   "the file cannot be read. If this is the key itself, set keySource=JSON");
+    text = std::move(*content);
   }
   // The parser's message is not shown: it could quote the key.
   const Result<serde::Json> key = serde::parse_json(text);

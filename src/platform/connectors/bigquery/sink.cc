@@ -47,8 +47,10 @@ class Sink final : public BatchSink {
       if (answer) {
         TRY_ASSIGN(delay, judge(rows, *answer));
         if (rows.empty()) return {};
-      } else if (response.status == 404) {
-        delay = answer.error().message;  // a new table is not known to all servers at once
+      } else if (response.status == 404 ||
+                 (rows[0].record->value.schema != nullptr &&
+                  answer.error().message.find("table has no schema") != std::string::npos)) {
+        delay = answer.error().message;  // a new table or schema is not known to all servers at once
       } else {
         const bool too_large =
             response.status == 413 ||

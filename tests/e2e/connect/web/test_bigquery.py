@@ -180,3 +180,18 @@ def test_new_columns_after_a_race_and_a_delay(sink, web, shop):
         {"name": "sum", "type": "BIGNUMERIC", "mode": "NULLABLE"},
     ]
     assert len(inserts(web)) == 2 and sink.dead_offsets() == []
+
+
+def test_the_first_columns_of_a_table_are_waited_for(sink, web, shop):
+    script(web, (200, {}), error(400, "invalid", "The destination table has no schema."), columns=[])
+    sink.produce([enveloped(struct(field("id", "int32")), {"id": 7})])
+    sink.create(shop, WITH_SCHEMAS)
+    sink.await_committed(1)
+    assert len(inserts(web)) == 2
+
+
+def test_a_key_in_the_place_of_its_path_is_not_shown(sink, shop):
+    key = {"keyfile": shop["keyfile"].read_text()}
+    refusal = sink.refusal(shop, key)
+    assert "PRIVATE KEY" not in refusal and "keySource=JSON" in refusal
+    sink.create(shop, key, {"keySource": "JSON"})
