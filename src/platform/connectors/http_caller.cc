@@ -5,6 +5,26 @@
 #include "platform/http/syntax.h"
 
 namespace millrace::connectors {
+namespace {
+
+/// A refusal may quote the request, and it goes into the status, the log and dead letters. The worker hides only whole
+/// settings, so it would miss the value of one header, and a token.
+void hide_logins(const HttpCaller::Config& config, std::string token, std::string& body) {
+  constexpr size_t kSecretBytesMin = 6;
+  const http::Credentials& login = config.client.credentials;
+  std::vector<std::string> values{std::move(token), basic_login(login.user, login.secret)};
+  for (const auto& [name, value] : config.headers) {
+    if (name != "accept" && name != "content-type") values.push_back(value);
+  }
+  for (std::string_view secret : values) {
+    secret.remove_prefix(secret.rfind(' ') + 1);  // the scheme, such as Bearer
+    if (secret.size() < kSecretBytesMin) continue;
+    for (size_t at = 0; (at = body.find(secret, at)) != std::string::npos; at += secret.size())
+      body.replace(at, secret.size(), secret.size(), '*');
+  }
+}
+
+}  // namespace
 
 std::string origin_of(std::string_view url) {
   const std::string lower = lower_case(url);
@@ -61,6 +81,8 @@ Result<http::Response> HttpCaller::send(http::ClientRequest request) {
       TRY(wait_to_repeat(attempt, std::move(error)));
       continue;
     }
+    if (response->status / 100 != 2)
+      hide_logins(config_, tokens_ ? tokens_->granted(config_.grant->token_member) : "", response->body);
     const std::string delay = config_.delay_of                    ? config_.delay_of(*response)
                               : status_may_pass(response->status) ? status_text(*response)
                                                                   : "";

@@ -42,8 +42,12 @@ Error refused_grant(int status, const serde::Json& answer) {
   for (const char* member : {"error", "error_description"}) {
     if (const auto text = serde::string_member(answer, member)) message += ": " + bounded_text(*text);
   }
-  return status_may_pass(status) ? connect::unavailable(message)
-                                 : Error(ErrorCode::permission_denied, message);
+  // These can come with the status 400. The last two are Salesforce's.
+  constexpr std::string_view kPassing[] = {"server_error", "temporarily_unavailable", "rate_limit_exceeded",
+                                           "unknown_error"};
+  const bool passes = status_may_pass(status) ||
+                      std::ranges::count(kPassing, serde::string_member(answer, "error").value_or("")) > 0;
+  return passes ? connect::unavailable(message) : Error(ErrorCode::permission_denied, message);
 }
 
 }  // namespace

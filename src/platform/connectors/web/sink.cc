@@ -127,8 +127,9 @@ class HttpSink final : public BatchSink {
     TRY_ASSIGN(const std::string batch_key, expand(settings_.batch_key, Place::text, record));
     item.target.append(" ").append(batch_key);
     TRY_ASSIGN(item.text, body_of(record));
+    const Place place = settings_.json ? Place::json_replacement : Place::regex_replacement;
     for (const Replacement& replacement : settings_.replacements) {
-      TRY_ASSIGN(const std::string text, expand(replacement.text, Place::regex_replacement, record));
+      TRY_ASSIGN(const std::string text, expand(replacement.text, place, record));
       RE2::GlobalReplace(&item.text, *replacement.pattern, text);
     }
     return true;

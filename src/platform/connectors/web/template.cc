@@ -12,6 +12,8 @@ namespace {
 
 std::string escaped(const std::string& value, Place place) {
   if (place == Place::url) return http::percent_encode(value);
+  if (place == Place::json_replacement)
+    return escaped(escaped(value, Place::json_string), Place::regex_replacement);
   if (place == Place::json_string) {
     const std::string quoted = json_quoted(value);
     return quoted.substr(1, quoted.size() - 2);

@@ -8,7 +8,7 @@
 namespace millrace::connectors::web {
 
 /// Where the values go. Each is escaped, so that it cannot change the structure around it.
-enum class Place : uint8_t { text, url, json_string, slack_text, regex_replacement };
+enum class Place : uint8_t { text, url, json_string, slack_text, regex_replacement, json_replacement };
 
 using Variables = std::function<Result<std::string>(std::string_view name)>;
 

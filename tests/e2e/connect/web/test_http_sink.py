@@ -123,3 +123,33 @@ def test_wrong_settings(sink, web):
         ("reporter.result.topic.name", "results"),
     ]:
         assert key in sink.refusal(at(web), {key: value})
+
+
+def test_a_replacement_cannot_add_members_to_json(sink, web):
+    sink.produce([{"a": 1}], keys=[key := '","b":"\\'])
+    sink.create(at(web), {"request.body.format": "json", "regex.patterns": r"^\{", "regex.replacements": '{"k":"${key}",'})
+    sink.await_committed(1)
+    assert web.requests[0].json() == [{"k": key, "a": 1}]
+
+
+def test_logins_that_a_refusal_quotes_are_hidden(sink, web):
+    web.answer = lambda r: (403, f"not {r.headers['X-Key']} or {r.headers['Authorization']}.")
+    basic = {"auth.type": "basic", "connection.user": "me", "connection.password": "you"}
+    oauth = {"auth.type": "oauth2", "oauth2.token.url": web.url + "/token", "oauth2.client.id": "i", "oauth2.client.secret": "s"}
+    sink.produce([1])
+    for login, shown in [(basic, "Basic ********"), (oauth, "Bearer ******")]:
+        sink.create(at(web), login, {"sensitive.headers": "X-Key:private"})
+        assert f"not ******* or {shown}." in sink.await_failure()
+
+
+def test_a_handshake_that_breaks_off_is_repeated(sink, folder):
+    ca, tls = Authority(folder), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(ca.issue("web").keystore)
+    with Scripted(tls=tls) as web:
+        sink.create_topic("t")
+        sink.create(at(web), {"https.ssl.truststore.location": ca.certificate})
+        tls.sni_callback = lambda *_: ssl.ALERT_DESCRIPTION_INTERNAL_ERROR
+        sink.produce([1])
+        sink.await_activity("no answer from")
+        tls.sni_callback = None
+        sink.await_committed(1)

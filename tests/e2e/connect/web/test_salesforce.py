@@ -113,3 +113,12 @@ def test_kills_and_expired_sessions_lose_no_row(source, web, org, leads):
         source.connect.wait("source", lambda: len(web.requests) > requests)
         web.tokens.clear() if requests == 200 else source.restart(kill=True)
     assert_becomes(lambda: set(numbers(source)), set(range(2000)), "the rows")
+
+
+def test_a_login_that_fails_for_a_moment_is_repeated(source, web, org, leads):
+    source.create(leads)
+    web.granted["error"] = "unknown_error"
+    source.connect.wait("source", lambda: web.tokens.clear() or "unknown_error" in str(source.connect.tasks("source")))
+    del web.granted["error"]
+    org.save(1, MAY)
+    assert_becomes(lambda: numbers(source), [1], "the row", 30)
