@@ -12,6 +12,7 @@
 #include "platform/connectors/web/poller.h"
 #include "platform/connectors/web/template.h"
 #include "platform/connectors/web/web.h"
+#include "platform/serde/decimal.h"
 #include "platform/serde/json_codec.h"
 #include "platform/serde/json_document.h"
 #include "security/crypto.h"
@@ -41,11 +42,14 @@ Result<std::string> digest_of(std::span<const Value> records) {
   return security::to_base64(security::digest(security::Hash::sha256, as_bytes(text)));
 }
 
-/// A string or a number as text; empty for anything else.
+/// A string, or a number without an exponent; empty for anything else.
 std::string scalar_text(Value value) {
   if (value.kind() < serde::Kind::integer || value.kind() > serde::Kind::string) return {};
   Result<std::string> text = text_of({nullptr, value});
-  return text ? std::move(*text) : "";
+  if (!text || value.kind() == serde::Kind::string) return text ? std::move(*text) : "";
+  serde::Arena arena;
+  const Result<Value> number = serde::decimal_from_text(*text, arena);
+  return number ? serde::decimal_to_text(*number) : "";
 }
 
 /// The target of the link with the relation `next` (RFC 8288); empty if there is none.
@@ -113,6 +117,7 @@ class Pages final : public Feed {
   }
 
   std::string offset() const override {
+    if (!held_offset_.empty()) return held_offset_;
     const std::string taken =
         fmt::format(R"(,"taken":{},"digest":{})", position_.taken, json_quoted(position_.digest));
     return fmt::format(R"({{"offset":{}{}}})", json_quoted(position_.offset),
@@ -137,6 +142,9 @@ class Pages final : public Feed {
                                          : fmt::format("the last page had {} records", records.size()));
     TRY_ASSIGN(std::string next, next_offset(request.url, response, *page, records));
     TRY(add_new(records, batch));
+    // With a wrong pointer all pages seem empty. They must be read again when it has been corrected.
+    has_found_data_ = has_found_data_ || !data.is_null();
+    held_offset_ = has_found_data_ ? "" : offset();
 
     TRY_ASSIGN(const std::string digest, digest_of(records));
     const bool repeats =
@@ -199,10 +207,14 @@ class Pages final : public Feed {
       return std::to_string(*number() + (mode_ == "PAGE_NUMBER" ? count / page_records_ : count));
     }
     if (mode_ == "CHAINING" && records.empty()) return std::string();
-    const std::string next =
-        mode_ == "LINK_HEADER"
-            ? next_link(response.headers)
-            : scalar_text(value_at(mode_ == "CHAINING" ? records.back() : page, next_pointer_));
+    const Value named = value_at(mode_ == "CHAINING" ? records.back() : page, next_pointer_);
+    const bool has_parts =
+        (named.kind() == serde::Kind::array || named.kind() == serde::Kind::map) && !named.items().empty();
+    if (mode_ == "CURSOR_PAGINATION" && has_parts)
+      return connect::wrong_setting(
+          "http.next.page.json.pointer",
+          "the response has an object or an array there; point at a string or a number");
+    const std::string next = mode_ == "LINK_HEADER" ? next_link(response.headers) : scalar_text(named);
     if (mode_ == "CHAINING" && next.empty())
       return connect::wrong_setting("http.offset.json.pointer", "a record has no string or number there");
     if (next.size() > kOffsetBytesMax) return Error(ErrorCode::limit_exceeded, "the offset is too large");
@@ -236,6 +248,8 @@ class Pages final : public Feed {
   std::string topic_;
   PagePosition position_;
   std::string last_digest_;
+  bool has_found_data_ = false;
+  std::string held_offset_;  // reported instead of `position_` until then
 };
 
 Result<Polling> polling_of_pages(const service::Options& options, connect::Context& context) {

@@ -112,3 +112,22 @@ def test_wrong_settings_and_answers(source, web, polled):
     ]:
         web.answer = lambda _: (200, body)
         assert words in source.refusal(polled, MODES["chaining"])
+
+
+def test_a_wrong_pointer_skips_no_page(source, web, polled, items):
+    source.create(polled, MODES["cursors"], {"http.response.data.json.pointer": "/itmes"})
+    await_polls(web)
+    source.config["http.response.data.json.pointer"] = "/items"
+    source.restart()
+    source.await_values("orders", items)
+
+
+def test_a_cursor_with_parts_is_not_taken_for_the_end(source, polled, items):
+    assert "an object or an array" in source.refusal(polled, MODES["cursors"], {"http.next.page.json.pointer": "/a~1b"})
+
+
+def test_an_offset_with_a_fraction_has_no_exponent(source, web, polled):
+    web.answer = lambda r: (200, {"items": [] if r.query else [{"id": 1700000000.125}]})
+    source.create(polled, MODES["chaining"])
+    await_polls(web)
+    assert web.requests[-1].query == {"after": "1700000000.125"}
