@@ -18,6 +18,16 @@ Error about_topic(std::string_view verb, std::string_view topic, const Error& wh
                                      why.message.empty() ? error_name(why.code) : why.message));
 }
 
+/// Whether a batch of only this record has at most `bytes_max`. A refusal by the broker would name no record.
+bool fits_compressed(const client::RecordView& view, record::Codec codec, size_t bytes_max) {
+  if (codec == record::Codec::none) return false;
+  record::BatchBuilder batch({.codec = codec});
+  batch.append(0, view.key, view.value, view.headers);
+  record::Codecs codecs;
+  const Result<Bytes> built = batch.build(codecs);
+  return built.ok() && built->size() <= bytes_max;
+}
+
 }  // namespace
 
 LogWriter::LogWriter(TaskContext& context, blocking::Session& session, NewTopicOf new_topic,
@@ -98,7 +108,8 @@ Status LogWriter::add(const client::RecordView& record) {
   if (round_ms_ == 0) round_ms_ = context_.wall_ms();
   TRY_ASSIGN(Topic* const topic, topic_named(record.topic));
   const size_t size = record::BatchBuilder::record_size_max(record.key, record.value, record.headers);
-  if (size + kEmptyBatchBytes > topic->record_bytes_max && codec_ == record::Codec::none)
+  if (size + kEmptyBatchBytes > topic->record_bytes_max &&
+      !fits_compressed(record, codec_, topic->record_bytes_max))
     return Error(ErrorCode::invalid_record,
                  fmt::format("it has {} bytes, and max.message.bytes of topic {} is {}", size, record.topic,
                              topic->record_bytes_max));

@@ -64,7 +64,8 @@ class Webhook final : public connect::SourceTask {
         signature_header_(lower_case(options.text("auth.hmac.header"))),
         key_header_(lower_case(options.text("key.header"))),
         headers_(options.list("headers.include")),
-        needs_signature_(options.text("auth.type") == "HMAC") {}
+        needs_signature_(options.text("auth.type") == "HMAC"),
+        needs_login_(!secret_.empty() && !needs_signature_) {}
 
   ~Webhook() override {
     std::unique_lock lock(mutex_);
@@ -132,6 +133,9 @@ class Webhook final : public connect::SourceTask {
 
   /// On the server's thread.
   void admit(const http::ExchangePtr& exchange) {
+    // The server takes a client certificate in place of a login.
+    if (needs_login_ && exchange->request().credentials.kind == http::Credentials::Kind::certificate)
+      return refuse(*exchange, 401, "The header Authorization is missing");
     if (needs_signature_ && !is_signed(exchange->request()))
       return refuse(*exchange, 401, "The signature is missing or wrong");
     const std::lock_guard lock(mutex_);
@@ -187,7 +191,7 @@ class Webhook final : public connect::SourceTask {
   const serde::Schema* const bytes_;
   const std::string topic_, format_, user_, secret_, signature_header_, key_header_;
   const std::vector<std::string> headers_;
-  const bool needs_signature_;
+  const bool needs_signature_, needs_login_;
   std::vector<http::ExchangePtr> writing_;  // of each record of the latest batch; null after hand_back()
   std::mutex mutex_;                        // for the next three
   std::condition_variable arrived_;

@@ -7,6 +7,7 @@ import gzip
 import hmac
 import http.client
 import itertools
+import random
 import select
 import signal
 import socket
@@ -147,3 +148,20 @@ def test_kills_lose_no_request_that_succeeded(source, sink, hook):
                 source.restart(kill=True)
         await_progress()
     assert set(confirmed) <= set(source.values("events"))
+
+
+@pytest.mark.web
+def test_a_certificate_does_not_replace_the_token(source, hook, folder):
+    ca = Authority(folder)
+    hook.url, hook.tls = hook.url.replace("http", "https"), ca.client(ca.issue("sender"))
+    stores = {"ssl.keystore.location": ca.issue("hook").keystore, "ssl.truststore.location": ca.certificate}
+    listen(source, hook, stores, {"ssl.client.auth": "required"})
+    assert [hook.post("/", 1, headers=headers)[0] for headers in ({}, TOKEN)] == [401, 200]
+
+
+@pytest.mark.web
+def test_a_record_that_is_too_large_after_compression_is_refused_to_its_sender(source, hook):
+    raw = {"value.format": "BYTES", "value.converter": "ByteArrayConverter", "http.body.max.bytes": 5_000_000}
+    listen(source, hook, raw, {"producer.override.compression.type": "lz4"})
+    bodies = [random.Random(1).randbytes(4_500_000), bytes(4_500_000)]
+    assert [hook.post("/", body, headers=TOKEN)[0] for body in bodies] == [422, 200]
