@@ -1,2 +1,2 @@
-millrace_module(connect HOT converters/ transforms/ task/(pipeline|log_writer|sink_run|source_run)
+millrace_module(connect HOT api/ converters/ libraries/ task/ transforms/
   DEPS serde http service registry client blocking PRIVATE_LIBS simdjson::simdjson re2::re2 cctz::cctz)
