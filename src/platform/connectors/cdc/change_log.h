@@ -114,7 +114,7 @@ struct Product {
 /// The key database.initial.statements: `;` separates them, and `;;` is a semicolon.
 std::vector<std::string> initial_statements_of(const service::Options& options);
 
-/// `info.options` come from with_shared_options().
+/// `info.options` begin with kSharedOptions.
 connect::ConnectorPlugin make_connector(connect::PluginInfo info, const Product& product);
 
 }  // namespace millrace::connectors::cdc

@@ -1,10 +1,7 @@
 // The keys that all connectors for change data capture have. Names and defaults are those of Debezium 3.7.
 #pragma once
 
-#include <algorithm>
-#include <array>
-
-#include "platform/service/option.h"
+#include "platform/connectors/joined_options.h"
 
 namespace millrace::connectors::cdc {
 
@@ -92,13 +89,5 @@ inline constexpr Option kSharedOptions[] = {
   "incremental.snapshot.watermarking.strategy,read.only,snapshot.tables.order.by.row.count,executor.shutdown.timeout.ms," \
   "database.query.timeout.ms,connection.validation.timeout.ms,openlineage.integration.*"
 // clang-format on
-
-/// A connector's whole table.
-template <size_t N>
-constexpr auto with_shared_options(const Option (&own)[N]) {
-  std::array<Option, N + std::size(kSharedOptions)> all{};
-  std::ranges::copy(own, std::ranges::copy(kSharedOptions, all.begin()).out);
-  return all;
-}
 
 }  // namespace millrace::connectors::cdc

@@ -1,10 +1,7 @@
 // The settings of the JDBC connectors.
 #pragma once
 
-#include <algorithm>
-#include <array>
-
-#include "platform/service/option.h"
+#include "platform/connectors/joined_options.h"
 
 namespace millrace::connectors::jdbc {
 
@@ -123,14 +120,7 @@ inline constexpr auto kDebeziumOptions = std::to_array<Option>({
 });
 // clang-format on
 
-template <size_t Count>
-constexpr auto with_common_options(const std::array<Option, Count>& own) {
-  std::array<Option, kCommonSinkOptions.size() + Count> all{};
-  std::ranges::copy(own, std::ranges::copy(kCommonSinkOptions, all.begin()).out);
-  return all;
-}
-
-inline constexpr auto kSinkOptions = with_common_options(kConfluentOptions);
-inline constexpr auto kDebeziumSinkOptions = with_common_options(kDebeziumOptions);
+inline constexpr auto kSinkOptions = joined_options(kCommonSinkOptions, kConfluentOptions);
+inline constexpr auto kDebeziumSinkOptions = joined_options(kCommonSinkOptions, kDebeziumOptions);
 
 }  // namespace millrace::connectors::jdbc

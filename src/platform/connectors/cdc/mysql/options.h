@@ -57,7 +57,7 @@ inline constexpr Option kOwnOptions[] = {
    .doc = "Unless `fail`, a change that the binary log does not have in full is left out, with a warning: one that was logged as a "
           "statement or without all columns, an incident, or a purged XA transaction. An unknown event always fails the task."},
 };
-inline constexpr auto kOptions = with_shared_options(kOwnOptions);
+inline constexpr auto kOptions = joined_options(kSharedOptions, kOwnOptions);
 
 /// The definitions of tables are kept with the offsets, so there is no history topic. All sessions use UTC.
 inline constexpr std::string_view kIgnoredKeys = MILLRACE_CDC_IGNORED

@@ -63,7 +63,7 @@ inline constexpr Option kOwnOptions[] = {
   {.name = "message.prefix.exclude.list", .doc = "The same for prefixes that give no record."},
 };
 
-inline constexpr auto kOptions = with_shared_options(kOwnOptions);
+inline constexpr auto kOptions = joined_options(kSharedOptions, kOwnOptions);
 
 inline constexpr std::string_view kIgnored =
     MILLRACE_CDC_IGNORED ",slot.max.retries,slot.retry.delay.ms,database.tcpKeepAlive,schema.refresh.mode,"
