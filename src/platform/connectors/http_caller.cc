@@ -33,6 +33,7 @@ std::string origin_of(std::string_view url) {
   if (!tls && !take_prefix(host, "http://")) return {};
   host = host.substr(0, host.find_first_of("/?#"));
   host.remove_prefix(host.find('@') + 1);
+  if (host.ends_with(tls ? ":443" : ":80")) host = host.substr(0, host.rfind(':'));
   if (host.empty() ||
       !std::ranges::all_of(host, [](char c) { return http::is_alphanumeric_or(c, ".-_:[]%"); }))
     return {};

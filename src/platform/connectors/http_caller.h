@@ -7,7 +7,7 @@
 
 namespace millrace::connectors {
 
-/// "https://host:port" in lower case, without a login. Empty unless `url` is one of http or https.
+/// "https://host:port" in lower case, without a login or a default port. Empty unless `url` is one of http or https.
 std::string origin_of(std::string_view url);
 
 /// "HTTP 404: " and the start of the body.

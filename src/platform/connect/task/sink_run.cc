@@ -64,7 +64,14 @@ class SinkRun final : public Run {
     for (const client::FetchedBatch& batch : *batches)
       stored_.try_emplace(batch.where, batch.records.front().offset);
     // The consumer does not say from which topic of that name a batch is.
-    if (uses_topic_ids_ && !batches->empty() && look_for_lost_records()) return {};
+    if (uses_topic_ids_ && !batches->empty()) {
+      const Result<bool> has_gone_back = look_for_lost_records();
+      if (!has_gone_back.ok()) {
+        go_back();
+        return has_gone_back.error();
+      }
+      if (*has_gone_back) return {};
+    }
     if (Status delivered = deliver(*batches); !delivered.ok()) {
       go_back();
       return delivered;
@@ -120,7 +127,8 @@ class SinkRun final : public Run {
       if (!topics_.empty()) subscribe();
     }
     TRY(measure_lag());
-    if (!partitions_.empty() && trouble_.empty()) look_for_lost_records();
+    if (!partitions_.empty() && trouble_.empty())
+      (void)look_for_lost_records();  // after an error, the next look finds the same
     look_ms_ = context_.mono_ms() + kSinkLookMs;
     return {};
   }
@@ -170,13 +178,13 @@ class SinkRun final : public Run {
 
   /// The consumer goes on by itself when its offset is gone, and reads a topic that was created again from the offset
   /// that it had in the old one. True if the run has gone back for that reason.
-  bool look_for_lost_records() {
+  Result<bool> look_for_lost_records() {
     for (const auto& [where, offset] : consumer_->take_resets()) {
       context_.trace().warn("the next record of {} was deleted before it was read; going on at offset {}",
                             to_string(where), offset);
     }
     const Result<client::ClusterView> view = session_.metadata(topics_);
-    if (!view.ok()) return false;  // the next look finds the same
+    if (!view.ok()) return unavailable(view.error().message);
     client::Partitions recreated;
     for (const client::TopicPartition& where : partitions_) {
       const client::TopicInfo* topic = view->topic(where.topic);

@@ -168,6 +168,8 @@ class Webhook final : public connect::SourceTask {
     connect::Record record{.topic = topic_};
     if (format_ == "JSON") {
       TRY_ASSIGN(record.value.value, parse_value(request.body, arena));
+      if (record.value.value.is_null())
+        return Error(ErrorCode::invalid_record, "The body is null, which would be a tombstone");
     } else if (format_ == "STRING") {
       if (!is_utf8(as_bytes(request.body))) return Error(ErrorCode::invalid_record, "The body is not UTF-8");
       record.value = {string_, arena.string(request.body)};

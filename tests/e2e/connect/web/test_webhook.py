@@ -40,7 +40,7 @@ def test_success_means_that_the_log_has_the_record(source, hook):
     headers = ["-H", "Authorization: Bearer my-secret", "-H", "x-id: 7", "-H", "x-event: push"]
     subprocess.run(["curl", "-sf", "--noproxy", "*", "-m", "60", *headers, "-d", '{"n": 1}', hook.url], check=True)
     assert [hook.post("/", 2, headers=wrong)[0] for wrong in ({}, {"Authorization": "Bearer my-secreT"})] == [401, 401]
-    assert hook.post("/", b"{", headers=TOKEN)[0] == 400
+    assert [hook.post("/", body, headers=TOKEN)[0] for body in (b"{", b"null")] == [400, 400]
     assert [(m.key(), m.value(), m.headers()) for m in source.messages("events")] == [(b"7", b'{"n":1}', [("X-Event", b"push")])]
 
 
