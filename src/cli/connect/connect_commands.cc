@@ -241,6 +241,13 @@ class ConnectTool {
     return show(answer, table.text());
   }
 
+  /// For a narrow table: a class without its package, which names it too, and a sentence without its details.
+  static std::string abridged(std::string_view field, const std::string& text) {
+    if (field == "class") return text.substr(text.rfind('.') + 1);
+    const size_t end = field == "guarantee" || field == "tried" ? text.find_first_of(",;") : text.npos;
+    return end == text.npos ? text : text.substr(0, end) + " ...";
+  }
+
   Status plugins() const {
     TRY_ASSIGN(const Json all, ask("GET", "/connector-plugins?connectorsOnly=false"));
     Table table({{"class", "CLASS"},
@@ -255,8 +262,8 @@ class ConnectTool {
       std::vector<Cell> row;
       for (const Column& column : table.columns()) {
         const std::string text = connect_text(plugin, column.field);
-        const size_t details = output_ == Output::json ? text.npos : text.find(';');
-        row.push_back(text.empty() ? Cell() : Cell(text.substr(0, details)));
+        row.push_back(text.empty() ? Cell()
+                                   : Cell(output_ == Output::json ? text : abridged(column.field, text)));
       }
       table.add(std::move(row));
     }

@@ -21,7 +21,10 @@ std::optional<std::string> canonical_value(const Option& option, const std::stri
 
 std::string expected_value(const Option& option) {
   if (option.type == OptionType::number) return fmt::format("a number from {} to {}", option.min, option.max);
-  return option.type == OptionType::flag ? "true or false" : fmt::format("one of {}", option.allowed);
+  if (option.type == OptionType::flag) return "true or false";
+  if (option.allowed.find(',') == std::string_view::npos)
+    return fmt::format("supported; only {} is", option.allowed);
+  return fmt::format("one of {}", option.allowed);
 }
 
 }  // namespace

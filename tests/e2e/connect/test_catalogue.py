@@ -16,9 +16,21 @@ def test_each_connector_has_an_entry_that_the_command_line_shows(platform):
     table = millrace(platform, "connect", "plugins", "--url", platform.worker.url)[1]
     for entry in platform.worker.get("/connector-plugins")[1]:
         assert entry["guarantee"] and re.match(TRIED, entry["tried"]) and entry["example"], entry
-        assert re.search(f"^{entry['class']} .*{re.escape(entry['tried'].partition(';')[0])}", table, re.MULTILINE)
+        assert re.search(
+            f"^{entry['class'].split('.')[-1]} .*{re.escape(re.split('[,;]', entry['tried'])[0])}", table, re.MULTILINE
+        )
         page = millrace(platform, "connect", "plugins", entry["class"], "--url", platform.worker.url)[1]
         assert all(part in page for part in [entry["guarantee"], entry["tried"], *entry["example"].splitlines()])
+
+
+def test_first_mistakes_get_advice(platform):
+    worker = platform.worker
+    assert "MqttSourceConnector" in millrace(platform, "connect", "plugins", "mqtt", "--url", worker.url)[1]
+    assert "not supported; only false is" in worker.refusal(worker.example("HdfsSink") | {"hive.integration": "true"})
+    assert "odbc.ini has no section" in worker.refusal(worker.example("JdbcSource") | {"connection.url": "jdbc:odbc:absent"})
+    away = worker.example("CassandraSink") | {"name": "away", "port": "1"}
+    answer = worker.expect((200,), "PUT", "/connector-plugins/CassandraSink/config/validate", away)
+    assert [key["value"]["name"] for key in answer["configs"] if key["value"]["errors"]] == ["contactPoints"]
 
 
 def test_the_examples_for_files_and_datagen(platform, folder):

@@ -302,7 +302,9 @@ void ConnectorConfig::add_problem(const std::string& prefix, const Error& error)
                          (error.code == ErrorCode::invalid_config || row_of(own, word) != nullptr);
   std::string key = prefix.empty() ? "connector.class" : prefix.substr(0, prefix.size() - 1);
   // Any other error of a connector comes from the test of its connection.
-  for (const std::string_view address : {"connection.url", "store.url"}) {
+  for (const std::string_view address :
+       {"connection.url", "store.url", "url", "http.api.url", "endpoint", "contactPoints", "mqtt.server.uri",
+        "neo4j.uri", "iceberg.catalog.uri", "salesforce.instance"}) {
     if (row_of(own, address) != nullptr) key = address;
   }
   problems.push_back({names_key ? prefix + std::string(word) : key,

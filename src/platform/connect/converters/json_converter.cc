@@ -85,7 +85,8 @@ class JsonConverter final : public Converter {
     if (!parts.complete() || count != 2 || schema.empty() || payload.empty()) {
       return bad_record(
           "with schemas.enable=true a record must be a JSON object with exactly the members \"schema\" and "
-          "\"payload\"; for plain JSON set schemas.enable=false");
+          "\"payload\"; for plain JSON set value.converter=JsonConverter and "
+          "value.converter.schemas.enable=false, or the same for key.converter");
     }
     TRY_ASSIGN(JsonReader * reader, reader_for(schema));
     if (schema.data() < payload.data()) {

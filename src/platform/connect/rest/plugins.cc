@@ -116,7 +116,13 @@ Answer get_plugin_options(const Call& call) {
     }
     return json_response(out);
   }
-  return Error(ErrorCode::not_found, fmt::format("Unknown plugin {}.", name));
+  std::string similar;
+  for (const auto& [info, type] : typed_plugins(call.config().plugins, false)) {
+    const std::string_view known = simple_name(info->class_name);
+    if (lower_case(known).find(lower_case(name)) != std::string::npos)
+      similar.append(similar.empty() ? " Similar names: " : ", ").append(known);
+  }
+  return Error(ErrorCode::not_found, fmt::format("Unknown plugin {}.{}", name, similar));
 }
 
 Answer validate_config(const Call& call) {

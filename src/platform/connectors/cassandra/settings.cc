@@ -232,7 +232,8 @@ Result<Settings> Settings::of(const service::Options& options, const connect::Co
     TRY_ASSIGN(settings.tables.emplace_back(), table_of(key.substr(0, key.rfind('.')), all));
   }
   for (const std::string& key : all.unread()) {
-    if (key.starts_with("topic.")) return wrong_setting(key, "it is no key of a table that has a mapping");
+    if (key.starts_with("topic."))
+      return wrong_setting(key, "it is no key of a table that has a mapping; the case of its letters counts");
   }
   if (settings.tables.empty()) return wrong_setting("topic.*", "set topic.TOPIC.KEYSPACE.TABLE.mapping");
   return settings;

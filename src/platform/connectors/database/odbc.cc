@@ -294,6 +294,8 @@ class Odbc final : public Connection {
     // MariaDB's driver has that state for a server that is away.
     if (message.find("[ma-") != message.npos && (native == 2002 || native == 2003 || native == 2013))
       state = "08001";
+    if (state.starts_with("IM002"))
+      message = "the worker's odbc.ini has no section with the name after jdbc:odbc:";
     // A login that has failed has not named its product.
     const Dialect* dialect = dialect_ != nullptr                            ? dialect_
                              : message.find("[Oracle]") != message.npos     ? Dialect::of_scheme("oracle")

@@ -141,8 +141,10 @@ Status PartitionSpec::choose_columns(const Field& row, bool ignore_case) {
     field.source_id = column != nullptr ? column->id : 0;
     const std::string_view transform = kTransformNames[static_cast<size_t>(field.transform)];
     if (!resolve_source(row, field)) {
-      return Error(ErrorCode::invalid_record,
-                   fmt::format("the table cannot be partitioned by {}({}): {}", transform, field.name,
+      return Error(ErrorCode::invalid_config,
+                   fmt::format("the table cannot be partitioned by {}({}): {}. Correct partition-by, or "
+                               "create the table yourself",
+                               transform, field.name,
                                column != nullptr ? "the field's type is " + column->type_name()
                                                  : "the record has no such field"));
     }

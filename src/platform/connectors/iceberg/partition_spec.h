@@ -27,7 +27,7 @@ struct PartitionSpec {
 
   /// Reads the setting "region, day(at), bucket(id, 16)". Each field has the name of its column. Error: invalid_config.
   static Result<PartitionSpec> parse_setting(std::string_view text);
-  /// Completes the result of parse_setting() for a new table. Error: invalid_record.
+  /// Completes the result of parse_setting() for a new table. Error: invalid_config, because each record would fail.
   Status choose_columns(const Field& row, bool ignore_case);
   /// Error: corrupt.
   static Result<PartitionSpec> parse(const serde::Json& spec, const Field& row);

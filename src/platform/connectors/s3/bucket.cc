@@ -67,8 +67,9 @@ Result<Endpoint> endpoint_of(const Address& address, const std::string& url) {
   const std::string& bucket = address.bucket.value;
   // Both can become part of a host name, so they must not be able to change the domain.
   if (!RE2::FullMatch(bucket, "[A-Za-z0-9][A-Za-z0-9._-]{0,254}"))
-    return wrong_setting(address.bucket.key,
-                         "this is not the name of a bucket; folders belong into topics.dir");
+    return wrong_setting(
+        address.bucket.key,
+        "this is not the name of a bucket, which has no scheme and no slash; folders belong into topics.dir");
   if (!RE2::FullMatch(endpoint.region, url.empty() ? "[a-z]+(-[a-z]+)+-[0-9]+" : "[A-Za-z0-9_-]+"))
     return wrong_setting(address.region.key, "this is not the name of a region, such as eu-west-1");
   if (url.empty()) {

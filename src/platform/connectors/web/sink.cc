@@ -206,7 +206,10 @@ millrace::connect::ConnectorPlugin millrace::connectors::http_sink() {
            .example = "topics=orders\n"
                       "http.api.url=http://localhost:8080/orders\n"
                       "request.body.format=json\n"
-                      "batch.max.size=100\n"},
+                      "batch.max.size=100\n"
+                      "key.converter=StringConverter\n"
+                      "value.converter=JsonConverter\n"
+                      "value.converter.schemas.enable=false\n"},
       .make_sink = web::make_sink,
       .check = web::check_sink,
       .test_connection = web::test_sink};

@@ -132,6 +132,12 @@ def test_json_without_a_schema_adds_columns_but_a_refused_record_adds_none(sink,
     assert sink.dead_offsets() == [0, 2, 3]
 
 
+def test_a_misspelt_partition_field_skips_no_record(sink, table):
+    sink.produce([{"id": 1}])
+    sink.create(table.settings, sink.DEAD_LETTERS, {"iceberg.tables.default-partition-by": "di"})
+    assert "Correct partition-by" in sink.await_failure() and sink.committed() == 0
+
+
 def test_a_dropped_field_makes_its_column_optional(sink, table):
     old = struct(field("id", "int32"), field("x", "float"), field("gone", "string"))
     new = struct(field("x", "double"), field("id", "int32"), field("empty", "int32", optional=True))
