@@ -169,16 +169,19 @@ Status commit(Table& table, const Round& round, RowFinder* finder) {
   for (int attempt = 1, failures = 0;; ++attempt) {
     TRY_ASSIGN(const Offsets offsets, offsets_after(table, round));
     const int64_t sequence = metadata.last_sequence;
+    const std::string requirement = table.head_requirement();
     std::vector<std::string> written;
     Status outcome = Attempt(table, id, written).run(round, finder, offsets);
     if (outcome) break;
     context.sleep(static_cast<int64_t>(random.next_u64() % (20u << std::min(attempt, 6))));
     TRY(table.refresh());
     if (metadata.snapshots.contains(id)) break;
+    // The request may still be on its way, and can succeed until the branch has moved.
+    if (table.head_requirement() != requirement)
+      refused.insert(refused.end(), written.begin(), written.end());
     // The error does not matter if another writer was faster: catalogs answer 409 or 400, and the parent's files may
-    // have expired. Otherwise the request may still be on its way, and its files must stay.
+    // have expired.
     const bool overtaken = metadata.last_sequence > sequence;
-    if (overtaken) refused.insert(refused.end(), written.begin(), written.end());
     if (overtaken || outcome.code() == ErrorCode::already_exists)
       outcome = connect::unavailable(
           fmt::format("other writers keep changing {}: {}", table.name(), outcome.error().message));

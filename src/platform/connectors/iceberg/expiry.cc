@@ -51,23 +51,23 @@ std::vector<Snapshot> choose_expired(Table& table) {
     if (!pinned.contains(old.back()->id)) expired.push_back(*old.back());
   }
   // Each change makes the catalog write all metadata again.
-  if (expired.size() < std::min(line.size() / 20, kExpiredMax)) return {};
+  if (expired.size() < std::min(metadata.snapshots.size() / 20, kExpiredMax)) return {};
   return expired;
 }
 
-/// A file is in an unbroken run of snapshots. So if an expired snapshot shares one with a line of remaining snapshots,
-/// one of the line's ends has it, or the snapshot from which the expired one has branched off.
-std::vector<Snapshot> neighbours_of(const Metadata& metadata, std::span<const Snapshot> expired) {
+/// The remaining snapshots that are searched for the files of expired ones. A file is in an unbroken run of snapshots, so
+/// of the head's line the ends are enough. That does not hold if an expired snapshot was `abandoned`, which means no
+/// ancestor of the head: a cherry-pick may have taken its files into any other.
+std::vector<Snapshot> possible_users(const Metadata& metadata, bool abandoned) {
+  const std::vector<const Snapshot*> line = metadata.ancestors(metadata.head);
   std::set<int64_t> inner;
-  for (const auto& [id, snapshot] : metadata.snapshots) inner.insert(snapshot.parent.value_or(-1));
-  for (const Snapshot& snapshot : expired) inner.erase(snapshot.parent.value_or(-1));
+  for (size_t i = 1; !abandoned && i + 1 < line.size(); ++i) inner.insert(line[i]->id);
   for (const auto& [name, reference] : metadata.references) inner.erase(reference.snapshot);
-  std::vector<Snapshot> neighbours;
+  std::vector<Snapshot> users;
   for (const auto& [id, snapshot] : metadata.snapshots) {
-    if (!inner.contains(id) || !metadata.snapshots.contains(snapshot.parent.value_or(-1)))
-      neighbours.push_back(snapshot);
+    if (!inner.contains(id)) users.push_back(snapshot);
   }
-  return neighbours;
+  return users;
 }
 
 Result<Manifests> manifests_of(Storage& storage, std::span<const Snapshot> snapshots) {
@@ -79,17 +79,9 @@ Result<Manifests> manifests_of(Storage& storage, std::span<const Snapshot> snaps
   return all;
 }
 
-/// `abandoned` says that an expired snapshot was not an ancestor of the head. A cherry-pick may have taken its files into
-/// any other.
 Result<std::set<std::string>> unused_files(Table& table, std::span<const Snapshot> expired, bool abandoned) {
   Storage& storage = table.storage();
-  std::vector<Snapshot> remaining;
-  if (abandoned) {
-    for (const auto& [id, snapshot] : table.metadata().snapshots) remaining.push_back(snapshot);
-  } else {
-    remaining = neighbours_of(table.metadata(), expired);
-  }
-  TRY_ASSIGN(const Manifests used, manifests_of(storage, remaining));
+  TRY_ASSIGN(const Manifests used, manifests_of(storage, possible_users(table.metadata(), abandoned)));
   TRY_ASSIGN(const Manifests candidates, manifests_of(storage, expired));
   std::set<std::string> unused;
   const auto add = [&](DataFile& file) {

@@ -35,6 +35,15 @@ def read_again(sink):
     sink.connect.set_state("sink", "resume")
 
 
+def add_snapshot(table, branch, manifest_list, parent=None):
+    """As another writer."""
+    metadata = table.metadata()
+    snapshot = {"snapshot-id": 2, "manifest-list": manifest_list, "summary": {"operation": "delete"}}
+    snapshot |= {"sequence-number": metadata["last-sequence-number"] + 1, "timestamp-ms": metadata["last-updated-ms"]}
+    table.update({"action": "add-snapshot", "snapshot": snapshot | ({"parent-snapshot-id": parent} if parent else {})})
+    table.set_reference(branch, 2)
+
+
 def test_aborted_records_stay_out_and_the_snapshot_has_the_offsets(sink, table):
     sink.create_topic("t")
     producer = confluent_kafka.Producer({"bootstrap.servers": sink.bootstrap, "transactional.id": "x"})
@@ -68,6 +77,17 @@ def test_a_commit_whose_outcome_is_unknown(sink, table, gateway, fault):
     sink.await_committed(1)
     commit_each(sink, 1, 2)
     assert table.ids() == [0, 1] and len(table.snapshots()) == 2 and not gateway.on_commit
+
+
+def test_a_late_commit_keeps_its_files_when_another_branch_has_moved(sink, table, gateway):
+    late = []
+    gateway.on_commit = [
+        lambda forward: late.append(forward) or add_snapshot(table, "other", "unread.avro") or (504, {}),
+        lambda forward: late[0]() and forward(),
+    ]
+    sink.create(table.settings, gateway.settings)
+    commit_each(sink, 0, 1)
+    assert table.ids(snapshot=table.head()) == [0] and not gateway.on_commit
 
 
 def test_a_task_that_has_lost_its_partition_cannot_commit(sink, table, gateway, settings):
@@ -175,6 +195,15 @@ def test_manifests_are_merged_and_snapshots_expire_with_their_files(sink, table)
     assert table.ids() == list(range(12)) and table.ids("id", "=", 6) == [6]
     assert table.ids(snapshot=before["snapshot-id"]) == list(range(11)) and table.ids(snapshot=table.head("kept")) == [0, 1]
     assert set(map(str, table.files("data/*") | table.files("metadata/*.avro"))) == files_in_use(table)
+
+
+def test_expiry_spares_the_snapshot_at_which_another_branch_begins(sink, table):
+    sink.create(table.settings, {"iceberg.tables.max-snapshots": 2}, created_with({"commit.manifest.min-count-to-merge": 5}))
+    commit_each(sink, 0, 2)
+    first, fork = table.snapshots()
+    add_snapshot(table, "other", first["manifest-list"], fork["snapshot-id"])  # deletes what `fork` has added
+    commit_each(sink, 2, 7)
+    assert len(table.snapshots()) == 5 and table.ids(snapshot=fork["snapshot-id"]) == [0, 1]
 
 
 @pytest.mark.parametrize(
