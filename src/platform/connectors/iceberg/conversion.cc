@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <cmath>
 
 #include "base/text.h"
@@ -41,6 +42,14 @@ Value variable_decimal_of(Value pair) {
       pair[1].kind() != Kind::bytes || !std::in_range<int16_t>(pair[0].as_integer()))
     return {};
   return or_null(serde::decimal_from_bytes(pair[1].as_bytes(), static_cast<int16_t>(pair[0].as_integer())));
+}
+
+/// A double keeps 15 digits of a number in JSON. If it needs more, the converter may have changed them.
+bool may_be_rounded(double number) {
+  const std::string text = fmt::format("{:.15g}", number);
+  double shortened = 0;
+  std::from_chars(text.data(), text.data() + text.size(), shortened);
+  return shortened != number;
 }
 
 bool is_empty(Value value) {
@@ -101,6 +110,10 @@ Status Conversion::apply(Value& value, serde::Arena& arena, Names& unknown) cons
     value = type == Type::list ? Value::array(items) : Value::map(items);
     return {};
   }
+  if (source_ == nullptr && kind == Kind::real && (type == Type::decimal || type == Type::int64) &&
+      may_be_rounded(value.as_real()))
+    return Error(ErrorCode::invalid_record,
+                 "without a schema this number is not exact beyond 15 digits; send it as a string");
   if (meaning_.has_own_scale) value = variable_decimal_of(value);
   if (!value.is_null())
     value = type >= Type::date && type <= Type::timestamptz ? time_of(value) : scalar_of(value, arena);
@@ -130,9 +143,14 @@ Status Conversion::place_members(Value map, std::span<Value> fields, Names& unkn
     if (items[i].kind() != Kind::string)
       return Error(ErrorCode::invalid_record, "a map needs strings as keys to become a struct");
     const std::string_view name = items[i].as_string();
-    if (const auto found = by_name_.find(name); found != by_name_.end()) {
-      fields[found->second] = items[i + 1];
-    } else if (const std::optional<size_t> index = ignore_case_ ? target_->find(name, true) : std::nullopt) {
+    const auto found = by_name_.find(name);
+    const std::optional<size_t> index = found != by_name_.end() ? found->second
+                                        : ignore_case_          ? target_->find(name, true)
+                                                                : std::nullopt;
+    if (index) {
+      if (ignore_case_ && !fields[*index].is_null() && fields[*index] != items[i + 1])
+        return Error(ErrorCode::invalid_record,
+                     "two fields have different values for the column " + bounded_text(name));
       fields[*index] = items[i + 1];
     } else if (!is_empty(items[i + 1])) {
       unknown.push_back(name);

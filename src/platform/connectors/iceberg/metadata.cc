@@ -122,6 +122,7 @@ Result<Metadata> Metadata::parse(const Json& json, const std::string& branch, st
   for (const Json& schema : elements_of(json, "schemas")) {
     const int64_t id = integer_member(schema, "schema-id").value_or(0);
     out.last_schema_id = std::max(out.last_schema_id, id);
+    out.schemas_bytes += serde::dump_json(schema).size();
     if (id != out.schema_id) continue;
     TRY_ASSIGN(out.row, parse_schema(schema));
   }

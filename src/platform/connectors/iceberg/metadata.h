@@ -52,6 +52,7 @@ struct Metadata {
   Field row;
   int64_t schema_id = 0;
   int64_t last_schema_id = 0;
+  size_t schemas_bytes = 0;  ///< of all schemas, as JSON
   int32_t last_column_id = 0;
   std::map<int64_t, Result<PartitionSpec>> specs;  ///< an old one need not be supported
   int64_t spec_id = 0;

@@ -12,6 +12,8 @@ using serde::Value;
 
 constexpr size_t kReportedFieldsMax = 100;
 constexpr int kEvolutionAttemptsMax = 5;
+/// A table keeps each schema that it has had. Well below the size of an answer that Catalog accepts.
+constexpr size_t kSchemasBytesMax = 24 << 20;
 
 std::vector<std::string> member_names(Datum object) {
   std::vector<std::string> names;
@@ -28,6 +30,18 @@ bool has_identifier(const Field& field) {
   return field.identifies || std::ranges::any_of(field.children, has_identifier);
 }
 
+/// Iceberg names a nested field by its path with dots. Catalogs refuse a schema in which two are equal.
+Status check_paths(const Field& parent, const std::string& prefix, std::set<std::string>& seen) {
+  for (const Field& child : parent.children) {
+    const std::string path = prefix + child.name;
+    if (!seen.insert(path).second)
+      return Error(ErrorCode::invalid_record,
+                   fmt::format("two columns would have the path {}; rename one field", bounded_text(path)));
+    TRY(check_paths(child, path + ".", seen));
+  }
+  return {};
+}
+
 Error no_id(const Field& column) {
   return {ErrorCode::invalid_record, "the record has no value for the id column " + column.name};
 }
@@ -38,8 +52,11 @@ Result<std::vector<size_t>> RowShaper::id_positions(const Field& row, const Chan
   std::vector<size_t> positions;
   for (const Field& column : id_columns_) {
     const auto found = std::ranges::find(row.children, column.id, &Field::id);
-    if (found == row.children.end())
-      return connect::unavailable(fmt::format("the id column {} was dropped", column.name));
+    // An int and a long give the same key.
+    if (found == row.children.end() || found->scale != column.scale ||
+        (found->type != column.type && (column.type != Type::int32 || found->type != Type::int64)))
+      return connect::unavailable(
+          fmt::format("the id column {} was dropped or has another type", column.name));
     positions.push_back(static_cast<size_t>(found - row.children.begin()));
   }
   if (!positions.empty()) return positions;
@@ -140,6 +157,19 @@ Status RowShaper::adapt(const Change& change) {
   return filled;
 }
 
+Status RowShaper::try_schema(const Field& row, const PartitionSpec& spec, const Change& change) {
+  if (print_schema(row, 0).size() + (table_.exists() ? table_.metadata().schemas_bytes : 0) >
+      kSchemasBytesMax)
+    return Error(
+        ErrorCode::invalid_record,
+        "the table's schemas would be too large with another one; give objects whose names vary a map or "
+        "string column, and let an engine remove the unused schemas");
+  TRY_ASSIGN(const std::shared_ptr<Shape> trial, make_shape(row, spec, change));
+  std::set<std::string> paths;
+  TRY(check_paths(row, "", paths));
+  return fill(*trial, change.row);
+}
+
 Status RowShaper::create(const Change& change) {
   Field row{.required = true};
   widen(row, change.row, settings_.rules);
@@ -150,8 +180,7 @@ Status RowShaper::create(const Change& change) {
     row.children[position].identifies = row.children[position].required = true;
   PartitionSpec spec = settings_.table(table_.name()).partitioning;
   TRY(spec.choose_columns(row, settings_.rules.ignore_case));
-  TRY_ASSIGN(const std::shared_ptr<Shape> trial, make_shape(row, spec, change));
-  TRY(fill(*trial, change.row));
+  TRY(try_schema(row, spec, change));
   TRY(table_.environment().catalog.create(table_.name(), row, spec, settings_.new_properties));
   // The catalog gives the fields other ids, and another task may have been faster.
   TRY(table_.refresh());
@@ -168,8 +197,7 @@ Status RowShaper::evolve(const Change& change) {
     if (row == metadata.row) return {};
     int32_t last_id = metadata.last_column_id;
     assign_ids(row, last_id);
-    TRY_ASSIGN(const std::shared_ptr<Shape> trial, make_shape(row, {}, change));
-    TRY(fill(*trial, change.row));
+    TRY(try_schema(row, {}, change));
     const Status updated = table_.update(
         fmt::format(R"({{"type":"assert-current-schema-id","current-schema-id":{}}},)"
                     R"({{"type":"assert-last-assigned-field-id","last-assigned-field-id":{}}})",

@@ -54,6 +54,8 @@ class RowShaper {
   Result<std::shared_ptr<Shape>> make_shape(Field row, PartitionSpec spec, const Change& change) const;
   Result<std::vector<size_t>> id_positions(const Field& row, const Change& change) const;
   Status fill(Shape& shape, connect::Datum datum);
+  /// Whether the table may get this schema, and the change then fits.
+  Status try_schema(const Field& row, const PartitionSpec& spec, const Change& change);
   Status create(const Change& change);
   Status evolve(const Change& change);
   Status adapt(const Change& change);

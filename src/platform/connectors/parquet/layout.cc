@@ -19,6 +19,8 @@ using serde::Value;
 constexpr int32_t kPrecisionMax = 38;
 constexpr size_t kElementsMax = 10'000;
 constexpr size_t kPathLengthMax = 60;
+/// Each column repeats the names above it, in memory and for each row group.
+constexpr size_t kPathBytesMax = 2048;
 /// A null in a list has a cell in each column below it, so the size of a value does not bound their number.
 constexpr size_t kRowCellsMax = 4'000'000;
 
@@ -238,6 +240,11 @@ Status Layout::add_children(Node& node, const Column& place) {
   Column inner = place;
   const auto add_child = [&](const std::string& name, const serde::Schema& type, bool optional,
                              int32_t id) -> Status {
+    size_t path_bytes = name.size();
+    for (const std::string& above : inner.path) path_bytes += above.size();
+    if (path_bytes > kPathBytesMax)
+      return Error(ErrorCode::invalid_record,
+                   "the name of a field, with those above it, is too long for Parquet");
     Column child = inner;
     child.path.push_back(name);
     Result<Node> added = add(type, optional, id, std::move(child));

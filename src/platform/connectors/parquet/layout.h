@@ -48,7 +48,7 @@ struct Cell {
 class Layout {
  public:
   /// `schema` is a record, and must outlive the result. Error: invalid_record, for what Parquet lacks (records without
-  /// fields, unions, Type::any), and for more than 10,000 fields or 60 levels.
+  /// fields, unions, Type::any), and for more than 10,000 fields, 60 levels or 2,048 bytes in the names of a path.
   static Result<Layout> of(const serde::Schema& schema);
 
   const std::vector<Column>& columns() const { return columns_; }

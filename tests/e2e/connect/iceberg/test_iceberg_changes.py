@@ -67,6 +67,19 @@ def test_an_operation_field_a_rollback_and_a_new_partitioning(sink, table):
     assert [row["op"] for row in table.rows()] == ["U", "I", "I"]
 
 
+def test_an_id_column_that_changes_its_type(sink, table):
+    table.create({"id": "int", "n": "long"})
+    sink.create(table.settings, UPSERTS)
+    apply(sink, [{"id": -1, "n": 0}])
+    apply(sink, [{"id": 2**40, "n": 1}, {"id": -1, "n": 1}])
+    assert table.rows() == [{"id": -1, "n": 1}, {"id": 2**40, "n": 1}]
+    # As by REPLACE TABLE, which keeps the table's uuid and the ids of its columns.
+    schema = {"type": "struct", "schema-id": 9, "fields": [{"id": 1, "name": "id", "type": "double", "required": False}]}
+    table.update({"action": "add-schema", "schema": schema}, {"action": "set-current-schema", "schema-id": -1})
+    sink.produce([{"id": 0.5}])
+    assert "a floating-point number" in sink.await_failure()
+
+
 SMALL_PAGES = {"write.parquet.page-row-limit": "300", "write.parquet.row-group-size-bytes": "20000"}
 DELTAS = {"id": "DELTA_BINARY_PACKED", "name": "DELTA_LENGTH_BYTE_ARRAY", "big": "DELTA_BYTE_ARRAY"}
 REWRITES = {

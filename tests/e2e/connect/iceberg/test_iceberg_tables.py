@@ -161,6 +161,32 @@ def test_values_are_converted_for_an_existing_table_and_never_rounded(sink, tabl
     assert sink.dead_offsets() == list(range(6)) and "the field other is left out" in sink.log()
 
 
+DOUBTFUL = {
+    "rounded-decimal": b'{"price": 1234567890123456.78}',
+    "rounded-long": b'{"id": 9007199254740993.0}',
+    "two-cases": {"id": 2, "ID": 3},
+    "same-path": {"a.b": 1, "a": {"b": 2}},
+    "long-path": {"a" * 600_000: {"b": 1, "c": 2}},
+}
+
+
+@pytest.mark.parametrize("kind", DOUBTFUL)
+def test_a_doubtful_record_is_a_dead_letter(sink, table, kind):
+    table.create({"id": "long", "price": "decimal(20, 2)"})
+    sink.produce([DOUBTFUL[kind], b'{"id": 1.0, "price": 1234567890123.45}'])
+    sink.create(table.settings, sink.DEAD_LETTERS, {"iceberg.tables.schema-case-insensitive": "true"})
+    sink.await_committed(2)
+    assert len(table.columns()) == 2
+    assert table.rows() == [{"id": 1, "price": "1234567890123.45"}] and sink.dead_offsets() == [0]
+
+
+def test_evolution_ends_while_the_metadata_can_still_be_read(sink, table):
+    sink.produce([{f"c{n:01999}": 1 for n in range(1400)}, *({f"new{n}": 1} for n in range(8))])
+    sink.create(table.settings, {INTERVAL: 600_000})
+    assert "schemas would be too large" in sink.connect.await_task("sink", "FAILED", seconds=90)["trace"]
+    assert list(table.columns())[-1] == "new6"
+
+
 def test_routes_by_expressions(sink, table):
     other = Table(table.catalog, table.readers, "two.levels.of")
     routes = {f"iceberg.table.{table.name}.route-regex": "a|b", f"iceberg.table.{other.name}.route-regex": "b"}
