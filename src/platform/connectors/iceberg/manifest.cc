@@ -211,8 +211,10 @@ Status write_manifest_list(Storage& storage, const Snapshot& snapshot, int64_t s
 
 Status read_manifest(Storage& storage, const Manifest& manifest,
                      const std::function<Status(DataFile&)>& visit) {
-  return read_elements(storage, manifest.location, [&](Element entry) -> Status {
+  int64_t count = 0;
+  const Status read = read_elements(storage, manifest.location, [&](Element entry) -> Status {
     if (entry[0].number(kExisting) == kDeleted) return {};
+    ++count;
     const Element facts = entry[2];
     DataFile file{.content = static_cast<Content>(facts[134].number(0)),
                   .location = facts[100].text().value_or(""),
@@ -238,6 +240,10 @@ Status read_manifest(Storage& storage, const Manifest& manifest,
     }
     return visit(file);
   });
+  TRY(read);
+  // An Avro file that is cut after a block is still valid. A merge or an expiry would then lose the other files.
+  if (count - manifest.files[0] >= manifest.files[1]) return {};
+  return bad_metadata(fmt::format("{} has fewer files than its list says", bounded_text(manifest.location)));
 }
 
 ManifestWriter::ManifestWriter(Manifest manifest, PartitionSpec spec, const Metadata& table)

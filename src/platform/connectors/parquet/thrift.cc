@@ -33,7 +33,9 @@ void read_value(ByteInput& input, uint64_t type, int depth, size_t& count, Thrif
       return;
     }
     case ThriftStruct::kStruct:
-      for (int64_t id = 0; const uint64_t head = input.little_endian(1);) {
+      for (int64_t id = 0;;) {
+        const uint64_t head = input.little_endian(1);
+        if (head == 0) break;
         id = head >> 4 != 0 ? id + static_cast<int64_t>(head >> 4)
                             : static_cast<int16_t>(input.signed_varint());
         out.items.push_back({.id = id});

@@ -197,6 +197,16 @@ def test_manifests_are_merged_and_snapshots_expire_with_their_files(sink, table)
     assert set(map(str, table.files("data/*") | table.files("metadata/*.avro"))) == files_in_use(table)
 
 
+def test_a_manifest_that_has_lost_its_end_is_not_merged(sink, table):
+    sink.create(table.settings, created_with({"commit.manifest.min-count-to-merge": 2}))
+    commit_each(sink, 0, 1)
+    [manifest] = table.files("metadata/*-m000.avro")
+    content = manifest.read_bytes()
+    manifest.write_bytes(content[: content.index(content[-16:]) + 16])  # up to the first sync marker
+    sink.produce([{"id": 1}])
+    assert "fewer files than its list says" in sink.await_failure()
+
+
 def test_expiry_spares_the_snapshot_at_which_another_branch_begins(sink, table):
     sink.create(table.settings, {"iceberg.tables.max-snapshots": 2}, created_with({"commit.manifest.min-count-to-merge": 5}))
     commit_each(sink, 0, 2)
