@@ -65,8 +65,7 @@ Result<std::vector<size_t>> RowShaper::id_positions(const Field& row, const Chan
   for (const Field& column : names.empty() ? std::span(row.children) : std::span<const Field>()) {
     if (has_identifier(column)) names.push_back(column.name);
   }
-  const ErrorCode fault =
-      names.empty() || !table_.exists() ? ErrorCode::invalid_record : ErrorCode::invalid_config;
+  const ErrorCode fault = names.empty() ? ErrorCode::invalid_record : ErrorCode::invalid_config;
   if (names.empty() && settings_.upserts) names = member_names(change.key);
   if (names.empty() && settings_.upserts)
     return Error(fault,

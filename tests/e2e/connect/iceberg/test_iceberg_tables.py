@@ -132,10 +132,11 @@ def test_json_without_a_schema_adds_columns_but_a_refused_record_adds_none(sink,
     assert sink.dead_offsets() == [0, 2, 3]
 
 
-def test_a_misspelt_partition_field_skips_no_record(sink, table):
+@pytest.mark.parametrize("key, words", [("partition-by", "Correct partition-by"), ("id-columns", "the id column di")])
+def test_a_misspelt_field_in_the_settings_skips_no_record(sink, table, key, words):
     sink.produce([{"id": 1}])
-    sink.create(table.settings, sink.DEAD_LETTERS, {"iceberg.tables.default-partition-by": "di"})
-    assert "Correct partition-by" in sink.await_failure() and sink.committed() == 0
+    sink.create(table.settings, sink.DEAD_LETTERS, {f"iceberg.tables.default-{key}": "di"})
+    assert words in sink.await_failure() and sink.committed() == 0
 
 
 def test_a_dropped_field_makes_its_column_optional(sink, table):
