@@ -134,7 +134,8 @@ void FlatJson::learn(std::string_view text,
     const Target& target = member.target;
     if (*start == '"') {
       at = find_end(text, start + 1, kEndsPlainText);
-      if (at != end && *at++ == '"') {
+      if (at != end && *at == '"') {
+        ++at;
         if (target.type == Type::null) continue;
         if (target.type == Type::string) {
           fields[target.field] = Value::string({start + 1, at - 1});

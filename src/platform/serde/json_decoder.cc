@@ -133,8 +133,10 @@ class PlainJsonDecoder final : public Decoder {
 
   [[gnu::noinline]] Result<Value> read_any(std::string_view text) {
     Result<Value> value = read_root(text);
-    if (value && value->kind() == Kind::record && (++flat_misses_ <= kFlatTries || flat_misses_ % 64 == 0))
-      learn_flat(text);
+    if (value && value->kind() == Kind::record) {
+      ++flat_misses_;
+      if (flat_misses_ <= kFlatTries || flat_misses_ % 64 == 0) learn_flat(text);
+    }
     if (!value && options_.lenient) {
       if (const std::string repaired = repaired_json(text); repaired != text) value = read_root(repaired);
     }
