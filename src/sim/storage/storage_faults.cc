@@ -41,6 +41,16 @@ std::optional<PlaceInBatch> place_in_batch(ByteView segment, uint64_t position) 
   }
 }
 
+// The slot's entry of one kind in the durable commit file of a data directory.
+std::optional<int64_t> recorded_entry(const SimDisk& disk, const Slot& slot, const std::string& root,
+                                      log::DurableEnds log::CommitFile::Replayed::* kind) {
+  const Bytes* file = disk.durable_content(io::join_path(root, log::kCommitFileName));
+  if (file == nullptr) return std::nullopt;
+  const log::DurableEnds entries = log::CommitFile::replay(*file).*kind;
+  const auto it = entries.find({slot.id, PartitionId(slot.number)});
+  return it == entries.end() ? std::nullopt : std::optional(it->second.v);
+}
+
 }  // namespace
 
 StorageFaults::StorageFaults(SimDisk& disk, Dice& dice, StorageReport& report,
@@ -325,8 +335,11 @@ void StorageFaults::damage(Slot& slot) {
   if (topic == topics->end() || topic->second != slot.id) return;
   const auto it = points->find({slot.topic, PartitionId(slot.number)});
   if (it == points->end()) return;
+  // After a truncation the checkpoint is too high until it is written again, and the commit file caps it.
+  const int64_t cap = recorded_entry(disk_, slot, root, &log::CommitFile::Replayed::caps).value_or(INT64_MAX);
+  const int64_t end = std::min(it->second.v, std::max(cap, recorded_end(slot, root)));
   const std::optional<FoundBatch> victim =
-      find_batch_below(disk_, slot.path, std::max<int64_t>(slot.model.log_start, 0), it->second.v, dice_);
+      find_batch_below(disk_, slot.path, std::max<int64_t>(slot.model.log_start, 0), end, dice_);
   if (!victim) return;
   const std::vector<std::string> files = disk_.files_under(slot.path);
   const bool active = std::none_of(files.begin(), files.end(), [&](const std::string& f) {
@@ -374,11 +387,7 @@ void StorageFaults::mend_sectors() {
 
 // The durable end in the commit file of a data directory; 0: none.
 int64_t StorageFaults::recorded_end(const Slot& slot, const std::string& root) const {
-  const Bytes* file = disk_.durable_content(io::join_path(root, log::kCommitFileName));
-  if (file == nullptr) return 0;
-  const log::CommitFile::Replayed known = log::CommitFile::replay(*file);
-  const auto it = known.ends.find({slot.id, PartitionId(slot.number)});
-  return it == known.ends.end() ? 0 : it->second.v;
+  return recorded_entry(disk_, slot, root, &log::CommitFile::Replayed::ends).value_or(0);
 }
 
 // Damages one of the files beside the records, while no process runs.
