@@ -145,6 +145,48 @@ TEST_CASE("state: the files of a task") {
   CHECK(state->key_value(0).get(key).has_value() == kept);
 }
 
+TEST_CASE("state: keys that are not cached are read ahead") {
+  constexpr size_t kKeys = 250 * kExpectedMax;
+  const io::TempDirectory folder;
+  const auto directory = *StateDirectory::open(folder.path(), "service");
+  const auto state = *directory->open_task("app", "0_1", {{"store"}}, {.cache_bytes = 1});
+  KeyValueStore& store = state->key_value(0);
+  std::vector<std::string> keys(kKeys), expected(kKeys, "none");
+  std::vector<StateStore::Probe> probes;
+  for (size_t i = 0; i < kKeys; ++i)
+    probes.push_back({as_bytes(keys[i] = std::to_string(i * 7919 % kKeys)), 0});
+  // Each round but the last becomes a file. Those of 5 and 7 delete.
+  for (const size_t step : {2u, 3u, 5u, 11u, 13u, 17u, 7u}) {
+    REQUIRE(state->checkpoint(Checkpoint::now).ok());
+    for (size_t i = 0; i < kKeys; i += step) {
+      const bool deletes = step == 5 || step == 7;
+      expected[i] = deletes ? "none" : fmt::format("{} in round {}", i, step);
+      store.put(probes[i].key, deletes ? std::nullopt : std::optional(as_bytes(expected[i])), 1);
+    }
+  }
+  const auto announce = [&](size_t first) {
+    const size_t before = state->cached_bytes();
+    store.prefetch(std::span(probes).subspan(first, kExpectedMax));
+    return state->cached_bytes() > before;
+  };
+
+  SECTION("with their latest values") {
+    for (size_t i = 0; i < kKeys; ++i) {
+      if (i % kExpectedMax == 0) REQUIRE(announce(i));
+      const std::optional<StoredValue> found = store.get(probes[i].key);
+      REQUIRE((found ? as_text(found->value) : "none") == expected[i]);
+    }
+  }
+  SECTION("but not for long if a filter drops most records") {
+    size_t reads = 0;
+    for (size_t i = 0; i < kKeys; i += kExpectedMax) {
+      reads += announce(i);
+      store.get(probes[i].key);
+    }
+    CHECK(reads < 15);
+  }
+}
+
 TEST_CASE("state: a checkpoint of an earlier release, without a mark, is kept") {
   const std::shared_ptr<StateBackend> backend = make_memory_backend();
   const auto first = *TaskState::open(backend, {{"rows"}}, {});

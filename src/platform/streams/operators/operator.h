@@ -91,9 +91,9 @@ class Operator {
   /// For tables: the current row with the key and window of `probe`.
   virtual TableRow lookup(const Event& /*probe*/) { return {}; }
 
-  /// A hint that these input records, at most kExpectedMax, come after those of the last call. A store then loads the entries of their keys
-  /// into the processor's cache together, instead of waiting for each. None: those of the last call are
-  /// needed now. No result depends on it.
+  /// A hint that these input records, at most kExpectedMax, come after those of the last call. A store then loads the
+  /// entries of their keys together, from memory or from disk, instead of waiting for each. None: those of the last call
+  /// are needed now. No result depends on it.
   virtual void expect(std::span<const client::FetchedRecord> records) {
     for (const Child& child : children_) {
       if (!child.target->node_.rekeyed) child.target->expect(records);

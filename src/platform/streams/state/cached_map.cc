@@ -35,6 +35,7 @@ void CachedMap::reset(bool stored) {
   first_key_.emplace();
   stored_ = stored;
   complete_ = !stored;
+  read_ahead_credit_ = kFirstCredit;
 }
 
 // A miss is cached, too, as an entry that does not exist.
@@ -42,14 +43,33 @@ std::optional<StoredValue> CachedMap::get(ByteView key) {
   const EntryCache::Found found = cache_.find_or_add(key);
   CacheEntry& entry = cache_[found.id];
   if (found.added && !complete_) load(entry);
+  if (entry.read_ahead) {
+    entry.read_ahead = false;
+    read_ahead_credit_ += kReadAheadReward;
+  }
   if (!entry.exists) return std::nullopt;
   return StoredValue{cache_.value(entry), entry.timestamp};
 }
 
 void CachedMap::load(CacheEntry& entry) {
   const std::optional<ByteView> bytes = backend_.get(with_number(buffers_[0], number_, entry.key()));
-  if (!bytes) return;
-  const StoredValue stored = from_backend(*bytes);
+  if (bytes) fill(entry, *bytes);
+}
+
+void CachedMap::read_ahead(std::span<CacheEntry* const> entries) {
+  if (entries.empty()) return;
+  std::array<ByteView, kExpectedMax> keys;
+  for (size_t i = 0; i < entries.size(); ++i) {
+    keys[i] = with_number(buffers_[i], number_, entries[i]->key());
+    entries[i]->read_ahead = true;
+  }
+  read_ahead_credit_ -= kReadAheadCost * std::ssize(entries);
+  backend_.get_each({keys.data(), entries.size()},
+                    [&](size_t i, ByteView bytes) { fill(*entries[i], bytes); });
+}
+
+void CachedMap::fill(CacheEntry& entry, ByteView backend_value) {
+  const StoredValue stored = from_backend(backend_value);
   cache_.set_value(entry, stored.value);
   entry.timestamp = stored.timestamp;
   entry.exists = true;

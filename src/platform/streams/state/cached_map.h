@@ -25,6 +25,16 @@ class CachedMap {
   template <class KeyOf>
   void prefetch(std::span<const StateStore::Probe> probes, const KeyOf& key_of) {
     if (cache_.size() <= kHotEntriesMax) return;
+    if (!complete_ && read_ahead_credit_ > 0) {
+      for (const StateStore::Probe& probe : probes) cache_.prefetch_slot(key_of(probe));
+      std::array<CacheEntry*, kExpectedMax> missing{};
+      size_t count = 0;
+      for (const StateStore::Probe& probe : probes) {
+        if (const EntryCache::Found found = cache_.find_or_add(key_of(probe)); found.added)
+          missing[count++] = &cache_[found.id];
+      }
+      return read_ahead({missing.data(), count});
+    }
     for (size_t i = 0; i < prefetched_count_; ++i) cache_.prefetch_entry(prefetched_[i]);
     prefetched_count_ = 0;
     for (const StateStore::Probe& probe : probes)
@@ -50,8 +60,16 @@ class CachedMap {
  private:
   /// So few stay in the processor's cache.
   static constexpr size_t kHotEntriesMax = 500;
+  /// The backend finds many keys at once faster than each alone, but a hint is wrong if a filter drops the record. So
+  /// a key that is read ahead costs credit, and its use earns more. Reading ahead ends until the next reset() unless
+  /// three of four keys are used.
+  static constexpr int64_t kReadAheadCost = 3;
+  static constexpr int64_t kReadAheadReward = 4;
+  static constexpr int64_t kFirstCredit = 8 * kExpectedMax * kReadAheadCost;
 
   [[gnu::noinline]] void load(CacheEntry& entry);
+  [[gnu::noinline]] void read_ahead(std::span<CacheEntry* const> entries);
+  void fill(CacheEntry& entry, ByteView backend_value);
   [[gnu::noinline]] void note_new_key(ByteView key);
   StoreEntry view(const CacheEntry& entry) const;
   bool merge(BackendCursor* cursor, ByteView from, std::optional<ByteView> to, ScanOrder order,
@@ -69,9 +87,10 @@ class CachedMap {
   std::optional<std::string> first_key_ = std::string();
   Bytes erased_before_;
   std::vector<std::unique_ptr<BackendCursor>> idle_cursors_;
-  Bytes buffers_[2];
+  std::array<Bytes, kExpectedMax> buffers_;
   std::array<uint32_t, kExpectedMax> prefetched_{};  // hashes whose slots are being loaded
   size_t prefetched_count_ = 0;
+  int64_t read_ahead_credit_ = kFirstCredit;
 };
 
 }  // namespace millrace::streams

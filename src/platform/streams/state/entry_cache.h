@@ -22,6 +22,7 @@ struct CacheEntry {
   bool unstored : 1 = false;    // may differ from the backend
   bool unlogged : 1 = false;    // was written since the last flush
   bool was_absent : 1 = false;  // is known to have had no value at the last flush
+  bool read_ahead : 1 = false;  // was loaded for a hint, and not read since
 
   ByteView key() const { return {reinterpret_cast<const uint8_t*>(this + 1), key_size}; }
 };

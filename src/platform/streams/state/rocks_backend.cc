@@ -43,16 +43,21 @@ class SilentRocksLogger final : public rocksdb::Logger {
 /// Ingestion is not slowed down when compaction falls behind. At this many files a commit compacts by itself.
 constexpr int kLevel0FilesMax = 24;
 
-// Indexes and filters are partitioned and charged to the block cache, so memory does not grow with the state.
-constexpr const char* kRocksOptions =
+// The two parameters are the size of the block cache and one of the layouts below.
+constexpr std::string_view kRocksOptions =
     "create_if_missing=true;max_open_files=128;max_file_opening_threads=1;table_cache_numshardbits=0;"
     "max_manifest_file_size=4194304;"
     "stats_dump_period_sec=0;stats_persist_period_sec=0;allow_fallocate=false;"
     "level_compaction_dynamic_level_bytes=true;compression=kNoCompression;"
-    "block_based_table_factory={block_size=2048;checksum=kXXH3;filter_policy=bloomfilter:10;"
-    "pin_l0_filter_and_index_blocks_in_cache=true;data_block_index_type=kDataBlockBinaryAndHash;"
-    "block_restart_interval=8;"
-    "index_type=kTwoLevelIndexSearch;partition_filters=true;cache_index_and_filter_blocks=true;block_cache=";
+    "block_based_table_factory={{block_size=2048;checksum=kXXH3;filter_policy=bloomfilter:10;"
+    "data_block_index_type=kDataBlockBinaryAndHash;block_restart_interval=8;"
+    "cache_index_and_filter_blocks=true;metadata_cache_options={{unpartitioned_pinning=kAll}};"
+    "block_cache={};{}}}";
+// Of compacted files only the parts of index and filter that are in use are cached, so memory does not grow with the state.
+constexpr std::string_view kCompactedLayout = "index_type=kTwoLevelIndexSearch;partition_filters=true";
+// Each lookup passes the few batches that are not compacted yet. Their indexes and filters are whole and pinned, which
+// saves two searches for each file and takes about 2 bytes for each small entry.
+constexpr std::string_view kBatchLayout = "index_type=kBinarySearch";
 
 struct RocksApi {
   io::SharedLibrary library{"librocksdb.so." MILLRACE_ROCKSDB_VERSION, "librocksdb" MILLRACE_ROCKSDB_VERSION};
@@ -61,7 +66,8 @@ struct RocksApi {
   MILLRACE_IMPORT(rocksdb_, options_destroy);
   MILLRACE_IMPORT(rocksdb_, get_options_from_string);
   MILLRACE_IMPORT(rocksdb_, options_set_info_log);
-  MILLRACE_IMPORT(rocksdb_, open);
+  MILLRACE_IMPORT(rocksdb_, open_column_families);
+  MILLRACE_IMPORT(rocksdb_, column_family_handle_destroy);
   MILLRACE_IMPORT(rocksdb_, close);
   MILLRACE_IMPORT(rocksdb_, property_value);
   MILLRACE_IMPORT(rocksdb_, compact_range);
@@ -70,6 +76,7 @@ struct RocksApi {
   MILLRACE_IMPORT(rocksdb_, readoptions_set_iterate_lower_bound);
   MILLRACE_IMPORT(rocksdb_, readoptions_set_iterate_upper_bound);
   MILLRACE_IMPORT(rocksdb_, get_pinned);
+  MILLRACE_IMPORT(rocksdb_, batched_multi_get_cf);
   MILLRACE_IMPORT(rocksdb_, pinnableslice_value);
   MILLRACE_IMPORT(rocksdb_, pinnableslice_destroy);
   MILLRACE_IMPORT(rocksdb_, create_iterator);
@@ -108,7 +115,7 @@ using RocksHandle = std::unique_ptr<T, void (*)(T*)>;
 /// The last argument of a call that can fail. At the end of the statement it moves the error into a Status.
 class RocksError {
  public:
-  explicit RocksError(Status& status) : status_(status) {}
+  explicit RocksError(Status& status, char* text = nullptr) : status_(status), text_(text) {}
   ~RocksError() {
     if (text_ == nullptr) return;
     const std::string_view text = text_;
@@ -121,7 +128,7 @@ class RocksError {
 
  private:
   Status& status_;
-  char* text_ = nullptr;
+  char* text_;
 };
 
 /// Calls a getter that returns a pointer and sets a size.
@@ -137,6 +144,7 @@ ByteView rocks_bytes(const char* (*getter)(const T*, size_t*), const RocksHandle
 class RocksSettings {
  public:
   RocksHandle<rocksdb_options_t> database{rocks().options_create(), rocks().options_destroy};
+  RocksHandle<rocksdb_options_t> batch{rocks().options_create(), rocks().options_destroy};
   RocksHandle<rocksdb_readoptions_t> read{rocks().readoptions_create(), rocks().readoptions_destroy};
   RocksHandle<rocksdb_envoptions_t> file{rocks().envoptions_create(), rocks().envoptions_destroy};
   RocksHandle<rocksdb_ingestexternalfileoptions_t> ingest{rocks().ingestexternalfileoptions_create(),
@@ -205,6 +213,24 @@ class RocksBackend final : public StateBackend {
     if (!value_) return std::nullopt;
     return rocks_bytes(rocks().pinnableslice_value, value_);
   }
+  void get_each(std::span<const ByteView> keys, const std::function<void(size_t, ByteView)>& found) override {
+    if (!database_) return;
+    std::array<const char*, kExpectedMax> starts{};
+    std::array<size_t, kExpectedMax> sizes{};
+    std::array<rocksdb_pinnableslice_t*, kExpectedMax> values{};
+    std::array<char*, kExpectedMax> errors{};
+    for (size_t i = 0; i < keys.size(); ++i) {
+      starts[i] = as_text(keys[i]).data();
+      sizes[i] = keys[i].size();
+    }
+    rocks().batched_multi_get_cf(database_.get(), settings_->read.get(), family_.get(), keys.size(),
+                                 starts.data(), sizes.data(), values.data(), errors.data(), false);
+    for (size_t i = 0; i < keys.size(); ++i) {
+      const RocksError error(status_, errors[i]);
+      value_.reset(values[i]);
+      if (value_) found(i, rocks_bytes(rocks().pinnableslice_value, value_));
+    }
+  }
   std::unique_ptr<BackendCursor> cursor() override {
     ASSERT(database_ != nullptr);
     return std::make_unique<RocksCursor>(database_.get(), status_);
@@ -243,6 +269,7 @@ class RocksBackend final : public StateBackend {
   void clear() override {
     value_.reset();
     batch_.reset();
+    family_.reset();
     database_.reset();
     remove(path_);
   }
@@ -250,7 +277,12 @@ class RocksBackend final : public StateBackend {
  private:
   void open_database() {
     try {
-      database_.reset(rocks().open(settings_->database.get(), path_.c_str(), RocksError(status_)));
+      const char* name = "default";
+      const rocksdb_options_t* options = settings_->database.get();
+      rocksdb_column_family_handle_t* family = nullptr;
+      database_.reset(rocks().open_column_families(options, path_.c_str(), 1, &name, &options, &family,
+                                                   RocksError(status_)));
+      family_.reset(family);
     } catch (const std::system_error& refused) {  // the first database starts the background threads
       note(refused.code(), "start a thread for");
     }
@@ -268,7 +300,7 @@ class RocksBackend final : public StateBackend {
     // After a crash the name may still be a hard link to an ingested file, which must not be overwritten.
     remove(batch_path_);
     if (!status_.ok()) return false;
-    batch_.reset(rocks().sstfilewriter_create(settings_->file.get(), settings_->database.get()));
+    batch_.reset(rocks().sstfilewriter_create(settings_->file.get(), settings_->batch.get()));
     rocks().sstfilewriter_open(batch_.get(), batch_path_.c_str(), RocksError(status_));
     return status_.ok();
   }
@@ -287,6 +319,7 @@ class RocksBackend final : public StateBackend {
   std::string batch_path_;
   std::function<Status()> has_room_;
   RocksHandle<rocksdb_t> database_{nullptr, rocks().close};
+  RocksHandle<rocksdb_column_family_handle_t> family_{nullptr, rocks().column_family_handle_destroy};
   RocksHandle<rocksdb_sstfilewriter_t> batch_{nullptr, rocks().sstfilewriter_destroy};
   RocksHandle<rocksdb_pinnableslice_t> value_{nullptr, rocks().pinnableslice_destroy};
 };
@@ -298,13 +331,15 @@ Result<std::shared_ptr<RocksSettings>> load_rocksdb(size_t block_cache_bytes) {
   auto settings = std::make_shared<RocksSettings>();
   rocks().ingestexternalfileoptions_set_move_files(settings->ingest.get(), 1);
   const RocksHandle<rocksdb_options_t> defaults(rocks().options_create(), rocks().options_destroy);
-  const std::string options = fmt::format("{}{}}}", kRocksOptions, block_cache_bytes);
-  Status parsed;
-  rocks().get_options_from_string(defaults.get(), options.c_str(), settings->database.get(),
-                                  RocksError(parsed));
-  TRY(parsed);
   rocksdb_logger_t logger{std::make_shared<SilentRocksLogger>()};
-  rocks().options_set_info_log(settings->database.get(), &logger);
+  for (const auto& [options, layout] :
+       {std::pair{settings->database.get(), kCompactedLayout}, {settings->batch.get(), kBatchLayout}}) {
+    const std::string text = fmt::format(kRocksOptions, block_cache_bytes, layout);
+    Status parsed;
+    rocks().get_options_from_string(defaults.get(), text.c_str(), options, RocksError(parsed));
+    TRY(parsed);
+    rocks().options_set_info_log(options, &logger);
+  }
   return settings;
 }
 

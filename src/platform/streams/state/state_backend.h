@@ -32,6 +32,12 @@ class StateBackend {
 
   /// Valid until the next get, commit or clear.
   virtual std::optional<ByteView> get(ByteView key) = 0;
+  /// Looks up at most kExpectedMax keys, and calls `found` with the index and the value of each that exists.
+  virtual void get_each(std::span<const ByteView> keys, const std::function<void(size_t, ByteView)>& found) {
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (const std::optional<ByteView> value = get(keys[i])) found(i, *value);
+    }
+  }
   /// Only after the first commit. The cursor must be destroyed before the next commit or clear.
   virtual std::unique_ptr<BackendCursor> cursor() = 0;
 
