@@ -28,6 +28,19 @@ TEST_CASE("secrets are removed when they overlap, are a part of the mark, or wer
   CHECK(secrets.remove_from("'" + bounded_text("a=" + token) + "' is wrong").starts_with("'a=[hidden]~"));
 }
 
+TEST_CASE("a secret that is used as a path or a URL is removed in the forms that errors give it") {
+  Secrets secrets;
+  for (const char* secret : {"k3y//w1th/./slashes", "https://hooks.example/in/s3cr3t",
+                             "https://hooks.example/services/0123456789abcdef%2B?x=1"})
+    secrets.add(secret);
+  CHECK(secrets.remove_from("GET /?key=k3y%2F%2Fw1th%2F.%2Fslashes") == "GET /?key=[hidden]");
+  CHECK(secrets.remove_from("cannot open /data/k3y/w1th/slashes") == "cannot open /data/[hidden]");
+  CHECK(secrets.remove_from("hooks.example: Cannot POST /in/s3cr3t") ==
+        "hooks.example: Cannot POST /[hidden]");
+  CHECK(secrets.remove_from(R"({"path":"\/services\/0123456789abcdef+"})") ==
+        R"({"path":"\/services\/[hidden]"})");
+}
+
 TEST_CASE("an offset file comes back, and no shorter part of it is taken for one") {
   const OffsetFile entries{{"a", ""}, {std::string("b\0p", 3), "value"}};
   const Bytes bytes = encode_offset_file(entries);

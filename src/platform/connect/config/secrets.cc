@@ -3,6 +3,7 @@
 #include <re2/re2.h>
 
 #include <algorithm>
+#include <filesystem>
 #include <vector>
 
 #include "base/text.h"
@@ -12,6 +13,7 @@ namespace millrace::connect {
 namespace {
 
 constexpr size_t kCutTextBytes = 128;  // what bounded_text() keeps
+constexpr size_t kPathBytesMax = 16 << 10;
 
 /// Where bounded_text() has first cut a value, perhaps in the middle of a secret; 0 if nowhere.
 size_t cut_in(std::string_view text) {
@@ -69,7 +71,25 @@ bool looks_secret(std::string_view key) {
 }
 
 void Secrets::add(std::string_view secret) {
-  if (secret.size() >= 3) secrets_.emplace(secret);
+  constexpr size_t kPartBytesMin = 16;  // shorter parts are mostly words, such as "services"
+  const auto keep = [this](std::string_view form, size_t bytes_min = 3) {
+    if (form.size() >= bytes_min) secrets_.emplace(form);
+  };
+  if (secret.size() < 3) return;
+  keep(secret);
+  keep(http::percent_encode(secret));
+  if (secret.find('/') == std::string_view::npos || secret.size() > kPathBytesMax) return;
+  keep(std::filesystem::path(secret).lexically_normal().native());
+  if (take_prefix(secret, "http://") || take_prefix(secret, "https://")) {
+    take_until(secret, '/');
+    keep(secret, kPartBytesMin / 2);
+  }
+  while (!secret.empty()) {
+    const std::string_view part = secret.substr(0, secret.find_first_of("/?&="));
+    keep(part, kPartBytesMin);
+    keep(http::percent_decode(part).value_or(""), kPartBytesMin);
+    secret.remove_prefix(std::min(secret.size(), part.size() + 1));
+  }
 }
 
 void Secrets::add_embedded(std::string_view value) {

@@ -19,7 +19,9 @@ std::string without_embedded_secrets(std::string_view value);
 
 class Secrets {
  public:
-  /// Values of fewer than three bytes are ignored: they occur in every sentence.
+  /// Values of fewer than three bytes are ignored: they occur in every sentence. The percent-encoded form is added, too.
+  /// A secret with a '/' may be used as a path or a URL, which errors repeat in other forms: these are its normal form,
+  /// its request target and its long parts.
   void add(std::string_view secret);
   /// Adds the passwords in a URL, a connection string or a JAAS entry: `user:PASSWORD@` and `password=PASSWORD`.
   void add_embedded(std::string_view value);
