@@ -26,11 +26,14 @@ Result<std::string> inflate_avro_block(std::string_view codec, std::string_view 
   if (codec == "deflate") return inflate_raw(block, kAvroReadBlockBytesMax);
   const bool snappy = codec == "snappy" && block.size() >= 4;
   if (!snappy && codec != "zstandard") return damaged_avro("its codec is " + std::string(codec));
-  if (snappy) block.remove_suffix(4);
-  TRY_ASSIGN(const Bytes bytes,
-             record::Codecs().decompress(snappy ? record::Codec::snappy : record::Codec::zstd,
-                                         as_bytes(block), kAvroReadBlockBytesMax));
-  return std::string(as_text(bytes));
+  ByteInput input{block};
+  const Result<Bytes> bytes = record::Codecs().decompress(
+      snappy ? record::Codec::snappy : record::Codec::zstd,
+      as_bytes(input.take(block.size() - (snappy ? 4 : 0))), kAvroReadBlockBytesMax);
+  if (!bytes) return damaged_avro(bytes.error().message);
+  if (snappy && input.big_endian(4) != crc32_of(as_text(*bytes)))
+    return damaged_avro("the checksum of a block is wrong");
+  return std::string(as_text(*bytes));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Takes numbers and bytes from the front of a file that someone else has written.
+// Takes numbers and bytes from the front of a file or a message that another program has written.
 #pragma once
 
 #include <string_view>
@@ -24,6 +24,11 @@ struct ByteInput {
     uint64_t number = 0;
     const std::string_view bytes = take(size);
     for (size_t i = 0; i < bytes.size(); ++i) number |= uint64_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
+    return number;
+  }
+  uint64_t big_endian(size_t size) {
+    uint64_t number = 0;
+    for (const uint8_t byte : as_bytes(take(size))) number = number << 8 | byte;
     return number;
   }
   uint64_t varint() {

@@ -4,6 +4,7 @@
 #include "platform/connectors/avro_file.h"
 #include "platform/connectors/parquet/reader.h"
 #include "platform/connectors/parquet/writer.h"
+#include "support/parquet_page.h"
 
 namespace millrace::connectors::parquet {
 namespace {
@@ -68,6 +69,23 @@ TEST_CASE("a changed bit in a Parquet file gives rows or the error corrupt") {
     refused += code == ErrorCode::corrupt;
   }
   CHECK(refused > file.size());
+}
+
+TEST_CASE("a Parquet page with a wrong checksum is refused") {
+  HandMadePage page{.bytes = "abcd", .checksum = 0xed82cd11};
+  CHECK(*count_rows(page.file()) == 1);
+  page.bytes = "abce";
+  CHECK(count_rows(page.file()).code() == ErrorCode::corrupt);
+}
+
+TEST_CASE("a changed value in an Avro block with Snappy is refused") {
+  record::Codecs codecs;
+  AvroFileWriter writer("snappy", -1, codecs);
+  std::string file = writer.header({{"avro.schema", "\"string\""}});
+  REQUIRE((writer.add("\x08path", file) && writer.end_block(file)));
+  file.at(file.find("path")) = 'b';
+  CHECK(read_avro_file(file, [](const serde::Schema&, Value) { return Status(); }).code() ==
+        ErrorCode::corrupt);
 }
 
 TEST_CASE("an Avro file is read in each codec, and refused if it ends within a block") {

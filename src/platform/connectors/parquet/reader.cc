@@ -6,6 +6,7 @@
 
 #include <deque>
 
+#include "platform/connectors/deflate.h"
 #include "platform/connectors/parquet/encoding.h"
 #include "platform/connectors/parquet/thrift.h"
 #include "record/codec.h"
@@ -17,6 +18,7 @@ using serde::Value;
 
 /// Of a footer or a page. DuckDB writes pages of up to 100 MB.
 constexpr uint64_t kPieceBytesMax = 128 << 20;
+/// DuckDB writes a column of a row group as one page. Each value takes up to 32 bytes here.
 constexpr uint64_t kPageValuesMax = 16 << 20;
 constexpr uint64_t kTailBytes = 128 << 10;
 constexpr uint64_t kWindowBytes = 4 << 20;
@@ -169,6 +171,8 @@ class ColumnCursor {
     TRY(fill(size_of(header[3])));
     ByteInput input{ahead_.take(size_of(header[3]))};
     if (ahead_.failed) return unreadable("a column ends early");
+    if (header[4].id != 0 && static_cast<uint32_t>(header[4].number) != crc32_of(input.rest))
+      return unreadable("the checksum of a page is wrong");
     if (count == 0) return {};
 
     std::string_view levels;

@@ -1,7 +1,7 @@
 // Reads some columns of a Parquet file of any writer, a page at a time. It is for finding rows by their keys, so it
 // takes only columns at the top level that are no floating-point numbers.
 //
-//   pages      versions 1 and 2
+//   pages      versions 1 and 2; a checksum is verified
 //   encodings  PLAIN, RLE, dictionaries, and the three DELTA encodings
 //   codecs     Snappy, gzip, zstd and LZ4_RAW
 #pragma once
