@@ -99,8 +99,9 @@ Result<http::Response> HttpCaller::send(http::ClientRequest request) {
 
 Status HttpCaller::wait_to_repeat(int64_t attempt, Error why, int64_t least_ms) {
   if (attempt >= std::max(config_.retries, std::ssize(config_.servers) - 1)) return why;
-  context_.set_activity("waiting: " + why.message);
-  context_.sleep(std::max(least_ms, backoff_ms(config_.backoff_ms, config_.backoff_grows ? attempt : 0)));
+  context_.wait_to_retry(
+      "waiting: " + why.message,
+      std::max(least_ms, backoff_ms(config_.backoff_ms, config_.backoff_grows ? attempt : 0)));
   return context_.stopping() ? std::move(why) : Status();
 }
 

@@ -41,6 +41,11 @@ class Context {
   virtual const std::atomic<bool>& stopping() const = 0;
   /// Returns early if the task must end.
   virtual void sleep(int64_t ms) = 0;
+  /// The pause of a task that repeats a request by itself. The status shows `words`, and the metrics show the waiting.
+  virtual void wait_to_retry(std::string_view words, int64_t ms) {
+    set_activity(words);
+    sleep(ms);
+  }
 
   /// The path to open for a path in the settings. Errors: permission_denied (the worker's `allowed.paths` do not
   /// contain it; the message says what to do).

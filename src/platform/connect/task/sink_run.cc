@@ -46,6 +46,7 @@ class SinkRun final : public Run {
     context_.on_commit_note = std::bind_front(&SinkRun::commit_note, this);
     context_.on_committed_note = std::bind_front(&SinkRun::committed_note, this);
     context_.on_topic_id = std::bind_front(&SinkRun::topic_id, this);
+    context_.on_retry = std::bind_front(&SinkRun::show_backlog, this);
   }
 
   Status step() override {
@@ -74,6 +75,7 @@ class SinkRun final : public Run {
     }
     if (Status delivered = deliver(*batches); !delivered.ok()) {
       go_back();
+      show_backlog();
       return delivered;
     }
     if (!trouble_.empty()) {
@@ -169,11 +171,19 @@ class SinkRun final : public Run {
     int64_t lag = 0;
     for (const auto& [where, end] : *ends) {
       const auto& known = stored_.contains(where) ? stored_ : positions;
-      if (!known.contains(where)) return {};
+      if (!known.contains(where)) {
+        context_.signals().set_lag(std::nullopt);
+        return {};
+      }
       lag += std::max<int64_t>(0, end - known.at(where));
     }
     context_.signals().set_lag(lag);
     return {};
+  }
+
+  /// While the target fails, the next look_around() may be minutes away, or never come.
+  void show_backlog() {
+    if (trouble_.empty() && !context_.stopping()) (void)measure_lag();  // only for the status
   }
 
   /// The consumer goes on by itself when its offset is gone, and reads a topic that was created again from the offset

@@ -90,6 +90,12 @@ void TaskContext::set_activity(std::string_view words) {
   describe(words);
 }
 
+void TaskContext::wait_to_retry(std::string_view words, int64_t ms) {
+  signals_.retrying = true;
+  if (on_retry) on_retry();
+  Context::wait_to_retry(words, ms);
+}
+
 void TaskContext::describe(std::string_view words, bool instead) {
   activity_ = config_.secrets.remove_from(instead || own_words_.empty() ? std::string(words) : own_words_);
   if (!signals_.waiting)

@@ -47,9 +47,10 @@ class TaskSignals {
   /// Those that were used since the last call.
   std::set<std::string, std::less<>> take_topics();
 
-  std::atomic<uint64_t> records{0};  ///< written to the log, or given to the sink
-  std::atomic<uint64_t> skipped{0};  ///< by errors.tolerance
-  std::atomic<bool> waiting{false};  ///< for a system that is away
+  std::atomic<uint64_t> records{0};   ///< written to the log, or given to the sink
+  std::atomic<uint64_t> skipped{0};   ///< by errors.tolerance
+  std::atomic<bool> waiting{false};   ///< for a system that is away
+  std::atomic<bool> retrying{false};  ///< the same within one step; see Context::wait_to_retry()
   /// Those of SourceBatch; -1 if the task has none.
   std::atomic<int64_t> delay_ms{-1}, unread_bytes{-1}, retained_bytes{-1};
 
@@ -81,6 +82,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   void set_activity(std::string_view words) override;
   const std::atomic<bool>& stopping() const override { return signals_.stopping(); }
   void sleep(int64_t ms) override { signals_.sleep(ms); }
+  void wait_to_retry(std::string_view words, int64_t ms) override;
   Result<std::string> allowed_path(std::string_view path) const override;
   service::Budget& memory() override { return worker_.memory; }
   std::optional<std::string> offset(std::string_view partition) const override;
@@ -107,6 +109,7 @@ class TaskContext final : public SourceContext, public SinkContext, private Trac
   std::function<Status(const client::TopicPartition&, int64_t, std::string)> on_commit_note;
   std::function<Result<std::string>(const client::TopicPartition&)> on_committed_note;
   std::function<Result<Uuid>(const client::TopicPartition&)> on_topic_id;
+  std::function<void()> on_retry;  ///< may be empty
   bool commit_requested = false;
   /// Shows what the run does, unless the connector has its own words. `instead`: also then.
   void describe(std::string_view words, bool instead = false);

@@ -24,7 +24,7 @@ TaskThread::TaskThread(const WorkerParts& worker, int32_t task, StoredConnector 
         const Status worked = blocking::without_exceptions([this] { return work(); });
         if (!worked.ok() && !signals_.stopping())
           signals_.set_state(State::failed, "", worked.error().message);
-        signals_.waiting = false;
+        signals_.waiting = signals_.retrying = false;
         std::unique_lock lock(mutex_);
         std::unique_ptr<blocking::Session> session = std::move(session_);
         lock.unlock();
@@ -85,6 +85,7 @@ Status TaskThread::run_once(const ConnectorConfig& config, blocking::Session& se
   uint64_t records = signals_.records;
   while (!signals_.stopping() && !context.schemas().full()) {
     stepped = run->step();
+    signals_.retrying = false;
     if (stepped.ok()) {
       const bool has_lasted = context.mono_ms() - tried_ms >= kRecoveredMs;
       if (has_lasted) pause_ms_ = 0;

@@ -168,8 +168,8 @@ Result<http::Response> Bucket::send(std::string_view method, std::string_view ob
     error.message +=
         fmt::format(" ({} {}{}/{})", method, config_.endpoint.host, config_.endpoint.path, object);
     if (!connect::may_pass(error) || attempt >= config_.retries || context_.stopping()) return error;
-    context_.set_activity("waiting for the store: " + error.message);
-    context_.sleep(backoff_ms(config_.backoff_ms, attempt));
+    context_.wait_to_retry("waiting for the store: " + error.message,
+                           backoff_ms(config_.backoff_ms, attempt));
   }
 }
 

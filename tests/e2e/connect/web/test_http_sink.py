@@ -7,6 +7,7 @@ import threading
 import pytest
 
 from lib.certificates import Authority
+from lib.harness import assert_becomes
 from lib.targets.scripted import Scripted
 
 pytestmark = pytest.mark.web
@@ -26,6 +27,18 @@ def test_the_example_sends_batches_and_finds_the_records_at_fault(sink, web):
     assert stored == [n for n in range(250) if n not in (7, 150)] and sink.dead_offsets() == [7, 150]
     assert 1 < max(len(request.json()) for request in web.requests) <= 100
     sink.await_activity("248 records written; 2 skipped")
+
+
+@pytest.mark.parametrize("status, state, waiting", [(503, "RUNNING", 1), (404, "FAILED", 0)])
+def test_the_lag_shows_what_a_failing_server_has_not_got(sink, web, status, state, waiting):
+    web.answer = lambda r: (status, {})
+    sink.create_topic(sink.topic)
+    sink.create(at(web), {"retry.backoff.ms": 1000, "max.retries": 100})
+    sink.await_activity("0 records written")
+    sink.produce([1])
+    sink.connect.await_task("sink", state, f"HTTP {status}")
+    assert_becomes(lambda: sink.connect.tasks("sink")[0].get("lag"), 1, "the lag")
+    assert f'millrace_connect_task_waiting{{connector="sink",task="0"}} {waiting}' in str(sink.connect.get("/metrics")[1])
 
 
 def test_variables_cannot_change_the_path_and_a_tombstone_deletes(sink, web):
