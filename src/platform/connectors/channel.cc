@@ -40,14 +40,6 @@ std::optional<io::Endpoint> endpoint_of(std::string_view text, int64_t default_p
   return parsed->front();
 }
 
-Result<std::string> path_setting(const service::Options& options, std::string_view key,
-                                 const connect::Context& context) {
-  if (options.text(key).empty()) return std::string();
-  Result<std::string> path = context.allowed_path(options.text(key));
-  if (!path.ok()) return connect::wrong_setting(key, path.error().message);
-  return path;
-}
-
 void Deadline::renew() {
   end_ns_ = io::PosixClock().mono_ns() + timeout_ms_ * 1'000'000;
 }

@@ -11,10 +11,6 @@ namespace millrace::connectors {
 /// From "host", "host:port" or "[::1]:port".
 std::optional<io::Endpoint> endpoint_of(std::string_view text, int64_t default_port);
 
-/// The file that `key` names, or "" if it is not set. Error: wrong_setting(), if the worker does not allow it.
-Result<std::string> path_setting(const service::Options& options, std::string_view key,
-                                 const connect::Context& context);
-
 /// A time limit for calls that block. It also ends when the task stops.
 class Deadline {
  public:

@@ -15,6 +15,15 @@ inline Error wrong_setting(std::string_view key, std::string_view message) {
   return Error(ErrorCode::invalid_config, fmt::format("{}: {}", key, message));
 }
 
+/// The file that `key` names, or "" if it is not set. Error: wrong_setting(), if the worker does not allow it.
+inline Result<std::string> path_setting(const service::Options& options, std::string_view key,
+                                        const Context& context) {
+  if (options.text(key).empty()) return std::string();
+  Result<std::string> path = context.allowed_path(options.text(key));
+  if (!path.ok()) return wrong_setting(key, path.error().message);
+  return path;
+}
+
 struct PluginInfo {
   /// The Java class that it replaces. Its last part is a short name, also without "Connector" or "Converter".
   std::string class_name;

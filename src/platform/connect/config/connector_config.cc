@@ -261,6 +261,13 @@ class ConnectorReader {
     Result<TopicRules> rules = TopicRules::read(keys_behind(keys_, "topic.creation."));
     if (!rules.ok()) return out_.add_problem("", rules.error());
     out_.topic_rules = std::move(*rules);
+    // The usual keys of built-in sources. A placeholder or a transform can still make the name valid.
+    for (const char* key : {"topic", "kafka.topic", "topic.name.pattern"}) {
+      const std::string name = out_.all.text(key);
+      if (out_.connector.plugin->info.version.empty() && out_.transforms.empty() &&
+          name.find("${") == name.npos)
+        check_topic(key, trim(name));
+    }
     const service::Options options = out_.kind_options();
     const std::string own_offsets = options.text("offsets.storage.topic");
     check_topic("offsets.storage.topic", own_offsets);
@@ -302,11 +309,8 @@ void ConnectorConfig::add_problem(const std::string& prefix, const Error& error)
                          (error.code == ErrorCode::invalid_config || row_of(own, word) != nullptr);
   std::string key = prefix.empty() ? "connector.class" : prefix.substr(0, prefix.size() - 1);
   // Any other error of a connector comes from the test of its connection.
-  for (const std::string_view address :
-       {"connection.url", "store.url", "url", "http.api.url", "endpoint", "contactPoints", "mqtt.server.uri",
-        "neo4j.uri", "iceberg.catalog.uri", "salesforce.instance"}) {
-    if (row_of(own, address) != nullptr) key = address;
-  }
+  if (const auto row = std::ranges::find_if(own, &service::Option::address); row != own.end())
+    key = row->name;
   problems.push_back({names_key ? prefix + std::string(word) : key,
                       secrets.remove_from(error.message.substr(names_key ? colon + 2 : 0))});
 }

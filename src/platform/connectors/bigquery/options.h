@@ -19,6 +19,7 @@ inline constexpr service::Option kOptions[] = {
     {.name = "keyfile", .secret = true, .doc = "The JSON key of a service account."},
     {.name = "endpoint",
      .default_value = "https://bigquery.googleapis.com",
+     .address = true,
      .doc = "The address of the service, or of an emulator."},
     {.name = "topic2TableMap",
      .doc = "Tables for topics: `orders:sales,users:people`. By default a table has the name of its topic."},

@@ -11,6 +11,7 @@ using service::OptionType;
 constexpr service::Option kOptions[] = {
     {.name = "contactPoints",
      .default_value = "localhost",
+     .address = true,
      .doc = "Nodes, separated by commas, each with or without a port. No others are discovered."},
     {.name = "port",
      .type = OptionType::number,

@@ -10,7 +10,7 @@ using service::OptionType;
 
 // clang-format off
 inline constexpr Option kSharedOptions[] = {
-  {.name = "database.hostname", .required = true, .doc = "The server."},
+  {.name = "database.hostname", .required = true, .address = true, .doc = "The server."},
   {.name = "database.user", .required = true, .doc = "The user. Validation prints the grants that it lacks."},
   {.name = "database.password", .secret = true, .doc = "The user's password."},
   {.name = "topic.prefix", .older_name = "database.server.name", .required = true,

@@ -8,6 +8,7 @@ namespace millrace::connectors::elasticsearch {
 inline constexpr service::Option kOptions[] = {
     {.name = "connection.url",
      .required = true,
+     .address = true,
      .doc = "The addresses of nodes, separated by commas: `http://localhost:9200`. The next one is used when "
             "one fails."},
     {.name = "connection.username", .doc = "For HTTP's basic login."},

@@ -15,6 +15,7 @@ constexpr service::Option kOwnOptions[] = {
     {.name = "gcs.credentials.json", .secret = true, .doc = "Refused for the same reason."},
     {.name = "store.url",
      .default_value = "https://storage.googleapis.com",
+     .address = true,
      .doc = "The address of the XML API."},
     *service::find_option(s3::kBucketOptions, "format.class"),
     s3::renamed("gcs.compression.type"),

@@ -21,6 +21,7 @@ constexpr service::Option kOwnOptions[] = {
     {.name = "store.url",
      .older_name = "hdfs.url",
      .required = true,
+     .address = true,
      .doc = "The name node's HTTP address, such as `http://namenode:9870`; with high availability all of "
             "them, separated by "
             "commas. `webhdfs://` and `swebhdfs://` work, too. `hdfs://HOST:PORT` means `http://HOST:9870`."},
@@ -206,7 +207,8 @@ class WebHdfs final : public s3::Store {
                        .cancelled = &client == &client_ ? &context_.stopping() : nullptr});
       const Status status = response ? status_of(*response) : Status(transport_error(response.error(), node));
       if (status) return response;
-      const bool is_active = response && !status.error().message.starts_with("HTTP 403 Standby");
+      const bool is_active = response && serde::string_member(answer_of(*response, "RemoteException"),
+                                                              "exception") != "StandbyException";
       if (is_active || tried == name_nodes_.size()) return status.error();
       std::ranges::rotate(name_nodes_, name_nodes_.begin() + 1);
     }

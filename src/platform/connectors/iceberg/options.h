@@ -53,7 +53,7 @@ inline constexpr service::Option kOptions[] = {
   {.name = "iceberg.catalog.type", .type = OptionType::choice, .default_value = "rest", .allowed = "rest", .doc = "Only REST catalogs."},
   {.name = "iceberg.catalog.catalog-impl", .type = OptionType::choice, .default_value = "org.apache.iceberg.rest.RESTCatalog",
    .allowed = "org.apache.iceberg.rest.RESTCatalog", .doc = "Only REST catalogs."},
-  {.name = "iceberg.catalog.uri", .required = true, .doc = "The address of the catalog, without `/v1`."},
+  {.name = "iceberg.catalog.uri", .required = true, .address = true, .doc = "The address of the catalog, without `/v1`."},
   {.name = "iceberg.catalog.warehouse", .doc = "The warehouse, if the catalog has several."},
   {.name = "iceberg.catalog.prefix", .doc = "What follows `/v1/` in paths, if the catalog does not say it."},
   {.name = "iceberg.catalog.header.*", .secret = true, .doc = "Further headers for the catalog, such as `X-Iceberg-Access-Delegation`."},

@@ -13,7 +13,7 @@ inline constexpr std::string_view kTried =
     "against the real service";
 
 // clang-format off
-inline constexpr Option kUrlOption{.name = "connection.url", .required = true,
+inline constexpr Option kUrlOption{.name = "connection.url", .required = true, .address = true,
   .doc = "`jdbc:postgresql://HOST:PORT/DATABASE`, `jdbc:mysql://...`, `jdbc:mariadb://...`, `jdbc:sqlite:FILE` or "
          "`jdbc:odbc:DATA_SOURCE`, with parameters after `?`."};
 inline constexpr Option kUserOption{.name = "connection.user", .older_name = "connection.username",

@@ -26,6 +26,7 @@ inline constexpr service::Option kOptions[] = {
      .doc = "MQTT 5: how long the server collects messages for a task that is away."},
     {.name = "mqtt.server.uri",
      .required = true,
+     .address = true,
      .doc = "`tcp://host:1883` or `ssl://host:8883`. Of several, separated by commas, the first that answers "
             "is used."},
     {.name = "mqtt.qos",

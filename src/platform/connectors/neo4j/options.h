@@ -9,6 +9,7 @@ inline constexpr service::Option kOptions[] = {
     {.name = "neo4j.uri",
      .older_name = "neo4j.server.uri",
      .required = true,
+     .address = true,
      .doc = "The addresses of the HTTP interface, separated by commas: `http://localhost:7474`. `bolt://` "
             "and `neo4j://` with the port 7687 stand for the port 7474 of that host, and with `+s` for HTTPS "
             "on 7473."},

@@ -9,6 +9,7 @@ inline constexpr service::Option kBucketOptions[] = {
     {.name = "s3.bucket.name", .required = true, .doc = "The bucket. It must exist."},
     {.name = "s3.region", .default_value = "us-west-2", .doc = "The region of the bucket."},
     {.name = "store.url",
+     .address = true,
      .doc = "The address of a store other than AWS, such as `http://localhost:9000`. By default the worker's "
             "`AWS_ENDPOINT_URL`, or else AWS."},
     {.name = "s3.path.style.access.enabled",

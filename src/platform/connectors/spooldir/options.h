@@ -80,8 +80,9 @@ inline constexpr service::Option kCsvOptions[] = {
      .doc = "The name of the value's schema."},
     {.name = "timestamp.field", .doc = "For `timestamp.mode=FIELD`: a Timestamp of `value.schema`."},
     {.name = "parser.timestamp.date.formats",
-     .doc = "Patterns of Java's `SimpleDateFormat`, separated by commas. The first that fits is used. "
-            "Default: ISO 8601."},
+     .doc = "Patterns of Java's `SimpleDateFormat`, separated by commas. The first that fits the whole text "
+            "is used, and then ISO 8601. "
+            "Without patterns, a number is Unix milliseconds."},
     {.name = "parser.timestamp.timezone",
      .default_value = "UTC",
      .doc = "The zone of a Timestamp that has no offset."},

@@ -25,6 +25,7 @@ constexpr service::Option kOptions[] = {
      .doc = "The transport. `TCPSSL` is TLS."},
     {.name = "syslog.listen.address",
      .default_value = "127.0.0.1",
+     .address = true,
      .doc =
          "`0.0.0.0`, which is Confluent's default, lets everybody who reaches the port write to the topic."},
     {.name = "syslog.port",

@@ -66,6 +66,7 @@ inline constexpr service::Option kCallOptions[] = {
 inline constexpr service::Option kSourceOptions[] = {
     {.name = "url",
      .required = true,
+     .address = true,
      .doc = "The URL. It, the parameters and the body can have `${offset}` and `${entityName}`."},
     {.name = "entity.names",
      .doc = "Names, separated by commas. Each is read with an offset of its own, and the tasks divide them."},
@@ -114,6 +115,7 @@ inline constexpr service::Option kSourceOptions[] = {
 
 inline constexpr service::Option kSinkOptions[] = {
     {.name = "http.api.url",
+     .address = true,
      .doc = "The URL. Its path and query can have `${topic}`, `${key}` and fields of the value, such as "
             "`${customer.id}`."},
     {.name = "slack.webhook.url",

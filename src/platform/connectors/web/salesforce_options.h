@@ -8,6 +8,7 @@ namespace millrace::connectors::web {
 inline constexpr service::Option kSalesforceOptions[] = {
     {.name = "salesforce.instance",
      .default_value = "https://login.salesforce.com",
+     .address = true,
      .doc = "Where to log in. Client credentials need the organization's own domain."},
     {.name = "salesforce.grant.type",
      .type = service::OptionType::choice,

@@ -8,6 +8,7 @@ namespace millrace::connectors::web {
 inline constexpr service::Option kWebhookOptions[] = {
     {.name = "listeners",
      .required = true,
+     .address = true,
      .doc = "Where the task listens: `http://localhost:8200`, or `https://`. Off loopback it needs a login, "
             "a signature or client certificates."},
     {.name = "http.path", .default_value = "/", .doc = "The path for POST and PUT."},

@@ -10,12 +10,9 @@ namespace {
 Result<std::string> pem_path(const service::Options& options, std::string_view key,
                              const connect::Context& context) {
   const std::string path = options.text(key);
-  if (path.empty()) return path;
   if (path.ends_with(".jks") || path.ends_with(".p12") || path.ends_with(".pfx"))
     return connect::wrong_setting(key, "Java's key stores cannot be read: name a PEM file");
-  Result<std::string> allowed = context.allowed_path(path);
-  if (!allowed.ok()) return connect::wrong_setting(key, allowed.error().message);
-  return allowed;
+  return path_setting(options, key, context);
 }
 
 Position position_of(const std::string& file, std::string_view offset) {

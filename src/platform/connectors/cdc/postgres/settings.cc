@@ -30,8 +30,7 @@ Result<database::Address> address_of(const service::Options& options, const conn
   for (const auto& [key, path] : {std::pair{"database.sslrootcert", &address.ca_file},
                                   {"database.sslcert", &address.certificate_file},
                                   {"database.sslkey", &address.key_file}}) {
-    if (options.text(key).empty()) continue;
-    TRY_ASSIGN(*path, context.allowed_path(options.text(key)));
+    TRY_ASSIGN(*path, path_setting(options, key, context));
   }
   // Without row_security, a policy that would hide rows from a snapshot is an error.
   address.variables = {{"TimeZone", "UTC"},

@@ -7,7 +7,7 @@
 namespace millrace::connectors::cdc::postgres {
 
 struct Settings {
-  /// Error: connect::wrong_setting(), or that of Context::allowed_path().
+  /// Error: connect::wrong_setting().
   static Result<Settings> read(const service::Options& options, const connect::Context& context);
 
   /// A session for SQL, with the variables that text_format.h expects.
