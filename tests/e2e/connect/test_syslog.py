@@ -88,7 +88,7 @@ def test_limits_on_size_and_connections(sink):
     source = listening(sink, {"syslog.max.message.bytes": 500, "syslog.max.connections": 2, "syslog.idle.timeout.ms": 1000})
     long = b"<13>" + b"x" * 200_000
     with connection(source.port) as idle, connection(source.port) as busy:
-        busy.sendall(long + b"\n" + counted(long) + counted(b"<13>two\nlines") + b"caf\xe9\0")
+        busy.sendall(b"\r\n" + counted(long) + long + b"\n" + counted(b"<13>two\nlines") + b"caf\xe9\0")
         source.await_activity("2 connections, more must wait (syslog.max.connections); 2 messages truncated")
         send(source.port, b"third\n")
         assert idle.recv(1) == b"", "it has made room"
@@ -98,6 +98,17 @@ def test_limits_on_size_and_connections(sink):
     assert found[:4] == [cut, cut, ("<13>two\nlines", None), ("caf\ufffd", [("syslog.bytes", b"caf\xe9")])]
     assert sorted(found[4:]) == [("last", None), ("third", None)]
     assert "syslog.port" in source.refusal(), "a second connector on that port"
+    assert "topic: 'my log' is no name" in Source(sink, "SyslogSourceConnector", {"topic": "my log"}).refusal()
+
+
+def test_a_number_in_a_line_is_no_count_and_a_line_that_the_source_ends_is_marked(sink):
+    source = listening(sink, {"syslog.max.connections": 1, "syslog.idle.timeout.ms": 1000})
+    lines = ["<13>the table has", "12 <rows>", "<13>next", "<13>amount=1"]
+    with connection(source.port) as idle:
+        idle.sendall("\n".join(lines).encode())
+        send(source.port, b"other\n")
+        assert [value["rawMessage"] for value in source.values(5)] == [*lines, "other"]
+    assert [m.offset() for m in source.messages() if m.headers()] == [3]
 
 
 @pytest.mark.devices

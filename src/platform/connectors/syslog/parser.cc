@@ -257,11 +257,12 @@ std::optional<Frame> Framer::next(std::string_view& input, bool at_end) {
   }
   if (input.empty()) return std::nullopt;
 
-  const size_t digits = input[0] == '<' ? input.npos : input.substr(0, 11).find(" <");
+  const size_t digits = input[0] == '<' || has_counts_ == false ? input.npos : input.substr(0, 11).find(" <");
   if (const auto count =
           digits == input.npos ? std::nullopt : parse_integer<size_t>(input.substr(0, digits), 1)) {
     const size_t kept = std::min(*count, bytes_max_);
     if (input.size() < digits + 1 + kept && !at_end) return std::nullopt;
+    has_counts_ = true;
     take(digits + 1);
     const std::string_view text = take(kept);
     bytes_to_skip_ = *count - text.size();
@@ -269,8 +270,9 @@ std::optional<Frame> Framer::next(std::string_view& input, bool at_end) {
   }
   const size_t size = line_size(input.substr(0, bytes_max_ + 1));
   skips_line_ = size > bytes_max_;
+  if (!skips_line_ && size == input.size() && !at_end) return std::nullopt;
+  if (!has_counts_ && !trim(input.substr(0, size)).empty()) has_counts_ = false;
   if (skips_line_) return Frame{take(bytes_max_), true};
-  if (size == input.size() && !at_end) return std::nullopt;
   return Frame{take(size + 1).substr(0, size)};
 }
 

@@ -13,6 +13,7 @@ struct Frame {
 };
 
 /// The frames of one connection. A frame that begins with "COUNT <" has that length; any other ends with LF or NUL.
+/// If the first frame has no count, none has: a line of such a sender can be the middle of a message, with any text.
 class Framer {
  public:
   /// A longer frame is cut, and its rest is skipped. `bytes_max` is at least 16.
@@ -26,6 +27,7 @@ class Framer {
   size_t bytes_max_;
   size_t bytes_to_skip_ = 0;
   bool skips_line_ = false;
+  std::optional<bool> has_counts_;  // of the first frame that is not empty
 };
 
 /// The positions in the struct io.confluent.syslog.Message.

@@ -106,7 +106,9 @@ class StreamReceiver final : public Receiver {
   void accept(serde::Arena& arena, std::vector<Received>& out) {
     // After a full round, a connection may seem idle only because it was not read.
     if (is_full() && has_idle_sender() && has_room(out)) {
+      const size_t count = out.size();
       split(senders_.front(), "", true, arena, out);
+      if (out.size() > count) out.back().frame.truncated = true;  // its sender has not ended it
       senders_.pop_front();
     }
     while (!is_full()) {
