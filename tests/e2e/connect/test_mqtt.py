@@ -1,5 +1,6 @@
 """The MQTT source and sink on mosquitto."""
 
+import json
 import re
 import signal
 import subprocess
@@ -50,6 +51,28 @@ def test_the_session_outlives_the_task(sink, folder, version):
         server.kill()
         server.start()
         source.wait(lambda: "no longer has the session" in sink.log())
+
+
+def test_a_filter_comes_back_after_a_change_that_has_failed_in_part(sink, folder):
+    (folder / "roles.json").write_text(
+        json.dumps(
+            {
+                "defaultACLAccess": dict.fromkeys(
+                    ["publishClientSend", "publishClientReceive", "subscribe", "unsubscribe"], True
+                ),
+                "roles": [{"rolename": "guest", "acls": [{"acltype": "subscribeLiteral", "topic": "closed", "allow": False}]}],
+                "groups": [{"groupname": "guests", "roles": [{"rolename": "guest"}]}],
+                "anonymousGroup": "guests",
+            }
+        )
+    )
+    server = Mosquitto(folder)
+    server.lines = [f"plugin {server.libraries}/mosquitto_dynamic_security.so", f"plugin_opt_config_file {folder}/roles.json"]
+    with server:
+        for topics, words in [("open", "subscribed"), ("closed", "cannot subscribe"), ("open", "subscribed")]:
+            source = source_of(sink, server, {"mqtt.protocol.version": "3.1.1", "mqtt.topics": topics}).start(words)
+        server.publish("open", [1])
+        assert source.values(1) == [1]
 
 
 @pytest.mark.parametrize("qos", [1, 2])

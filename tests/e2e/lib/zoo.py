@@ -271,7 +271,7 @@ def install_debian(name, *packages):
 
 
 def install_mosquitto():
-    install_debian("mosquitto", "mosquitto", "libdlt2", "libwrap0", "libnsl2")
+    install_debian("mosquitto", "mosquitto", "libcjson1", "libdlt2", "libwrap0", "libnsl2")
     install_wheels("paho")
 
 

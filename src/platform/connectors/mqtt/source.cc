@@ -14,6 +14,18 @@ namespace {
 
 using serde::Value;
 
+/// The subscriptions until the server has answered. Each change may take effect or not, so its filter gets the QoS -1.
+serde::Json while_changing(const serde::Json& before, const serde::Json& wanted) {
+  serde::Json all = serde::Json::object();
+  for (const serde::Json* side : {&before, &wanted}) {
+    for (const auto& entry : side->items()) {
+      const std::optional<int64_t> qos = serde::integer_member(before, entry.key());
+      all[entry.key()] = qos == serde::integer_member(wanted, entry.key()) ? qos.value_or(-1) : -1;
+    }
+  }
+  return all;
+}
+
 class Source final : public connect::SourceTask {
  public:
   Source(const service::Options& options, connect::SourceContext& context)
@@ -38,8 +50,10 @@ class Source final : public connect::SourceTask {
     // At QoS 2 the server forgets a message at PUBREC, and libmosquitto delivers it only after that.
     const int qos = options.number("mqtt.qos") == 0 ? 0 : 1;
     serde::Json wanted = serde::Json::object();
+    for (const std::string& filter : options.list("mqtt.topics")) wanted[filter] = qos;
+    if (!is_clean && wanted != before)
+      TRY(context_.store({{{partition, serde::dump_json(while_changing(before, wanted))}}}));
     for (const std::string& filter : options.list("mqtt.topics")) {
-      wanted[filter] = qos;
       // Before MQTT 5, each SUBSCRIBE repeats the retained messages.
       if (!client_->is_version_5() && serde::integer_member(before, filter) == qos) continue;
       TRY_ASSIGN(const int request, client_->subscribe(filter, qos));
