@@ -2,6 +2,7 @@
 
 import itertools
 import random
+import time
 
 import pytest
 
@@ -136,6 +137,16 @@ def test_the_later_record_wins_within_a_millisecond(server, sink, more):
     sink.await_committed(1600)
     assert table.rows("n, toJson(m)") == [(1, '{"c": 1}')] * 400
     assert not more or set(table.rows("writetime(n)")) == {(1700000000000003,)}
+
+
+@pytest.mark.parametrize("unit, micros", [("MICROSECONDS", 1), ("MILLISECONDS", 1000), ("SECONDS", 1_000_000)])
+def test_a_tombstone_in_a_backlog_deletes_only_the_earlier_row(server, sink, unit, micros):
+    table, now_us = Table(server, n="bigint"), int(time.time() - 3600) * 1_000_000 + 123_000
+    first, later = ({"n": (now_us + more) // micros} for more in (400, 700))
+    sink.produce([first, first, None, None, later], list("ababa"), [now_us // 1000] * 5)
+    sink.create(table.settings(mapping=table.mapping + ", __timestamp=value.n", timestampTimeUnit=unit))
+    sink.await_committed(5)
+    assert table.rows() == [("a", later["n"])]
 
 
 def test_only_a_record_at_fault_is_a_dead_letter(server, sink):

@@ -10,37 +10,37 @@ constexpr int kTypeDepthMax = 32;
 constexpr size_t kRowsKind = 2;
 constexpr size_t kPreparedKind = 4;
 
-Column read_type(std::string_view name, Input& in, int depth) {
-  Column column{std::string(name), static_cast<TypeId>(in.number(2))};
+Column read_type(std::string_view name, ByteInput& in, int depth) {
+  Column column{std::string(name), static_cast<TypeId>(in.big_endian(2))};
   size_t parts = column.type == TypeId::map                                  ? 2
                  : column.type == TypeId::list || column.type == TypeId::set ? 1
                                                                              : 0;
   if (column.type == TypeId::custom) {
-    std::string_view java = in.sized(2);
+    std::string_view java = take_sized(in, 2);
     if (trim(take_until(java, ',')).ends_with(".VectorType(org.apache.cassandra.db.marshal.FloatType"))
       column.dimensions = parse_integer<size_t>(trim(take_until(java, ')'))).value_or(0);
   } else if (column.type == TypeId::udt) {
-    in.sized(2);  // its keyspace
-    in.sized(2);  // its name
+    take_sized(in, 2);  // its keyspace
+    take_sized(in, 2);  // its name
   }
-  if (column.type == TypeId::udt || column.type == TypeId::tuple) parts = in.number(2);
-  if (depth > kTypeDepthMax) in.failed = true;
+  if (column.type == TypeId::udt || column.type == TypeId::tuple) parts = in.big_endian(2);
+  if (depth > kTypeDepthMax) in.fail();
   while (column.parts.size() < parts && !in.failed)
-    column.parts.push_back(read_type(column.type == TypeId::udt ? in.sized(2) : "", in, depth + 1));
+    column.parts.push_back(read_type(column.type == TypeId::udt ? take_sized(in, 2) : "", in, depth + 1));
   return column;
 }
 
-std::vector<Column> read_metadata(size_t kind, Input& in) {
-  const bool has_one_table = (in.number(4) & 1) != 0;
-  const size_t count = in.number(4);
-  if (kind == kPreparedKind) in.take(2 * in.number(4));  // the positions of the partition key
+std::vector<Column> read_metadata(size_t kind, ByteInput& in) {
+  const bool has_one_table = (in.big_endian(4) & 1) != 0;
+  const size_t count = in.big_endian(4);
+  if (kind == kPreparedKind) in.take(2 * in.big_endian(4));  // the positions of the partition key
   std::vector<Column> columns;
   while (columns.size() < count && !in.failed) {
     if (columns.empty() || !has_one_table) {
-      in.sized(2);  // the keyspace
-      in.sized(2);  // the table
+      take_sized(in, 2);  // the keyspace
+      take_sized(in, 2);  // the table
     }
-    columns.push_back(read_type(in.sized(2), in, 0));
+    columns.push_back(read_type(take_sized(in, 2), in, 0));
   }
   return columns;
 }
@@ -60,48 +60,36 @@ void put_sized(std::string_view bytes, size_t width, std::string& out) {
   out += bytes;
 }
 
-std::string_view Input::take(size_t size) {
-  if (size > rest.size()) *this = {"", true};
-  const std::string_view taken = rest.substr(0, size);
-  rest.remove_prefix(taken.size());
-  return taken;
-}
-
-size_t Input::number(size_t width) {
-  size_t value = 0;
-  for (const uint8_t byte : as_bytes(take(width))) value = value << 8 | byte;
-  return value;
-}
-
-std::string_view Input::sized(size_t width) {
-  const size_t size = number(width);
-  return take(size > INT32_MAX ? 0 : size);
+std::string_view take_sized(ByteInput& in, size_t width) {
+  const size_t size = in.big_endian(width);
+  return in.take(size > INT32_MAX ? 0 : size);
 }
 
 Result<Prepared> parse_prepared(std::string_view body) {
-  Input in{body};
-  if (in.number(4) != kPreparedKind) return malformed_result();
-  Prepared prepared{std::string(in.sized(2)), read_metadata(kPreparedKind, in)};
+  ByteInput in{body};
+  if (in.big_endian(4) != kPreparedKind) return malformed_result();
+  Prepared prepared{std::string(take_sized(in, 2)), read_metadata(kPreparedKind, in)};
   if (in.failed) return malformed_result();
   return prepared;
 }
 
 Result<Rows> parse_rows(std::string_view body, size_t columns) {
   ASSERT(columns > 0);
-  Input in{body};
-  if (in.number(4) != kRowsKind || read_metadata(kRowsKind, in).size() != columns) return malformed_result();
+  ByteInput in{body};
+  if (in.big_endian(4) != kRowsKind || read_metadata(kRowsKind, in).size() != columns)
+    return malformed_result();
   Rows rows;
-  for (const size_t count = in.number(4); rows.size() < count && !in.failed;) {
-    for (std::string& cell : rows.emplace_back(columns)) cell = in.sized(4);
+  for (const size_t count = in.big_endian(4); rows.size() < count && !in.failed;) {
+    for (std::string& cell : rows.emplace_back(columns)) cell = take_sized(in, 4);
   }
   if (in.failed) return malformed_result();
   return rows;
 }
 
 Error parse_error(std::string_view body) {
-  Input in{body};
-  const size_t code = in.number(4);
-  const std::string text = fmt::format("Cassandra: {}", in.sized(2).substr(0, 1000));
+  ByteInput in{body};
+  const size_t code = in.big_endian(4);
+  const std::string text = fmt::format("Cassandra: {}", take_sized(in, 2).substr(0, 1000));
   const auto says = [lower = lower_case(text)](std::string_view phrases) {
     return std::ranges::any_of(split_list(phrases),
                                [&](std::string_view phrase) { return lower.find(phrase) != lower.npos; });

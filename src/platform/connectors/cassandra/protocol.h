@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "platform/connectors/byte_input.h"
 
 namespace millrace::connectors::cassandra {
 
@@ -59,16 +60,8 @@ inline constexpr int64_t kUnset = -2;
 void put_number(int64_t number, size_t width, std::string& out);
 /// After their length in `width` bytes.
 void put_sized(std::string_view bytes, size_t width, std::string& out);
-
-/// Reading past the end sets `failed` and gives zeros and empty texts.
-struct Input {
-  std::string_view rest;
-  bool failed = false;
-
-  std::string_view take(size_t size);
-  size_t number(size_t width);
-  std::string_view sized(size_t width);
-};
+/// The reverse. A negative length gives no bytes.
+std::string_view take_sized(ByteInput& in, size_t width);
 
 // From the body of a RESULT. Error: parse_error.
 Result<Prepared> parse_prepared(std::string_view body);

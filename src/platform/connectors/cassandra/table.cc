@@ -108,7 +108,7 @@ Result<Write> Table::write_of(const connect::Record& record) {
       return bad_record("column {} of {}: {}", marker.name, settings_.name, bound.error().message);
     if (primary_key_.contains(marker.name)) row_key.append(write.values, start);
   }
-  TRY_ASSIGN(write.time_us, write_time(std::move(row_key)));
+  TRY_ASSIGN(write.time_us, write_time(record, std::move(row_key)));
   return write;
 }
 
@@ -172,23 +172,34 @@ Status Table::bind(const Column& marker, std::string& out) {
   return {};
 }
 
-/// Of two writes with the same time Cassandra keeps the greater value, not the later one. So the microseconds that a
-/// coarser unit leaves free count the writes of a row.
-Result<std::optional<int64_t>> Table::write_time(std::string row_key) {
+/// Of two writes with the same time Cassandra keeps the greater value, not the later one. So a write whose time is coarse
+/// gets the row's next free microsecond in that tick. A tick is the field's unit, and at least a millisecond.
+Result<std::optional<int64_t>> Table::write_time(const connect::Record& record, std::string row_key) {
   const auto found = cells_.find(kWriteTime);
-  if (found == cells_.end() || !found->second || found->second->value.is_null())
-    return std::optional<int64_t>();
-  TRY_ASSIGN(const serde::Value count, encoder_.scalar(serde::Type::int64, *found->second));
-  const int64_t unit_ns = unit_ns_of(found->second->schema).value_or(settings_.write_time_unit_ns);
-  TRY_ASSIGN(const int64_t time_us, in_unit(count.as_integer(), unit_ns, 1000));
+  if (found == cells_.end()) return std::optional<int64_t>();
+  // A tombstone has no fields. With the worker's clock, it would also delete the later rows of a backlog.
+  const bool has_field = found->second && !found->second->value.is_null();
+  if (!has_field && record.timestamp_ms.value_or(-1) < 0) return std::optional<int64_t>();
+  serde::Value count = serde::Value::integer(record.timestamp_ms.value_or(0));
+  if (has_field) {
+    TRY_ASSIGN(count, encoder_.scalar(serde::Type::int64, *found->second));
+    time_unit_ns_ = unit_ns_of(found->second->schema).value_or(settings_.write_time_unit_ns);
+  }
+  TRY_ASSIGN(const int64_t time_us, in_unit(count.as_integer(), has_field ? time_unit_ns_ : 1'000'000, 1000));
   if (time_us < 0 || time_us > INT64_MAX / 2)
     return bad_record("the write time {} is out of range", count.as_integer());
-  if (unit_ns <= 1000) return std::optional(time_us);
+
+  const int64_t tick_us = std::max<int64_t>(time_unit_ns_ / 1000, 1000),
+                start_us = time_us - time_us % tick_us;
   if (ties_.size() >= kTiesMax) older_ties_ = std::exchange(ties_, {});
-  put_number(time_us, 8, row_key);
+  put_number(start_us, 8, row_key);
   const size_t hash = std::hash<std::string>()(row_key);
   ties_.insert(older_ties_.extract(hash));
-  return std::optional(time_us + std::min(ties_[hash]++, unit_ns / 1000 - 1));
+  int64_t& free_us = ties_[hash];
+  const int64_t within_us =
+      has_field && time_unit_ns_ <= 1000 ? time_us - start_us : std::min(free_us, tick_us - 1);
+  free_us = std::max(free_us, within_us + 1);
+  return std::optional(start_us + within_us);
 }
 
 }  // namespace millrace::connectors::cassandra

@@ -30,7 +30,7 @@ class Table {
   Status select_cells(const connect::Record& record);
   bool is_deletion(const connect::Record& record) const;
   Status bind(const Column& marker, std::string& out);
-  Result<std::optional<int64_t>> write_time(std::string row_key);
+  Result<std::optional<int64_t>> write_time(const connect::Record& record, std::string row_key);
 
   const TableSettings settings_;
   Encoder encoder_;
@@ -40,7 +40,8 @@ class Table {
   std::optional<Prepared> delete_;
   std::map<std::string_view, std::optional<connect::Datum>>
       cells_;  // of the current record; nothing: the field is absent
-  /// The number of writes for the hash of a row's key and time, of the recent records and of those before.
+  int64_t time_unit_ns_ = settings_.write_time_unit_ns;  // of the latest __timestamp
+  /// The next free microsecond for the hash of a row's key and tick, of the recent records and of those before.
   std::unordered_map<size_t, int64_t> ties_, older_ties_;
 };
 
