@@ -180,3 +180,22 @@ def test_kills_of_worker_and_broker(sink, folder, exactly_once):
         await_files(source, folder / "input")
         numbers = [int(value["n"]) for value in source.values()]
     assert sorted(numbers if exactly_once == "enabled" else set(numbers)) == list(range(160_000))
+
+
+@pytest.mark.devices
+def test_skipped_lines_end_as_rows_do_and_a_time_is_read_whole(sink, folder):
+    own = {"value.schema": struct(at=logical("INT64", "Timestamp")), "csv.skip.lines": 2}
+    source = spool(sink, "Csv", own, {"parser.timestamp.date.formats": "yyyy-MM-dd,yyyy-MM-dd HH:mm"}).start()
+    for name, end in {"a.csv": "\r", "b.csv": "\r\n", "c.csv": "\n"}.items():
+        drop(folder, name, end.join(["title", "subtitle", "at", "1970-01-01 00:01", "1970-01-01 01:02+01:00"]))
+    await_files(source, folder / "finished", "a.csv", "b.csv", "c.csv")
+    assert source.values() == [{"at": 60_000}, {"at": 120_000}] * 3
+
+
+@pytest.mark.devices
+def test_what_is_not_read_shows_in_the_status(sink, folder):
+    source = spool(sink, "Json", {"value.schema": struct(s={"type": "STRING", "isOptional": True})})
+    drop(folder, os.fsdecode(b"caf\xe9.json"), "{}")
+    source.start("1 names are not UTF-8")
+    drop(folder, "a.json", '{}\n{"s": null, "other": 1}\n{"other": 1}\n')
+    source.await_activity("line 3: no member has the name of a field of value.schema. The topic has the 2 rows", "FAILED")

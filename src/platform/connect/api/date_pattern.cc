@@ -219,7 +219,7 @@ bool DatePattern::take(size_t index, std::string_view& text, Fields& fields) con
   // clang-format on
 }
 
-Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms) const {
+Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms, Rest policy) const {
   const auto refuse = [&](std::string_view why) {
     return Error(ErrorCode::invalid_record, fmt::format("'{}' is no date: {}", bounded_text(text), why));
   };
@@ -232,6 +232,7 @@ Result<int64_t> DatePattern::parse(std::string_view text, int64_t now_ms) const 
     return refuse(
         fmt::format("it does not fit '{}' of the format", part.text + std::string(part.count, part.letter)));
   }
+  if (policy == Rest::refused && !rest.empty()) return refuse("it is longer than the format");
   const cctz::civil_second epoch(1970);
   if (fields.short_year) {
     const cctz::civil_second now = epoch + now_ms / 1000;

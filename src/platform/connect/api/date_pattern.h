@@ -21,16 +21,18 @@ class DatePattern {
     joda,
   };
 
+  /// Text after the last field. Java ignores it.
+  enum class Rest : uint8_t { ignored, refused };
+
   /// Error: invalid_argument.
   static Result<DatePattern> compile(std::string_view pattern, Dialect dialect = Dialect::java_text);
 
   void append(int64_t unix_ms, const cctz::time_zone& zone, std::string& out) const;
   std::string format(int64_t unix_ms, const cctz::time_zone& zone = cctz::utc_time_zone()) const;
 
-  /// Unix milliseconds; UTC unless the text has an offset. Text after the last field is ignored, as in Java. A field
-  /// that is out of range is refused, and so is every text if the pattern counts weeks. A year of two digits is at most
-  /// 80 years before `now_ms`. Error: invalid_record.
-  Result<int64_t> parse(std::string_view text, int64_t now_ms) const;
+  /// Unix milliseconds; UTC unless the text has an offset. A field that is out of range is refused, and so is every text if
+  /// the pattern counts weeks. A year of two digits is at most 80 years before `now_ms`. Error: invalid_record.
+  Result<int64_t> parse(std::string_view text, int64_t now_ms, Rest policy = Rest::ignored) const;
 
  private:
   /// A run of one letter, or literal text if `letter` is 0.

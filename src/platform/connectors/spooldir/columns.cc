@@ -206,7 +206,8 @@ Result<Value> Columns::value_of(const Schema& field, Value cell, serde::Arena& a
 std::optional<int64_t> Columns::time_of(Logical logical, std::string_view text) const {
   std::optional<database::ParsedTime> parsed;
   for (size_t i = 0; i < formats_.size() && !parsed; ++i) {
-    if (const Result<int64_t> ms = formats_[i].pattern.parse(text, context_->wall_ms()))
+    if (const Result<int64_t> ms =
+            formats_[i].pattern.parse(text, context_->wall_ms(), connect::DatePattern::Rest::refused))
       parsed = {database::Time::of(*ms, 1000), formats_[i].has_offset};
   }
   if (!parsed)

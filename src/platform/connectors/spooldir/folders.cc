@@ -10,7 +10,7 @@
 #include "base/utf8.h"
 #include "io/descriptor.h"
 #include "io/posix_error.h"
-#include "platform/connectors/channel.h"
+#include "platform/connect/api/plugin.h"
 #include "platform/serde/iso_time.h"
 
 namespace millrace::connectors::spooldir {
@@ -71,7 +71,9 @@ Result<Folders> Folders::of(const service::Options& options, const connect::Cont
   if (folders.policy_.starts_with("MOVE")) TRY(read("finished.path", folders.finished_));
   if (!options.flag("halt.on.error")) TRY(read("error.path", folders.error_));
   folders.pattern_ = std::make_shared<RE2>(options.text("input.file.pattern"), RE2::Quiet);
-  if (!folders.pattern_->ok()) return connect::wrong_setting("input.file.pattern", folders.pattern_->error());
+  if (!folders.pattern_->ok())
+    return connect::wrong_setting(
+        "input.file.pattern", "expected a regular expression such as .*[.]csv: " + folders.pattern_->error());
   folders.order_ = options.list("files.sort.attributes");
   for (const std::string& word : folders.order_) {
     if (!RE2::FullMatch(word, "(Name|Length|LastModified)(Asc|Desc)"))
@@ -81,10 +83,11 @@ Result<Folders> Folders::of(const service::Options& options, const connect::Cont
 }
 
 Status Folders::test() const {
-  for (const std::string& path : {input_, finished_, error_}) {
+  for (const auto& [key, path] :
+       {std::pair{"input.path", input_}, {"finished.path", finished_}, {"error.path", error_}}) {
     const int rights = path == input_ && keeps_files() ? R_OK : R_OK | W_OK;
     if (!path.empty() && ::access((path + "/.").c_str(), rights) != 0)
-      return file_error(errno, "use the folder", path);
+      return file_error(errno, fmt::format("{}: cannot use", key), path);
   }
   return {};
 }
@@ -114,7 +117,9 @@ bool Folders::precedes(const File& a, const File& b) const {
   return a.name < b.name;
 }
 
-Result<std::vector<File>> Folders::list(const std::function<bool(const File&)>& wanted) const {
+Result<std::vector<File>> Folders::list(const std::function<bool(const File&)>& wanted,
+                                        size_t& misnamed) const {
+  misnamed = 0;
   const auto order = std::bind_front(&Folders::precedes, this);
   std::set<File, decltype(order)> files(order);
   std::error_code failure;
@@ -123,7 +128,9 @@ Result<std::vector<File>> Folders::list(const std::function<bool(const File&)>& 
     const std::string& path = entry->path().native();
     if (!is_recursive_ || path == finished_ || path == error_) entry.disable_recursion_pending();
     const std::string name = path.substr(input_.size() + 1);
-    if (!is_own(name) || !is_utf8(as_bytes(name))) continue;
+    const bool is_text = is_utf8(as_bytes(name));
+    if (!is_text) ++misnamed;
+    if (!is_text || !is_own(name)) continue;
     TRY_ASSIGN(const std::optional<File> file, find(name));
     if (!file || (age_ms_ > 0 && context_->wall_ms() - file->modified_ns / 1'000'000 < age_ms_) ||
         !wanted(*file))

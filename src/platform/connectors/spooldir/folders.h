@@ -32,8 +32,9 @@ class Folders {
   bool is_own(std::string_view name) const;
   /// Nothing if it is missing or no regular file.
   Result<std::optional<File>> find(const std::string& name) const;
-  /// The first 10,000 own files that are old enough and `wanted`, the first one last.
-  Result<std::vector<File>> list(const std::function<bool(const File&)>& wanted) const;
+  /// The first 10,000 own files that are old enough and `wanted`, the first one last. Counts in `misnamed`
+  /// the names that are not UTF-8, which neither the pattern nor an offset can hold.
+  Result<std::vector<File>> list(const std::function<bool(const File&)>& wanted, size_t& misnamed) const;
   /// Moves or deletes the file, durably. No other file is replaced: the name gets a number instead.
   Status put_away(const File& file, bool is_broken) const;
 

@@ -51,14 +51,16 @@ void RowParser::begin_file() {
 
 Result<RowParser::Row> RowParser::parse(std::string_view text, bool at_end, serde::Arena& arena,
                                         connect::Record& record) {
-  if (format_ == Format::lines || lines_left_ > 0) {
+  if (lines_left_ > 0) {  // they end as rows of CSV do: with CR, LF or both
+    const size_t end = std::min(text.find_first_of("\r\n"), text.size());
+    if (end + 1 >= text.size() && !at_end) return Row();
+    --lines_left_;
+    return Row{std::min(end + (text.substr(end, 2) == "\r\n" ? 2 : 1), text.size())};
+  }
+  if (format_ == Format::lines) {
     std::string_view line = text.substr(0, text.find('\n'));
     if (line.size() == text.size() && !at_end) return Row();
     const size_t bytes = std::min(line.size() + 1, text.size());
-    if (lines_left_ > 0) {
-      --lines_left_;
-      return Row{bytes};
-    }
     if (line.ends_with('\r')) line.remove_suffix(1);
     TRY_ASSIGN(const Value value, decoded(arena.string(line).as_string(), arena));
     record.value = {string_, value};
@@ -125,6 +127,12 @@ Status RowParser::parse_json(std::string_view text, serde::Arena& arena, connect
         serde::json_decoder(*struct_of_strings("", names_, context_.schemas()), {}, {.coerce = true});
   }
   TRY_ASSIGN(const Value cells, json_cells_->decode(as_bytes(text), arena));
+  if (std::ranges::all_of(cells.items(), &Value::is_null)) {
+    TRY_ASSIGN(const Value object, any_json_->decode(as_bytes(text), arena));
+    const auto is_member = [&](const std::string& name) { return object.find(name) != nullptr; };
+    if (!object.items().empty() && std::ranges::none_of(names_, is_member))
+      return bad_record("no member has the name of a field of value.schema");
+  }
   return columns_->fill(cells.items(), arena, record);
 }
 

@@ -83,9 +83,11 @@ class Source final : public connect::SourceTask {
       const std::string why =
           fmt::format("{}, line {}: {}", folders_.path_of(file_.name), at_.line, outcome_.error().message);
       if (halts_)
-        return Error(ErrorCode::invalid_record, why +
-                                                    ". Remove the file or correct the settings, and restart "
-                                                    "the task; or set halt.on.error=false");
+        return Error(ErrorCode::invalid_record,
+                     fmt::format("{}. The topic has the {} rows before it; remove them if you correct the "
+                                 "file. Then restart the task. With halt.on.error=false and error.path, such "
+                                 "a file is moved and its later rows are not read",
+                                 why, at_.records));
       context_.trace().error("{}. The file is moved to error.path; the topic has its first {} rows", why,
                              at_.records);
       ++broken_;
@@ -119,14 +121,15 @@ class Source final : public connect::SourceTask {
     return !stored || stored->position < file.size;
   }
 
-  void describe(const std::string& words) {
-    context_.set_activity(broken_ == 0 ? words
-                                       : fmt::format("{}; {} files moved to error.path", words, broken_));
+  void describe(std::string words) {
+    if (broken_ > 0) words += fmt::format("; {} files moved to error.path", broken_);
+    if (misnamed_ > 0) words += fmt::format("; {} names are not UTF-8 and are passed over", misnamed_);
+    context_.set_activity(words);
   }
 
   Status open_next() {
     if (waiting_.empty() && pause_ms_ <= 0) {
-      TRY_ASSIGN(waiting_, folders_.list(std::bind_front(&Source::is_wanted, this)));
+      TRY_ASSIGN(waiting_, folders_.list(std::bind_front(&Source::is_wanted, this), misnamed_));
       if (waiting_.empty()) pause_ms_ = idle_ms_;
     }
     if (waiting_.empty()) {
@@ -228,6 +231,7 @@ class Source final : public connect::SourceTask {
   std::vector<File> waiting_;
   int64_t pause_ms_ = 0;
   size_t broken_ = 0;
+  size_t misnamed_ = 0;
   // The current file.
   File file_;
   std::optional<io::Descriptor> input_;
