@@ -26,13 +26,15 @@ struct PagePosition {
   std::string offset{};  // a number, a cursor or a URL
   size_t taken = 0;
   std::string digest{};
+  std::string mode{};  // see Pages::offset_mode(); empty in an offset that a user has written
 
   static Result<PagePosition> parse(std::string_view text) {
     TRY_ASSIGN(const serde::Json json, serde::parse_json(text));
     const auto offset = serde::string_member(json, "offset");
     if (!offset) return Error(ErrorCode::invalid_argument, R"(expected an offset like {"offset":"17"})");
     return PagePosition{*offset, static_cast<size_t>(serde::integer_member(json, "taken").value_or(0)),
-                        serde::string_member(json, "digest").value_or("")};
+                        serde::string_member(json, "digest").value_or(""),
+                        serde::string_member(json, "mode").value_or("")};
   }
 };
 
@@ -110,6 +112,11 @@ class Pages final : public Feed {
 
   Status seek(std::string_view offset) override {
     TRY_ASSIGN(position_, PagePosition::parse(offset));
+    if (!position_.mode.empty() && position_.mode != offset_mode())
+      return Error(ErrorCode::invalid_argument,
+                   fmt::format("the stored offset is for {}, and could skip records with {}; set or reset "
+                               "the connector's offsets",
+                               bounded_text(position_.mode), offset_mode()));
     if (counts() && !number())
       return Error(ErrorCode::invalid_argument,
                    "the stored offset is no number; reset it after a change of http.offset.mode");
@@ -117,10 +124,11 @@ class Pages final : public Feed {
   }
 
   std::string offset() const override {
+    if (counts() && !sends_offset_) return "{}";  // never stored: the count would not be the server's
     if (!held_offset_.empty()) return held_offset_;
     const std::string taken =
         fmt::format(R"(,"taken":{},"digest":{})", position_.taken, json_quoted(position_.digest));
-    return fmt::format(R"({{"offset":{}{}}})", json_quoted(position_.offset),
+    return fmt::format(R"({{"offset":{},"mode":"{}"{}}})", json_quoted(position_.offset), offset_mode(),
                        position_.taken > 0 ? taken : "");
   }
 
@@ -135,11 +143,19 @@ class Pages final : public Feed {
     if (!page)
       return Error(ErrorCode::parse_error, "the response cannot be read as JSON: " + page.error().message);
     const Value data = value_at(*page, data_pointer_);
+    // Some servers report a failure with the status 200. Counted as a record, it would skip one.
+    has_found_array_ = has_found_array_ || data.kind() == serde::Kind::array;
+    if (counts() && sends_offset_ && has_found_array_ && data.kind() != serde::Kind::array) {
+      context_.set_activity("the last response had no array; the page is read again at the next poll");
+      return false;
+    }
     const auto records =
         data.kind() == serde::Kind::array ? data.items() : std::span(&data, data.is_null() ? 0U : 1U);
     // Some servers leave out an empty array, so this is no error.
-    context_.set_activity(data.is_null() ? fmt::format("the last response had nothing at '{}'", data_pointer_)
-                                         : fmt::format("the last page had {} records", records.size()));
+    context_.set_activity(
+        data.is_null()      ? fmt::format("the last response had nothing at '{}'", data_pointer_)
+        : page_records_ > 0 ? fmt::format("the last page had {} of {} records", records.size(), page_records_)
+                            : fmt::format("the last page had {} records", records.size()));
     TRY_ASSIGN(std::string next, next_offset(request.url, response, *page, records));
     TRY(add_new(records, batch));
     // With a wrong pointer all pages seem empty. They must be read again when it has been corrected.
@@ -159,6 +175,10 @@ class Pages final : public Feed {
 
  private:
   bool counts() const { return mode_ == "SIMPLE_INCREMENTING" || mode_ == "PAGE_NUMBER"; }
+  /// What an offset means.
+  std::string offset_mode() const {
+    return page_records_ > 0 ? fmt::format("pages of {}", page_records_) : follows_links() ? "links" : mode_;
+  }
   bool follows_links() const { return !counts() && !sends_offset_; }
   std::optional<int64_t> number() const { return parse_integer(position_.offset, 0, INT64_MAX - INT32_MAX); }
 
@@ -248,6 +268,7 @@ class Pages final : public Feed {
   std::string topic_;
   PagePosition position_;
   std::string last_digest_;
+  bool has_found_array_ = false;
   bool has_found_data_ = false;
   std::string held_offset_;  // reported instead of `position_` until then
 };

@@ -215,6 +215,18 @@ Status check_webhook(const service::Options& options, connect::Context& context)
   return {};
 }
 
+/// Tries the addresses and the files of TLS. It takes other ports, because the running task may have the given ones.
+Status test_listeners(const service::Options& options, connect::Context& context) {
+  TRY_ASSIGN(http::ServerConfig config, listener_config(options, context));
+  for (http::ListenerUrl& listener : config.listeners) listener.endpoint.port = 0;
+  const auto refuse_all = [](const http::Credentials&) -> Result<http::Identity> {
+    return ErrorCode::permission_denied;
+  };
+  TRY(http::Server::start(std::move(config), {.name = "webhook"},
+                          {context.trace(), refuse_all, std::make_shared<http::ServerMetrics>()}));
+  return {};
+}
+
 }  // namespace
 }  // namespace millrace::connectors::web
 
@@ -232,5 +244,10 @@ millrace::connect::ConnectorPlugin millrace::connectors::webhook_source() {
                               "value.converter.schemas.enable=false\n"},
           .make_source = web::make_webhook,
           .check = web::check_webhook,
-          .tasks_max = [](const service::Options&) { return 1; }};
+          .test_connection = web::test_listeners,
+          .tasks_max = [](const service::Options&) { return 1; },
+          .exclusive_use = [](const service::Options& options) -> std::pair<std::string, std::string> {
+            const std::string listeners = options.text("listeners");
+            return {"listeners", listeners.ends_with(":0") ? "" : listeners};
+          }};
 }

@@ -102,6 +102,7 @@ def test_wrong_settings_and_answers(source, web, polled):
         ("http.initial.offset", "x"),
         ("http.key.json.pointer", "id"),
         ("entity.names", "a,a"),
+        ("topic.name.pattern", "a b"),
     ]:
         assert key in source.refusal(polled, {key: value})
     for body, words in [
@@ -119,6 +120,31 @@ def test_a_wrong_pointer_skips_no_page(source, web, polled, items):
     await_polls(web)
     source.config["http.response.data.json.pointer"] = "/items"
     source.restart()
+    source.await_values("orders", items)
+
+
+@pytest.mark.parametrize("before", [{}, MODES["page numbers"]])
+def test_a_stored_offset_gets_no_other_meaning(source, polled, items, before):
+    source.create(polled, before)
+    source.await_values("orders", items)
+    source.create(polled, MODES["page numbers"], {"http.page.size": 6})
+    source.await_task("could skip records with pages of 6", "FAILED")
+
+
+def test_a_forgotten_offset_skips_no_record(source, web, polled, items):
+    source.create(polled, {"http.request.parameters": ""})
+    await_polls(web)
+    source.create(polled, {"topic.name.pattern": "corrected"})
+    source.await_values("corrected", items)
+
+
+def test_a_failure_with_the_status_200_skips_no_record(source, web, polled, items):
+    source.create(polled)
+    source.await_values("orders", items)
+    pages, web.answer = web.answer, lambda _: (200, {"items": {"error": "busy"}})
+    await_polls(web)
+    items.append({"id": 7})
+    web.answer = pages
     source.await_values("orders", items)
 
 
