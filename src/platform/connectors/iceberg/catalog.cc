@@ -152,6 +152,14 @@ Result<Json> Catalog::load(const std::string& table) {
   return call(path_of(table));
 }
 
+std::string Catalog::likely_location(const std::string& table) {
+  const std::string path = path_of(table), warehouse = text_of(config_.properties, "warehouse");
+  const Result<Json> answer = call(path.substr(0, path.rfind("/tables/")));
+  const std::string folder = answer ? text_of(properties_of(*answer, "properties"), "location") : "";
+  if (!folder.empty()) return folder + "/" + table.substr(table.rfind('.') + 1);
+  return warehouse.starts_with("s3://") ? warehouse : "";
+}
+
 Status Catalog::create(const std::string& table, const Field& row, const PartitionSpec& spec,
                        const Properties& properties) {
   std::string_view name = table;

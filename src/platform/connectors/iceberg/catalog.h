@@ -37,6 +37,9 @@ class Catalog {
   Status connect();
   /// The answer has the member `metadata`.
   Result<serde::Json> load(const std::string& table);
+  /// Where a new table will probably lie: below the location of its namespace, or in a warehouse in S3. Empty if
+  /// neither is known. Only a staged creation would be sure, but a catalog that lacks it would create the table.
+  std::string likely_location(const std::string& table);
   /// Also creates the namespaces. Succeeds if the table exists.
   Status create(const std::string& table, const Field& row, const PartitionSpec& spec,
                 const Properties& properties);

@@ -185,10 +185,10 @@ Status test_connection(const service::Options& options, connect::Context& contex
   TRY(environment.catalog.connect());
   for (const std::string& name : settings.tables) {
     Table table(name, environment);
-    if (is_table_name(name)) TRY(table.refresh());
-    if (!table.exists()) continue;
-    TRY(FileRules::of(settings.write_properties, table.metadata().properties));
-    TRY(table.storage().probe(table.folder("data")));
+    if (!is_table_name(name)) continue;
+    TRY(table.refresh());
+    if (table.exists()) TRY(FileRules::of(settings.write_properties, table.metadata().properties));
+    TRY(table.probe_storage());
   }
   return {};
 }

@@ -47,6 +47,18 @@ Status Table::refresh() {
   return {};
 }
 
+Status Table::probe_storage() {
+  if (exists()) return storage_.probe(folder("data"));
+  const std::string location = canonical_location(environment_.catalog.likely_location(name_));
+  Properties properties = environment_.catalog.storage_properties(serde::Json::object(), location);
+  // A catalog may name the store and its key only together with a table.
+  const bool is_known = location.starts_with("s3://")
+                            ? properties.contains("s3.access-key-id") && properties.contains("s3.endpoint")
+                            : location.starts_with('/');
+  storage_.configure(std::move(properties));
+  return is_known ? storage_.probe(location) : Status();
+}
+
 Status Table::update(std::string_view requirements, std::string_view updates) {
   const std::string all = fmt::format(R"({{"type":"assert-table-uuid","uuid":{}}},{})",
                                       json_quoted(metadata_->uuid), requirements);

@@ -32,6 +32,8 @@ class Table {
   /// A missing table is an error, wrong_setting(), only if the sink may not create it. One that was dropped or replaced
   /// gives unavailable(), so that a new task begins without its files and offsets.
   Status refresh();
+  /// Storage::probe() for its data; for a table that does not exist, only if its store is known.
+  Status probe_storage();
   /// As Catalog::commit(). Also requires that the table has not been replaced.
   Status update(std::string_view requirements, std::string_view updates);
   /// After a commit. If a later answer has neither this snapshot nor the present offsets, the catalog has lost the

@@ -283,3 +283,16 @@ def test_what_cannot_work_is_refused_when_it_is_posted(sink, table, folder):
         ("catalog.rest.sigv4-enabled", "true", "access-key-id"),
     ]:
         assert words in sink.refusal(table.settings, {f"iceberg.{key}": value})
+
+
+def test_the_folder_of_a_new_table_is_checked_when_it_is_posted(sink, catalog, folder):
+    assert catalog.rest("POST", "", {"namespace": ["far"], "properties": {"location": str(folder)}})[0] == 200
+    assert "allowed.paths" in sink.refusal(Table(catalog, None, "far.orders").settings)
+
+
+@pytest.mark.parametrize("catalog", ["on_minio"], indirect=True)
+def test_the_store_of_a_new_table_is_checked_when_it_is_posted(sink, catalog):
+    table = Table(catalog, None, "new.orders")
+    wrong = {"iceberg.catalog.warehouse": catalog.warehouse, "iceberg.catalog.s3.secret-access-key": "mistyped"}
+    assert "SignatureDoesNotMatch" in sink.refusal(table.settings, wrong)
+    assert catalog.rest("GET", table.path)[0] == 404
