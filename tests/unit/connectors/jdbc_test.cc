@@ -1,3 +1,5 @@
+#include "platform/connectors/database/dialect.h"
+#include "platform/connectors/database/drivers.h"
 #include "platform/connectors/jdbc/commit_horizon.h"
 #include "support/catch.h"
 #include "support/connect_context.h"
@@ -73,6 +75,17 @@ TEST_CASE("the URLs of the Java drivers") {
   for (const char* url : {"", "jdbc:", "jdbc:oracle:thin:@h", "jdbc:mysql://h:0/d",
                           "jdbc:mysql://h/d?sslmode=x", "jdbc:sqlite::memory:"})
     CHECK(database::parse_jdbc_url(url, context).code() == ErrorCode::invalid_config);
+}
+
+TEST_CASE("a fault of the setup with the state of a bad row rejects no row") {
+  const auto error = [](const char* scheme, const char* state, int32_t number) {
+    return database::error_of_state(database::Dialect::of_scheme(scheme)->state_of(state, number), "");
+  };
+  CHECK(connect::may_pass(error("snowflake", "22000", 90073)));                 // the warehouse's quota
+  CHECK(error("snowflake", "22000", 90106).code == ErrorCode::invalid_config);  // no current schema
+  CHECK(error("snowflake", "22018", 100038).code == ErrorCode::invalid_record);
+  CHECK(error("sqlserver", "23000", 544).code == ErrorCode::invalid_config);
+  CHECK(error("sqlserver", "23000", 547).code == ErrorCode::invalid_record);
 }
 
 }  // namespace

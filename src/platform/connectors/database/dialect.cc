@@ -13,7 +13,7 @@ constexpr int kDecimalDigitsMax = 38;  // in all three
 constexpr int16_t kSqlServerTime = -154;
 constexpr int16_t kSqlServerZonedTimestamp = -155;
 
-// The drivers of Oracle and Snowflake report no offsets. So an instant gets a column in the session's zone.
+// The drivers of Oracle and Snowflake report no offsets. So an instant is written in the session's zone.
 // clang-format off
 constexpr Dialect kDialects[] = {
   {.kind = Dialect::Kind::sql_server,
@@ -21,7 +21,8 @@ constexpr Dialect kDialects[] = {
    .scheme = "sqlserver",
    .data_source = "Driver=ODBC Driver 18 for SQL Server, Server=tcp:HOST,PORT and Database=DATABASE",
    // In many languages DATETIME reads 2026-01-02 as 1 February. With NOCOUNT, an update would report no rows.
-   .session = "SET DATEFORMAT ymd;SET NOCOUNT OFF",
+   // A lower TEXTSIZE, as from freetds.conf, cuts long values without an error.
+   .session = "SET DATEFORMAT ymd;SET NOCOUNT OFF;SET TEXTSIZE 2147483647",
    .euro_query = "SELECT NCHAR(8364)",
    .utf8_advice = "for FreeTDS, set ClientCharset=UTF-8 in odbc.ini",
    .clock_query = "SELECT SYSUTCDATETIME(), SYSDATETIME()",
@@ -35,8 +36,9 @@ constexpr Dialect kDialects[] = {
    .text_key_type = "NVARCHAR(256) COLLATE Latin1_General_100_BIN2",
    .binary_key_type = "VARBINARY(256)",
    .system_schemas = "sys,INFORMATION_SCHEMA",
-   .row_errors = "220,232,241,242,244,245,248,515,547,1946,2601,2627,2628,8114,8115,8152",
-   .passing_errors = "596,1205,1222,3960,4221,6005,9002,10928,10929,40197,40501,40613,49918"},
+   .row_errors = "220,232,241,242,244,245,248,293,294,515,547,1946,2601,2627,2628,8114,8115,8152",
+   .passing_errors = "596,1204,1205,1222,3960,4221,6005,9002,10928,10929,40143,40197,40501,40540,40613,42108,42109,49918,"
+                     "49919,49920"},
 
   {.kind = Dialect::Kind::oracle,
    .product = "Oracle",
@@ -55,9 +57,9 @@ constexpr Dialect kDialects[] = {
    .binary_key_type = "RAW(256)",
    .system_schemas = "SYS,SYSTEM,XDB,CTXSYS,MDSYS,WMSYS,ORDSYS,ORDDATA,OLAPSYS,LBACSYS,DVSYS,AUDSYS,OUTLN,DBSNMP,OJVMSYS,"
                      "APPQOSSYS,DBSFWUSER,GSMADMIN_INTERNAL",
-   .row_errors = "1400,1407,1426,1438,1461,1722,1830,1841,1843,1847,1858,1861,2091,2290,2291,2292,12899",
-   .passing_errors = "18,20,28,54,60,257,1012,1033,1034,1089,1109,1555,2396,3113,3114,3135,8177,12170,12514,12516,12519,"
-                     "12520,12528,12537,12541,12543,12547"},
+   .row_errors = "1400,1407,1426,1438,1722,1830,1841,1843,1847,1858,1861,2091,2290,2291,2292,12899",
+   .passing_errors = "18,20,28,31,54,60,257,603,1012,1033,1034,1089,1090,1092,1109,1555,2396,3113,3114,3135,8177,12153,"
+                     "12170,12514,12516,12519,12520,12521,12528,12537,12541,12543,12547,12570,25401,25402,25408,30006"},
 
   {.kind = Dialect::Kind::snowflake,
    .product = "Snowflake",
@@ -76,7 +78,7 @@ constexpr Dialect kDialects[] = {
    .binary_key_type = "BINARY",
    .system_schemas = "INFORMATION_SCHEMA",
    .row_errors = "",
-   .passing_errors = "390111,390112,390114"},
+   .passing_errors = "90073,390111,390112,390114"},
 };
 // clang-format on
 
@@ -119,7 +121,12 @@ std::string Dialect::timestamp_literal(Time time, bool is_zoned) const {
 std::string_view Dialect::state_of(std::string_view reported, int32_t number) const {
   const std::string digits = std::to_string(number);
   if (contains(split_list(row_errors), digits)) return "22000";
-  return contains(split_list(passing_errors), digits) ? "08S01" : reported;
+  if (contains(split_list(passing_errors), digits)) return "08S01";
+  // These have the state of a bad row, but would reject every row: a value for an IDENTITY column, and in Snowflake
+  // all but the errors of data (100xxx), such as a missing schema.
+  const bool is_setup = (kind == Kind::sql_server && number == 544) ||
+                        (kind == Kind::snowflake && reported.starts_with("22") && number / 1000 != 100);
+  return is_setup ? "HY000" : reported;
 }
 
 void Dialect::refine(int16_t code, Column& column) const {

@@ -1,5 +1,5 @@
 // What SQL Server, Oracle and Snowflake need beyond standard SQL, as tables for the ODBC connection. No test has one of
-// these servers or drivers, so the type codes and error numbers are unchecked.
+// these servers or drivers, so no run has checked the type codes and error numbers.
 #pragma once
 
 #include <array>

@@ -34,6 +34,7 @@ struct Libodbc {
   MILLRACE_IMPORT(SQL, BindParameter);
   MILLRACE_IMPORT(SQL, Execute);
   MILLRACE_IMPORT(SQL, RowCount);
+  MILLRACE_IMPORT(SQL, MoreResults);
   MILLRACE_IMPORT(SQL, NumResultCols);
   MILLRACE_IMPORT(SQL, DescribeCol);
   MILLRACE_IMPORT(SQL, ColAttribute);
@@ -185,7 +186,7 @@ class Odbc final : public Connection {
       column.has_default = column.auto_increment || (r != rows.end() && !(*r)[12].empty());
       // Snowflake's driver gives these the code of a text.
       if (r != rows.end() && is(Dialect::Kind::snowflake) &&
-          contains(split_list("VARIANT,OBJECT,ARRAY"), upper_case((*r)[5])))
+          contains(split_list("VARIANT,OBJECT,STRUCT,ARRAY"), upper_case((*r)[5])))
         column.type = SqlType::json;
     }
     return described;
@@ -242,6 +243,7 @@ class Odbc final : public Connection {
   static constexpr size_t kMarkersMax = 10'000;
   /// Beyond this size SQL Server needs the type of a long value.
   static constexpr size_t kShortValueBytesMax = 4000;
+  static constexpr size_t kFractionPoint = std::string_view("2026-01-02 03:04:05").size();
 
   bool is(Dialect::Kind kind) const { return dialect_ != nullptr && dialect_->kind == kind; }
 
@@ -401,6 +403,8 @@ class Odbc final : public Connection {
     const bool is_binary = column.type == SqlType::binary;
     if (is(Dialect::Kind::sql_server) && bytes > kShortValueBytesMax)
       return is_binary ? SQL_LONGVARBINARY : SQL_WLONGVARCHAR;
+    // A narrow parameter loses the characters of an XML value that the database's code page lacks.
+    if (is(Dialect::Kind::sql_server) && column.type == SqlType::other) return SQL_WVARCHAR;
     // Other products read the text of a date by the session's language.
     const bool reads_dates = is(Dialect::Kind::sql_server) || is(Dialect::Kind::snowflake);
     const bool has_date = column.type == SqlType::timestamp || column.type == SqlType::date;
@@ -410,7 +414,11 @@ class Odbc final : public Connection {
 
   /// `sizes_` has room for all markers, because the driver keeps the address.
   Status bind(size_t marker, const Column& column, const Parameter& value) {
-    const std::string_view data = value.data;
+    std::string_view data = value.data;
+    // DATETIME does not round a text with more than three places; it refuses it.
+    if (is(Dialect::Kind::sql_server) && column.type == SqlType::timestamp && column.scale <= 3 &&
+        data.find_last_not_of("0123456789") == kFractionPoint && data[kFractionPoint] == '.')
+      data = data.substr(0, kFractionPoint + 4);
     sizes_[marker] = value.kind == Parameter::Kind::null ? SQL_NULL_DATA : static_cast<SQLLEN>(data.size());
     return check(odbc_.BindParameter(statement_, static_cast<SQLUSMALLINT>(marker + 1), SQL_PARAM_INPUT,
                                      column.type == SqlType::binary ? SQL_C_BINARY : SQL_C_CHAR,
@@ -428,6 +436,18 @@ class Odbc final : public Connection {
     return check(odbc_.Execute(statement_));
   }
 
+  /// Negative if unknown. SQL Server first sends the results of triggers, and an error can follow them.
+  Result<SQLLEN> changed_rows() {
+    while (true) {
+      SQLLEN count = 0;
+      odbc_.RowCount(statement_, &count);
+      if (!is(Dialect::Kind::sql_server)) return count;
+      const SQLRETURN more = odbc_.MoreResults(statement_);
+      TRY(check(more));
+      if (more == SQL_NO_DATA) return count;
+    }
+  }
+
   Result<size_t> write_rows(const Write& write, Operation operation, std::span<const Parameter* const> rows) {
     size_t found = 0;
     const bool merges = operation == Operation::upsert;
@@ -435,8 +455,7 @@ class Odbc final : public Connection {
       TRY(prepare(merges ? merge_statement(write, dialect_->merge) : row_statement(write, operation)));
     for (const Parameter* row : rows) {
       TRY(run(write, operation, write.columns.size() * (merges ? 2 : 1), row));
-      SQLLEN count = 0;
-      odbc_.RowCount(statement_, &count);
+      TRY_ASSIGN(const SQLLEN count, changed_rows());
       found += count == 0 ? 0 : 1;
     }
     return found;
@@ -452,8 +471,7 @@ class Odbc final : public Connection {
       for (size_t i = 0; i < sizes_.size(); ++i)
         TRY(bind(i, write.columns[i % width], rest[i / width][i % width]));
       TRY(check(odbc_.Execute(statement_)));
-      SQLLEN changed = 0;
-      odbc_.RowCount(statement_, &changed);
+      TRY_ASSIGN(const SQLLEN changed, changed_rows());
       found += changed < 0 ? count : static_cast<size_t>(changed);
       rest = rest.subspan(count);
     }

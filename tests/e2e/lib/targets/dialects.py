@@ -18,7 +18,7 @@ PRODUCTS = {"tsql": "Microsoft SQL Server", "oracle": "Oracle", "snowflake": "Sn
 # What sqlglot parses, but leaves in a form that PostgreSQL lacks.
 REST = {
     r"^ALTER SESSION SET TIME_?ZONE =": "SET TIME ZONE",
-    r"^(ALTER SESSION|SET (DATEFORMAT|NOCOUNT)) .*": "SELECT 1",
+    r"^(ALTER SESSION|SET (DATEFORMAT|NOCOUNT|TEXTSIZE)) .*": "SELECT 1",
     r" FROM DUAL| NULLS FIRST| COLLATE Latin1\w+|\(MAX\)| CHAR(?=\))|(?<=BYTEA)\(\d+\)": "",
     r"\bNCHA?R\(": "CHR(",
     r"SYSUTCDATETIME\(\)|SYS_EXTRACT_UTC\(SYSTIMESTAMP\(\)\)": "now() AT TIME ZONE 'UTC'",
