@@ -23,7 +23,8 @@ def platform(folder, settings):
     node.bootstrap = f"127.0.0.1:{node.port}"
     with node:
         yield node
-        assert node.process.poll() is None and node.stop(60) == 0, "the node lives to the end of the test, and stops cleanly"
+        is_clean = node.process.poll() is None and node.stop(60) == 0
+        assert is_clean, f"the node has ended with {node.process.returncode}:\n{node.log()[-2500:]}"  # its folder is removed next
 
 
 @pytest.fixture

@@ -13,7 +13,10 @@
 static SQLRETURN translated(__typeof__(SQLPrepare) *call, SQLHSTMT statement, SQLCHAR *sql) {
   const struct sockaddr_in address = {AF_INET, htons(PORT), {htonl(INADDR_LOOPBACK)}};
   FILE *peer = fdopen(socket(AF_INET, SOCK_STREAM, 0), "r");
-  if (connect(fileno(peer), (const struct sockaddr *)&address, sizeof(address)) != 0) abort();
+  if (connect(fileno(peer), (const struct sockaddr *)&address, sizeof(address)) != 0) {
+    fclose(peer); /* the test has ended, and its source still polls */
+    return SQL_ERROR;
+  }
   dprintf(fileno(peer), "%s", sql);
   shutdown(fileno(peer), SHUT_WR);
   char *answer = NULL;
