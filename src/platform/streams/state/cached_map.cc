@@ -35,6 +35,7 @@ void CachedMap::reset(bool stored) {
   first_key_.emplace();
   stored_ = stored;
   complete_ = !stored;
+  has_misses_ = stored;
   read_ahead_credit_ = kFirstCredit;
 }
 
@@ -52,12 +53,14 @@ std::optional<StoredValue> CachedMap::get(ByteView key) {
 }
 
 void CachedMap::load(CacheEntry& entry) {
+  has_misses_ = true;
   const std::optional<ByteView> bytes = backend_.get(with_number(buffers_[0], number_, entry.key()));
   if (bytes) fill(entry, *bytes);
 }
 
 void CachedMap::read_ahead(std::span<CacheEntry* const> entries) {
-  if (entries.empty()) return;
+  has_misses_ = !entries.empty();
+  if (!has_misses_) return;
   std::array<ByteView, kExpectedMax> keys;
   for (size_t i = 0; i < entries.size(); ++i) {
     keys[i] = with_number(buffers_[i], number_, entries[i]->key());

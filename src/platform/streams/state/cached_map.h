@@ -25,7 +25,7 @@ class CachedMap {
   template <class KeyOf>
   void prefetch(std::span<const StateStore::Probe> probes, const KeyOf& key_of) {
     if (cache_.size() <= kHotEntriesMax) return;
-    if (!complete_ && read_ahead_credit_ > 0) {
+    if (has_misses_ && read_ahead_credit_ > 0 && !probes.empty()) {
       for (const StateStore::Probe& probe : probes) cache_.prefetch_slot(key_of(probe));
       std::array<CacheEntry*, kExpectedMax> missing{};
       size_t count = 0;
@@ -90,6 +90,7 @@ class CachedMap {
   std::array<Bytes, kExpectedMax> buffers_;
   std::array<uint32_t, kExpectedMax> prefetched_{};  // hashes whose slots are being loaded
   size_t prefetched_count_ = 0;
+  bool has_misses_ = false;  // since the last hint whose keys were all cached
   int64_t read_ahead_credit_ = kFirstCredit;
 };
 
