@@ -216,11 +216,11 @@ def test_competing_writers(node):
 
 
 @pytest.mark.long_platform
-def test_memory_does_not_add_up(node):
+def test_memory_does_not_add_up(node, tmp_path):
     """One registry gets all of the above before the fixture looks at its memory."""
     for test in (
         test_competing_writers,
-        test_invalid_schemas,
+        lambda node: test_invalid_schemas(node, tmp_path),
         test_huge_schemas,
         test_shared_types,
         test_references,

@@ -90,6 +90,7 @@ def test_odd_paths(node, cluster_id):
 def test_expensive_records(node):
     schema = {"schemaType": "JSON", "schema": json.dumps({"allOf": [{}] * 45_000})}
     number = node.registry.post("/subjects/slow-value/versions", schema)[1]["id"]
+    assert node.registry.post("/subjects/t-value/versions", schema)[1]["id"] == number
     status, answer = node.rest.post(
         "/topics/t",
         {"value_schema_id": number, "records": [{"value": 1}] * 50_000},
