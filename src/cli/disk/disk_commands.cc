@@ -18,6 +18,7 @@
 #include "io/posix_random.h"
 #include "ledger/metadata_check.h"
 #include "ledger/quorum_recovery.h"
+#include "log/directory/directory_record.h"
 #include "log/directory/journal_file.h"
 #include "log/directory/partition_metadata.h"
 #include "log/inspect/repair.h"
@@ -558,6 +559,16 @@ ExitCode on_this_disk(const CommandContext& context, Work work) {
 ExitCode run(const VerifyDisk& options, const CommandContext& context) {
   return on_this_disk(context,
                       [&](io::Disk& d, Output o, std::string& s) { return verify_disk(d, options, o, s); });
+}
+ExitCode run(const DiskAcceptNew& options, const CommandContext& context) {
+  return on_this_disk(context, [&](io::Disk& disk, Output output, std::string& out) -> Result<ExitCode> {
+    for (const std::string& path : options.paths) {
+      TRY(log::mark_new_directory(disk, path));
+      out += fmt::format("The next start accepts {} in place of the data directory that was there.\n", path);
+    }
+    if (output == Output::json) out = render_json({{"accepted", options.paths}});
+    return ExitCode::ok;
+  });
 }
 ExitCode run(const DiskRepair& options, const CommandContext& context) {
   return on_this_disk(

@@ -28,6 +28,10 @@ struct DiskRepair {
   bool yes = false;
 };
 
+struct DiskAcceptNew {
+  std::vector<std::string> paths;  // data directories
+};
+
 struct DiskAdopt {
   std::string path;  // a partition's directory
   std::string topic_id;
@@ -42,6 +46,7 @@ struct DiskRecoverQuorum {
 
 /// Exit code `damaged` if any damage is found.
 ExitCode run(const VerifyDisk& options, const CommandContext& context);
+ExitCode run(const DiskAcceptNew& options, const CommandContext& context);
 ExitCode run(const DiskRepair& options, const CommandContext& context);
 ExitCode run(const DiskAdopt& options, const CommandContext& context);
 ExitCode run(const DiskRecoverQuorum& options, const CommandContext& context);

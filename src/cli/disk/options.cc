@@ -56,6 +56,14 @@ void add_verify(CommandTable& table) {
 void add_disk(CommandTable& table) {
   CLI::App* disk = table.family("disk", "Change the data directories of a stopped broker");
   {
+    auto& o = table.make_options<DiskAcceptNew>();
+    CLI::App* c =
+        table.command(*disk, "accept-new", "Let the node start on a disk that was replaced or emptied",
+                      [&table, &o] { return cli::run(o, table.context()); });
+    c->add_option("directories", o.paths, "Directories of log.dirs")->required()->type_name("DIR...");
+    table.add_output(c);
+  }
+  {
     auto& o = table.make_options<DiskRepair>();
     CLI::App* c = table.command(*disk, "repair",
                                 "Move the damaged bytes of a partition out of its log, into .lost files",

@@ -1,0 +1,104 @@
+#include "log/directory/directory_record.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "log/directory/data_directory.h"
+
+namespace millrace::log {
+namespace {
+
+constexpr std::string_view kNewDirectoryMark = "accepted-as-new";
+constexpr size_t kDirectoryRecordBytesMax = 1 << 20;
+
+using RecordedDirectories = std::map<std::string, Uuid>;  // by path
+
+std::string recorded_path(std::string path) {
+  while (path.size() > 1 && path.back() == '/') path.pop_back();
+  return path;
+}
+
+Result<RecordedDirectories> read_directory_record(io::Disk& disk, const std::string& record) {
+  RecordedDirectories out;
+  const Result<Bytes> content = disk.read_file(record, kDirectoryRecordBytesMax);
+  if (content.code() == ErrorCode::not_found) return out;
+  if (!content.ok()) return content.error();
+  for (std::string_view rest = as_text(*content); !rest.empty();) {
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    const size_t blank = line.find(' ');
+    const Result<Uuid> id = Uuid::parse(line.substr(0, blank));
+    if (!id.ok() || blank == std::string_view::npos) {
+      return Error(
+          ErrorCode::corrupt,
+          record + " (log.dirs.record.file) is damaged: check that all disks are mounted, and remove it");
+    }
+    out[std::string(line.substr(blank + 1))] = *id;
+  }
+  return out;
+}
+
+Result<Uuid> read_directory_id(io::Disk& disk, const std::string& directory) {
+  TRY_ASSIGN(const Bytes text,
+             disk.read_file(io::join_path(directory, "meta.properties"), kDirectoryRecordBytesMax));
+  TRY_ASSIGN(const MetaProperties meta, parse_meta_properties(as_text(text)));
+  return meta.directory_id;
+}
+
+}  // namespace
+
+Status check_recorded_directories(io::Disk& disk, const std::string& record,
+                                  const std::vector<std::string>& log_dirs) {
+  if (record.empty()) return {};
+  TRY_ASSIGN(const RecordedDirectories known, read_directory_record(disk, record));
+  for (const std::string& path : log_dirs) {
+    const auto expected = known.find(recorded_path(path));
+    if (expected == known.end() || disk.exists(io::join_path(path, kNewDirectoryMark))) continue;
+    const Result<Uuid> id = read_directory_id(disk, path);
+    if (!id.ok() && id.code() != ErrorCode::not_found) continue;
+    // Two disks of the node may have changed places.
+    if (id.ok() && std::ranges::any_of(known, [&](const auto& entry) { return entry.second == *id; }))
+      continue;
+    return Error(
+        ErrorCode::inconsistent_cluster_id,
+        fmt::format("{0} {1}, but {2} says that it held data directory {3}. Its disk is probably not "
+                    "mounted: mount it and start the node again. If the disk was replaced or emptied on "
+                    "purpose, run `millrace disk accept-new {0}` first",
+                    path, id.ok() ? "holds data directory " + id->to_string() : "has no meta.properties",
+                    record, expected->second.to_string()));
+  }
+  return {};
+}
+
+Status record_directories(io::Disk& disk, const std::string& record,
+                          const std::vector<std::string>& log_dirs) {
+  if (record.empty()) return {};
+  TRY_ASSIGN(const RecordedDirectories before, read_directory_record(disk, record));
+  RecordedDirectories now = before;
+  std::vector<std::string> readable;
+  for (const std::string& path : log_dirs) {
+    const Result<Uuid> id = read_directory_id(disk, path);
+    if (!id.ok()) continue;  // the directory is offline, and keeps its line
+    now[recorded_path(path)] = *id;
+    readable.push_back(path);
+  }
+  std::string text;
+  for (const auto& [path, id] : now) text += fmt::format("{} {}\n", id.to_string(), path);
+  if (const Status written = now == before ? Status() : disk.replace_file(record, as_bytes(text));
+      !written.ok())
+    return Error(written.code(), "log.dirs.record.file: " + written.error().message);
+  for (const std::string& path : readable) {
+    const std::string mark = io::join_path(path, kNewDirectoryMark);
+    if (disk.exists(mark)) TRY(disk.remove(mark));
+  }
+  return {};
+}
+
+Status mark_new_directory(io::Disk& disk, const std::string& directory) {
+  TRY(disk.make_directories(directory));
+  return disk.replace_file(io::join_path(directory, kNewDirectoryMark), {});
+}
+
+}  // namespace millrace::log
