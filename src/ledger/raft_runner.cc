@@ -28,6 +28,8 @@ void RaftRunner::start(Quorum quorum, Handlers handlers) {
   options.may_vote = quorum.may_vote;
   options.directory = quorum.directory;
   options.election_timeout_ms = quorum.election_timeout_ms;
+  options.campaign_timeout_ms = quorum.campaign_timeout_ms;
+  options.campaign_backoff_ms_max = quorum.campaign_backoff_ms_max;
   options.append_bytes_max = quorum.append_bytes_max;
   options.heartbeat_ms = quorum.heartbeat_ms;
   options.trailing_entries = trailing_entries_ = quorum.trailing_entries;

@@ -35,6 +35,8 @@ class RaftRunner {
     bool may_vote = true;
     Uuid directory;
     int64_t election_timeout_ms = 1000;
+    std::optional<int64_t> campaign_timeout_ms{};
+    std::optional<int64_t> campaign_backoff_ms_max{};
     size_t append_bytes_max = 1 << 20;  // maximum bytes of entries in one message
     int64_t heartbeat_ms = 250;
     /// Entries kept in the log although a snapshot covers them, for followers that lag a little.

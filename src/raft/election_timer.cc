@@ -19,7 +19,8 @@ void ElectionTimer::reset(int64_t now_ms) {
 }
 
 void ElectionTimer::on_campaign(const VoterSet& membership, int64_t now_ms) {
-  reset(now_ms);
+  const auto spread = static_cast<uint64_t>(campaign_backoff_ms_max_);
+  deadline_ms_ = now_ms + campaign_timeout_ms_ + static_cast<int64_t>(next_random() % spread);
   if (now_ms < hasty_until_ms_) {
     // Try again soon: other voters may not know yet that the leader's process has ended, or may have stood at
     // the same time.

@@ -11,7 +11,11 @@ namespace millrace::raft {
 class ElectionTimer {
  public:
   explicit ElectionTimer(const Options& options)
-      : self_(options.self), timeout_ms_(options.election_timeout_ms), random_(options.seed) {}
+      : self_(options.self),
+        timeout_ms_(options.election_timeout_ms),
+        campaign_timeout_ms_(options.campaign_timeout_ms.value_or(timeout_ms_)),
+        campaign_backoff_ms_max_(options.campaign_backoff_ms_max.value_or(timeout_ms_)),
+        random_(options.seed) {}
 
   int64_t deadline_ms() const { return deadline_ms_; }
   /// Sets the deadline to a random time between one and two election timeouts from now.
@@ -32,6 +36,8 @@ class ElectionTimer {
 
   const NodeId self_;
   const int64_t timeout_ms_;
+  const int64_t campaign_timeout_ms_;
+  const int64_t campaign_backoff_ms_max_;
   uint64_t random_;
   int64_t deadline_ms_ = 0;
   NodeId gone_ = kNobody;       // the former leader whose process has ended

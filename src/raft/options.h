@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "raft/types.h"
 
@@ -13,6 +14,10 @@ struct Options {
   /// The random seed for election timeouts; must be different on every node.
   uint64_t seed = 0;
   int64_t election_timeout_ms = 1000;  // the minimum; each timeout is random, up to twice that
+  /// A candidate that has not won stands again after the timeout and a random backoff. Absent: as
+  /// election_timeout_ms.
+  std::optional<int64_t> campaign_timeout_ms{};
+  std::optional<int64_t> campaign_backoff_ms_max{};
   int64_t heartbeat_ms = 250;
   size_t append_bytes_max = 1 << 20;        // entries in one message (one entry may be larger)
   size_t inflight_max = 16;                 // unanswered messages with entries, per follower
