@@ -13,11 +13,12 @@
 
 namespace millrace::log {
 
-Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermark) {
+Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermark, RetentionScope scope) {
   const ScratchGuard guard(segments_.scratch());
   ExpiredSegments out;
   out.generation = segments_.generation();
   const auto too_old = [&](Segment& segment) -> Result<bool> {
+    if (scope != RetentionScope::all) return false;
     if (!config_.delete_policy || config_.retention_ms < 0 || segment.empty()) return false;
     TRY_ASSIGN(int64_t latest, segment.max_timestamp(segments_.scratch(), config_.index_interval_bytes));
     if (latest >= 0) return now.wall_ms - latest > config_.retention_ms;
@@ -27,7 +28,7 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
   };
   // Bytes that may be deleted before the log is smaller than retention.bytes.
   uint64_t excess = 0;
-  if (config_.delete_policy && config_.retention_bytes >= 0 &&
+  if (scope != RetentionScope::log_start && config_.delete_policy && config_.retention_bytes >= 0 &&
       segments_.size_bytes() > static_cast<uint64_t>(config_.retention_bytes)) {
     excess = segments_.size_bytes() - static_cast<uint64_t>(config_.retention_bytes);
   }
@@ -36,7 +37,9 @@ Result<ExpiredSegments> LogRetention::find_expired(Now now, Offset high_watermar
     const bool is_active = i + 1 == segments_.size();
     if (segment.dirty || segment.next_offset() > high_watermark) break;
     TRY_ASSIGN(const bool aged, too_old(segment));
-    if (segment.next_offset() <= segments_.log_start_offset() && !is_active) {
+    // No other rule would ever delete the active segment of an idle follower.
+    const bool may_go = !is_active || (scope == RetentionScope::log_start && !segment.empty());
+    if (segment.next_offset() <= segments_.log_start_offset() && may_go) {
       out.reason = "log start offset";
     } else if (aged) {
       out.reason = "retention.ms";

@@ -21,6 +21,13 @@ class LogEpochs;
 class ProducerHistory;
 class SegmentList;
 
+/// Which rules may delete segments. Segments below the log start are deleted in every case.
+enum class RetentionScope : uint8_t {
+  log_start,  // no other rule, as on a follower
+  size,       // also retention.bytes
+  all,        // also retention.bytes and retention.ms
+};
+
 /// The segments that retention may delete: by age, by size, or because they lie below the log start.
 struct ExpiredSegments {
   Offset end = kNoOffset;  // the segments below this offset have expired
@@ -62,7 +69,8 @@ class LogRetention {
 
   /// Finds whole segments that retention may delete, including the active segment if it has expired. Only
   /// durable segments below the high watermark are found. Changes nothing, so it can run on a Log::copy().
-  Result<ExpiredSegments> find_expired(Now now, Offset high_watermark);
+  Result<ExpiredSegments> find_expired(Now now, Offset high_watermark,
+                                       RetentionScope scope = RetentionScope::all);
   /// True if the producer state at offset `at` is known without ProducerHistory::producers_at().
   bool knows_producers_at(Offset at) const;
   /// Prepares the deletion of the `expired` segments, except those that have changed since find_expired().

@@ -285,7 +285,7 @@ Status Partition::remove(const std::string& tombstone_directory) {
   return local_.env().disk->sync_directory(log_.home().path);
 }
 
-void Partition::keep_house(Now now, bool urgent) {
+void Partition::keep_house(Now now, bool urgent, log::RetentionScope scope) {
   Notices notices;
   {
     const std::lock_guard lock(local_.mutex());
@@ -293,7 +293,7 @@ void Partition::keep_house(Now now, bool urgent) {
     if (!log_ && !retention().due_locked(now)) return;
   }
   if (!open().ok()) return;  // open() has logged the reason
-  const Status retained = retention().retain(now, notices);
+  const Status retained = retention().retain(now, scope, notices);
   std::vector<std::string> removals;
   bool idle = false;
   {

@@ -178,7 +178,7 @@ class Partition final : public std::enable_shared_from_this<Partition> {
   /// at rest). Blocks. Called by the broker's housekeeping, on the disk's pool. `urgent`: disk space is
   /// needed now, so files are deleted without waiting for file.delete.delay.ms (a reader that has one open
   /// can still use it).
-  void keep_house(Now now, bool urgent = false);
+  void keep_house(Now now, bool urgent = false, log::RetentionScope scope = log::RetentionScope::all);
   /// Whether the directory has failed: the partition is offline whatever the metadata say. Any thread.
   bool offline() const { return log_.offline(); }
   /// Whether any read has found damage in the log. Any thread, without a lock.

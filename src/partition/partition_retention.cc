@@ -47,17 +47,19 @@ Result<Offset> PartitionRetention::delete_records(Offset before) {
 
 // Finds the expired segments in a copy of the log, makes the new log start offset durable without the lock,
 // and then removes the segments.
-Status PartitionRetention::retain(Now now, Notices& notices) {
+Status PartitionRetention::retain(Now now, log::RetentionScope scope, Notices& notices) {
   std::unique_ptr<log::Log> copy;
   Offset high_watermark;
   {
     const std::lock_guard lock(local_.mutex());
     if (local_.hosting_locked() != ErrorCode::none || log_.offline() || !log_ || log_->failed()) return {};
     (void)log_->producer_history().expire_producers(now);
+    // A higher log start would spread to all replicas when this one becomes the leader.
+    if (local_.follower() || local_.in_doubt_locked(now.mono_ms)) scope = log::RetentionScope::log_start;
     high_watermark = local_.offsets_locked().high_watermark;
     copy = log_->copy();
   }
-  TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, high_watermark));
+  TRY_ASSIGN(log::ExpiredSegments expired, copy->retention().find_expired(now, high_watermark, scope));
   bool replay = false;
   {
     const std::lock_guard lock(local_.mutex());

@@ -6,6 +6,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "log/log_retention.h"
 
 namespace millrace::partition {
 
@@ -24,8 +25,9 @@ class PartitionRetention {
   /// Blocks. Errors: offset_out_of_range, no_space, io_error, kafka_storage_error.
   Result<Offset> delete_records(Offset before);
   /// Expires producers and takes expired segments out of the open log; Partition::keep_house() deletes their
-  /// files later. Blocks. Errors: those of reading, syncing and renaming files.
-  Status retain(Now now, Notices& notices);
+  /// files later. `scope` applies to a leader; a follower deletes only below the log start that it has from its
+  /// leader. Blocks. Errors: those of reading, syncing and renaming files.
+  Status retain(Now now, log::RetentionScope scope, Notices& notices);
   /// Whether a closed log has to be opened for retain().
   bool due_locked(Now now) const;
 

@@ -139,10 +139,12 @@ Followed FollowerRole::on_replica_answer(const ReplicaAnswer& answer, io::Loop& 
           done = appended.error();
         }
       }
-      if (done.ok() && step.advance_log_start) {
-        done = log_->retention().advance_log_start(*step.advance_log_start);
-        if (done.ok()) log_.record_durable_end();
-        start_unrecorded_ |= done.ok() && log_.home().recorder;
+      // On a full disk, only the leader's log start lets retention make room.
+      if (step.advance_log_start && (done.ok() || (done.code() == ErrorCode::no_space && !log_->failed()))) {
+        const Status advanced = log_->retention().advance_log_start(*step.advance_log_start);
+        if (advanced.ok()) log_.record_durable_end();
+        start_unrecorded_ |= advanced.ok() && log_.home().recorder;
+        if (done.ok()) done = advanced;
       }
       // Also after each later answer, until it succeeds: the disk may be full.
       if (done.ok() && start_unrecorded_ && step.problem == ErrorCode::none) {

@@ -316,7 +316,7 @@ TEST_CASE("a follower that comes back from a crash joins without waiting for an 
   CHECK_FALSE(c.three.run_disk());
 }
 
-TEST_CASE("retention frees the disk of a follower, too", "[replication]") {
+TEST_CASE("a follower deletes nothing by its own settings", "[replication]") {
   Cluster c;
   c.two.config.log.segment_bytes = 400;
   c.two.config.log.retention_bytes = 1;
@@ -332,8 +332,14 @@ TEST_CASE("retention frees the disk of a follower, too", "[replication]") {
   const size_t before = c.two.partition->usage().segments;
   REQUIRE(before > 3);
   c.two.partition->keep_house(c.two.clock.now());
-  CHECK(c.two.partition->usage().segments < before);
-  CHECK(c.two.partition->usage().offsets.log_start > Offset(0));
+  CHECK(c.two.partition->usage().segments == before);
+  CHECK(c.two.partition->usage().offsets.log_start == Offset(0));
+
+  // When the leader has deleted everything, the active segment goes, too.
+  REQUIRE(c.one.partition->retention().delete_records(Offset(-1)).ok());
+  c.catch_up(2, 1);
+  c.two.partition->keep_house(c.two.clock.now());
+  CHECK(c.two.partition->usage().bytes == 0);
 }
 
 TEST_CASE("a leader that hears neither the controller nor its ISR takes nothing in", "[replication]") {
@@ -757,6 +763,8 @@ TEST_CASE("a follower deletes old segments, too", "[replication]") {
   }
   const size_t before = c.two.partition->usage().segments;
   CHECK(before > 3);
+  c.one.partition->keep_house(c.one.clock.now());
+  c.catch_up(2, 1);
   c.two.partition->keep_house(c.two.clock.now());
   CHECK(c.two.partition->usage().segments < before);
   CHECK(c.two.partition->usage().offsets.log_start > Offset(0));
