@@ -12,6 +12,14 @@ groups:
           summary: "{{ $labels.instance }} does not answer scrapes."
           description: "Read the node's log. A node that is still starting shows at /health what it waits for."
 
+      - alert: MillraceDeletionSuspended
+        expr: millrace_clock_untrusted + millrace_retention_defaults_differ > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has suspended retention and compaction, so disks may fill."
+          description: "Its clock disagrees with the other nodes, or the brokers have different defaults. /health says which."
+
       - alert: MillraceBrokerFenced
         expr: max by (job) (millrace_cluster_brokers{state="fenced"}) > 0
         for: 5m

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/cluster/automatic_topics.h"
+#include "broker/cluster/cluster_clock.h"
 #include "broker/cluster/controller_channel.h"
 #include "broker/cluster/membership.h"
 #include "broker/cluster/producer_ids.h"
@@ -25,6 +26,7 @@
 #include "broker/request/view_publisher.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
+#include "log/directory/directory_record.h"
 
 namespace millrace::broker {
 namespace {
@@ -78,6 +80,8 @@ struct Broker::Closing {
 Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
     : env_(std::move(environment)), config_(std::move(config)), trace_(env_.trace.named("broker")) {
   ASSERT(!env_.loops.empty() && env_.control_loop != nullptr && config_.settings != nullptr);
+  clock_ = std::make_unique<ClusterClock>(*env_.clock, config_.setting_int({}, "clock.skew.max.ms"), trace_);
+  env_.clock = env_.cluster_clock = clock_.get();
   views_ = std::make_unique<ViewPublisher>([this] {
     if (ready_ && membership_->serves()) started({});
   });
@@ -106,6 +110,7 @@ Broker::Broker(BrokerEnvironment environment, BrokerConfig config)
                                               *automatic_topics_, *producer_ids_, *replication_, *moves_,
                                               *housekeeping_, *membership_->lease());
 
+  clock_->register_metrics(*env_.metrics);
   register_partition_metrics(env_, config_, *views_);
   register_cluster_metrics(*env_.metrics, config_, *views_);
   register_quorum_metrics(*env_.metrics, *quorum_, *ledger_);
@@ -125,7 +130,8 @@ Broker::~Broker() {
 // The metadata log, and the parts that send requests to the controller.
 void Broker::build_metadata_parts() {
   peers_ = std::make_unique<Peers>(
-      Peers::Environment{env_.control_loop, env_.network, env_.clock, env_.trace.named("peers"), env_.login},
+      Peers::Environment{env_.control_loop, env_.network, env_.clock, env_.trace.named("peers"), env_.login,
+                         config_.quorum_request_timeout_ms / 2, config_.quorum_retry_backoff_ms},
       config_.node_id);
   ledger_ =
       std::make_unique<MetadataLedger>(MetadataLedger::Environment{env_.control_loop, env_.disk, env_.clock,
@@ -218,6 +224,7 @@ void Broker::start(std::function<void(Status)> ready) {
     run_at_start(
         [this, found] {
           found->status = [&]() -> Status {
+            TRY(log::check_recorded_directories(*env_.disk, config_.log_dirs_record, config_.log_dirs));
             TRY(identity_->check(found->stored));
             TRY_ASSIGN(found->generation, read_generation(*env_.disk, config_.log_dirs));
             const Status opened = host_->data_directories().open(
@@ -265,6 +272,8 @@ void Broker::recover(std::function<void()> then) {
   run_at_start(
       [this, written, recorded = identity_->recorded()] {
         *written = host_->recover_directories();
+        if (written->ok())
+          *written = log::record_directories(*env_.disk, config_.log_dirs_record, config_.log_dirs);
         // After a crash the next start must not take the logs for cleanly closed.
         if (written->ok()) *written = host_->data_directories().begin_serving();
         if (written->ok() && !recorded) *written = identity_->record();
@@ -370,6 +379,10 @@ std::string Broker::health_problem() const {
 
 std::string Broker::refused_writes() const {
   return housekeeping_->refused_writes();
+}
+
+std::string Broker::suspended_deletion() const {
+  return clock_->problem().empty() ? housekeeping_->differing_defaults() : clock_->problem();
 }
 
 std::optional<Broker::NoController> Broker::no_controller() const {

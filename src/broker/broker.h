@@ -73,6 +73,8 @@ class Broker {
   std::string health_problem() const;
   /// Which topics refuse writes on this broker; empty if none does.
   std::string refused_writes() const;
+  /// Why this node has suspended retention or expiry; empty if it has not.
+  std::string suspended_deletion() const;
   struct NoController {
     std::string reason;
     bool leads = false;  // some partitions are still served
@@ -117,6 +119,7 @@ class Broker {
   BrokerEnvironment env_;
   const BrokerConfig config_;
   const Trace trace_;
+  std::unique_ptr<ClusterClock> clock_;
   std::unique_ptr<ViewPublisher> views_;
   std::unique_ptr<PartitionHost> host_;
   std::unique_ptr<Peers> peers_;

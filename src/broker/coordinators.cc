@@ -103,6 +103,7 @@ void update_coordinators(const BrokerEnvironment& env, const BrokerConfig& confi
                          const meta::Delta& delta, bool registered, View& view) {
   const auto news = std::make_shared<CoordinatorNews>(coordinator_news(delta, views.image(), view.image));
   news->config = &config;
+  news->clock = env.cluster_clock;
   // Old runners stop first, so that none of them appends after its successor has begun to load.
   for (const CoordinatorKind& kind : kKinds) {
     const meta::Topic* topic = view.image->topic(internal_topic(kind.type).name);

@@ -1,11 +1,14 @@
 #include "broker/housekeeping.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "broker/cluster/cluster_clock.h"
 #include "broker/image_applier.h"
 #include "broker/request/view_publisher.h"
 #include "broker/storage/partition_host.h"
 #include "broker/storage/replica_moves.h"
+#include "meta/retention_defaults.h"
 
 namespace millrace::broker {
 namespace {
@@ -31,7 +34,11 @@ Housekeeping::Housekeeping(const BrokerEnvironment& env, const BrokerConfig& con
           {env.control_loop, env.disk, env.clock, env.random, env.metrics, env.trace.named("scrub")},
           [this] { return views_.newest().hosted_partitions(); }, [this] { return scrubber_settings(); }),
       disk_watch_({env.control_loop, env.disk, env.clock, env.trace.named("storage")}),
-      write_refusals_(config.node_id, env.trace.named("broker")) {}
+      write_refusals_(config.node_id, env.trace.named("broker")) {
+  env.metrics->single_gauge("millrace_retention_defaults_differ",
+                            "1 while the brokers have different defaults for retention or compaction.",
+                            [this] { return differing_defaults_.empty() ? 0.0 : 1.0; });
+}
 
 Cleaner::Environment Housekeeping::cleaner_environment() {
   Cleaner::Environment e;
@@ -41,7 +48,13 @@ Cleaner::Environment Housekeeping::cleaner_environment() {
   e.random = env_.random;
   e.metrics = env_.metrics;
   e.trace = env_.trace.named("cleaner");
-  e.partitions = [this] { return views_.newest().hosted_partitions(); };
+  e.partitions = [this] {
+    const meta::DisputedTopics disputed(views_.image(), meta::Deletion::compaction);
+    std::vector<PartitionRef> all = views_.newest().hosted_partitions();
+    std::erase_if(all, [&](const PartitionRef& p) { return disputed.contains(p->name().topic); });
+    return all;
+  };
+  e.clock_trusted = [clock = env_.cluster_clock](Now now) { return clock->trusted(now); };
   e.settings = [this] {
     return cleaner_settings(meta::ConfigView(views_.image(), config_.node_id, *config_.settings));
   };
@@ -56,7 +69,8 @@ Scrubber::Settings Housekeeping::scrubber_settings() const {
 
 void Housekeeping::start() {
   const int64_t now = env_.clock->now().mono_ms;
-  retention_due_ms_ = now + config_.setting_int(views_.image(), kRetentionInterval);
+  retention_due_ms_ = now + std::max(config_.setting_int(views_.image(), kRetentionInterval),
+                                     config_.setting_int(views_.image(), "log.initial.task.delay.ms"));
   checkpoint_due_ms_ = now + config_.setting_int(views_.image(), kCheckpointInterval);
   env_.control_loop->call_after(kHousekeepingStepMs, [this] { step(); });
   cleaner_.start();
@@ -78,6 +92,7 @@ void Housekeeping::step() {
   }
   applier_.retry_unopened();
   note_full_directories();
+  note_differing_defaults();
   resume_moves();
   group_metrics_.step(at);
   if (host_.take_closed_compacted()) cleaner_.look_now();
@@ -96,13 +111,38 @@ void Housekeeping::resume_moves() {
 }
 
 void Housekeeping::run_retention() {
-  auto all = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
+  retain(views_.newest().hosted_partitions(), false, [this] { request_checkpoint(); });
+}
+
+void Housekeeping::retain(std::vector<PartitionRef> partitions, bool urgent, std::function<void()> done) {
   env_.disk->run(
       *env_.control_loop,
-      [this, all] {
-        for (const PartitionRef& p : *all) p->keep_house(env_.clock->now());
+      [clock = env_.cluster_clock, image = views_.newest().image, all = std::move(partitions), urgent] {
+        const meta::DisputedTopics disputed(*image, meta::Deletion::retention);
+        for (const PartitionRef& p : all) {
+          const Now now = clock->now();
+          log::RetentionScope scope =
+              clock->trusted(now) ? log::RetentionScope::all : log::RetentionScope::size;
+          if (disputed.contains(p->name().topic)) scope = log::RetentionScope::log_start;
+          p->keep_house(now, urgent, scope);
+        }
       },
-      [this] { request_checkpoint(); });
+      std::move(done));
+}
+
+void Housekeeping::note_differing_defaults() {
+  std::string text;
+  for (const meta::RetentionKey& key : meta::kRetentionKeys) {
+    const std::string difference = meta::describe_difference(views_.image(), key.name);
+    if (!difference.empty()) text += difference + "; ";
+  }
+  if (!text.empty()) {
+    text +=
+        "records and offsets that depend on such a default are kept until you choose one value with "
+        "`millrace config set --broker-default KEY=VALUE`";
+    if (text != differing_defaults_) trace_.warn("{}", text);
+  }
+  differing_defaults_ = std::move(text);
 }
 
 void Housekeeping::request_checkpoint() {
@@ -173,14 +213,9 @@ void Housekeeping::note_full_directories() {
 void Housekeeping::make_room(const std::string& directory) {
   if (making_room_ || stopping_) return;
   making_room_ = true;
-  auto partitions = std::make_shared<std::vector<PartitionRef>>(views_.newest().hosted_partitions());
-  std::erase_if(*partitions, [&](const PartitionRef& p) { return p->directory() != directory; });
-  env_.disk->run(
-      *env_.control_loop,
-      [this, partitions] {
-        for (const PartitionRef& p : *partitions) p->keep_house(env_.clock->now(), true);
-      },
-      [this] { making_room_ = false; });
+  std::vector<PartitionRef> partitions = views_.newest().hosted_partitions();
+  std::erase_if(partitions, [&](const PartitionRef& p) { return p->directory() != directory; });
+  retain(std::move(partitions), true, [this] { making_room_ = false; });
 }
 
 }  // namespace millrace::broker

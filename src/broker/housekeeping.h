@@ -36,6 +36,8 @@ class Housekeeping {
   void on_applied(const std::vector<Uuid>& topics);
   /// Which topics refuse writes on this broker, as text for the operator; empty if none does.
   std::string refused_writes() const { return write_refusals_.text(); }
+  /// Which defaults for retention differ between the brokers, as text for the operator; empty if none does.
+  const std::string& differing_defaults() const { return differing_defaults_; }
 
   // The steps of the stop, in order.
   /// No retention and no checkpoint begins from now on.
@@ -51,6 +53,8 @@ class Housekeeping {
   Scrubber::Settings scrubber_settings() const;
   void step();
   void run_retention();
+  void retain(std::vector<PartitionRef> partitions, bool urgent, std::function<void()> done);
+  void note_differing_defaults();
   void run_checkpoint();
   void checkpoint_from(size_t first, const std::shared_ptr<std::vector<PartitionRef>>& all, bool changed);
   void resume_moves();
@@ -71,6 +75,7 @@ class Housekeeping {
   GroupMetrics group_metrics_{env_, config_, views_};
   int64_t retention_due_ms_ = 0;   // monotonic
   int64_t checkpoint_due_ms_ = 0;  // monotonic
+  std::string differing_defaults_;
   bool checkpoint_wanted_ = false;
   bool checkpointing_ = false;
   std::function<void()> after_checkpoint_;

@@ -10,6 +10,7 @@
 #include "control/group_configs.h"
 #include "meta/min_insync.h"
 #include "meta/options.h"
+#include "meta/unsupported_settings.h"
 
 namespace millrace::control {
 namespace {
@@ -78,6 +79,22 @@ bool only_files_name(const meta::OptionDef& option) {
   return option.type != meta::ConfigType::unknown || option.name.starts_with("listener.name.");
 }
 
+// An unknown broker key may belong to a plugin. These are slips instead, which would leave data unprotected:
+// retention.ms or log.retention.msec for log.retention.ms.
+Outcome check_unknown_broker_key(const std::string& key) {
+  const meta::OptionDef* meant = meta::find_topic_option(key);
+  if (meant == nullptr) meant = meta::find_group_option(key);
+  constexpr std::string_view kOwnPrefixes[] = {"log.retention", "log.clean", "log.flush", "offsets.",
+                                               "min.in"};
+  if (meant == nullptr &&
+      std::ranges::none_of(kOwnPrefixes, [&](auto prefix) { return key.starts_with(prefix); }))
+    return {};
+  std::string why = fmt::format("{} is not a broker key and would have no effect", key);
+  if (meant != nullptr && !meant->synonyms.empty())
+    why += fmt::format("; the broker's default for it is {}", meant->synonyms.front().name);
+  return refuse_config(ErrorCode::invalid_config, std::move(why));
+}
+
 Outcome check_key(const ConfigResource& resource, const std::string& key, size_t bytes_max) {
   if (resource.type == ResourceType::group) return check_group_key(key);
   const std::optional<meta::OptionDef> option = find_key(resource, key);
@@ -101,6 +118,7 @@ Outcome check_key(const ConfigResource& resource, const std::string& key, size_t
     return refuse_config(ErrorCode::invalid_request,
                          fmt::format("Cannot update these configs dynamically: [{}]", key));
   }
+  if (option->type == meta::ConfigType::unknown) return check_unknown_broker_key(key);
   // The controller and the leaders must use the same number (KIP-966).
   if (key == meta::kMinInsyncReplicas && !resource.name.empty()) {
     return refuse_config(ErrorCode::invalid_config,
@@ -182,6 +200,8 @@ Outcome check_value(const ConfigResource& resource, const meta::ConfigView& view
     return refuse_config(bad, fmt::format("The value of {} is too long", option.name));
   const Status fine = meta::check_option_value(option, value);
   if (!fine.ok()) return {bad, fine.error().message};
+  if (const Status supported = meta::check_supported(option.name, value); !supported.ok())
+    return refuse_config(ErrorCode::invalid_config, supported.error().message);
   return option.scope == meta::OptionScope::group ? check_group_bounds(view, option, value) : Outcome{};
 }
 
@@ -261,6 +281,11 @@ Decision<AlterConfigsReply> Controller::alter_each(const Request& request, const
             fmt::format("A resource may have at most {} configs", limits_.configs_per_resource));
       }
       keep_min_isr(r.resource, view(no_settings), draft.image().config(r.resource), changes);
+      if (r.resource.type == ResourceType::broker) {
+        Draft trial(draft.image());
+        record_changes(trial, r.resource, changes);
+        if (Outcome fine = check_defaults_stay_equal(draft.image(), trial.image()); !fine.ok()) return fine;
+      }
       record_changes(draft, r.resource, changes);
       if (changes.contains(std::string(meta::kMinInsyncReplicas))) settle_min_isr(draft, r.resource);
       return {};

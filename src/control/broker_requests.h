@@ -33,6 +33,8 @@ struct RegisterBroker {
   std::vector<PartitionKey> unsynced = {};
   /// min.insync.replicas of the broker's properties file; must be the cluster's value. Absent: not compared.
   std::optional<int32_t> min_insync_replicas = {};
+  /// See meta/retention_defaults.h. Empty: they are not compared.
+  meta::ConfigValues retention_defaults = {};
   /// True if the broker runs in the controller's own process, so no older incarnation can be running.
   bool own = false;
   /// True if the broker runs in the controller's process and is the cluster's only node. The broker then
@@ -61,6 +63,8 @@ struct BrokerHeartbeat {
   std::vector<Uuid> offline_log_dirs = {};
   /// Damaged replicas that the broker wants to copy again. Allowed only if enough other replicas are in sync.
   std::vector<DamagedReplica> damaged = {};
+  /// As in RegisterBroker, which a controller of an earlier release may have handled.
+  meta::ConfigValues retention_defaults = {};
 };
 
 struct BrokerHeartbeatReply {

@@ -120,6 +120,7 @@ Outcome Controller::check_registration(const RegisterBroker& request, Now now) {
 Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, Now now) {
   Decision<RegisterBrokerReply> decision;
   decision.reply.outcome = check_registration(request, now);
+  if (decision.reply.outcome.ok()) decision.reply.outcome = defaults_.admit(image_, request);
   if (!decision.reply.outcome.ok()) return decision;
   decision.atomic = false;
 
@@ -129,6 +130,7 @@ Decision<RegisterBrokerReply> Controller::handle(const RegisterBroker& request, 
   broker.endpoints = request.endpoints;
   broker.features = request.features;
   broker.rack = request.rack;
+  broker.retention_defaults = request.retention_defaults;
   broker.log_dirs = request.log_dirs;
   broker.fenced = !request.alone;
 

@@ -90,6 +90,28 @@ Status take_partitions(const google::protobuf::RepeatedPtrField<pb::TopicPartiti
 
 // --- register ---
 
+using PbSettings = google::protobuf::RepeatedPtrField<pb::BrokerSetting>;
+
+void put_settings(const meta::ConfigValues& values, PbSettings& out) {
+  for (const auto& [key, value] : values) {
+    pb::BrokerSetting& setting = *out.Add();
+    setting.set_key(key);
+    setting.set_value(value);
+  }
+}
+
+Status take_settings(const PbSettings& in, meta::ConfigValues& out) {
+  constexpr int kSettingsMax = 100;
+  constexpr size_t kSettingBytesMax = 255;
+  if (in.size() > kSettingsMax) return not_asked("a list too long");
+  for (const pb::BrokerSetting& setting : in) {
+    if (setting.key().size() + setting.value().size() > kSettingBytesMax)
+      return not_asked("a setting too long");
+    out[setting.key()] = setting.value();
+  }
+  return {};
+}
+
 void put(const RegisterBroker& m, pb::BrokerRequest& request) {
   pb::RegisterBrokerRequest& out = *request.mutable_register_broker();
   out.set_broker(m.id.v);
@@ -114,6 +136,7 @@ void put(const RegisterBroker& m, pb::BrokerRequest& request) {
   put_partitions(m.damaged, *out.mutable_damaged());
   put_partitions(m.unsynced, *out.mutable_unsynced());
   if (m.min_insync_replicas) out.set_min_insync_replicas(*m.min_insync_replicas);
+  put_settings(m.retention_defaults, *out.mutable_retention_defaults());
 }
 
 Result<BrokerRequest> take(const pb::RegisterBrokerRequest& in) {
@@ -143,6 +166,7 @@ Result<BrokerRequest> take(const pb::RegisterBrokerRequest& in) {
   TRY(take_partitions(in.damaged(), m.damaged));
   TRY(take_partitions(in.unsynced(), m.unsynced));
   if (in.has_min_insync_replicas()) m.min_insync_replicas = in.min_insync_replicas();
+  TRY(take_settings(in.retention_defaults(), m.retention_defaults));
   return BrokerRequest(std::move(m));
 }
 
@@ -168,6 +192,7 @@ void put(const BrokerHeartbeat& m, pb::BrokerRequest& request) {
   out.set_applied(m.applied.v);
   out.set_want_fence(m.want_fence);
   out.set_want_shutdown(m.want_shutdown);
+  put_settings(m.retention_defaults, *out.mutable_retention_defaults());
   for (const Uuid& d : m.offline_log_dirs) out.add_offline_log_dirs(protobuf_uuid(d));
   for (const DamagedReplica& r : m.damaged) {
     pb::DamagedReplica& to = *out.add_damaged();
@@ -184,6 +209,7 @@ Result<BrokerRequest> take(const pb::HeartbeatRequest& in) {
   m.applied = LogIndex(in.applied());
   m.want_fence = in.want_fence();
   m.want_shutdown = in.want_shutdown();
+  TRY(take_settings(in.retention_defaults(), m.retention_defaults));
   TRY(take_uuids(in.offline_log_dirs(), m.offline_log_dirs));
   if (in.damaged_size() > kListMax) return not_asked("a list too long");
   for (const pb::DamagedReplica& r : in.damaged()) {

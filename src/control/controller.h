@@ -18,6 +18,7 @@
 
 #include "base/time.h"
 #include "control/broker_requests.h"
+#include "control/defaults_check.h"
 #include "control/features.h"
 #include "control/partition_change.h"
 #include "control/partition_index.h"
@@ -145,7 +146,8 @@ class Controller {
   Decision<AlterReassignmentsReply> handle(const AlterReassignments& request, Now now);
 
   /// Runs the timed work that is due: expires sessions and tokens, elects leaders, restores preferred leaders.
-  Decision<Ticked> tick(Now now);
+  /// Tokens are removed only if `clock_trusted`.
+  Decision<Ticked> tick(Now now, bool clock_trusted = true);
   /// Ends the sessions of all brokers: the next tick() fences them together.
   void end_sessions();
 
@@ -210,6 +212,7 @@ class Controller {
   std::vector<BrokerId> registering_;          // brokers that register in the entry being applied
   std::vector<BrokerId> shutting_down_;        // brokers whose shutdown starts in that entry
   std::set<BrokerId> alone_;                   // registered with RegisterBroker::alone: need no session
+  DefaultsCheck defaults_;
   LogIndex began_at_{0};
   bool ticked_ = false;
   bool rebalance_pending_ = false;

@@ -9,6 +9,7 @@
 #include "control/placement.h"
 #include "control/topic_name.h"
 #include "meta/options.h"
+#include "meta/unsupported_settings.h"
 
 namespace millrace::control {
 namespace {
@@ -58,6 +59,7 @@ Status check_topic_configs(const std::vector<NamedValue>& configs, size_t value_
       return cannot_create(ErrorCode::invalid_config, fmt::format("The value of {} is too long", c.name));
     }
     TRY(meta::check_option_value(*option, *c.value));
+    TRY(meta::check_supported(c.name, *c.value));
   }
   return {};
 }

@@ -124,7 +124,7 @@ void Controller::elect_in_time(Draft& draft, TopicRules& rules, Now now, Ticked&
   out.next_mono_ms = std::min({out.next_mono_ms, next_unclean_mono_ms_, next_rebalance_mono_ms_});
 }
 
-Decision<Ticked> Controller::tick(Now now) {
+Decision<Ticked> Controller::tick(Now now, bool clock_trusted) {
   Decision<Ticked> decision;
   decision.atomic = false;
   decision.reply.next_mono_ms = kNoDeadline;
@@ -132,7 +132,7 @@ Decision<Ticked> Controller::tick(Now now) {
   TopicRules rules(view(image_));
   expire_sessions(draft, rules, now, decision.reply);
   elect_in_time(draft, rules, now, decision.reply);
-  remove_expired_tokens(draft, now);
+  if (clock_trusted) remove_expired_tokens(draft, now);
   ticked_ = true;
   decision.records = draft.take();
   return decision;

@@ -230,6 +230,11 @@ Decision<BrokerHeartbeatReply> Controller::handle(const BrokerHeartbeat& request
   } else if (broker.fenced && reply.caught_up && !broker.in_controlled_shutdown) {
     unfence(draft, rules, request.broker);
   }
+  if (broker.retention_defaults.empty() && !request.retention_defaults.empty() && !request.want_shutdown) {
+    meta::Broker completed = *draft.image().broker(request.broker);
+    completed.retention_defaults = request.retention_defaults;
+    draft.add(meta::RegisterBrokerRecord{std::move(completed)});
+  }
   reply.fenced = draft.image().broker(request.broker)->fenced;
   decision.records = draft.take();
   return decision;

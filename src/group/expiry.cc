@@ -29,7 +29,8 @@ void GroupShard::sweep_offsets(Now now, Output& out) {
 bool GroupShard::sweep_offsets_of(const std::string& group_id, Now now, Output& out) {
   GroupProtocol& owner = *context_.owner(group_id);
   const GroupSummary summary = owner.summary(group_id);
-  const bool expires = sweep_.expires && summary.offsets_expire;
+  const bool suspended = context_.limits.may_expire && !context_.limits.may_expire(now);
+  const bool expires = sweep_.expires && summary.offsets_expire && !suspended;
   const auto expired = [&](const CommittedOffset& o) {
     if (o.expire_timestamp_ms >= 0) return now.wall_ms >= o.expire_timestamp_ms;
     // As in Kafka, a commit does not extend the retention in an empty classic group.

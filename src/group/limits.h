@@ -4,6 +4,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+
+#include "base/time.h"
 
 namespace millrace::group {
 
@@ -48,6 +51,8 @@ struct GroupLimits {
   int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;
   /// offsets.retention.check.interval.ms.
   int64_t offsets_retention_check_interval_ms = 600'000;
+  /// Whether offsets and groups may expire at this time. Null: always.
+  std::function<bool(Now)> may_expire{};
   /// The maximum tombstones that one GroupShard::tick() writes for old offsets. Later calls write the rest.
   size_t records_per_tick_max = 2'000;
 };

@@ -271,6 +271,8 @@ Bytes encode(const HelloReply& m) {
   out.set_process_id(protobuf_uuid(m.process));
   for (const BrokerId node : m.founders) out.add_founders(node.v);
   out.set_is_duplicate(m.is_duplicate);
+  if (m.clock.machine_ms) out.set_machine_time_ms(*m.clock.machine_ms);
+  if (m.clock.cluster_ms) out.set_cluster_time_ms(*m.clock.cluster_ms);
   for (const Generation& g : m.generations) put_generation(g, *out.add_generations());
   return protobuf_bytes(out);
 }
@@ -290,6 +292,8 @@ Result<HelloReply> decode_hello_reply(ByteView bytes) {
   TRY(get_uuid(in.process_id(), m.process));
   for (const int32_t node : in.founders()) m.founders.emplace_back(node);
   m.is_duplicate = in.is_duplicate();
+  if (in.has_machine_time_ms()) m.clock.machine_ms = in.machine_time_ms();
+  if (in.has_cluster_time_ms()) m.clock.cluster_ms = in.cluster_time_ms();
   TRY(get_all(in.generations(), m.generations, get_generation));
   return m;
 }

@@ -126,6 +126,12 @@ struct HelloRequest {
   std::vector<Generation> generations{};
 };
 
+/// The time of a node in Unix milliseconds; see broker/cluster/cluster_clock.h.
+struct ClockReading {
+  std::optional<int64_t> machine_ms;  // absent: the node's release does not send its time
+  std::optional<int64_t> cluster_ms;  // absent: the node has not seen a majority of clocks that agree
+};
+
 struct HelloReply {
   BrokerId node = kNoBroker;
   Uuid directory;
@@ -140,6 +146,7 @@ struct HelloReply {
   std::vector<BrokerId> founders{};
   bool is_duplicate = false;  // another process has the sender's node id and came first
   std::vector<Generation> generations{};
+  ClockReading clock{};
 };
 
 struct JoinRequest {

@@ -37,9 +37,6 @@ using TokenRef = std::shared_ptr<const security::DelegationToken>;
 using UserCredentials = std::map<security::ScramMechanism, security::ScramCredential>;
 using UserRef = std::shared_ptr<const UserCredentials>;
 
-/// The configuration values that are set for one topic, broker or group, by key.
-using ConfigValues = std::map<std::string, std::string, std::less<>>;
-
 struct HashConfigResource {
   size_t operator()(const ConfigResource& r) const noexcept {
     return std::hash<std::string>()(r.name) * 31 + static_cast<size_t>(r.type);

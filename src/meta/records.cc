@@ -242,6 +242,11 @@ void put_record(const RegisterBrokerRecord& in, pb::Record& out) {
   for (const Uuid& d : b.log_dirs) m.add_log_dirs(protobuf_uuid(d));
   m.set_fenced(b.fenced);
   m.set_in_controlled_shutdown(b.in_controlled_shutdown);
+  for (const auto& [key, value] : b.retention_defaults) {
+    pb::RegisterBroker::Setting& setting = *m.add_retention_defaults();
+    setting.set_key(key);
+    setting.set_value(value);
+  }
 }
 
 Result<Record> get_record(const pb::RegisterBroker& in) {
@@ -267,6 +272,7 @@ Result<Record> get_record(const pb::RegisterBroker& in) {
   TRY(uuids_from_pb(in.log_dirs(), b.log_dirs));
   b.fenced = in.fenced();
   b.in_controlled_shutdown = in.in_controlled_shutdown();
+  for (const auto& setting : in.retention_defaults()) b.retention_defaults[setting.key()] = setting.value();
   return Record(std::move(r));
 }
 

@@ -77,6 +77,9 @@ struct FeatureRange {
   bool operator==(const FeatureRange&) const = default;
 };
 
+/// The configuration values that are set for one topic, broker or group, by key.
+using ConfigValues = std::map<std::string, std::string, std::less<>>;
+
 /// One registration of a broker.
 struct Broker {
   BrokerId id = kNoBroker;
@@ -88,6 +91,7 @@ struct Broker {
   std::vector<Uuid> log_dirs;
   bool fenced = true;
   bool in_controlled_shutdown = false;
+  ConfigValues retention_defaults{};  // see meta/retention_defaults.h; empty: not known
 
   bool operator==(const Broker&) const = default;
 };

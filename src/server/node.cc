@@ -237,6 +237,7 @@ Result<broker::BrokerConfig> Node::broker_config() {
   c.node_id = config_.node_id;
   c.cluster_id = config_.cluster_id.value_or("");
   c.log_dirs = config_.log_dirs;
+  c.log_dirs_record = config_.value("log.dirs.record.file").text.value_or("");
   for (size_t i = 0; i < config_.listeners.size(); ++i) {
     const Listener& l = config_.listeners[i];
     meta::Endpoint e;
@@ -262,6 +263,11 @@ Result<broker::BrokerConfig> Node::broker_config() {
   };
   for (const QuorumVoter& v : config_.voters) c.voters.push_back({v.id, endpoint(v.address)});
   for (const HostPort& b : config_.bootstrap_controllers) c.bootstrap.push_back(endpoint(b));
+  c.election_timeout_ms = config_.number("controller.quorum.fetch.timeout.ms");
+  c.campaign_timeout_ms = config_.number("controller.quorum.election.timeout.ms");
+  c.campaign_backoff_ms_max = config_.number("controller.quorum.election.backoff.max.ms");
+  c.quorum_request_timeout_ms = config_.number("controller.quorum.request.timeout.ms");
+  c.quorum_retry_backoff_ms = config_.number("controller.quorum.retry.backoff.ms");
   c.is_broker = config_.is_broker;
   c.is_controller = config_.is_controller;
   c.rack = config_.rack;
@@ -436,6 +442,8 @@ http::Response Node::health() const {
   // Status 200: the broker works, and a restart would not help.
   const std::string refused = server_->broker().refused_writes();
   if (!refused.empty()) return told(200, "refusing_writes", refused);
+  const std::string suspended = server_->broker().suspended_deletion();
+  if (!suspended.empty()) return told(200, "deletion_suspended", suspended);
   return told(200, "ok", "");
 }
 

@@ -155,6 +155,8 @@ void Coordinator::apply(ByteView key, std::optional<ByteView> value, Now now) {
 }
 
 void Coordinator::on_loaded(Now now) {
+  // With the earliest wall time, no stored time is in the past, so every timeout begins again.
+  if (settings_.clock_trusted && !settings_.clock_trusted(now)) now.wall_ms = 0;
   for (Slot& slot : entries_) {
     Entry& entry = slot.second;
     const Transaction& t = entry.transaction;

@@ -19,6 +19,8 @@ struct Settings {
   /// False if the partition was deleted, and so needs no marker. The metadata behind it must not be older
   /// than the metadata against which partitions were added. Null: all partitions exist.
   std::function<bool(const TopicPartition&)> exists{};
+  /// Whether stored times may be compared with this time. If not, timeouts begin again after a load. Null: always.
+  std::function<bool(Now)> clock_trusted{};
 };
 
 class Coordinator {

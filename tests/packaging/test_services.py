@@ -162,6 +162,10 @@ def check_one_broker(machine):
         "a wrong configuration is not tried again"
     )
     machine.run("sudo systemctl reset-failed millrace; sudo find /var/lib/millrace -mindepth 1 -delete")
+    machine.run(f"sudo sed -i '/^log.dirz/d' {CONFIG}; sudo find /srv/millrace -mindepth 1 -delete")
+    machine.run("! sudo systemctl start millrace")
+    assert machine.show("ExecMainStatus") == "3", "an empty directory counts as a disk that is not mounted"
+    machine.run("sudo systemctl reset-failed millrace; sudo -u millrace millrace disk accept-new /var/lib/millrace")
 
 
 def check_failures(three, orders):
@@ -264,5 +268,7 @@ def test_the_package_under_systemd():
         check_cluster(machines[:3], machines[3])
 
         # The tarball.
-        machines[2].run("sudo dpkg --purge millrace; sudo rm -rf /var/lib/millrace /etc/millrace; sudo userdel millrace")
+        machines[2].run(
+            "sudo dpkg --purge millrace; sudo rm -rf /var/lib/millrace /var/lib/millrace-node /etc/millrace; sudo userdel millrace"
+        )
         assert machines[2].run(step("tarball") + step("one")).endswith("hello"), "a broker from the tarball serves"

@@ -125,7 +125,7 @@ void Lifecycle::enroll() {
         if (!r->outcome.ok()) {
           const Error why(r->outcome.error, r->outcome.message);
           // These two errors pass: the session of a dead predecessor ends within seconds,
-          // and a cluster is founded soon.
+          // a cluster is founded soon, and the operator can make differing defaults equal.
           if (why.code != ErrorCode::duplicate_broker_registration &&
               why.code != ErrorCode::invalid_request) {
             trace_.error("the controller does not register this broker: {}", why.message);

@@ -10,6 +10,7 @@
 #include "broker/storage/partition_host.h"
 #include "control/features.h"
 #include "meta/min_insync.h"
+#include "meta/retention_defaults.h"
 
 namespace millrace::broker {
 namespace {
@@ -118,6 +119,7 @@ control::RegisterBroker BrokerRegistration::registration() const {
   const meta::Image no_settings;
   request.min_insync_replicas =
       static_cast<int32_t>(config_.setting_int(no_settings, meta::kMinInsyncReplicas));
+  request.retention_defaults = meta::retention_defaults_of(*config_.settings);
   return request;
 }
 
@@ -144,7 +146,9 @@ Lifecycle::Links BrokerRegistration::lifecycle_links() {
     request.own = ledger_.leading();
     controller_.ask(std::move(request), std::move(done));
   };
-  links.heartbeat = [this](control::BrokerHeartbeat request, auto done) {
+  links.heartbeat = [this, defaults = meta::retention_defaults_of(*config_.settings)](
+                        control::BrokerHeartbeat request, auto done) {
+    request.retention_defaults = defaults;
     controller_.heartbeat(std::move(request), std::move(done));
   };
   // The survivor of a recovered quorum may have the only copies that are left. If it counted as stopped

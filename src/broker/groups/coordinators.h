@@ -15,6 +15,7 @@
 
 namespace millrace::broker {
 
+class ClusterClock;
 class ViewPublisher;
 struct BrokerConfig;
 struct BrokerEnvironment;
@@ -52,6 +53,7 @@ struct CoordinatorNews {
   std::shared_ptr<const meta::Image> image;
   std::vector<std::string> removed;  // names of deleted topics
   const BrokerConfig* config = nullptr;
+  const ClusterClock* clock = nullptr;
 };
 CoordinatorNews coordinator_news(const meta::Delta& delta, const meta::Image& before,
                                  std::shared_ptr<const meta::Image> after);

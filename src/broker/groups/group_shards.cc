@@ -1,9 +1,11 @@
 #include "broker/groups/group_shards.h"
 
+#include "broker/cluster/cluster_clock.h"
 #include "broker/groups/group_settings.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
 #include "broker/request/internal_topics.h"
+#include "meta/retention_defaults.h"
 
 namespace millrace::broker {
 
@@ -18,6 +20,8 @@ void inform_group_runner(ledger::RunnerBase& runner, const CoordinatorNews& news
       group_limits(meta::ConfigView(*news.image, news.config->node_id, *news.config->settings));
   limits.group_record_bytes_max = limits.commit_bytes_max =
       runner.partition().config()->validation.max_message_bytes;
+  const bool agreed = meta::describe_difference(*news.image, "offsets.retention.minutes").empty();
+  limits.may_expire = [agreed, clock = news.clock](Now now) { return agreed && clock->trusted(now); };
   runner.set_bytes_max(limits.bytes_max, "group.coordinator.max.bytes");
   static_cast<GroupRunner&>(runner).inform([limits, news](group::GroupShard& shard, Now now) {
     shard.set_limits(limits);

@@ -3,7 +3,7 @@
 // lack.
 //   2 also, only in Millrace: how long an fdatasync takes there, whether clients may not write
 //   3 top-level error | 4 total and usable bytes of the volume
-//   5 whether the directory is cordoned (KIP-1066): never, because cordoned.log.dirs has no effect here
+//   5 whether the directory is cordoned (KIP-1066): never, because cordoned.log.dirs is not supported
 #include <algorithm>
 #include <map>
 #include <set>

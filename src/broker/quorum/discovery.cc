@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "broker/cluster/cluster_clock.h"
 #include "broker/quorum/founding.h"
 #include "broker/quorum/generations.h"
 #include "broker/quorum/quorum_identity.h"
@@ -13,13 +14,14 @@
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kHelloTimeoutMs = 2'000;
 // The least time between two requests to one address:
 constexpr int64_t kUrgentGapMs = 100;
+constexpr int64_t kClockGapMs = 400;  // while the clock is not trusted
 constexpr int64_t kRegularGapMs = 5'000;
 constexpr int64_t kFreshMs = 1'500;  // an older reply does not show that its sender still runs
 constexpr int64_t kProbeKeptMs = 60'000;
 constexpr size_t kHintsPerNode = 4;
+constexpr size_t kComparedClocks = 6;  // of other nodes, unless there are more voters
 constexpr size_t kNodesMax = 10'000;
 
 }  // namespace
@@ -65,6 +67,23 @@ void Discovery::ask_voters() {
   }
 }
 
+// Nodes without a vote count, too: a single controller with a wrong clock must be outnumbered.
+void Discovery::compare_clocks() {
+  if (!raft_.started()) return;
+  const raft::VoterSet& members = raft_.membership();
+  std::vector<BrokerId> others(members.voters.begin(), members.voters.end());
+  std::erase(others, config_.node_id);
+  for (const BrokerId node : members.learners) {
+    if (node != config_.node_id && others.size() < kComparedClocks) others.push_back(node);
+  }
+  ClusterClock& clock = *env_.cluster_clock;
+  clock.compare(others);
+  const int64_t gap_ms = clock.trusted(clock.now()) ? kRegularGapMs : kClockGapMs;
+  for (const BrokerId node : others) {
+    if (const io::Endpoint* at = peers_.address_of(node)) probe(*at, gap_ms);
+  }
+}
+
 void Discovery::probe_node(BrokerId node, int64_t gap_ms) {
   const io::Endpoint* at = peers_.address_of(node);
   if (at != nullptr) probe(*at, gap_ms);
@@ -84,7 +103,7 @@ void Discovery::probe(const io::Endpoint& at, int64_t gap_ms) {
   const ledger::HelloRequest request{
       config_.node_id,     identity_.directory(), identity_.founding().quorum_id(),
       identity_.process(), own_address(),         generations_.known()};
-  peers_.ask_address(at, ledger::kHelloApi, ledger::encode(request), kHelloTimeoutMs,
+  peers_.ask_address(at, ledger::kHelloApi, ledger::encode(request), config_.quorum_request_timeout_ms,
                      [this, at](const Result<MutableByteView>& answer) { on_reply(at, answer); });
 }
 
@@ -114,6 +133,7 @@ void Discovery::on_reply(const io::Endpoint& at, const Result<MutableByteView>& 
       return events_.on_refused(current.error());
     if (p.reply->node != config_.node_id && answered_.size() < kNodesMax) answered_.insert(p.reply->node);
     for (const ledger::NodeAddress& a : p.reply->addresses) add_hint(a);
+    env_.cluster_clock->learn(p.reply->node, p.asked_ms, p.reply->clock);
   }
   std::vector<BrokerId> concerned;
   if (p.reply) concerned.push_back(p.reply->node);
@@ -121,6 +141,7 @@ void Discovery::on_reply(const io::Endpoint& at, const Result<MutableByteView>& 
     if (ledger::same_address(a.endpoint, at)) concerned.push_back(a.node);
   }
   for (const BrokerId node : concerned) choose_address(node);
+  if (p.reply) compare_clocks();
   clear_if_possible();
 }
 

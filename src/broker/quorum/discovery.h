@@ -58,6 +58,8 @@ class Discovery {
   /// Sends a request to `node` soon.
   void ask(BrokerId node);
   void ask_voters();
+  /// Lets the ClusterClock compare the clocks of the nodes, and sends the requests that it needs.
+  void compare_clocks();
 
   /// Handles another node's request, and completes `reply`.
   void on_hello(const ledger::HelloRequest& request, ledger::HelloReply& reply);

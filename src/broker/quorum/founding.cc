@@ -12,7 +12,6 @@ namespace millrace::broker {
 namespace {
 
 constexpr int64_t kRoundMs = 250;
-constexpr int64_t kFoundingTimeoutMs = 2'000;
 
 bool is_own_address(const BrokerConfig& config, const io::Endpoint& at) {
   return config.internal && ledger::same_address(at, {config.internal->host, config.internal->port});
@@ -91,7 +90,7 @@ void QuorumFounding::round() {
   echoes_ = 0;
   const Bytes body = ledger::encode(ledger::HelloRequest{config_.node_id, params_.directory});
   for (const io::Endpoint& at : asked_) {
-    peers_.ask_address(at, ledger::kHelloApi, body, kFoundingTimeoutMs,
+    peers_.ask_address(at, ledger::kHelloApi, body, config_.quorum_request_timeout_ms,
                        [this, at, alive = alive_](const Result<MutableByteView>& answer) {
                          if (*alive) on_answer(at, answer);
                        });

@@ -91,7 +91,8 @@ void MetadataLedger::arm_tick(int64_t at_mono_ms) {
 void MetadataLedger::tick() {
   if (!leading_ || stopped_) return;
   store_first_users();
-  const control::Decision<control::Ticked> decision = controller_->tick(env_.clock->now());
+  const Now now = env_.clock->now();
+  const control::Decision<control::Ticked> decision = controller_->tick(now, start_.clock_trusted(now));
   for (const BrokerId b : decision.reply.fenced)
     env_.trace.warn("broker {} has not been heard of: it is fenced", b.v);
   if (const Status appended = append(decision.records, decision.atomic); !appended.ok()) {

@@ -32,7 +32,8 @@ class MetadataLedger {
 
   struct Start {
     ledger::RaftRunner::Quorum quorum;
-    Uuid cluster_id;  // the first leader records it as the first entry
+    Uuid cluster_id;                         // the first leader records it as the first entry
+    std::function<bool(Now)> clock_trusted;  // see ClusterClock::trusted()
     /// A snapshot is written when this many bytes have been committed since the last one (Kafka:
     /// metadata.log.max.record.bytes.between.snapshots).
     size_t snapshot_every_bytes = size_t{20} << 20;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <deque>
 #include <utility>
 
@@ -10,8 +11,6 @@
 namespace millrace::broker {
 namespace {
 
-constexpr int64_t kConnectTimeoutMs = 1'000;
-constexpr int64_t kBackoffMs = 100;
 constexpr int64_t kBackoffMaxMs = 1'000;
 constexpr size_t kResponseBytesMax = size_t{128} << 20;
 // Raft messages beyond this are dropped: a node that does not read them gets a snapshot later.
@@ -87,11 +86,11 @@ const std::shared_ptr<Peers::Peer>& Peers::peer_at(BrokerId node, const io::Endp
     peer = std::make_shared<Peer>();
     link::BrokerLink::Options o;
     o.client_id = fmt::format("node-{}", self_.v);
-    o.connect_timeout_ms = kConnectTimeoutMs;
+    o.connect_timeout_ms = env_.connect_timeout_ms;
     o.frame_bytes_max = kResponseBytesMax;
     if (node != kNoBroker) {
-      o.backoff_ms = kBackoffMs;
-      o.backoff_max_ms = kBackoffMaxMs;
+      o.backoff_ms = std::max<int64_t>(env_.backoff_ms, 1);
+      o.backoff_max_ms = std::max(kBackoffMaxMs, env_.backoff_ms);
       o.reconnects = true;
     }
     o.login = env_.login;

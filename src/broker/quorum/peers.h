@@ -28,6 +28,8 @@ class Peers {
     const io::Clock* clock = nullptr;
     Trace trace;
     std::shared_ptr<const security::ClientLogin> login{};
+    int64_t connect_timeout_ms = 1'000;
+    int64_t backoff_ms = 100;  // the first pause after a failed connection
   };
   using Answer = std::function<void(Result<MutableByteView>)>;
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/cluster/cluster_clock.h"
 #include "broker/quorum/generations.h"
 #include "broker/quorum/quorum_identity.h"
 #include "ledger/quorum_recovery.h"
@@ -17,7 +18,8 @@ constexpr int64_t kStepMs = 500;
 constexpr int64_t kForgottenElections = 4;
 constexpr int64_t kLearnerSilenceMs = 10'000;
 constexpr size_t kJoinedMax = 10'000;
-constexpr int64_t kJoinTimeoutMs = 2'000;
+// While a longer timeout is rolled out, the nodes that still have the default must get enough heartbeats.
+constexpr int64_t kRaftHeartbeatMsMax = 300;
 constexpr int64_t kHandOverTimeoutMs = 1'500;
 constexpr int64_t kHandOverStepMs = 20;
 constexpr int64_t kVoterChangeTimeoutMs = 10'000;
@@ -67,8 +69,10 @@ void Quorum::start() {
   start.quorum.may_vote = founding.may_vote;
   start.quorum.directory = identity_.directory();
   start.quorum.election_timeout_ms = config_.election_timeout_ms;
+  start.quorum.campaign_timeout_ms = config_.campaign_timeout_ms;
+  start.quorum.campaign_backoff_ms_max = config_.campaign_backoff_ms_max;
   start.quorum.append_bytes_max = config_.metadata_append_bytes;
-  start.quorum.heartbeat_ms = std::max<int64_t>(config_.election_timeout_ms / 5, 1);
+  start.quorum.heartbeat_ms = std::clamp<int64_t>(config_.election_timeout_ms / 5, 1, kRaftHeartbeatMsMax);
   start.quorum.trailing_entries = config_.metadata_log.trailing_entries;
   start.quorum.snapshot_chunk_bytes = config_.metadata_log.snapshot_chunk_bytes;
   start.snapshot_every_bytes = config_.metadata_log.snapshot_every_bytes;
@@ -76,11 +80,13 @@ void Quorum::start() {
   if (founding.recovery) start.recovered_at = founding.recovery->index;
   start.settings = config_.settings;
   start.first_users.assign(config_.first_users.begin(), config_.first_users.end());
+  start.clock_trusted = [this](Now now) { return env_.cluster_clock->trusted(now); };
   start.on_committed = events_.on_committed;
   start.on_leader = [this](BrokerId leader) { note_leader(leader); };
   start.on_failure = events_.on_failure;
   leader_heard_ms_ = env_.clock->now().mono_ms;
   ledger_.start(std::move(start));
+  discovery_.compare_clocks();
   follow_recovery();
   keep_joined();
 }
@@ -144,6 +150,7 @@ void Quorum::step() {
   if (stopping_) return;
   env_.control_loop->call_after(kStepMs, [this] { step(); });
   discovery_.step(has_leader() ? leader_ : kNoBroker);
+  discovery_.compare_clocks();
   if (!ledger_.runner().started()) return;
   if (!ledger_.failed())
     generations_.step(has_leader(), peers_.knows_any(), [this] { discovery_.ask_voters(); });
@@ -208,7 +215,7 @@ void Quorum::keep_joined() {
   request.address = {config_.node_id, {config_.internal->host, config_.internal->port}};
   request.process = identity_.process();
   joining_ = true;
-  peers_.ask(ask, ledger::kJoinApi, ledger::encode(request), kJoinTimeoutMs,
+  peers_.ask(ask, ledger::kJoinApi, ledger::encode(request), config_.quorum_request_timeout_ms,
              [this, ask, term](Result<MutableByteView> answer) {
                joining_ = false;
                if (!answer.ok()) return;
@@ -267,6 +274,7 @@ ledger::HelloReply Quorum::on_hello(const ledger::HelloRequest& request) {
   ledger::HelloReply reply = identity_.hello(leader_);
   discovery_.on_hello(request, reply);
   reply.format_level_max = meta::kFormatLatest;
+  reply.clock = env_.cluster_clock->reading();
   return reply;
 }
 

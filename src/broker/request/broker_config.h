@@ -29,6 +29,7 @@ class ClientLogin;
 
 namespace millrace::broker {
 
+class ClusterClock;
 class SchemaTable;
 
 struct BrokerEnvironment {
@@ -38,6 +39,7 @@ struct BrokerEnvironment {
   io::Network* network = nullptr;
   std::shared_ptr<const security::ClientLogin> login{};  // for connections to other nodes; null: no SASL
   const io::Clock* clock = nullptr;
+  ClusterClock* cluster_clock = nullptr;  // the Broker sets it, and replaces `clock` with it
   io::Random* random = nullptr;
   const io::Host* host = nullptr;
   MetricsRegistry* metrics = nullptr;
@@ -65,15 +67,20 @@ struct BrokerConfig {
   BrokerId node_id{1};
   std::string cluster_id;  // empty: taken from the directories, or generated
   std::vector<std::string> log_dirs;
+  std::string log_dirs_record;             // log.dirs.record.file; empty: none
   std::vector<meta::Endpoint> advertised;  // one per client listener
   // The metadata quorum. Without voters and bootstrap servers this node is the whole quorum.
-  std::vector<ledger::NodeAddress> voters;  // controller.quorum.voters
-  std::vector<io::Endpoint> bootstrap;      // controller.quorum.bootstrap.servers
-  std::optional<meta::Endpoint> internal;   // where other nodes reach this one
-  int64_t election_timeout_ms = 1000;
-  size_t metadata_append_bytes = 1 << 20;  // maximum bytes of metadata log entries in one message
-  bool is_broker = true;                   // registers and hosts partitions
-  bool is_controller = true;               // may create a new metadata quorum
+  std::vector<ledger::NodeAddress> voters;         // controller.quorum.voters
+  std::vector<io::Endpoint> bootstrap;             // controller.quorum.bootstrap.servers
+  std::optional<meta::Endpoint> internal;          // where other nodes reach this one
+  int64_t election_timeout_ms = 1000;              // controller.quorum.fetch.timeout.ms
+  std::optional<int64_t> campaign_timeout_ms;      // controller.quorum.election.timeout.ms
+  std::optional<int64_t> campaign_backoff_ms_max;  // controller.quorum.election.backoff.max.ms
+  int64_t quorum_request_timeout_ms = 2000;        // controller.quorum.request.timeout.ms
+  int64_t quorum_retry_backoff_ms = 100;           // controller.quorum.retry.backoff.ms
+  size_t metadata_append_bytes = 1 << 20;          // maximum bytes of metadata log entries in one message
+  bool is_broker = true;                           // registers and hosts partitions
+  bool is_controller = true;                       // may create a new metadata quorum
   std::optional<std::string> rack;
   security::AuthorizerConfig authorizer;
   std::shared_ptr<const meta::ConfigValues>

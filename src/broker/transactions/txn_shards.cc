@@ -1,5 +1,6 @@
 #include "broker/transactions/txn_shards.h"
 
+#include "broker/cluster/cluster_clock.h"
 #include "broker/request/authorization.h"
 #include "broker/request/handler_context.h"
 #include "broker/transactions/marker_sender.h"
@@ -33,6 +34,7 @@ void inform_txn_runner(ledger::RunnerBase& runner, const CoordinatorNews& news) 
   settings.exists = [image = news.image](const txn::TopicPartition& p) {
     return partition_exists(*image, p);
   };
+  settings.clock_trusted = [clock = news.clock](Now now) { return clock->trusted(now); };
   constexpr const char* kBytesMax = "transaction.coordinator.max.bytes";
   runner.set_bytes_max(static_cast<size_t>(news.config->setting_int(*news.image, kBytesMax)), kBytesMax);
   static_cast<TxnRunner&>(runner).inform(

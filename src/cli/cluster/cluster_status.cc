@@ -11,6 +11,7 @@
 #include "client/admin/cluster_state.h"
 #include "client/admin/log_dirs.h"
 #include "client/admin/partition_health.h"
+#include "client/admin/reports.h"
 
 namespace millrace::cli {
 namespace {
@@ -38,6 +39,16 @@ Room room_of(Session& session, int32_t broker) {
     if (d.usable_bytes > 0) out.free += d.usable_bytes;
   }
   return out;
+}
+
+// Why the broker has suspended retention; empty if it has not, or if its metrics cannot be read.
+std::string suspension_of(Session& session, int32_t broker) {
+  const Result<std::string> report = client::read_report(session, broker, kMetricsReport);
+  if (!report.ok()) return {};
+  const client::MetricsPage metrics(*report);
+  if (metrics.sum("millrace_clock_untrusted") > 0)
+    return fmt::format("its clock is not trusted, {:+.0f} s", metrics.sum("millrace_clock_skew_seconds"));
+  return metrics.sum("millrace_retention_defaults_differ") > 0 ? "the defaults for retention differ" : "";
 }
 
 constexpr size_t kNamesMax = 20;
@@ -118,6 +129,7 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
                {"disk_free_bytes", "DISK FREE", Column::Unit::bytes},
                {"failed_directories", "FAILED DIRS"}});
   std::vector<std::string> full;
+  std::vector<std::string> suspended;
   for (const auto& [id, n] : nodes) {
     if (n.broker == nullptr) {
       const client::QuorumReplica* r = quorum->voter(id);
@@ -138,6 +150,8 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
     }
     const client::BrokerState& b = *n.broker;
     const Room room = b.alive ? room_of(session, id) : Room();
+    if (const std::string why = room.known ? suspension_of(session, id) : ""; !why.empty())
+      suspended.push_back(fmt::format("broker {} ({})", id, why));
     for (const std::string& d : room.full_directories) full.push_back(fmt::format("{} on {}", d, id));
     table.add({int64_t{id}, roles_of(n), std::string(b.alive ? "alive" : "fenced"), b.endpoint.host,
                int64_t{b.endpoint.port}, b.rack ? Cell(*b.rack) : Cell(), leads[id], loads[id].preferred,
@@ -171,6 +185,7 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
     json["partitions"] = std::move(p);
     json["topics_refusing_acks_all"] = health.refusing;
     json["directories_refusing_writes"] = full;
+    json["deletion_suspended"] = suspended;
     const Status printed = print(render_json(json));
     return printed.ok() ? ExitCode::ok : fail(printed.error());
   }
@@ -189,6 +204,8 @@ ExitCode run(const ClusterStatus&, const CommandContext& context) {
                         some_of(health.refusing));
   }
   if (!full.empty()) text += fmt::format("nearly full, refusing writes: {}\n", fmt::join(full, ", "));
+  if (!suspended.empty())
+    text += fmt::format("deletion is suspended, see /health: {}\n", fmt::join(suspended, ", "));
   const Status printed = print(text);
   return printed.ok() ? ExitCode::ok : fail(printed.error());
 }

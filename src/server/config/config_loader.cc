@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "io/local_file.h"
 #include "meta/options.h"
+#include "meta/unsupported_settings.h"
 #include "security/secret_references.h"
 #include "server/config/config.h"
 #include "server/config/image_variables.h"
@@ -37,15 +38,6 @@ template <size_t N>
 bool starts_with_any(const std::string_view (&prefixes)[N], std::string_view key) {
   return std::any_of(std::begin(prefixes), std::end(prefixes),
                      [&](std::string_view prefix) { return key.starts_with(prefix); });
-}
-
-/// Whether the key names a plug-in that decides who a client is or what it may do, and that is not Kafka's own.
-bool is_custom_guard(std::string_view key, std::string_view value) {
-  constexpr std::string_view kKeys[] = {"principal.builder.class", "create.topic.policy.class.name",
-                                        "alter.config.policy.class.name",
-                                        "sasl.server.callback.handler.class"};
-  return !value.empty() && !value.starts_with("org.apache.kafka.") &&
-         std::ranges::any_of(kKeys, [&](std::string_view suffix) { return key.ends_with(suffix); });
 }
 
 /// The listener called `name`, or nullptr. `listeners` is a vector, const or not.
@@ -223,12 +215,8 @@ class ConfigLoader {
     if (!resolved.ok()) return fault(fmt::format("{}: {}: {}", origin, key, resolved.error().message));
     const std::string& value = *resolved;
     if (take_service_key(key, value, source, origin)) return;
-    if (is_custom_guard(key, value)) {
-      return fault(fmt::format(
-          "{}: {}: Millrace cannot load the Java class {}, so its rules would not apply; remove the "
-          "key to go on without them",
-          origin, key, value));
-    }
+    if (const Status supported = meta::check_supported(key, value); !supported.ok())
+      return fault(fmt::format("{}: {}", origin, supported.error().message));
     if (const meta::OptionDef* option = meta::find_broker_option(key)) {
       if (const Status status = meta::check_option_value(*option, value); !status.ok()) {
         fault(fmt::format("{}: {}", origin, status.error().message));
@@ -274,6 +262,7 @@ class ConfigLoader {
   }
 
   static bool is_understood(std::string_view key) {
+    if (meta::find_topic_option(key) != nullptr) return false;  // such as confluent.value.schema.validation
     return meta::is_kafka_known_key(key) || starts_with_any(kForeignPrefixes, key) ||
            std::find(std::begin(kRetiredKeys), std::end(kRetiredKeys), key) != std::end(kRetiredKeys);
   }

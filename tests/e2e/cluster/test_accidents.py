@@ -199,6 +199,34 @@ def test_every_procedure_of_the_page_is_run_here():
     assert re.findall(r"^## (.*)", (harness.ROOT / "docs/operating/recovery.md").read_text(), re.M) == list(SECTIONS)
 
 
+@pytest.mark.parametrize("nodes, disk", [(1, 0), (3, 0), (3, 1)])
+def test_not_mounted_with_a_record_of_the_directories(folder, nodes, disk):
+    site = Site(folder, nodes)
+    node = site.nodes[1]
+    disks = [node.directory, node.folder / "second"][: disk + 1]
+    node.own = [f"log.dirs={','.join(map(str, disks))}", f"log.dirs.record.file={node.folder / 'directories'}"]
+    site.up()
+    site.write(replicas=nodes)
+    site.down(node)
+    unmounted = disks[disk].rename(node.folder / "unmounted")
+    disks[disk].mkdir()
+    site.refuses(node, f"millrace disk accept-new {disks[disk]}")
+    disks[disk].rmdir()  # fails if the node wrote below the mount point
+    unmounted.rename(disks[disk])
+    site.up()
+    site.has_all("with the disk mounted")
+
+    site.down(node)
+    shutil.rmtree(disks[disk])
+    assert offline("disk", "accept-new", disks[disk])[0] == 0
+    site.up()
+    site.down(node)
+    site.up()
+    site.down(node)
+    shutil.rmtree(disks[disk])
+    site.refuses(node, "probably not mounted")
+
+
 @section("A disk was not mounted")
 def test_not_mounted(site):
     site.up()

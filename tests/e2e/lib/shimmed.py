@@ -1,7 +1,8 @@
-"""A broker with disk_shim.c preloaded, which makes chosen file operations fail or wait."""
+"""A broker with disk_shim.c preloaded, which makes chosen file operations fail or wait, and a clock that a test can set."""
 
 import os
 import pathlib
+import struct
 import subprocess
 
 from lib.harness import Broker
@@ -9,8 +10,8 @@ from lib.harness import Broker
 EIO, ENOSPC, EROFS = 5, 28, 30
 
 
-def build_shim(folder):
-    library = folder / "disk_shim.so"
+def build_shim(folder, name="disk_shim"):
+    library = folder / f"{name}.so"
     subprocess.run(
         [
             os.environ.get("CC", "cc"),
@@ -19,13 +20,26 @@ def build_shim(folder):
             "-O1",
             "-o",
             str(library),
-            str(pathlib.Path(__file__).with_name("disk_shim.c")),
+            str(pathlib.Path(__file__).with_name(f"{name}.c")),
             "-ldl",
             "-lpthread",
         ],
         check=True,
     )
     return library
+
+
+class WrongClock:
+    """The wall clock of the processes that are started with `environment`."""
+
+    def __init__(self, folder):
+        self.file = folder / "clock-skew"
+        self.file.write_bytes(bytes(8))
+        self.environment = {"LD_PRELOAD": str(build_shim(folder, "clock_shim")), "CLOCK_SHIM": str(self.file)}
+
+    def set(self, days_ahead):
+        with self.file.open("r+b") as file:
+            file.write(struct.pack("q", days_ahead * 86400))
 
 
 class Shimmed(Broker):

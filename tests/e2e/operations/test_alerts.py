@@ -24,7 +24,7 @@ from lib.monitored import (
     program,
 )
 from lib.services import Service, millrace, with_services
-from lib.shimmed import EIO, Shimmed
+from lib.shimmed import EIO, Shimmed, WrongClock
 from lib.sql_client import SqlServer, start_sql_platform
 
 fired = set()
@@ -90,6 +90,11 @@ def brokers(job, cluster):
         cluster.wait_full("strict")
 
     job.fires("Restarting", "IsrFlapping", repeat=crash)
+
+    clock = WrongClock(cluster.folder)
+    second.kill()
+    second.start(environment=clock.environment)
+    job.fires("DeletionSuspended", once=lambda: clock.set(8))
 
 
 def requests(job, broker):

@@ -234,6 +234,16 @@ TEST_CASE_METHOD(OneId, "an unused id expires") {
   CHECK(machine->next_deadline_mono_ms() == kNoDeadline);
 }
 
+TEST_CASE_METHOD(OneId, "a coordinator whose clock is not trusted counts the age of an id from its load") {
+  wait(settings.id_expiration_ms - 1);
+  settings.clock_trusted = [](Now) { return false; };
+  load();
+  wait(settings.id_expiration_ms - 1);
+  CHECK(ask(Describe{}).error == none);
+  wait(1);
+  CHECK(ask(Describe{}).error == transactional_id_not_found);
+}
+
 TEST_CASE("a partition fences markers, and a marker cancels a verification") {
   Leader leader;
   const auto marker = [](int epoch, int32_t coordinator_epoch, bool raises = false) {

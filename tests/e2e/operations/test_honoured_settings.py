@@ -1,0 +1,54 @@
+"""A setting on which data or availability could depend is honoured or rejected."""
+
+import time
+
+import pytest
+
+from lib.cluster_under_test import Cluster, Loopback
+from lib.harness import Broker, eventually
+
+BROKER, INVALID_CONFIG = 4, 40
+
+
+def test_unsupported_values_are_rejected_at_run_time(broker):
+    defaults = {"remote.storage.enable": "false", "local.retention.ms": "-2", "remote.log.copy.disable": "false"}
+    with broker.connect() as c:
+        assert c.create_topic("t", configs={"remote.storage.enable": "true"}) == INVALID_CONFIG
+        assert c.create_topic("t", configs=defaults) == 0
+        assert c.alter_config("t", {"remote.storage.enable": " TRUE"}) == INVALID_CONFIG
+        for key in "cordoned.log.dirs", "principal.builder.class", "retention.ms", "log.retention.days", "share.isolation.level":
+            assert c.alter_config("", {key: "1"}, kind=BROKER) == INVALID_CONFIG, key
+        assert c.alter_config("", {"cordoned.log.dirs": "", "acme.plugin": "1"}, kind=BROKER) == 0
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "remote.log.storage.system.enable=true",
+        "transaction.two.phase.commit.enable=true",
+        "log.message.timestamp.difference.max.ms=1000",
+        "confluent.value.schema.validation=true",
+    ],
+)
+def test_unsupported_values_stop_the_start(folder, setting):
+    broker = Broker(folder, settings=[setting])
+    broker.spawn()
+    assert eventually(lambda: broker.process.poll() is not None or broker.answers(), 30)
+    assert broker.process.poll() == 2 and setting.split("=")[0] in broker.log()
+
+
+@pytest.mark.settings("remote.log.storage.system.enable=False", "log.message.timestamp.difference.max.ms=9223372036854775807")
+def test_defaults_of_unsupported_keys_are_accepted(broker):
+    assert "without effect" in broker.log()
+
+
+def test_fetch_timeout_of_the_quorum(folder):
+    cluster = Cluster(folder, Loopback(), 3, ["loops=1", "controller.quorum.fetch.timeout.ms=4000"])
+    cluster.start()
+    assert cluster.ready(60)
+    leader = cluster.nodes[cluster.nodes[1].quorum()[1]]
+    other = cluster.nodes[leader.number % 3 + 1]
+    before, began = len(other.log()), time.monotonic()
+    leader.pause()
+    assert eventually(lambda: "leads the metadata log" in other.log()[before:], 60)
+    assert time.monotonic() - began > 3, "with the default, an election begins after at most two seconds"
