@@ -100,6 +100,15 @@ void draw_guests(uint64_t seed, Knobs& k) {
     k.log.segment_bytes = std::min(k.log.segment_bytes, static_cast<int32_t>(dice.skewed(4'096, 16'384)));
 }
 
+// In half of the clusters whose clocks jump, only one clock does. The rules about time then apply.
+void draw_wrong_node(uint64_t seed, Knobs& k) {
+  Dice dice(seed, "wrong node knobs");
+  FaultKinds& f = k.faults;
+  f.one_clock = dice.percent(50) && f.clock && k.voters >= 3;
+  if (f.one_clock) f.clock = f.drift = false;
+  f.other_defaults = dice.percent(30) && k.nodes > k.first_broker && !f.accidents;
+}
+
 void draw_operator(uint64_t seed, Knobs& k) {
   Dice dice(seed, "operator knobs");
   k.faults.accidents = dice.percent(40);
@@ -194,6 +203,7 @@ Knobs draw_knobs(uint64_t full_seed) {
   draw_guests(seed, k);
   draw_coordinated(seed, full_seed / kRandomSeeds, k);
   draw_operator(seed, k);
+  draw_wrong_node(seed, k);
   // The largest batch of a producer must fit.
   k.log.segment_bytes =
       std::max(k.log.segment_bytes, 4'096 + k.workload.records_max * k.workload.value_bytes_max);
@@ -219,6 +229,8 @@ std::string describe(const Knobs& k) {
   add(f.disk_full, "disk-full");
   add(f.clock, "clock");
   add(f.drift, "drift");
+  add(f.one_clock, "one-clock");
+  add(f.other_defaults, "other-defaults");
   add(f.stop, "stop");
   add(f.slow_disk, "slow-disk");
   add(f.client_kill, "client-kill");

@@ -191,7 +191,8 @@ void SimTransactor::write(const Attempt& add, const Attempt& request, const Answ
 
 void SimTransactor::written(const Answer& answer) {
   if (!answer.ok()) txn_.must_abort = true;
-  if (answer.ok() && world_.knobs.clocks_agree())
+  // A new coordinator with a wrong clock begins the timeout again.
+  if (answer.ok() && world_.knobs.clocks_agree() && !world_.knobs.faults.one_clock)
     txn_.expires_us =
         std::min(txn_.expires_us, world_.recorder.stamp() + (timeout_ms_ + kTxnRoundingMs) * 1'000);
   if (--txn_.pending > 0) return;

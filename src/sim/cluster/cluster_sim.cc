@@ -28,6 +28,7 @@
 #include "sim/cluster/node.h"
 #include "sim/cluster/node_lines.h"
 #include "sim/cluster/state_watch.h"
+#include "sim/cluster/wrong_node.h"
 #include "sim/world/log_files.h"
 #include "sim/world/replica_files.h"
 
@@ -74,6 +75,7 @@ class ClusterRun {
       return recovered_since(topic, partition, offset, since_us);
     };
     nemesis_ = std::make_unique<Nemesis>(world_, nodes_, killable_);
+    wrong_node_ = std::make_unique<WrongNode>(world_, nodes_, *nemesis_);
     accidents_ = std::make_unique<Accidents>(world_, nodes_, *nemesis_, options_.narrate && options_.verbose);
     if (found() && safety() && liveness() && final_reads()) compare_replicas();
     return outcome();
@@ -185,6 +187,7 @@ class ClusterRun {
     invariants_->look();
     committed_ends_->look();
     watch_->look();
+    wrong_node_->look();
   }
 
   // Checks what the event changed in the quorum. A commit is checked at once, against the logs of that
@@ -260,6 +263,7 @@ class ClusterRun {
     world_.producing = world_.consuming = true;
     for (ClientProcess* c : killable_) c->start();
     operator_->start();
+    wrong_node_->begin();
     nemesis_->begin();
     accidents_->begin();
     pass(world_.knobs.pace.safety_ms * 1'000);
@@ -436,6 +440,7 @@ class ClusterRun {
   bool liveness() {
     admin_->rest();
     operator_->rest();
+    wrong_node_->end();
     accidents_->end();
     nemesis_->heal();
     world_.healed = true;
@@ -678,6 +683,7 @@ class ClusterRun {
   std::unique_ptr<CommittedEnds> committed_ends_;
   std::unique_ptr<StateWatch> watch_;
   std::unique_ptr<Nemesis> nemesis_;
+  std::unique_ptr<WrongNode> wrong_node_;
   std::unique_ptr<Accidents> accidents_;
   std::map<SimReader::Place, int64_t> ends_;
   std::string unequal_;

@@ -1,0 +1,45 @@
+// One node of a simulated cluster is wrong: its clock jumps, also while it is down, or it is restarted with other
+// defaults for retention. The other nodes are right, so nothing may be deleted early. The clients judge records,
+// tombstones and offsets that have a retention by the true time; this class checks the topics that have none.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "sim/cluster/nemesis.h"
+
+namespace millrace::sim {
+
+class WrongNode {
+ public:
+  WrongNode(World& world, std::vector<std::unique_ptr<SimNode>>& nodes, Nemesis& nemesis)
+      : world_(world),
+        nodes_(nodes),
+        nemesis_(nemesis),
+        dice_(world.seed, "wrong node"),
+        node_(*nodes[dice_.index(nodes.size())]) {}
+
+  void begin();
+  /// Corrects the node, and injects no further fault.
+  void end();
+  /// Checks that no replica begins above the offset that DeleteRecords has asked for.
+  void look();
+
+ private:
+  void repeat(void (WrongNode::*fault)());
+  void jump_clock();
+  void change_defaults();
+  void restore_defaults();
+
+  World& world_;
+  std::vector<std::unique_ptr<SimNode>>& nodes_;
+  Nemesis& nemesis_;
+  Dice dice_;
+  SimNode& node_;
+  bool active_ = false;
+  int64_t skew_ms_ = 0;
+  std::optional<uint64_t> wrong_life_;  // the run of the process that has other defaults
+};
+
+}  // namespace millrace::sim
